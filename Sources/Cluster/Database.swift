@@ -149,8 +149,8 @@ extension Database {
   /// The name under which a node's server connects as a standby: tagged with the epoch at which it joined, so
   /// that no other server, and no earlier life of this one, counts as the synchronous secondary.
   public static func standbyName(node: String, epoch: UInt64) -> String {
-    let safe = node.map { $0.isASCII && ($0.isLetter || $0.isNumber) ? $0 : "_" }
-    return "tercet_\(String(safe))_\(epoch)"
+    let safe = node.utf8.map { ByteSet.wordCharacters.contains($0) ? $0 : UInt8(ascii: "_") }
+    return "tercet_\(String(decoding: safe, as: UTF8.self))_\(epoch)"
   }
 
   /// The name under which a copy of a primary's data is made; no standby's.

@@ -46,10 +46,11 @@ extension Intent {
       case .key: keys += 1
       }
     }
+    if addresses == purges.count { return counted(addresses, "address", "addresses") }
     let parts = [
       (addresses, "address", "addresses"), (bans, "ban", "bans"), (keys, "key", "keys"),
     ].filter { $0.0 > 0 }.map { counted($0, $1, $2) }
-    return parts.isEmpty ? counted(0, "address", "addresses") : parts.joined(separator: " and ")
+    return parts.joined(separator: " and ")
   }
 
   private static func summary(removing removed: [TaskID], adding added: [Assignment]) -> String {
@@ -105,7 +106,7 @@ extension String {
   /// Without control characters, so that a line of the history cannot steer a terminal, and cut to a length.
   fileprivate func asOneLine(atMost limit: Int) -> String {
     // Nearly all are so.
-    if utf8.count <= limit, utf8.allSatisfy({ 0x20...0x7E ~= $0 }) { return self }
+    if utf8.count <= limit, allBytes({ 0x20...0x7E ~= $0 }) { return self }
     let isTooLong = unicodeScalars.dropFirst(limit).first != nil
     var line = UnicodeScalarView()
     for scalar in unicodeScalars.prefix(isTooLong ? limit - 1 : limit) {

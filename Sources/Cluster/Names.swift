@@ -59,7 +59,21 @@ public struct TaskID: Hashable, Comparable, Codable, Sendable, CustomStringConve
   }
 
   public static func < (left: TaskID, right: TaskID) -> Bool { left.rawValue < right.rawValue }
-  public var description: String { String(rawValue, radix: 36) }
+
+  /// In base 36. It is part of every container's name, and `String(_:radix:)` takes ten times as long.
+  public var description: String {
+    String(unsafeUninitializedCapacity: 13) { digits in
+      var (rest, count) = (rawValue, 0)
+      repeat {
+        let digit = UInt8(rest % 36)
+        digits[count] = digit < 10 ? UInt8(ascii: "0") + digit : UInt8(ascii: "a") + digit - 10
+        rest /= 36
+        count += 1
+      } while rest > 0
+      for place in 0..<count / 2 { digits.swapAt(place, count - 1 - place) }
+      return count
+    }
+  }
 }
 
 /// The identity of a client's request: 128 random bits drawn by the client. An intent with it is applied once,

@@ -51,7 +51,7 @@ struct PurgeList: WireCodable {
   private static func areIdentical(_ left: String?, _ right: String?) -> Bool {
     switch (left, right) {
     case (nil, nil): true
-    case (let left?, let right?): left.utf8.elementsEqual(right.utf8)
+    case (let left?, let right?): left.hasBytes(of: right)
     default: false
     }
   }

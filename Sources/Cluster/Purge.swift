@@ -87,11 +87,16 @@ extension String {
     return (isSame ?? nil) ?? utf8.elementsEqual(other.utf8)
   }
 
-  /// Whether every byte is as asked. They are looked at where they lie: through their view it takes several times as
-  /// long, and a busy door has millions of bytes a second.
-  @inlinable
+  /// Whether every byte is as asked. They are looked at where they lie, and all of them, which the processor does
+  /// sixteen at a time: a busy door has millions of bytes a second.
+  @inlinable @inline(__always)
   public func allBytes(_ isAsked: (UInt8) -> Bool) -> Bool {
-    utf8.withContiguousStorageIfAvailable { $0.allSatisfy(isAsked) } ?? utf8.allSatisfy(isAsked)
+    var text = self
+    return text.withUTF8 { bytes in
+      var others: UInt8 = 0
+      for place in 0..<bytes.count { others |= isAsked(bytes[place]) ? 0 : 1 }
+      return others == 0
+    }
   }
 
   @inlinable

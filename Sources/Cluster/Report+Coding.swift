@@ -47,7 +47,8 @@ extension Report: WireCodable {
     self.init(
       description: try description.required("a report's node"), process: process, sequence: sequence,
       appliedIndex: appliedIndex)
-    self.tasks = tasks.sorted { $0.task < $1.task }
+    tasks.sort { $0.task < $1.task }
+    self.tasks = tasks
     self.databases = databases
     self.caches = caches
     self.problems = problems

@@ -19,41 +19,75 @@ public struct SortedMap<Key: Comparable & Hashable & Sendable, Value: Hashable &
   @inlinable
   public subscript(key: Key) -> Value? {
     get {
-      let place = place(of: key)
-      return place < storedKeys.count && storedKeys[place] == key ? storedValues[place] : nil
+      guard let index = index(of: key) else { return nil }
+      return storedValues[index]
     }
     set {
+      guard let value = newValue else { return remove(key) }
       let place = place(of: key)
-      let exists = place < storedKeys.count && storedKeys[place] == key
-      switch (newValue, exists) {
-      case (let value?, true): storedValues[place] = value
-      case (let value?, false):
+      if place < storedKeys.count, storedKeys[place] == key {
+        storedValues[place] = value
+      } else {
         storedKeys.insert(key, at: place)
         storedValues.insert(value, at: place)
-      case (nil, true):
-        storedKeys.remove(at: place)
-        storedValues.remove(at: place)
-      case (nil, false): break
       }
     }
   }
 
+  /// A part of a value, as in `nodes[name, \.zone]`. `nodes[name]?.zone` copies the whole value first.
+  @inlinable
+  public subscript<Part>(key: Key, part: (Value) -> Part) -> Part? {
+    @inline(__always) get {
+      guard let index = index(of: key) else { return nil }
+      return part(storedValues[index])
+    }
+  }
+
+  /// Whether there is a value under the key.
+  @inlinable
+  public func has(_ key: Key) -> Bool { index(of: key) != nil }
+
   /// Changes a value in place, if there is one.
   @inlinable
   public mutating func update(_ key: Key, _ body: (inout Value) -> Void) {
-    let place = place(of: key)
-    guard place < storedKeys.count, storedKeys[place] == key else { return }
-    body(&storedValues[place])
+    if let index = index(of: key) { body(&storedValues[index]) }
+  }
+
+  /// Changes every value in place.
+  @inlinable
+  public mutating func updateAll(_ body: (inout Value) -> Void) {
+    for index in storedValues.indices { body(&storedValues[index]) }
   }
 
   @inlinable
   public mutating func removeAll(where shouldRemove: (Key, Value) -> Bool) {
-    let kept = storedKeys.indices.filter { !shouldRemove(storedKeys[$0], storedValues[$0]) }
-    guard kept.count < storedKeys.count else { return }
-    storedKeys = kept.map { storedKeys[$0] }
-    storedValues = kept.map { storedValues[$0] }
+    var kept = 0
+    for index in storedKeys.indices where !shouldRemove(storedKeys[index], storedValues[index]) {
+      if kept < index {
+        storedKeys.swapAt(kept, index)
+        storedValues.swapAt(kept, index)
+      }
+      kept += 1
+    }
+    guard kept < storedKeys.count else { return }
+    storedKeys.removeSubrange(kept...)
+    storedValues.removeSubrange(kept...)
   }
 
+  @inlinable
+  mutating func remove(_ key: Key) {
+    guard let index = index(of: key) else { return }
+    storedKeys.remove(at: index)
+    storedValues.remove(at: index)
+  }
+
+  @inlinable
+  func index(of key: Key) -> Int? {
+    let place = place(of: key)
+    return place < storedKeys.count && storedKeys[place] == key ? place : nil
+  }
+
+  /// Where the key is, or would be.
   @inlinable
   func place(of key: Key) -> Int {
     var low = 0

@@ -37,7 +37,7 @@ extension State {
   }
 
   mutating func trimPurges() {
-    let positions = caches.values.map(\.position)
+    let positions = caches.values.lazy.map(\.position)
     purges.remove(
       through: (planted(.purgesTrimmedEarly) ? positions.max() : positions.min()) ?? appliedIndex)
   }
@@ -73,7 +73,10 @@ extension State {
 
   /// Every task of a service that is labelled so is a cache, for as long as it is wanted to run.
   mutating func setServiceCaches(at index: Index) {
-    let wanted = tasks.values.filter { !$0.isDone && services[$0.service]?.specification.cachePort != nil }
+    let labelled = services.keys.filter { name in
+      services[name, { $0.specification.cachePort != nil }] == true
+    }
+    let wanted = tasks.values.filter { !$0.isDone && labelled.contains($0.service) }
     let known = caches.values.compactMap(\.task).sorted()
     guard wanted.map(\.id) != known else { return }
     caches.removeAll { _, cache in

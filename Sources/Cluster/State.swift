@@ -43,9 +43,10 @@ extension State {
 
   /// The image that nodes need before a task of the service is stopped to make way for a new one; nil when none is.
   public func awaitedImage(of name: ServiceName) -> String? {
-    guard let service = services[name], let rollout = service.rollout, !rollout.isPaused,
-      service.replacement.order == .stopFirst,
-      rollout.isMoving || tasks(of: name).contains(where: { $0.revision != service.revision })
+    guard services[name, \.replacement.order] == .stopFirst, let service = services[name],
+      let rollout = service.rollout, !rollout.isPaused,
+      rollout.isMoving
+        || tasks.values.contains(where: { $0.service == name && $0.revision != service.revision })
     else { return nil }
     return service.specification.template.image
   }

@@ -76,16 +76,24 @@ public struct ServiceState: Hashable, Codable, Sendable {
   }
 
   public func template(of revision: UInt64) -> TaskTemplate? {
-    revisions.first { $0.number == revision }?.template
+    place(of: revision).map { revisions[$0].template }
+  }
+
+  /// The ports of a revision's template; none if the revision is not kept.
+  public func ports(of revision: UInt64) -> [Port] {
+    place(of: revision).map { revisions[$0].template.ports } ?? []
+  }
+
+  private func place(of revision: UInt64) -> Int? {
+    revisions.indices.first { revisions[$0].number == revision }
   }
 
   /// Where visitors reach the tasks of a revision: at its ports that the service still publishes.
   public func balancedPorts(of revision: UInt64) -> [Port] {
-    func balanced(_ template: TaskTemplate?) -> [Port] {
-      template?.ports.filter { $0.mode == .balanced } ?? []
+    let present = specification.template.ports
+    return ports(of: revision).filter { port in
+      port.mode == .balanced && present.contains { $0.mode == .balanced && $0.published == port.published }
     }
-    let published = balanced(specification.template).map(\.published)
-    return balanced(template(of: revision)).filter { published.contains($0.published) }
   }
 
   /// The policy by which tasks are replaced at present. What has a port of its node cannot start beside what it
@@ -96,7 +104,6 @@ public struct ServiceState: Hashable, Codable, Sendable {
     if specification.template.ports.contains(where: { $0.mode == .host }) { policy.order = .stopFirst }
     return policy
   }
-
 }
 
 /// A change of a service's revision on its way. Each step is committed, so that any later leader goes on where

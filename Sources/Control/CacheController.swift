@@ -41,7 +41,7 @@ extension Controllers {
     }
     cacheMarks.removeAll { name, _ in situation.state.caches[name] == nil }
     guard !moved.isEmpty else { return }
-    if timers.hasHeld("cache positions", for: settings.cachePositionInterval, &look) {
+    if timers.hasHeld(.cachesMoved, for: settings.cachePositionInterval, &look) {
       look.propose(.cachePositions(moved))
     }
   }

@@ -19,20 +19,20 @@ extension ServicePlan {
   /// Finds out what each task does for the service. A manager that has only just started does not know yet what runs
   /// on its node, nor a new leader what the nodes say: what nobody has said to serve may do so for a while.
   mutating func assess(_ timers: inout Timers, _ look: inout Look) {
-    for (task, standing) in places.flatMap(\.tasks) {
+    for (task, standing) in places.lazy.flatMap(\.tasks) {
       contributions[task.id] =
         switch (standing, situation.phase(of: task)) {
         case (.finished, _): .serves
         case (.lost, _): .outOfSight
         case (_, .unhealthy?), (_, .ended?): .nothing
         // That this manager has heard nothing of its node says nothing of the task, however long that lasts.
-        case (_, nil) where situation.reports[task.node] == nil: .unknown
+        case (_, nil) where !situation.reports.has(task.node): .unknown
         // Nor does what a silent node has said: it may serve by now, or serve no more.
         case _ where isSilent(task.node): .unknown
         case (_, .serving?): .serves
         case (_, .starting?): .starting
         case (_, .well?), (_, .preparing?), (_, nil):
-          timers.hasHeld("not serving \(task.id)", for: settings.nodeLostAfter, &look) ? .nothing : .unknown
+          timers.hasHeld(.notServing(task.id), for: settings.nodeLostAfter, &look) ? .nothing : .unknown
         }
     }
   }

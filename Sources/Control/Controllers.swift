@@ -27,10 +27,10 @@ public struct Controllers: Hashable, Sendable {
     timers.begin(at: situation.now)
     var look = Look(nextLook: situation.now + .seconds(1))
     var situation = situation
-    situation.engineless = situation.reports.filter { node, report in
-      report.lacksEngine
-        && timers.hasHeld("engine of \(node) is away", for: settings.engineAwayWithin, &look)
-    }.map(\.0)
+    situation.engineless = situation.reports.keys.filter { node in
+      situation.reports[node, \.lacksEngine] == true
+        && timers.hasHeld(.engineAway(node: node), for: settings.engineAwayWithin, &look)
+    }
     decideNodes(situation, &look)
     // The rest is decided on a state that knows its nodes.
     if look.intents.isEmpty {
@@ -55,38 +55,4 @@ struct Look {
   mutating func propose(_ intent: Intent) { intents.append(intent) }
   mutating func note(_ problem: String) { problems.append(problem) }
   mutating func wait(until instant: Instant) { nextLook = min(nextLook, instant) }
-}
-
-/// Since when something has been so, by name. A condition that is not asked about in one whole look is forgotten:
-/// it has ended.
-struct Timers: Hashable, Sendable {
-  private var since = SortedMap<String, Instant>()
-  private var asked: Set<String> = []
-  private var now = Instant.origin
-
-  mutating func begin(at instant: Instant) {
-    now = instant
-    asked = []
-  }
-
-  /// For how long the condition has held, look after look; zero the first time.
-  mutating func duration(of condition: String) -> Duration {
-    asked.insert(condition)
-    if let start = since[condition] { return now - start }
-    since[condition] = now
-    return .zero
-  }
-
-  /// Whether the condition has held for so long; if not, the look is repeated when it will have.
-  mutating func hasHeld(_ condition: String, for duration: Duration, _ look: inout Look) -> Bool {
-    let held = self.duration(of: condition)
-    guard held < duration else { return true }
-    look.wait(until: now + Duration(nanoseconds: duration.nanoseconds - held.nanoseconds))
-    return false
-  }
-
-  mutating func forgetUnused() {
-    let asked = self.asked
-    since.removeAll { condition, _ in !asked.contains(condition) }
-  }
 }

@@ -90,7 +90,7 @@ extension Controllers {
     }
     // Until it waits for nobody, a new epoch would only put off that it is told so.
     guard case .primary(_, nil, _)? = situation.database(name, on: primary)?.server else { return nil }
-    let primaryZone = situation.state.nodes[primary]?.zone
+    let primaryZone = situation.state.nodes[primary, \.zone]
     for zone in database.specification.zones where zone != primaryZone {
       if let node = host(in: zone, situation), situation.database(name, on: node) != nil { return node }
     }
@@ -152,7 +152,7 @@ extension Controllers {
     }
     let isDown =
       !isPrimary(name, on: primary, situation)
-      && timers.hasHeld("primary of \(name) down", for: settings.databaseRestartWithin, &look)
+      && timers.hasHeld(.primaryDown(database: name), for: settings.databaseRestartWithin, &look)
     if isLost, hasDoubts(name, database, primary, secondary, &look) { return nil }
     if isLost || isDown {
       guard canTakeOver(name, on: secondary, situation, &look), isHeard(secondary, situation, &look) else {
@@ -165,8 +165,8 @@ extension Controllers {
       return .sync(primary: primary, secondary: secondary)
     }
     // A drained zone gives the primary away in good order, to one that can take it.
-    if situation.state.nodes[primary]?.availability == .drained, secondaryIsThere,
-      situation.state.nodes[secondary]?.availability == .active,
+    if situation.state.nodes[primary, \.availability] == .drained, secondaryIsThere,
+      situation.state.nodes[secondary, \.availability] == .active,
       hasFollower(standby, of: name, on: primary, situation) == true
     {
       return .switching(from: primary, to: secondary)
@@ -194,7 +194,7 @@ extension Controllers {
     guard let seen = situation.database(name, on: node) else { return false }
     if case .standby = seen.server { return true }
     guard seen.isRecovering else { return false }
-    return timers.hasHeld("secondary of \(name) starting", for: settings.databaseStartWithin, &look)
+    return timers.hasHeld(.secondaryStarting(database: name), for: settings.databaseStartWithin, &look)
   }
 
   /// Whether a node is there beyond doubt. What fell silent together with the primary must not be promoted: that
@@ -224,7 +224,7 @@ extension Controllers {
     // One that is drained was switched off, unless it only lost its connection for a moment.
     let secondary = database.members.last.flatMap { situation.state.nodes[$0] }
     let wait = secondary?.availability == .drained ? min(patience, .seconds(1)) : patience
-    guard timers.hasHeld("secondary of \(name) missing", for: wait, &look) else { return nil }
+    guard timers.hasHeld(.secondaryMissing(database: name), for: wait, &look) else { return nil }
     return .solo(primary: primary)
   }
 
@@ -252,7 +252,7 @@ extension Controllers {
     {
       return .stopped(from: from, to: to, at: position)
     }
-    if timers.hasHeld("switchover of \(name)", for: settings.switchoverWithin, &look) {
+    if timers.hasHeld(.switching(database: name), for: settings.switchoverWithin, &look) {
       return .sync(primary: from, secondary: to)
     }
     return nil
@@ -269,7 +269,7 @@ extension Controllers {
       return .promoting(primary: to, from: from)
     }
     // One that is lost takes nothing over.
-    let isOver = timers.hasHeld("switchover of \(name) stopped", for: settings.switchoverWithin, &look)
+    let isOver = timers.hasHeld(.stoppedForSwitchover(database: name), for: settings.switchoverWithin, &look)
     guard isOver || situation.silence(of: to) >= settings.nodeLostAfter else { return nil }
     // Back to the old primary, unless that is lost: the secondary lacks only what nobody was told of.
     let mayGoOnAlone = database.specification.relaxAfter != nil

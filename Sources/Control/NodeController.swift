@@ -6,7 +6,7 @@ extension Controllers {
   /// which are lost.
   mutating func decideNodes(_ situation: Situation, _ look: inout Look) {
     for (name, report) in situation.reports
-    where situation.state.nodes[name]?.description != report.description {
+    where situation.state.nodes[name, { $0.description == report.description }] != true {
       // A report from before a loss says nothing about now, also when this manager has only just begun to listen.
       guard situation.silence(of: name) < settings.nodeLostAfter, situation.hasHeard(name) else { continue }
       if let complaint = situation.state.complaint(of: report.description) {
@@ -18,12 +18,12 @@ extension Controllers {
     for (name, node) in situation.state.nodes {
       let silence = situation.silence(of: name)
       let health: Node.Health = silence < settings.nodeLostAfter ? .ready : .lost
-      if health == .ready, situation.reports[name] == nil { continue }
+      if health == .ready, !situation.reports.has(name) { continue }
       // A manager that has only just begun to listen takes nobody for lost, and nobody lost for found.
       if node.health == .lost, health == .ready, !situation.hasHeard(name) { continue }
       // Since when it takes tasks: a zone that comes and goes gets no tasks moved to it.
-      if node.takesTasks, situation.reports[name]?.lacksEngine != true {
-        _ = timers.duration(of: Self.takingTasks(name))
+      if node.takesTasks, situation.reports[name, \.lacksEngine] != true {
+        _ = timers.duration(of: .takesTasks(node: name))
       }
       if node.health != health {
         look.propose(.health(node: name, health))
@@ -36,6 +36,4 @@ extension Controllers {
       }
     }
   }
-  /// The timer of a node that can have tasks.
-  static func takingTasks(_ node: String) -> String { "node \(node) takes tasks" }
 }

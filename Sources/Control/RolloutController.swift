@@ -12,7 +12,7 @@ extension ServicePlan {
     }
     // What waits for a lost node, or for room, holds up nothing; what is about to start elsewhere does.
     let present = places.filter { place in
-      !place.tasks.allSatisfy { [.lost, .leaving].contains($0.standing) }
+      !place.tasks.allSatisfy { $0.standing == .lost || $0.standing == .leaving }
         || add.contains { $0.slot == place.slot }
     }
     let updated = present.count { place in
@@ -41,14 +41,14 @@ extension ServicePlan {
     if updated == present.count, isQuiet, places.count >= situation.state.wantedTasks(of: service) {
       // Watch the last ones for a while before the update counts as a success.
       if timers.hasHeld(
-        "rollout of \(name) to \(rollout.to) complete", for: places.isEmpty ? .zero : policy.monitor, &look)
+        .rolloutComplete(name, to: rollout.to), for: places.isEmpty ? .zero : policy.monitor, &look)
       {
         report(.completed)
       }
       return
     }
     let patience = settings.progressWithin + policy.delay
-    if timers.hasHeld("rollout of \(name) to \(rollout.to) at \(updated)", for: patience, &look),
+    if timers.hasHeld(.rolloutStands(name, to: rollout.to, updated: updated), for: patience, &look),
       giveUp(rollout, because: "no progress for \(patience.milliseconds / 1_000) s")
     {
       return
@@ -77,7 +77,9 @@ extension ServicePlan {
     let limit = policy.parallelism == 0 || planted(.rolloutAllAtOnce) ? Int.max : policy.parallelism
     for place in idle { guard replace(place, &look) else { return } }
     guard !serving.isEmpty, inProgress < limit else { return }
-    if updated > 0, !timers.hasHeld("update of \(name) after \(updated)", for: policy.delay, &look) { return }
+    if updated > 0, !timers.hasHeld(.rolloutMayGoOn(name, updated: updated), for: policy.delay, &look) {
+      return
+    }
     for place in prepared(serving, besides: missing + idle.count, atMost: limit - inProgress, &look) {
       guard replace(place, &look) else { return }
     }
@@ -128,7 +130,7 @@ extension ServicePlan {
     guard let image = awaitedImage else { return nil }
     if mayMove || situation.state.wantedTasks(of: service) == 1 {
       // At every look: a task whose predecessor takes long to end would find its place there after all.
-      for (node, _) in situation.reports where report(of: image, on: node)?.failure != nil { avoid(node) }
+      for node in situation.reports.keys where report(of: image, on: node)?.failure != nil { avoid(node) }
     }
     var seen: Set<String> = []
     for place in places where place.tasks[0].standing == .outdated {
@@ -152,8 +154,10 @@ extension ServicePlan {
 
   /// What a node has said of the new image since it knows of it.
   private func report(of image: String, on node: String) -> ImageReport? {
-    guard let report = situation.reports[node], report.appliedIndex >= service.revision else { return nil }
-    return report.images.first { $0.image == image }
+    guard let applied = situation.reports[node, \.appliedIndex], applied >= service.revision else {
+      return nil
+    }
+    return situation.reports[node, \.images]?.first { $0.image == image }
   }
 
   /// Lets the new revision into a place; says whether there was room for it.

@@ -8,7 +8,7 @@ struct Setbacks: Hashable, Sendable {
   private static func key(_ node: String, _ service: ServiceName) -> String { "\(service) on \(node)" }
 
   func contains(_ node: String, for service: ServiceName) -> Bool {
-    ends[Self.key(node, service)] != nil
+    !ends.isEmpty && ends.has(Self.key(node, service))
   }
 
   mutating func add(_ node: String, for service: ServiceName, until end: Instant) {
@@ -34,7 +34,7 @@ struct Scheduler {
     self.settings = settings
     self.setbacks = setbacks
     self.setbacks.forget(at: situation.now)
-    placed = situation.state.tasks.values.filter { !$0.isDone }.map { ($0.service, $0.node) }
+    placed = situation.state.tasks.values.compactMap { $0.isDone ? nil : ($0.service, $0.node) }
   }
 
   /// Whether a service's tasks go to the node only if there is no other.
@@ -66,7 +66,7 @@ struct Scheduler {
         fitting.append(node)
       }
     }
-    guard let best = fitting.min(by: { rank($0, name, service) < rank($1, name, service) }) else {
+    guard let best = fitting.map({ rank($0, name, service) }).min() else {
       return .failure(Unplaceable(service: name, reasons: reasons))
     }
     placed.append((name, best.name))
@@ -77,7 +77,7 @@ struct Scheduler {
   func obstacle(for name: ServiceName, _ service: ServiceState, on node: Node) -> String? {
     if node.health == .lost || situation.silence(of: node.name) >= settings.nodeLostAfter { return "is lost" }
     if node.availability == .drained { return "is drained" }
-    if situation.reports[node.name]?.lacksEngine == true { return "has no container engine that answers" }
+    if situation.reports[node.name, \.lacksEngine] == true { return "has no container engine that answers" }
     // Not lost yet, but a bad place for something new.
     if situation.silence(of: node.name) >= settings.nodeLostAfter.half { return "does not answer" }
     let placement = service.specification.placement

@@ -121,7 +121,7 @@ extension ServicePlan {
       guard !task.isDone, case .ended(succeeded, _)? = situation.phase(of: task), !isSilent(task.node) else {
         return false
       }
-      return timers.hasHeld("done \(task.id)", for: settings.doneAfter, &look)
+      return timers.hasHeld(.done(task.id), for: settings.doneAfter, &look)
     }.map(\.id)
   }
 }
@@ -133,10 +133,10 @@ extension ServicePlan {
     for place in places {
       guard let newest = place.tasks.last else { continue }
       // A while in which its node was lost counts: a reboot is no failure of a task that had run for months.
-      if !newest.standing.isFailed { _ = timers.duration(of: "well \(newest.task.id)") }
+      if !newest.standing.isFailed { _ = timers.duration(of: .well(newest.task.id)) }
       // …but not one of a task that had failed by then.
       if newest.standing == .lost, hadFailed(newest.task) {
-        _ = timers.duration(of: "failed \(newest.task.id)")
+        _ = timers.duration(of: .failed(newest.task.id))
       }
       if place.tasks.count > 1 {
         settleTakeover(place, newest, &timers, &look)
@@ -284,8 +284,8 @@ extension ServicePlan {
       return
     }
     // How long it was well before it failed: both are asked at every look, so that neither is forgotten.
-    let well = timers.duration(of: "well \(task.id)")
-    let failing = timers.duration(of: "failed \(task.id)")
+    let well = timers.duration(of: .well(task.id))
+    let failing = timers.duration(of: .failed(task.id))
     guard mayRestart(task, &timers, &look) else { return }
     let (window, limit) = (
       service.specification.restart.window, service.specification.restart.maximumAttempts
@@ -299,7 +299,7 @@ extension ServicePlan {
     let isRare = window > .zero && life.nanoseconds >= window.nanoseconds / Int64(max(1, limit))
     // What may have been given up before it led gets one attempt at once, and one more after the window.
     let isTried =
-      !wasSeen && (task.attempt <= limit || timers.hasHeld("failed \(task.id)", for: window, &look))
+      !wasSeen && (task.attempt <= limit || timers.hasHeld(.failed(task.id), for: window, &look))
     let isAtLimit = limit > 0 && task.attempt >= limit && !isRare && !isTried
     let failsAgain = task.attempt > 0 && window > .zero && !ranWell && wasSeen
     let isHopeless = (failsAgain || isAtLimit) && service.rollout?.isMoving == true
@@ -331,7 +331,7 @@ extension ServicePlan {
   private func mayMoveAgain(after task: Task, _ timers: inout Timers, _ look: inout Look) -> Bool {
     let pause =
       service.rollout?.isMoving == true ? service.specification.restart.delay : settings.rebalanceAfter
-    return timers.hasHeld("failed \(task.id)", for: pause, &look)
+    return timers.hasHeld(.failed(task.id), for: pause, &look)
   }
 
   /// A crash or a loss of the old revision while the new one is rolled out, or was found bad, is no reason to hurry
@@ -373,7 +373,7 @@ extension ServicePlan {
   /// The first replacement is immediate, further ones wait for the policy's delay.
   private func mayRestart(_ task: Task, _ timers: inout Timers, _ look: inout Look) -> Bool {
     let delay = task.attempt == 0 ? Duration.zero : service.specification.restart.delay
-    return timers.hasHeld("failed \(task.id)", for: delay, &look)
+    return timers.hasHeld(.failed(task.id), for: delay, &look)
   }
 
   /// Counted when it is replaced, so that each failure counts once.
@@ -430,7 +430,7 @@ extension ServicePlan {
   /// The higher, the sooner a place goes.
   private func surplusRank(_ place: Place) -> (Int, Int, Int, Int, Int) {
     func zone(_ place: Place) -> String? {
-      place.tasks.last.flatMap { situation.state.nodes[$0.task.node]?.zone }
+      place.tasks.last.flatMap { situation.state.nodes[$0.task.node, \.zone] }
     }
     let newest = place.tasks.last
     return (
@@ -465,7 +465,7 @@ extension ServicePlan {
       service.rollout?.isMoving != true,
       places.allSatisfy({ $0.tasks.count == 1 && isSettled($0.tasks[0]) })
     else { return }
-    func zone(of node: String) -> String? { situation.state.nodes[node]?.zone }
+    func zone(of node: String) -> String? { situation.state.nodes[node, \.zone] }
     let counts = places.map { place in
       places.count { zone(of: $0.tasks[0].task.node) == zone(of: place.tasks[0].task.node) }
     }
@@ -473,6 +473,7 @@ extension ServicePlan {
       let fullest = places.indices.max(by: { (counts[$0], places[$0].slot) < (counts[$1], places[$1].slot) })
     else { return }
     let task = places[fullest].tasks[0].task
+    guard counts[fullest] >= 2 else { return }
     var trial = scheduler
     trial.release(task)
     guard case .success(let node) = trial.place(name, service), zone(of: node) != zone(of: task.node) else {
@@ -480,7 +481,7 @@ extension ServicePlan {
     }
     let there = places.count { zone(of: $0.tasks[0].task.node) == zone(of: node) }
     guard counts[fullest] - there >= 2 else { return }
-    guard timers.hasHeld(Controllers.takingTasks(node), for: settings.rebalanceAfter, &look) else { return }
+    guard timers.hasHeld(.takesTasks(node: node), for: settings.rebalanceAfter, &look) else { return }
     add.append(
       Assignment(service: name, slot: task.slot, node: node, revision: revision(inPlaceOf: task)))
   }

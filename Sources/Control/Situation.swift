@@ -57,11 +57,11 @@ public struct Situation: Sendable {
   /// How a task is, as its node last said; nil when the node has not spoken of it. What is done stays so.
   func phase(of task: Task) -> TaskReport.Phase? {
     if task.isDone { return .ended(succeeded: !task.hasFailed, message: "") }
-    return reports[task.node]?.tasks.first { $0.task == task.id }?.phase
+    return reports[task.node, \.tasks]?.first { $0.task == task.id }?.phase
   }
 
   func database(_ name: String, on node: String) -> DatabaseObservation? {
-    reports[node]?.databases.first { $0.database == name }
+    reports[node, \.databases]?.first { $0.database == name }
   }
 }
 

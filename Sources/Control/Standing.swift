@@ -52,10 +52,11 @@ extension Situation {
     guard let node = state.nodes[task.node], node.health == .ready, !engineless.contains(task.node) else {
       // A global service has no other place for it to wait for.
       let isLeft =
-        service.specification.mode == .global && state.nodes[task.node]?.availability == .drained
+        service.specification.mode == .global && state.nodes[task.node, \.availability] == .drained
       return isLeft ? .leaving : .lost
     }
-    switch phase(of: task) {
+    let phase = phase(of: task)
+    switch phase {
     case .ended(let succeeded, let message)?:
       let isOver = service.specification.isOver(succeeded: succeeded)
       // An old revision that is over still makes way for the new one.
@@ -72,7 +73,7 @@ extension Situation {
       return .leaving
     }
     if task.revision != service.revision { return .outdated }
-    return .good(serving: phase(of: task) == .serving)
+    return .good(serving: phase == .serving)
   }
 }
 
@@ -109,9 +110,9 @@ extension Situation {
     return reports.contains { node, report in
       (fixed == nil || fixed == node)
         && report.tasks.contains {
-          $0.name.hasPrefix(prefix) && !$0.phase.hasEnded && state.tasks[$0.task] == nil
+          $0.name.hasPrefix(prefix) && !$0.phase.hasEnded && !state.tasks.has($0.task)
         }
-        && state.nodes[node]?.health == .ready
+        && state.nodes[node, \.health] == .ready
     }
   }
 }

@@ -50,6 +50,9 @@ struct Attempts: Sendable {
   /// For operators, a line each.
   var problems: [String] { complaints.map { "\($0): \($1)" } }
 
+  /// Whether anything is remembered to have failed.
+  var hasFailures: Bool { !failures.isEmpty || !complaints.isEmpty }
+
   // MARK: Beginning
 
   /// Takes an action up and returns its number; nil if it has to wait for others.
@@ -67,7 +70,7 @@ struct Attempts: Sendable {
 
   /// When an action may be tried again that failed; nil if nothing holds it back.
   func retryTime(of action: Action) -> Instant? {
-    failures[action.purpose].flatMap { $0.holdsBack(action) ? $0.retryAt : nil }
+    failures.isEmpty ? nil : failures[action.purpose].flatMap { $0.holdsBack(action) ? $0.retryAt : nil }
   }
 
   /// Likewise, whatever the action.
@@ -200,8 +203,8 @@ extension Action {
   static func purpose(ofCache name: String) -> Purpose { Purpose(thing: .cache(name), word: "purge") }
 
   /// Whether it need not wait for the action under way: a database's step of a later epoch ends an earlier one.
-  fileprivate func supersedes(_ other: Action?) -> Bool {
-    guard case .database(let new) = self, case .database(let old)? = other else { return false }
+  fileprivate func supersedes(_ other: @autoclosure () -> Action?) -> Bool {
+    guard case .database(let new) = self, case .database(let old)? = other() else { return false }
     return new.epoch > old.epoch
   }
 }

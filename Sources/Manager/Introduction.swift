@@ -47,7 +47,9 @@ extension Manager {
 
   /// When there is somebody to introduce oneself to.
   var nextIntroduction: Instant {
-    guard ownEntry != nil, let silent = others.map({ heard[$0.name] ?? .origin }).min() else { return .never }
+    guard state.managers.joined.has(configuration.id), ownEntry != nil else { return .never }
+    var silent = Instant.never
+    for peer in others { silent = min(silent, heard[peer.name] ?? .origin) }
     return max(acquaintances.nextIntroduction, silent + configuration.control.nodeLostAfter)
   }
 

@@ -137,7 +137,7 @@ extension Manager {
   }
 
   mutating func speakUp(at now: Instant, into effects: inout [Effect]) {
-    guard lacksWords, now >= acquaintances.nextWord else { return }
+    guard now >= acquaintances.nextWord, lacksWords else { return }
     // One that was given up has to know before it elects a leader with others of its kind.
     let isUrgent = acquaintances.refusal == nil && (!raft.isAdmitted || others.contains { isGivenUp($0.id) })
     acquaintances.nextWord = now + (isUrgent ? Self.urgentInterval : Self.idleInterval)

@@ -78,9 +78,7 @@ extension Manager {
 
   /// The lower, the better a place for the leader.
   private func rank(_ node: String) -> Int {
-    guard let known = state.nodes[node] else { return 1 }
-    if known.availability == .drained { return 2 }
-    return known.description.onlyDecides ? 0 : 1
+    state.nodes[node, { $0.availability == .drained ? 2 : $0.description.onlyDecides ? 0 : 1 }] ?? 1
   }
 }
 

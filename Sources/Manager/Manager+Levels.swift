@@ -42,6 +42,11 @@ extension Manager {
 
   /// Which managers keep the cluster at its level while others would understand more; nil when none does.
   func levelProblem(at now: Instant) -> String? {
+    let present = state.featureLevel
+    guard configuration.featureLevel > present || self.levels.values.contains(where: { $0.level > present })
+    else {
+      return nil
+    }
     let levels = raft.membership.members.map { (id: $0, level: understood(by: $0, at: now)) }
     guard let newest = levels.compactMap(\.level).max(), newest > state.featureLevel else { return nil }
     func names(_ isMeant: (FeatureLevel?) -> Bool) -> String {

@@ -85,8 +85,8 @@ extension Manager {
     membershipProblem = nil
     let gone = state.managers.removed
     // Asked after each step of the leader, and hardly ever is there anything to do.
-    guard !gone.isEmpty || state.managers.change != nil else { return }
     let membership = raft.membership
+    guard gone.contains(where: membership.isMember) || state.managers.change != nil else { return }
     let wanted = Membership(
       voters: membership.voters.filter { !gone.contains($0) },
       learners: membership.learners.filter { !gone.contains($0) })

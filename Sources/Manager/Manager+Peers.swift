@@ -77,7 +77,7 @@ extension Manager {
   private mutating func take(_ report: Report, from sender: Peer, at now: Instant) {
     guard report.description.name == sender.name else { return }
     // Another process may run another program: it says itself what that understands, behind its first report.
-    if reports[sender.name]?.process != report.process { levels[sender.id] = nil }
+    if reports[sender.name, \.process] != report.process { levels[sender.id] = nil }
     if let known = reports[sender.name] {
       // A delayed report of the same process is older news; a smaller number after a restart is not.
       let isOlder = report.sequence <= known.sequence && report.process == known.process
@@ -102,9 +102,9 @@ extension Manager {
   func freshReports(at now: Instant) -> [Report] {
     let control = configuration.control
     let limit = planted(.deadNodeCounts) ? control.nodeLostAfter : control.nodeHeardWithin
-    return reports.compactMap { name, report in
+    return reports.keys.compactMap { name in
       guard name != configuration.node.name, let last = heard[name], now - last < limit else { return nil }
-      return report
+      return reports[name]
     }
   }
 

@@ -36,7 +36,7 @@ extension Manager {
   /// The log does not know who holds what; the nodes' reports do.
   private func refusal(ofTakingOver name: String, on node: String) -> String? {
     guard let database = state.databases[name] else { return nil }
-    let seen = reports[node]?.databases.first { $0.database == name }
+    let seen = reports[node, \.databases]?.first { $0.database == name }
     if case .present(let identifier, _, _, _)? = seen?.data, identifier == database.systemIdentifier {
       return nil
     }
@@ -136,9 +136,8 @@ extension Manager {
 
   /// Tells clients whose time is up that there is no majority; readers are told by `serveBarriers`.
   mutating func endLongWaits(at now: Instant, into effects: inout [Effect]) {
-    for token in requests.expired(at: now) + purges.expired(at: now) {
-      effects.append(.answer(token, .noQuorum))
-    }
+    for token in requests.expired(at: now) { effects.append(.answer(token, .noQuorum)) }
+    for token in purges.expired(at: now) { effects.append(.answer(token, .noQuorum)) }
   }
 
   /// Sends what is due to the leader, and asks for what readers need.

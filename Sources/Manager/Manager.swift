@@ -163,7 +163,8 @@ public struct Manager: Sendable {
     if acquaintances.refusal != nil { return nextWord }
     var deadline = min(raft.nextDeadline, nextReport)
     deadline = min(
-      deadline, requests.nextDeadline(hasLeader: raft.leader != nil), barriers.map(\.deadline).min() ?? .never
+      deadline, requests.nextDeadline(hasLeader: raft.leader != nil),
+      barriers.lazy.map(\.deadline).min() ?? .never
     )
     deadline = min(deadline, reconciler.nextLook, reconciler.nextCacheLook)
     deadline = min(deadline, purges.nextDeadline(isUnderWay: requests.purgeEntry != nil))

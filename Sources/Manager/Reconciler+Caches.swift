@@ -63,7 +63,7 @@ extension Reconciler {
   /// Keeps account of how fresh the node's caches are, by this machine's clock alone. Only in touch with the cluster is
   /// that known.
   mutating func reckonCaches(with queue: PurgeQueue, at now: Instant) {
-    for name in cacheMemories.keys { cacheMemories.update(name) { $0.reckon(with: queue.last, at: now) } }
+    cacheMemories.updateAll { $0.reckon(with: queue.last, at: now) }
   }
 
   /// Brings every cache of the node further, each at its own pace: one that does not answer holds up no other.
@@ -81,12 +81,12 @@ extension Reconciler {
       guard let step = nextStep(of: cache, state.purges, at: now) else { continue }
       wanted.append(.cache(CacheAction(cache: cache.name, step)))
     }
-    forgetCaches(besides: Set(caches.map(\.name)))
+    forgetCaches(besides: caches.map(\.name))
   }
 
   /// What is not in the log, or no longer, has no position. It may be seen before it is in the log, so what was seen
   /// is kept for as long as it is there.
-  private mutating func forgetCaches(besides names: Set<String>) {
+  private mutating func forgetCaches(besides names: [String]) {
     guard cacheMemories.keys.contains(where: { !names.contains($0) }) else { return }
     cacheMemories.removeAll { name, memory in
       !names.contains(name) && memory.observation?.isReachable != true
@@ -192,6 +192,7 @@ extension Reconciler {
 extension [Purge] {
   /// Each once, in the order of their first places: within one action the order does not matter.
   fileprivate var folded: [Purge] {
+    guard count > 1 else { return self }
     var known = Set<Purge>(minimumCapacity: count)
     return filter { known.insert($0).inserted }
   }

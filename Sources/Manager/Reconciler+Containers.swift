@@ -17,15 +17,14 @@ extension Reconciler {
     let tasks = state.tasks(on: node)
     images.removeAll { _, seen in now - seen >= Self.imagesStayFor }
     for task in tasks {
-      guard let service = state.services[task.service], let template = service.template(of: task.revision)
-      else {
+      guard let template = state.services[task.service, { $0.template(of: task.revision) }] ?? nil else {
         continue
       }
       gracePeriods[task.id] = template.stopGracePeriod
-      let container = containers.first { $0.task == task.id }
-      if container != nil { images[template.image] = now }
+      let condition = containers.firstIndex { $0.task == task.id }.map { containers[$0].condition }
+      if condition != nil { images[template.image] = now }
       // A container that ended stays until the leader has decided what takes its place. What is done needs none.
-      guard container == nil || container?.condition == .created, launchFailures[task.id] == nil,
+      guard condition == nil || condition == .created, launchFailures[task.id] == nil,
         !task.isDone
       else {
         continue
@@ -49,7 +48,7 @@ extension Reconciler {
       wanted.append(
         .removeTask(container.task, containerName: container.name, stopGracePeriod: grace))
     }
-    let known = Set(tasks.map(\.id) + containers.map(\.task))
+    let known = tasks.map(\.id) + containers.map(\.task)
     forgetTasks(
       where: { !known.contains($0) },
       containers: tasks.map(\.containerName) + containers.map(\.name))
@@ -97,14 +96,15 @@ extension Reconciler {
       reports.append(
         TaskReport(task: task.id, name: task.containerName, phase: phase(of: task, container, state)))
     }
-    for container in containers ?? [] where state.tasks[container.task] == nil {
+    for container in containers ?? [] where !state.tasks.has(container.task) {
       // Behind a load balancer that does not answer nobody may count on it.
       let serves = servesOn(container, state) && !isUnavailable("balancer")
       let phase: TaskReport.Phase =
         serves ? .serving : container.hasExited ? .ended(succeeded: false, message: "") : .starting
       reports.append(TaskReport(task: container.task, name: container.name, phase: phase))
     }
-    return reports.sorted { $0.task < $1.task }
+    reports.sort { $0.task < $1.task }
+    return reports
   }
 
   private func phase(of task: Task, _ container: ContainerObservation?, _ state: State) -> TaskReport.Phase {
@@ -133,9 +133,10 @@ extension Reconciler {
 
   /// Whether traffic reaches the task: every server that stands for it in the load balancer is up.
   private func isServing(_ task: Task, _ state: State) -> Bool {
-    guard state.nodes[node]?.description.runsBalancer == true, let service = state.services[task.service]
+    guard state.nodes[node, \.description.runsBalancer] == true,
+      let ports = state.services[task.service, { $0.balancedPorts(of: task.revision) }]
     else { return true }
-    return service.balancedPorts(of: task.revision).allSatisfy { port in
+    return ports.allSatisfy { port in
       balancer?.serving.contains(Balancing.serverName(task.id, port)) == true
     }
   }
@@ -145,8 +146,8 @@ extension Reconciler {
 
 extension Reconciler {
   mutating func balance(_ state: State, with needed: Leftovers, _ wanted: inout [Action]) {
-    guard let description = state.nodes[node]?.description, description.runsBalancer,
-      containers != nil || !description.runsContainers
+    guard state.nodes[node, \.description.runsBalancer] == true,
+      containers != nil || state.nodes[node, \.description.runsContainers] == false
     else { return }
     let desired = Balancing(frontends: frontends(state, needed))
     let action = Action.balance(desired)
@@ -155,8 +156,8 @@ extension Reconciler {
 
   private func frontends(_ state: State, _ needed: Leftovers) -> [Balancing.Frontend] {
     var frontends: [Balancing.Frontend] = []
-    for (name, service) in state.services {
-      for port in service.specification.template.ports where port.mode == .balanced {
+    for name in state.services.keys {
+      for port in state.services[name, \.specification.template.ports] ?? [] where port.mode == .balanced {
         frontends.append(
           Balancing.Frontend(
             name: "\(name.stack)_\(name.service)_\(port.published)", port: port.published,
@@ -168,22 +169,25 @@ extension Reconciler {
   }
 
   private func balancersElsewhere(_ state: State, port: Int) -> [Balancing.Server] {
-    state.nodes.values.filter { $0.description.runsBalancer && $0.description.name != node }
-      .map { Balancing.Server(name: $0.description.name, address: $0.description.address, port: port) }
+    state.nodes.values.compactMap { other in
+      guard other.description.runsBalancer, other.name != node else { return nil }
+      return Balancing.Server(name: other.name, address: other.description.address, port: port)
+    }
   }
 
   /// The node's own containers of a service that are well, by age; of old revisions too, by the port they have.
   private func servers(
     of name: ServiceName, at published: Port, besides leftovers: [ContainerObservation], _ state: State
   ) -> [Balancing.Server] {
-    (containers ?? []).filter(\.isWell).compactMap { container in
+    (containers ?? []).compactMap { container in
+      guard container.isWell else { return nil }
       guard let task = state.tasks[container.task] else {
         let isKept = leftovers.contains(container) && hasTraffic(container.task, published)
         return isKept ? container.server(for: published) : nil
       }
       guard task.node == node, task.service == name,
-        let template = state.services[name]?.template(of: task.revision),
-        let port = template.ports.first(where: { $0.published == published.published })
+        let ports = state.services[name, { $0.ports(of: task.revision) }],
+        let port = ports.first(where: { $0.published == published.published })
       else { return nil }
       return container.server(for: port)
     }
@@ -229,6 +233,7 @@ extension Balancing {
   static func serverName(_ task: TaskID, _ port: Port) -> String { "\(task)_\(port.target)" }
 
   func contains(_ task: TaskID) -> Bool {
-    frontends.contains { $0.servers.contains { $0.name.hasPrefix("\(task)_") } }
+    let prefix = "\(task)_"
+    return frontends.contains { $0.servers.contains { $0.name.hasPrefix(prefix) } }
   }
 }

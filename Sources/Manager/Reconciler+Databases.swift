@@ -73,7 +73,7 @@ extension Reconciler {
   ) {
     let name = database.specification.name
     guard let seen = databases[name], seen.server != .busy || isToTakeOver(database, seen),
-      state.nodes[node]?.description.runsDatabases == true
+      state.nodes[node, \.description.runsDatabases] == true
     else { return }
     var memory = databaseMemories[name] ?? DatabaseMemory()
     if memory.epoch != database.epoch {
@@ -116,7 +116,7 @@ extension Reconciler {
   private func next(
     for database: Database, _ seen: DatabaseObservation, _ memory: inout DatabaseMemory, _ state: State
   ) -> DatabaseAction.Step? {
-    if planted(.drainStopsPrimary), state.nodes[node]?.availability == .drained, seen.server != .stopped {
+    if planted(.drainStopsPrimary), state.nodes[node, \.availability] == .drained, seen.server != .stopped {
       return .stop
     }
     switch database.mode {

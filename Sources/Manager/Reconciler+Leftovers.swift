@@ -23,7 +23,7 @@ extension Reconciler {
     guard let containers = containers ?? lastContainers else { return }
     let isFirstLook = !hasSeenContainers
     hasSeenContainers = true
-    for container in containers where state.tasks[container.task] == nil && leftovers[container.task] == nil {
+    for container in containers where !state.tasks.has(container.task) && leftovers[container.task] == nil {
       leftovers[container.task] = wasAway || isFirstLook ? .stranded(since: now) : .givenUp
     }
     leftovers.removeAll { task, _ in !containers.contains { $0.task == task } }
@@ -40,7 +40,7 @@ extension Reconciler {
   /// Whether stranded containers have to wait until the load balancer tells which of them it has, or that it is away:
   /// its driver looks at it from the start.
   func awaitsBalancer(_ state: State, at now: Instant) -> Bool {
-    guard state.nodes[node]?.description.runsBalancer == true, balancing == nil, balancer == nil,
+    guard state.nodes[node, \.description.runsBalancer] == true, balancing == nil, balancer == nil,
       !isUnavailable("balancer")
     else { return false }
     return leftovers.values.contains { leftover in
@@ -61,7 +61,7 @@ extension Reconciler {
     }
     let own = taskReports(state)
     let reports = own + others.flatMap(\.tasks)
-    let here = own.filter { state.tasks[$0.task] == nil && $0.phase == .serving }
+    let here = own.filter { !state.tasks.has($0.task) && $0.phase == .serving }
     let elsewhere = strandedElsewhere(state, others, isCatchingUp: isCatchingUp)
     for (name, service) in state.services {
       let working = reports.compactMap { report in
@@ -108,7 +108,7 @@ extension Reconciler {
     var stranded: [TaskReport] = []
     var known = SortedMap<TaskID, Index>()
     for report in others {
-      for task in report.tasks where state.tasks[task.task] == nil {
+      for task in report.tasks where !state.tasks.has(task.task) {
         let since = unwantedElsewhere[task.task] ?? state.appliedIndex
         known[task.task] = since
         if task.phase == .serving, report.appliedIndex >= since || planted(.tasksTakenForStranded) {
@@ -188,7 +188,8 @@ extension ContainerObservation {
 extension ServiceName {
   /// Whether a container is named after the service, its slot and its task: it was made for one of its tasks.
   func named(_ container: String) -> Bool {
-    let parts = container.split(separator: ".", omittingEmptySubsequences: false)
-    return parts.count > 2 && parts.dropLast(2).joined(separator: ".") == "\(stack)_\(service)"
+    let prefix = "\(stack)_\(service)."
+    return container.hasPrefix(prefix)
+      && container.utf8.dropFirst(prefix.utf8.count).count { $0 == UInt8(ascii: ".") } == 1
   }
 }

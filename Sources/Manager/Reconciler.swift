@@ -157,11 +157,11 @@ struct Reconciler: Sendable {
   }
 
   /// Forgets what belongs to tasks that are gone: their actions never come again.
-  mutating func forgetTasks(where isGone: (TaskID) -> Bool, containers names: [String]) {
+  mutating func forgetTasks(where isGone: (TaskID) -> Bool, containers names: @autoclosure () -> [String]) {
     launchFailures.removeAll { task, _ in isGone(task) }
     gracePeriods.removeAll { task, _ in isGone(task) }
     leavingSince.removeAll { task, _ in isGone(task) }
-    attempts.forgetContainers(besides: names)
+    if attempts.hasFailures { attempts.forgetContainers(besides: names()) }
   }
 
   private mutating func didFail(_ action: Action, _ message: String) {
@@ -212,7 +212,7 @@ struct Reconciler: Sendable {
     }
   }
 
-  func isUnavailable(_ service: String) -> Bool { unavailable[service] != nil }
+  func isUnavailable(_ service: String) -> Bool { unavailable.has(service) }
 
   /// A local service is there; returns whether that is news.
   mutating func sees(_ service: String) -> Bool {

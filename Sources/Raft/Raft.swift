@@ -150,6 +150,8 @@ public struct Raft: Hashable, Sendable {
       announced = leadership
       effects.append(.leadership(leadership))
     }
+    guard !output.isEmpty else { return }
+    if effects.isEmpty { return swap(&effects, &output) }
     effects.append(contentsOf: output)
     output.removeAll(keepingCapacity: true)
   }

@@ -222,7 +222,8 @@ extension WireEncodable {
   /// The value as the bytes of one record.
   @inlinable
   public func encoded() -> [UInt8] {
-    var writer = WireWriter()
+    // Room for most messages: from nothing it would grow four times on the way there.
+    var writer = WireWriter(reserving: 120)
     encode(into: &writer)
     return writer.bytes
   }

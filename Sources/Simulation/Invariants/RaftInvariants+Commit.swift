@@ -37,7 +37,7 @@ extension RaftInvariants {
         .ownTermCommit, "\(node) commits entry \(index) of term \(entry.term) by counting in term \(term)",
         [node], index, term: term)
     }
-    let holds = (known + lost).filter { $0.durable.holds(entry) }.map(\.id)
+    let holds = known.holders(of: entry) + lost.holders(of: entry)
     if !known[slot].membershipsOfStep.contains(where: { $0.isQuorum(holds) }) {
       fail(
         .durableQuorum,
@@ -52,11 +52,18 @@ extension RaftInvariants {
   }
 }
 
+extension [RaftInvariants.Known] {
+  /// Those that have the entry on disk.
+  fileprivate func holders(of entry: Position) -> [NodeID] {
+    indices.compactMap { self[$0].durable.holds(entry) ? self[$0].id : nil }
+  }
+}
+
 extension RaftInvariants.Known {
   /// Those in force during the step that has ended: what was committed at its beginning by one may have let the
   /// leader begin the next.
   fileprivate var membershipsOfStep: [Membership] {
-    let first = newMemberships.first ?? .max
+    guard let first = newMemberships.first else { return [submitted.membership] }
     let before = submitted.memberships.last { $0.index < first }
     let since = submitted.memberships.filter { $0.index >= first }
     return ([before].compactMap(\.self) + since).map(\.membership)
@@ -67,6 +74,6 @@ extension Membership {
   /// Whether these nodes are a majority of the voters and, during a joint change, one of the outgoing voters.
   /// The checker counts for itself: Raft's own counting may be what is wrong.
   func isQuorum(_ nodes: [NodeID]) -> Bool {
-    [voters, outgoing].allSatisfy { $0.isEmpty || 2 * $0.filter(nodes.contains).count > $0.count }
+    [voters, outgoing].allSatisfy { $0.isEmpty || 2 * $0.count(where: nodes.contains) > $0.count }
   }
 }

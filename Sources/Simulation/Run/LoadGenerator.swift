@@ -35,7 +35,7 @@ struct LoadGenerator: Sendable {
 
   /// When the next request is due.
   var next: Instant {
-    let next = clients.map(\.next).min() ?? .never
+    let next = clients.lazy.map(\.next).min() ?? .never
     return next < end ? next : .never
   }
 

@@ -283,20 +283,17 @@ extension World {
     step(index, .observed(observation))
   }
 
-  /// The names of the servers that take traffic at a machine's load balancer.
+  /// The names of the servers that take traffic at a machine's load balancer: those whose container runs, on any machine
+  /// that has power. A server is named after its task (`Balancing.serverName`).
   func serving(at index: Int) -> [String] {
-    machines[index].balancer.balancing.frontends.flatMap(\.servers).map(\.name).filter(isThereServer)
-  }
-
-  /// Whether the container that a load balancer's server stands for runs, on any machine that has power. Such a server
-  /// is named after its task (`Balancing.serverName`).
-  private func isThereServer(_ name: String) -> Bool {
-    machines.indices.contains { index in
-      machines[index].isOn
-        && machines[index].containers.running.contains {
-          $0.condition == .running && name.hasPrefix("\($0.task)_")
-        }
+    var prefixes: [String] = []
+    for machine in machines.indices where machines[machine].isOn {
+      for container in machines[machine].containers.running where container.condition == .running {
+        prefixes.append("\(container.task)_")
+      }
     }
+    let names = machines[index].balancer.balancing.frontends.flatMap(\.servers).map(\.name)
+    return names.filter { name in prefixes.contains { name.hasPrefix($0) } }
   }
 }
 

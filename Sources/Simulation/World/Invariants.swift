@@ -86,7 +86,10 @@ struct Invariants: Sendable {
   }
 
   private mutating func checkReports(_ machine: Int, _ manager: Manager) {
-    for (name, report) in manager.reports {
+    for name in manager.reports.keys {
+      guard let report = manager.reports[name, { (process: $0.process, sequence: $0.sequence) }] else {
+        continue
+      }
       let known = reports[machine][name]
       if let known, known.process == report.process, report.sequence <= known.sequence {
         guard report.sequence < known.sequence else { continue }
@@ -111,8 +114,9 @@ struct Invariants: Sendable {
   }
 
   private mutating func note(_ state: State, at now: Instant) {
-    guard let service = state.services[ExampleStack.web] else { return }
-    let count = state.wantedTasks(of: service) - service.replaceable
+    guard let count = state.services[ExampleStack.web, { state.wantedTasks(of: $0) - $0.replaceable }] else {
+      return
+    }
     if required.last?.count != count { required.append((count, now)) }
   }
 

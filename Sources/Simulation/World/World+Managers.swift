@@ -73,7 +73,7 @@ extension World {
   }
 
   mutating func step(_ index: Int, _ input: Manager.Input) {
-    guard violation == nil, machines[index].process != nil else { return }
+    guard isSound, machines[index].process != nil else { return }
     if machines[index].isPaused {
       machines[index].mailbox.append(input)
       return

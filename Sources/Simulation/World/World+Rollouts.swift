@@ -14,7 +14,7 @@ extension World {
   /// given up before its leader could hear of it. While something that befell the containers has not been made good, there
   /// may be fewer than wanted whatever anyone does.
   mutating func checkMinimum(_ action: Action, on index: Int) {
-    guard now - disturbedAt > Self.recovery, let state = newestState else { return }
+    guard action.mayTakeTraffic, now - disturbedAt > Self.recovery, let state = newestState else { return }
     let machine = machines[index]
     // An order waits for the one before it.
     let delay = Self.recovery + (machine.balancer.isSlow ? BalancerModel.slowness : .zero)
@@ -55,6 +55,15 @@ extension World {
         .rolloutKeepsMinimum,
         "\(machine.name) takes \(taken.count) away that serve, and only \(left) are left of the \(required) required"
       )
+    }
+  }
+}
+
+extension Action {
+  fileprivate var mayTakeTraffic: Bool {
+    switch self {
+    case .balance, .removeTask: true
+    case .runTask, .fetchImage, .database, .cache: false
     }
   }
 }

@@ -19,6 +19,8 @@ public struct World: Sendable {
   public internal(set) var calls: [UInt64: Call] = [:]
   /// The first rule that was broken.
   public private(set) var violation: Violation?
+  /// Asked after every event; `violation == nil` would copy it.
+  var isSound: Bool { if case .none = violation { true } else { false } }
   /// A number over everything that happened, in order: equal in two runs of one seed.
   public private(set) var traceHash: UInt64 = 0
   /// Events so far.
@@ -213,7 +215,7 @@ public struct World: Sendable {
   }
 
   /// Whether time may pass: no rule is broken, and nobody wants the world to stand still.
-  var isGoingOn: Bool { violation == nil && now < standsStillAt }
+  var isGoingOn: Bool { isSound && now < standsStillAt }
 
   /// The next event.
   private mutating func advance() {
@@ -287,7 +289,7 @@ public struct World: Sendable {
 
   mutating func violate(_ broken: Violation) {
     let counts = watched.isEmpty || watched.contains(broken.invariant) || broken.invariant == .convergence
-    guard violation == nil, counts else { return }
+    guard isSound, counts else { return }
     violation = broken
     chronicle?.note(now, nil, .violation(broken.description))
   }

@@ -1,0 +1,66 @@
+import Cluster
+import Raft
+
+/// What has to be so for a while before the controllers act on it.
+enum Condition: Hashable, Comparable, Sendable {
+  case engineAway(node: String)
+  case takesTasks(node: String)
+
+  case well(TaskID)
+  case notServing(TaskID)
+  case failed(TaskID)
+  case done(TaskID)
+
+  /// So many places are updated, and no more.
+  case rolloutStands(ServiceName, to: UInt64, updated: Int)
+  /// The next places could be updated.
+  case rolloutMayGoOn(ServiceName, updated: Int)
+  case rolloutComplete(ServiceName, to: UInt64)
+
+  case primaryDown(database: String)
+  case secondaryStarting(database: String)
+  case secondaryMissing(database: String)
+  case switching(database: String)
+  case stoppedForSwitchover(database: String)
+
+  case cachesMoved
+}
+
+/// Since when conditions have held. One that is not asked about in a whole look is forgotten: it has ended.
+struct Timers: Hashable, Sendable {
+  private struct Timer: Hashable, Sendable {
+    let since: Instant
+    /// In the present look.
+    var wasAsked = true
+  }
+
+  private var timers = SortedMap<Condition, Timer>()
+  private var now = Instant.origin
+
+  mutating func begin(at instant: Instant) {
+    now = instant
+    timers.updateAll { $0.wasAsked = false }
+  }
+
+  /// For how long the condition has held, look after look; zero the first time.
+  mutating func duration(of condition: Condition) -> Duration {
+    var since: Instant?
+    timers.update(condition) { timer in
+      timer.wasAsked = true
+      since = timer.since
+    }
+    if let since { return now - since }
+    timers[condition] = Timer(since: now)
+    return .zero
+  }
+
+  /// Whether the condition has held for so long; if not, the look is repeated when it will have.
+  mutating func hasHeld(_ condition: Condition, for duration: Duration, _ look: inout Look) -> Bool {
+    let held = self.duration(of: condition)
+    guard held < duration else { return true }
+    look.wait(until: now + Duration(nanoseconds: duration.nanoseconds - held.nanoseconds))
+    return false
+  }
+
+  mutating func forgetUnused() { timers.removeAll { _, timer in !timer.wasAsked } }
+}
