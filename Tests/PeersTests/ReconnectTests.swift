@@ -53,7 +53,10 @@ struct ReconnectTests {
     limits.frameBytes = 1 << 20
     limits.queuedBytes = 2 << 20
     let member = Peers.Member(node: NodeID(2), name: "zone-2", host: "127.0.0.1", port: stuck.port)
-    let one = try await TestManager.start(1, members: [member], limits: limits)
+    // Each new connection would have empty buffers again.
+    var timings = TestManager.patient
+    timings.silence = .seconds(300)
+    let one = try await TestManager.start(1, members: [member], limits: limits, timings: timings)
     try await TestManager.stopping([one]) {
       try await eventually("it is connected") { one.peers.status().first?.connection != nil }
       let frame = [UInt8](repeating: 1, count: 256 << 10)
@@ -65,6 +68,7 @@ struct ReconnectTests {
       }
       // The kernel's and TLS's buffers take some; they do not grow with what is sent.
       #expect((one.peers.status().first?.sent.bytes ?? 0) < 32 << 20)
+      #expect(!one.recorder.events.contains(.disconnected(NodeID(2))))
     }
     try await stuck.close()
   }

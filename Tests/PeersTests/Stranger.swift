@@ -86,6 +86,8 @@ struct Impostor: Sendable {
       certificateChain: try credentials.chain, privateKey: try credentials.key)
     let tls = try NIOSSLContext(configuration: configuration)
     let channel = try await ServerBootstrap(group: MultiThreadedEventLoopGroup.singleton)
+      // Left to itself the kernel lets it grow to tens of megabytes (`tcp_rmem`).
+      .serverChannelOption(.socketOption(.so_rcvbuf), value: 64 << 10)
       .childChannelInitializer { channel in
         channel.eventLoop.makeCompletedFuture {
           try channel.pipeline.syncOperations.addHandlers(
@@ -128,12 +130,13 @@ private final class Collector: ChannelInboundHandler {
 private final class Answerer: ChannelInboundHandler {
   typealias InboundIn = ByteBuffer
   typealias OutboundOut = ByteBuffer
-  private let hello: Hello?
+  /// Nil once it is sent: a second one would end the connection.
+  private var hello: Hello?
 
   init(_ hello: Hello?) { self.hello = hello }
 
   func channelRead(context: ChannelHandlerContext, data: NIOAny) {
-    guard let hello else { return }
+    guard let hello = hello.take() else { return }
     let frame = Frame(kind: .hello, payload: hello.encoded())
     context.writeAndFlush(wrapOutboundOut(frame.encoded()), promise: nil)
     // From here on the socket's buffers fill up.
