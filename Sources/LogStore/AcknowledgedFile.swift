@@ -58,10 +58,9 @@ struct AcknowledgedFile: ~Copyable {
     var checksum = Checksum()
     checksum.addRaw(magic)
     checksum.add(number)
-    return magic + littleEndian(number) + littleEndian(checksum.value)
-  }
-
-  private static func littleEndian(_ number: some FixedWidthInteger) -> [UInt8] {
-    withUnsafeBytes(of: number.littleEndian) { Array($0) }
+    var bytes = magic
+    withUnsafeBytes(of: number.littleEndian) { bytes += $0 }
+    withUnsafeBytes(of: checksum.value.littleEndian) { bytes += $0 }
+    return bytes
   }
 }

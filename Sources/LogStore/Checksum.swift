@@ -25,27 +25,23 @@ package struct Checksum {
   }
 
   /// Adds the bytes alone.
-  package mutating func addRaw(_ bytes: [UInt8]) {
-    bytes.withUnsafeBytes { buffer in
-      let whole = buffer.count & ~7
-      for offset in stride(from: 0, to: whole, by: 8) {
-        step(UInt64(littleEndian: buffer.loadUnaligned(fromByteOffset: offset, as: UInt64.self)))
-      }
-      for byte in buffer[whole...] {
-        register = register >> 8 ^ Checksum.tables[Int(UInt8(truncatingIfNeeded: register) ^ byte)]
-      }
-    }
-  }
+  package mutating func addRaw(_ bytes: [UInt8]) { bytes.withUnsafeBytes { addRaw($0) } }
 
-  private mutating func step(_ word: UInt64) {
-    let mixed = word ^ UInt64(register)
-    register = Checksum.tables.withUnsafeBufferPointer { tables in
-      var next: UInt32 = 0
-      for byte in 0..<8 {
-        next ^= tables[(7 - byte) * 256 + Int(mixed >> (8 * UInt64(byte)) & 0xff)]
+  private mutating func step(_ word: UInt64) { withUnsafeBytes(of: word.littleEndian) { addRaw($0) } }
+
+  private mutating func addRaw(_ bytes: UnsafeRawBufferPointer) {
+    var sum = register
+    Checksum.tables.withUnsafeBufferPointer { tables in
+      let whole = bytes.count & ~7
+      for offset in stride(from: 0, to: whole, by: 8) {
+        let mixed =
+          UInt64(littleEndian: bytes.loadUnaligned(fromByteOffset: offset, as: UInt64.self)) ^ UInt64(sum)
+        sum = 0
+        for byte in 0..<8 { sum ^= tables[(7 - byte) * 256 + Int(mixed >> (8 * UInt64(byte)) & 0xff)] }
       }
-      return next
+      for byte in bytes[whole...] { sum = sum >> 8 ^ tables[Int(UInt8(truncatingIfNeeded: sum) ^ byte)] }
     }
+    register = sum
   }
 
   /// Table `n` holds, for each byte, the effect of that byte followed by `n` zero bytes.

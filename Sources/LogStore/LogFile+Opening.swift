@@ -132,6 +132,9 @@ extension LogFile {
     // and more would stay resident for nothing. The write-ahead log grows with a large snapshot, and is cut to
     // 64 MiB afterwards.
     try database.execute("PRAGMA cache_size = -2048; PRAGMA journal_size_limit = \(64 << 20)")
+    // Debian's SQLite fills freed pages with zeros: each entry and snapshot would be written once more when it goes. They
+    // are overwritten by the next entries.
+    try database.execute("PRAGMA secure_delete = FAST")
     return database
   }
 
