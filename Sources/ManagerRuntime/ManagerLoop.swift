@@ -102,11 +102,12 @@ final class ManagerLoop {
 
   private func carryOut() {
     var frames: [(to: NodeID, frames: [[UInt8]])] = []
+    var writes: [Write] = []
     var hasChanged = false
     for effect in effects {
       switch effect {
       case .write(let write):
-        surroundings.store.submit(write)
+        writes.append(write)
       case .send(let peer, let frame):
         if let place = frames.firstIndex(where: { $0.to == peer }) {
           frames[place].frames.append(frame)
@@ -134,6 +135,8 @@ final class ManagerLoop {
     }
     effects.removeAll(keepingCapacity: true)
     for (peer, frames) in frames { surroundings.peers.send(to: peer, frames: frames) }
+    // After the messages: the way to the others' disks is the longer one.
+    for write in writes { surroundings.store.submit(write) }
     if hasChanged {
       surroundings.drivers.databases?.watch(manager.state.databases.keys)
       surroundings.drivers.databases?.hurry(manager.state.databases.values.contains(where: \.isMoving))

@@ -80,6 +80,8 @@ package struct FrameDecoder: Sendable {
         at: buffer.readerIndex + Frame.headerBytes, length: Int(length) - 1)
     else { return nil }
     buffer.moveReaderIndex(forwardBy: Frame.headerBytes + payload.count)
+    // TLS reads into the same memory again, and would first copy all of it if it were still held here.
+    if buffer.readableBytes == 0 { buffer = ByteBuffer() }
     return Frame(kind: kind, payload: payload)
   }
 }

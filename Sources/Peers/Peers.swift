@@ -98,7 +98,10 @@ public final class Peers: Sendable {
     } else {
       isWanted = mailbox.append(frames)
     }
-    if isWanted {
+    guard isWanted else { return }
+    if eventLoop.inEventLoop {
+      board.value.drain(node)
+    } else {
       eventLoop.execute { [board] in board.value.drain(node) }
     }
   }

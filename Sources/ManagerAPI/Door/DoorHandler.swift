@@ -10,7 +10,7 @@ import NIOHTTP1
 final class DoorHandler: ChannelDuplexHandler {
   typealias InboundIn = HTTPServerRequestPart
   typealias OutboundIn = Never
-  typealias OutboundOut = HTTPServerResponsePart
+  typealias OutboundOut = ByteBuffer
 
   private let door: Door
   private let batcher: PurgeBatcher
@@ -245,7 +245,7 @@ final class DoorHandler: ChannelDuplexHandler {
   private func look(_ head: HTTPRequestHead, _ body: ByteBuffer, number: UInt64) {
     guard let context else { return }
     guard head.method == .POST || questions < Self.maximumQuestions else {
-      complete(number, with: .failure(.overloaded))
+      complete(number, with: .tooManyQuestions(Self.maximumQuestions))
       return flushIfNeeded()
     }
     questions += 1
@@ -305,12 +305,8 @@ final class DoorHandler: ChannelDuplexHandler {
   private func write(_ response: DoorResponse, to request: Pending, _ context: ChannelHandlerContext) {
     door.metrics.answered(response.status)
     let keepAlive = request.keepAlive && !(isClosing && pending.isEmpty)
-    context.write(
-      wrapOutboundOut(.head(response.head(keepAlive: keepAlive, version: request.version))), promise: nil)
-    if !request.isHead, !response.body.isEmpty {
-      context.write(wrapOutboundOut(.body(.byteBuffer(ByteBuffer(string: response.body)))), promise: nil)
-    }
-    context.write(wrapOutboundOut(.end(nil)), promise: nil)
+    let bytes = response.encoded(keepAlive: keepAlive, version: request.version, withBody: !request.isHead)
+    context.write(wrapOutboundOut(bytes), promise: nil)
     needsFlush = true
   }
 
@@ -368,6 +364,12 @@ extension DoorResponse {
       .forbidden,
       "this came through a proxy or a browser (\(header)), which may bring anybody's; purge at the door itself"
     )
+  }
+
+  fileprivate static func tooManyQuestions(_ limit: Int) -> DoorResponse {
+    .text(
+      .tooManyRequests, "this connection has \(limit) questions open; read their answers before asking more",
+      headers: [("retry-after", "1")])
   }
 
   fileprivate static func addressTooLong(_ configuration: DoorServer.Configuration) -> DoorResponse {

@@ -30,17 +30,20 @@ struct DoorResponse: Sendable {
     .text(.methodNotAllowed, "this path takes \(allowed)", headers: [("allow", allowed)])
   }
 
-  /// The head with all that follows from the request: length, and whether the connection goes on.
-  func head(keepAlive: Bool, version: HTTPVersion) -> HTTPResponseHead {
-    var fields = HTTPHeaders()
-    fields.reserveCapacity(headers.count + 2)
-    for (name, value) in headers { fields.add(name: name, value: value) }
-    fields.add(name: "content-length", value: String(body.utf8.count))
-    if !keepAlive {
-      fields.add(name: "connection", value: "close")
-    } else if version.major == 1 && version.minor == 0 {
-      fields.add(name: "connection", value: "keep-alive")
-    }
-    return HTTPResponseHead(version: .http1_1, status: status, headers: fields)
+  /// As it goes on the connection (RFC 9112, section 2.1), in one piece: through an encoder's head, body and end it costs
+  /// several times as much. No header holds anything that a client has sent.
+  ///
+  /// - Parameter version: the request's.
+  func encoded(keepAlive: Bool, version: HTTPVersion, withBody: Bool) -> ByteBuffer {
+    let connection = !keepAlive ? "close" : version == .http1_0 ? "keep-alive" : nil
+    if status.code == 200, headers.isEmpty, body.isEmpty, connection == nil { return Self.usual }
+    var text = "HTTP/1.1 \(status.code) \(status.reasonPhrase)\r\n"
+    for (name, value) in headers { text += "\(name): \(value)\r\n" }
+    text += "content-length: \(body.utf8.count)\r\n"
+    if let connection { text += "connection: \(connection)\r\n" }
+    return ByteBuffer(string: text + "\r\n" + (withBody ? body : ""))
   }
+
+  /// The answer to nearly every purge.
+  private static let usual = ByteBuffer(string: "HTTP/1.1 200 OK\r\ncontent-length: 0\r\n\r\n")
 }

@@ -162,7 +162,6 @@ extension DoorServer {
     limits.maxHeaderListSize = configuration.maximumTargetBytes * 8
     limits.maxHeaderFieldCount = 100
     let decoder = HTTPRequestDecoder(leftOverBytesStrategy: .dropBytes, limitConfiguration: limits)
-    try pipeline.addHandler(HTTPResponseEncoder())
     try pipeline.addHandler(RequestLineWatch())
     try pipeline.addHandler(ByteToMessageHandler(decoder))
   }

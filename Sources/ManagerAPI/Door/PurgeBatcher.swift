@@ -53,9 +53,10 @@ final class PurgeBatcher {
     let sent = purges
     let accepted = waiting.count
     let start = NIODeadline.now()
-    purges.removeAll(keepingCapacity: true)
+    // Both are handed on: to keep their capacity would allocate the largest batch that there ever was, each time.
+    purges = []
+    waiting = []
     known.removeAll(keepingCapacity: true)
-    waiting.removeAll(keepingCapacity: true)
     bytes = 0
     gateway.purge(sent, for: accepted, origin: origin) { [eventLoop, metrics] result in
       switch result {

@@ -1,3 +1,5 @@
+import Cluster
+
 /// The hosts that purges are for: Plone and other purgers send the name of the purger in place of the site's.
 public struct PurgeSites: Hashable, Sendable {
   /// The sites that every purge without a site's host is for; none: it is purged under whatever host it is cached. A
@@ -20,6 +22,7 @@ public struct PurgeSites: Hashable, Sendable {
 
   func hosts(for host: String?) -> [String?] {
     guard let host else { return all.isEmpty ? [nil] : all }
+    guard !all.isEmpty, !all.contains(host) else { return [host] }
     let name = host.lowercased()
     return all.contains { $0.lowercased() == name } ? [host] : [host] + all
   }
@@ -43,7 +46,9 @@ package struct DoorNames: Sendable {
   /// The site's host, or nil when the header is missing or names the door.
   func site(_ host: String?) -> String? {
     guard let host, !host.isEmpty, !host.hasSuffix(portSuffix) else { return nil }
-    let name = Self.withoutPort(host).lowercased()
+    // Nearly all have only digits, small letters, `-` and `.`; to take a text apart letter by letter is slow.
+    let isPlain = host.allBytes { (0x2D...0x39).contains($0) || (0x61...0x7A).contains($0) }
+    let name = isPlain ? host : Self.withoutPort(host).lowercased()
     return names.contains(name) || name == local ? nil : host
   }
 
