@@ -28,14 +28,16 @@ extension Manager {
     _ raftEffects: [Raft.Effect], at now: Instant, into effects: inout [Effect]
   ) -> Refusal? {
     var refusal: Refusal?
+    var spare: [NodeID]?
     for effect in raftEffects {
       switch effect {
       case .write(let write):
         effects.append(.write(write))
       case .send(let message):
-        effects.append(.send(to: message.to, PeerMessage.raft(message).encoded()))
+        heldAppends.pass(message, spare: spare, at: now) { effects.append(.raft($0)) }
       case .apply(let entries):
         apply(entries, at: now, into: &effects)
+        spare = spareManagers(after: entries, at: now)
       case .restore(let snapshot):
         restore(snapshot, into: &effects)
       case .appended(_, let first, let count, _):
@@ -53,6 +55,16 @@ extension Manager {
     }
     if needsSnapshot { snapshot(at: now, into: &effects) }
     return refusal
+  }
+
+  /// As the leader that has just committed an entry of purges in a stream: who lacks it. Otherwise nil.
+  private mutating func spareManagers(after entries: [Entry], at now: Instant) -> [NodeID]? {
+    let index = state.appliedIndex
+    guard raft.isLeader, entries.count == 1, state.purges.last == index, heldAppends.notePurges(at: now)
+    else {
+      return nil
+    }
+    return raft.members.compactMap { $0.matched < index ? $0.id : nil }
   }
 
   private mutating func apply(_ entries: [Entry], at now: Instant, into effects: inout [Effect]) {
@@ -174,6 +186,11 @@ extension Manager {
     let who = leadership.leader.flatMap { manager($0)?.name } ?? "nobody"
     effects.append(.note("term \(leadership.term): \(who) leads"))
   }
+}
+
+extension Manager.Effect {
+  /// Sends a message of Raft's.
+  static func raft(_ message: Message) -> Self { .send(to: message.to, PeerMessage.raft(message).encoded()) }
 }
 
 extension Intent {

@@ -68,6 +68,7 @@ extension Manager {
       effects.append(.note("manager \(peer) brought \(commands.count - sound.count) unreadable proposals"))
     }
     guard !sound.isEmpty else { return }
+    heldAppends.noteRequest(from: peer, at: now)
     if !append(sound, of: [], at: now, into: &effects) {
       let refused = proposals.compactMap { $0?.request }
       effects.append(.send(to: peer, PeerMessage.overloaded(refused).encoded()))

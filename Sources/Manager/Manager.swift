@@ -17,6 +17,7 @@ public struct Manager: Sendable {
   package internal(set) var raft: Raft
   var requests: Requests
   var purges = PurgeBuffer()
+  var heldAppends = HeldAppends()
   var acquaintances = Acquaintances()
   /// All managers, this one included, sorted by identity.
   var roster: [Peer]
@@ -161,7 +162,7 @@ public struct Manager: Sendable {
   public var nextDeadline: Instant {
     if haltReason != nil { return .never }
     if acquaintances.refusal != nil { return nextWord }
-    var deadline = min(raft.nextDeadline, nextReport)
+    var deadline = min(raft.nextDeadline, nextReport, heldAppends.nextDeadline)
     deadline = min(
       deadline, requests.nextDeadline(hasLeader: raft.leader != nil),
       barriers.lazy.map(\.deadline).min() ?? .never
@@ -233,6 +234,7 @@ public struct Manager: Sendable {
     endLongWaits(at: now, into: &effects)
     flushPurges(at: now, into: &effects)
     serveWaiting(at: now, into: &effects)
+    while let message = heldAppends.takeDue(at: now) { effects.append(.raft(message)) }
     if needsLook || now >= reconciler.nextLook {
       reconcile(at: now, into: &effects)
     } else if reconciler.cachesNeedLook || now >= reconciler.nextCacheLook, mayAct {

@@ -76,7 +76,8 @@ struct PurgeBuffer: Sendable {
   /// The next entry. A request is never split.
   mutating func takeEntry() -> Entry {
     var entry = Entry(origin: waiting.first?.request.origin ?? "")
-    var known = Set<Purge>(minimumCapacity: min(count, Self.maximumPerEntry))
+    let isAlone = count == 1
+    var known = Set<Purge>(minimumCapacity: isAlone ? 0 : min(count, Self.maximumPerEntry))
     var size = 0
     while let (next, deadline) = waiting.first {
       let fits =
@@ -85,7 +86,7 @@ struct PurgeBuffer: Sendable {
       guard entry.waiters.isEmpty || fits else { break }
       removeFirst()
       size += next.byteCount
-      entry.purges += next.purges.filter { known.insert($0).inserted }
+      entry.purges += isAlone ? next.purges : next.purges.filter { known.insert($0).inserted }
       entry.waiters.append(Requests.Waiter(token: next.token, deadline: deadline))
       entry.clients += next.clients
     }

@@ -56,9 +56,14 @@ extension CacheMemory {
 extension Reconciler {
   /// Purges of one action: enough to keep the connection full, few enough to show progress.
   private static let purgesAtOnce = 1_000
+
   /// The least time from one action to the next: a purge that comes alone is not kept waiting, and thousands a second
-  /// are brought to Varnish many at a time, which costs both sides a fraction.
-  private static let gathering = Duration.milliseconds(5)
+  /// are brought to Varnish many at a time, which costs both sides a fraction. From action to action it grows while more
+  /// than one comes in 3 ms, and shrinks otherwise.
+  private static func gathering(after step: CacheAction.Step) -> Duration {
+    let count = if case .purge(let purges, _) = step { purges.count } else { 0 }
+    return .milliseconds(min(max(3 * count, 5), 25))
+  }
 
   /// Keeps account of how fresh the node's caches are, by this machine's clock alone. Only in touch with the cluster is
   /// that known.
@@ -108,6 +113,11 @@ extension Reconciler {
     guard memory.observation?.isReachable == true else { return nil }
     if memory.mustForget { return .flush(through: max(position, queue.last)) }
     guard position < queue.last else { return nil }
+    if now < memory.gathersUntil, let count = queue.missing(after: position).count, count < Self.purgesAtOnce
+    {
+      nextCacheLook = min(nextCacheLook, memory.gathersUntil)
+      return nil
+    }
     guard let batches = queue.pending(after: position, limit: Self.purgesAtOnce) else {
       return .flush(through: queue.last)
     }
@@ -115,17 +125,12 @@ extension Reconciler {
       memory.position = queue.last
       return nil
     }
-    let purges = batches.flatMap(\.purges)
-    if now < memory.gathersUntil, purges.count < Self.purgesAtOnce {
-      nextCacheLook = min(nextCacheLook, memory.gathersUntil)
-      return nil
-    }
     if planted(.positionBeforeAnswer) { memory.position = last.index }
-    return .purge(purges.folded, through: last.index)
+    return .purge(batches.flatMap(\.purges).folded, through: last.index)
   }
 
   mutating func didBegin(_ action: CacheAction, at now: Instant) {
-    cacheMemories.update(action.cache) { $0.gathersUntil = now + Self.gathering }
+    cacheMemories.update(action.cache) { $0.gathersUntil = now + Self.gathering(after: action.step) }
   }
 
   mutating func didFinish(_ action: CacheAction) {

@@ -146,9 +146,28 @@ struct CacheTests {
       let gathered = (1...3).map { Purge.address(host: "h", path: "/\($0)") }
       #expect(subject.cacheSteps.last == .purge(gathered, through: last))
       subject.finishActions()
-      subject.pass(.milliseconds(5))
+      subject.pass(.milliseconds(9))
       let alone = subject.commit([Self.page])
       #expect(subject.cacheSteps.last == .purge([Self.page], through: alone))
+    }
+  }
+
+  @Test("a thousand purges a second are gathered for 25 ms; when they become a hundred, none waits any more")
+  func gathersByRate() {
+    Self.withCache { subject in
+      /// The sizes of the last actions.
+      func sizes(every interval: Duration) -> [Int] {
+        for page in 1...120 {
+          subject.commit([.address(host: "h", path: "/\(page)")])
+          subject.finishActions()
+          subject.pass(interval)
+        }
+        return subject.cacheSteps.suffix(2).map {
+          if case .purge(let purges, _) = $0 { purges.count } else { 0 }
+        }
+      }
+      #expect(sizes(every: .milliseconds(1)) == [25, 25])
+      #expect(sizes(every: .milliseconds(10)) == [1, 1])
     }
   }
 
