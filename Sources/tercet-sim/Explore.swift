@@ -8,7 +8,7 @@ struct Explore: AsyncParsableCommand {
     discussion: """
       A seed draws everything: the cluster and its settings, the load, and the faults — partitions of every kind, \
       kills, reboots, stalls, full disks, clocks that drift and jump, services that fail. Then the faults end, and \
-      everything must come right. The last line sums up.
+      everything must come right, and stay so until two minutes are over. The last line sums up.
 
       Ctrl-C ends it with the sum of what was lived so far; a second one at once.
 

@@ -6,6 +6,12 @@ import Testing
 struct ScenarioDrawnTests {
   private static let scenarios = (UInt64(1)...300).map { Scenario.drawn(seed: $0) }
 
+  @Test("a drawn world lasts two minutes at least")
+  func length() {
+    var run = ScenarioRun(.drawn(seed: 1), seed: 1)
+    #expect(run.run().time.milliseconds >= 120_000)
+  }
+
   @Test("one seed draws one scenario, another seed another one")
   func isDrawnBySeed() {
     #expect(Scenario.drawn(seed: 7) == Scenario.drawn(seed: 7))

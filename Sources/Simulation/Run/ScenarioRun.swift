@@ -179,7 +179,8 @@ public struct ScenarioRun: Sendable {
   /// One that goes from leader to leader is well now and then, too. Once leadership may be handed on, to a better place.
   private mutating func stayWell() {
     let first = world.counters
-    world.run(for: .seconds(3))
+    let rest = world.isDrawn ? origin + Scenario.drawnLength - world.now : .zero
+    world.run(for: max(rest, .seconds(3)))
     let since = world.counters - first
     let moves = since[.failovers] + since[.switchovers] + since[.clones]
     if since[.elections] > 1 || moves > 0 {

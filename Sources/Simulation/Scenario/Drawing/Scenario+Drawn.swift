@@ -1,6 +1,9 @@
 import Raft
 
 extension Scenario {
+  /// The least that a drawn world lasts: one that has come right before has to stay so until then.
+  static let drawnLength = Duration.seconds(120)
+
   /// A random scenario: who takes part, how links are, what is asked for, what befalls whom for about a minute, and
   /// then a time without faults in which everything must come right. The seed draws all of it, equally on every
   /// machine.
