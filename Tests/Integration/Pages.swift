@@ -87,9 +87,11 @@ struct Pages: Sendable {
     return Int(answered.output.split(separator: " ").first ?? "") ?? 0
   }
 
-  /// Asks the zone's Varnish for pages for so long.
-  func visit(in zone: Lab.Zone, seconds: Int) async throws {
-    try await Lab.exec(in: zone, "python3", Self.script, "visit", "\(zone.address)", "\(count)", "\(seconds)")
+  /// Asks the zone's Varnish for pages for so long: any, or those that `edit` edits again and again.
+  func visit(in zone: Lab.Zone, seconds: Int, onlyBusy: Bool = false) async throws {
+    try await Lab.exec(
+      in: zone, "python3", Self.script, "visit", "\(zone.address)", "\(count)", "\(seconds)",
+      onlyBusy ? "busy" : "all")
   }
 
   /// Edits every page in a Zope with the real plone.cachepurging, which purges it at a zone's door; returns what its worker had

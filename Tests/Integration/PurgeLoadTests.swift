@@ -4,22 +4,22 @@ extension ThreeZones {
   @Suite struct PurgingUnderLoad {
     @Test(
       "through partitions of every zone and a kill of each manager no purge that was answered 200 is missing at a cache",
-      .timeLimit(.minutes(4)))
+      .timeLimit(.minutes(6)))
     func faults() async throws {
       let seconds = 60
-      try await Pages.served(3_000) { pages in
+      try await Pages.served(18_000) { pages in
         try await pages.fill()
         let answered = try await withThrowingTaskGroup(of: Int.self) { group in
           for (place, zone) in Lab.Zone.allCases.enumerated() {
             group.addTask {
               try await pages.edit(
-                in: zone, pages: place * 1_000..<(place + 1) * 1_000, connections: 32, seconds: seconds)
+                in: zone, pages: place * 6_000..<(place + 1) * 6_000, connections: 32, seconds: seconds)
             }
           }
           // Visitors bring pages back into the caches, also while they are being purged.
           for zone in Lab.Zone.data {
             group.addTask {
-              try await pages.visit(in: zone, seconds: seconds)
+              try await pages.visit(in: zone, seconds: seconds, onlyBusy: true)
               return 0
             }
           }
@@ -43,11 +43,11 @@ extension ThreeZones {
     /// Each zone is cut off, each manager killed: about a minute.
     private static func troubles() async throws {
       for zone in Lab.Zone.allCases {
-        try await Task.sleep(for: .seconds(3))
-        try await Lab.run("cut", zone.rawValue)
         try await Task.sleep(for: .seconds(5))
+        try await Lab.run("cut", zone.rawValue)
+        try await Task.sleep(for: .seconds(6))
         try await Lab.run("heal")
-        try await Task.sleep(for: .seconds(3))
+        try await Task.sleep(for: .seconds(5))
         try await Lab.run("kill", zone.rawValue)
         try await Task.sleep(for: .seconds(1))
         try await Lab.run("start", zone.rawValue)

@@ -5,10 +5,13 @@ for `plone` the real plone.cachepurging in the Zope that it is made for.
 The pages /page/0, /page/1 … have editions: numbers in a file that all zones share. What a purge was acknowledged for
 stands in a second such file. A cache that serves an older edition than that is stale.
 
+Under load every sixth page is busy: edited and visited all the time, so that purges meet fetches. There a later purge
+would hide one that was lost. So each of the others is edited only once, at its own moment of the run.
+
     purging.py origin PORT EDITIONS                     serves every page in its present edition
     purging.py edit DOOR PORT EDITIONS ACKED FIRST COUNT CONNECTIONS SECONDS
                                                         edits pages and purges them, on and on; a line at the end
-    purging.py visit ADDRESS COUNT SECONDS               asks the zone's Varnish for pages, on and on
+    purging.py visit ADDRESS COUNT SECONDS all|busy     asks the zone's Varnish for pages, on and on
     purging.py fill ADDRESS COUNT                       asks for every page once
     purging.py check ADDRESS COUNT ACKED                a line for each page that is stale
     purging.py plone DOOR PORT EDITIONS ACKED COUNT HOSTING
@@ -28,6 +31,7 @@ HOST = "pages.example"
 VARNISH = 6081
 SIZE = 4
 CAPACITY = 100_000
+BUSY_EVERY = 6
 
 
 class Numbers:
@@ -106,13 +110,17 @@ async def edit(door, port, editions, acked, first, count, connections, seconds):
     first, count, connections = int(first), int(count), int(connections)
     end = time.time() + float(seconds)
     statuses = {}
+    busy = [page for page in range(first, first + count) if page % BUSY_EVERY == 0]
+    once = [page for page in range(first, first + count) if page % BUSY_EVERY != 0]
+    interval = float(seconds) / len(once)
 
     async def editor(number):
         # Pages of its own, so that nobody else edits them.
-        pages = range(first + number, first + count, connections)
+        pages = busy[number::connections]
         line = Connection(door, port)
         while time.time() < end:
-            page = random.choice(pages)
+            is_due = once and len(once) * interval > end - time.time()
+            page = once.pop() if is_due else random.choice(pages)
             editions[page] += 1
             edition = editions[page]
             answer = await line.request("PURGE", f"/page/{page}")
@@ -127,19 +135,20 @@ async def edit(door, port, editions, acked, first, count, connections, seconds):
     print(statuses.pop(200, 0), sum(statuses.values()), statuses)
 
 
-async def visit(address, count, seconds):
+async def visit(address, count, seconds, which):
+    step = BUSY_EVERY if which == "busy" else 1
     end = time.time() + float(seconds)
 
     async def visitor():
         line = Connection(address, VARNISH)
         while time.time() < end:
-            await line.request("GET", f"/page/{random.randrange(int(count))}")
+            await line.request("GET", f"/page/{random.randrange(0, int(count), step)}")
 
     await asyncio.gather(*(visitor() for _ in range(8)))
 
 
 async def each(address, count, look):
-    lines = [Connection(address, VARNISH) for _ in range(16)]
+    lines = [Connection(address, VARNISH) for _ in range(48)]
 
     async def walk(number):
         for page in range(number, int(count), len(lines)):
