@@ -5,7 +5,8 @@
     purge.py fill HOST PORT COUNT           visits so many pages, /page/0 and so on
     purge.py sequential PORT CACHE...       a purger as it is in the field: PURGE to one cache (HOST:PORT) after the
                                             other, nothing kept, the last one's answer
-    purge.py paced HOST PORT RATE COUNT     PURGE of these pages at a steady rate; a line "PATH SECONDS" for each 200
+    purge.py paced HOST PORT RATE FIRST COUNT BURST
+                                            PURGE of these pages, BURST in a row; a line "PATH SECONDS" for each 200
     purge.py delays ANSWERED LOG...         from the answer 200 to the last cache's purge, by the caches' logs
 """
 
@@ -92,12 +93,12 @@ async def sequential(port, *caches):
     await serve(int(port), answer)
 
 
-async def paced(host, port, rate, count):
+async def paced(host, port, rate, first, count, burst):
     reader, writer = await asyncio.open_connection(host, int(port))
     began = time.time()
     for number in range(int(count)):
-        await asyncio.sleep(max(0, began + number / float(rate) - time.time()))
-        path = f"/page/{number}"
+        await asyncio.sleep(max(0, began + (number - number % int(burst)) / float(rate) - time.time()))
+        path = f"/page/{int(first) + number}"
         writer.write(f"PURGE {path} HTTP/1.1\r\nHost: bench.example\r\n\r\n".encode())
         head = await read_head(reader)
         if head[0].split(" ")[1] == "200":
