@@ -132,8 +132,8 @@ extension LogFile {
     // and more would stay resident for nothing. The write-ahead log grows with a large snapshot, and is cut to
     // 64 MiB afterwards.
     try database.execute("PRAGMA cache_size = -2048; PRAGMA journal_size_limit = \(64 << 20)")
-    // Debian's SQLite fills freed pages with zeros: each entry and snapshot would be written once more when it goes. They
-    // are overwritten by the next entries.
+    // Debian's SQLite fills freed pages with zeros: each entry and snapshot would be written once more when it goes. So
+    // what is compacted stays in the file, which only its owner reads, until its pages are used again.
     try database.execute("PRAGMA secure_delete = FAST")
     return database
   }

@@ -28,6 +28,9 @@ extension Manager {
     /// When nothing was applied for so long, a quarter of a mebibyte is enough: a log at rest needs no memory.
     public var restBytes = 256 << 10
     public var restAfter: Duration = .seconds(5)
+    /// For how long purges must have followed each other closely before a leader joins its appends: those of one edit
+    /// are through before that, and reach the caches without a delay.
+    public var streamAfter: Duration = .milliseconds(200)
     /// How long a better place for the leader must have been there before leadership moves.
     public var transferAfter: Duration = .seconds(3)
 

@@ -1,18 +1,21 @@
 import Cluster
 import Raft
 
-/// A leader's appends that nobody waits for, while purges come in a stream: they wait for the next ones, and leave as one.
+/// A leader's appends that no commit needs, while purges come in a stream: they wait for the next ones, and leave as one.
 ///
 /// - The news of a commit goes with the next entry, which follows in a moment.
 /// - A manager without which the last entry was committed gets the next ones together, and syncs once for them. The last
 ///   of them leaves for all at the same time, so whoever is faster by then is served first from there on.
-/// - Nothing waits for a manager that brings requests: it answers its clients when it hears of the commit.
+/// - Nothing is held for a manager that brings requests: it answers its clients when it hears of the commit.
 ///
-/// What leaves is an append that the leader could have made itself, on a network with a delay: safety does not rest on any
-/// of this. When a manager fails that was counted on, one commit is late by `longestWait` at most.
+/// Two appends that are joined say what both said, and a delay is what any network does: safety rests on none of this.
+/// The price is `longestWait` at most: for the followers' caches, and for one commit when a manager fails that was counted
+/// on.
 struct HeldAppends: Sendable {
   /// Commits that are closer together are a stream.
   private static let streamGap = Duration.milliseconds(4)
+  /// A stream goes on after a shorter break, such as a checkpoint of the log.
+  private static let pause = Duration.milliseconds(50)
   /// What has waited for so long leaves with the next entry.
   private static let patience = Duration.milliseconds(8)
   /// When no entry comes.
@@ -32,7 +35,8 @@ struct HeldAppends: Sendable {
   /// At most one for each manager, the oldest first.
   private var held: [Held] = []
   private var interestedUntil = SortedMap<NodeID, Instant>()
-  private var streamGoesOnUntil = Instant.origin
+  /// When the last purges were committed, and the first of those that had no pause between them.
+  private var purges = (first: Instant.origin, last: Instant.origin)
 
   var nextDeadline: Instant { held.isEmpty ? .never : held[0].since + Self.longestWait }
 
@@ -41,9 +45,12 @@ struct HeldAppends: Sendable {
   }
 
   /// Takes note that purges were committed; returns whether they are part of a stream.
-  mutating func notePurges(at now: Instant) -> Bool {
-    defer { streamGoesOnUntil = now + Self.streamGap }
-    return now < streamGoesOnUntil
+  ///
+  /// - Parameter length: for how long they must have come without a pause.
+  mutating func notePurges(at now: Instant, streamAfter length: Duration) -> Bool {
+    let gap = now - purges.last
+    purges = (gap < Self.pause ? purges.first : now, now)
+    return gap < Self.streamGap && now - purges.first >= length
   }
 
   /// Takes every message that is about to leave, and hands what does to `send`.

@@ -60,7 +60,8 @@ extension Manager {
   /// As the leader that has just committed an entry of purges in a stream: who lacks it. Otherwise nil.
   private mutating func spareManagers(after entries: [Entry], at now: Instant) -> [NodeID]? {
     let index = state.appliedIndex
-    guard raft.isLeader, entries.count == 1, state.purges.last == index, heldAppends.notePurges(at: now)
+    guard raft.isLeader, entries.count == 1, state.purges.last == index,
+      heldAppends.notePurges(at: now, streamAfter: configuration.streamAfter)
     else {
       return nil
     }

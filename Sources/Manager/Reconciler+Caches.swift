@@ -15,8 +15,7 @@ struct CacheMemory: Hashable, Sendable {
   var broughtThrough: Index = 0
   /// As its driver said last.
   var settledThrough: Index?
-  /// Before this time a few purges wait for more to come.
-  var gathersUntil = Instant.origin
+  var gathering = Gathering()
   /// When it lacked nothing that the log had by then; nil until that was seen.
   private(set) var wholeAt: Instant?
   private var goal: Goal?
@@ -56,14 +55,6 @@ extension CacheMemory {
 extension Reconciler {
   /// Purges of one action: enough to keep the connection full, few enough to show progress.
   private static let purgesAtOnce = 1_000
-
-  /// The least time from one action to the next: a purge that comes alone is not kept waiting, and thousands a second
-  /// are brought to Varnish many at a time, which costs both sides a fraction. From action to action it grows while more
-  /// than one comes in 3 ms, and shrinks otherwise.
-  private static func gathering(after step: CacheAction.Step) -> Duration {
-    let count = if case .purge(let purges, _) = step { purges.count } else { 0 }
-    return .milliseconds(min(max(3 * count, 5), 25))
-  }
 
   /// Keeps account of how fresh the node's caches are, by this machine's clock alone. Only in touch with the cluster is
   /// that known.
@@ -113,9 +104,10 @@ extension Reconciler {
     guard memory.observation?.isReachable == true else { return nil }
     if memory.mustForget { return .flush(through: max(position, queue.last)) }
     guard position < queue.last else { return nil }
-    if now < memory.gathersUntil, let count = queue.missing(after: position).count, count < Self.purgesAtOnce
+    if now < memory.gathering.until, let count = queue.missing(after: position).count,
+      count < Self.purgesAtOnce
     {
-      nextCacheLook = min(nextCacheLook, memory.gathersUntil)
+      nextCacheLook = min(nextCacheLook, memory.gathering.until)
       return nil
     }
     guard let batches = queue.pending(after: position, limit: Self.purgesAtOnce) else {
@@ -130,7 +122,8 @@ extension Reconciler {
   }
 
   mutating func didBegin(_ action: CacheAction, at now: Instant) {
-    cacheMemories.update(action.cache) { $0.gathersUntil = now + Self.gathering(after: action.step) }
+    let count = if case .purge(let purges, _) = action.step { purges.count } else { 0 }
+    cacheMemories.update(action.cache) { $0.gathering.begin(after: count, at: now) }
   }
 
   mutating func didFinish(_ action: CacheAction) {

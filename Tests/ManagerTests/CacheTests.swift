@@ -107,7 +107,7 @@ struct CacheTests {
     subject.finishActions()
     subject.forgetActions()
     subject.follow(2, commands: [command(.purge([Self.page]), 6)])
-    subject.pass(.milliseconds(5))
+    subject.pass(.milliseconds(6))
     #expect(subject.cacheSteps == [.purge([Self.page], through: 6)])
   }
 
@@ -146,7 +146,7 @@ struct CacheTests {
       let gathered = (1...3).map { Purge.address(host: "h", path: "/\($0)") }
       #expect(subject.cacheSteps.last == .purge(gathered, through: last))
       subject.finishActions()
-      subject.pass(.milliseconds(9))
+      subject.pass(.milliseconds(6))
       let alone = subject.commit([Self.page])
       #expect(subject.cacheSteps.last == .purge([Self.page], through: alone))
     }
@@ -157,7 +157,7 @@ struct CacheTests {
     Self.withCache { subject in
       /// The sizes of the last actions.
       func sizes(every interval: Duration) -> [Int] {
-        for page in 1...120 {
+        for page in 1...400 {
           subject.commit([.address(host: "h", path: "/\(page)")])
           subject.finishActions()
           subject.pass(interval)

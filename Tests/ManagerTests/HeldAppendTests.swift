@@ -6,11 +6,13 @@ import WireFormat
 
 @Suite("A leader's appends while purges come in a stream")
 struct HeldAppendTests {
-  @Test("of a purge that comes alone all hear at once, and of its commit too")
-  func alone() {
+  @Test(
+    "of the purges of one edit, and of those that come apart, all hear at once, and of their commits too",
+    arguments: [1, 5])
+  func alone(millisecondsApart: Int) {
     var subject = Subject.elected()
-    for _ in 1...3 {
-      subject.pass(.milliseconds(5))
+    for _ in 1...60 {
+      subject.pass(.milliseconds(millisecondsApart))
       subject.forgetSent()
       subject.purge(storedBy: 2)
       #expect(subject.entryCounts(to: 2) == [1, 0])
@@ -48,30 +50,47 @@ struct HeldAppendTests {
   )
   func silent() {
     var subject = Subject.inStream()
-    subject.purge("/", token: 100)
+    subject.purge("/", token: 500)
     #expect(subject.entryCounts(to: 3).isEmpty)
     subject.pass(.milliseconds(12))
     #expect(subject.entryCounts(to: 3) == [1])
     subject.acknowledge(by: 3)
-    #expect(subject.answers[100] == .purged)
-    subject.purge("/", token: 101)
+    #expect(subject.answers[500] == .purged)
+    subject.purge("/", token: 501)
     #expect(subject.entryCounts(to: 3) == [1, 0, 1])
   }
 
   @Test("nothing waits for a manager that brings requests")
   func interested() {
     var subject = Subject.inStream()
-    let purge = Proposal.of(.purge([.address(host: nil, path: "/")]), token: 100)
+    let purge = Proposal.of(.purge([.address(host: nil, path: "/")]), token: 500)
     subject.receive(.propose([purge.encoded()]), from: 3)
     subject.acknowledge(by: 2)
     #expect(subject.entryCounts(to: 3) == [1, 0])
+  }
+
+  @Test("a large entry is worth a sync of its own")
+  func large() {
+    var subject = Subject.inStream()
+    let pages = (1...3).map { Purge.address(host: nil, path: "/" + String(repeating: "\($0)", count: 8_000)) }
+    subject.step(.purge([.init(token: 500, origin: "door/a", purges: pages)]))
+    #expect(subject.entryCounts(to: 3) == [1])
+  }
+
+  @Test("an append that goes back in the log is not joined with what waits")
+  func broken() {
+    var subject = Subject.inStream()
+    subject.purge(storedBy: 2)
+    subject.step(.disconnected(NodeID(3)))
+    subject.purge("/", token: 500)
+    #expect(subject.entryCounts(to: 3) == [1, 3])
   }
 
   @Test("a reader's round waits for nothing, and does not overtake what waits")
   func round() {
     var subject = Subject.inStream()
     subject.purge(storedBy: 2)
-    subject.step(.barrier(token: 100))
+    subject.step(.barrier(token: 500))
     #expect(subject.entryCounts(to: 3) == [1, 0])
   }
 }
@@ -88,10 +107,14 @@ extension Subject {
     return subject
   }
 
-  /// Two purges were committed just now, without manager 3.
+  /// Purges have come for 200 ms, and were committed without manager 3. The last of them has made it a stream.
   fileprivate static func inStream() -> Subject {
     var subject = elected()
-    for _ in 1...2 { subject.purge(storedBy: 2) }
+    for _ in 0...100 {
+      subject.acknowledge(by: 3)
+      subject.pass(.milliseconds(2))
+      subject.purge(storedBy: 2)
+    }
     subject.forgetSent()
     return subject
   }

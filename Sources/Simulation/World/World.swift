@@ -137,6 +137,8 @@ public struct World: Sendable {
         cluster: "simulated", id: peer.id, node: node, managers: peers)
       // The queue of purges should be seen to get shorter in a world that lasts a minute.
       configuration.control.secondPassWithin = .seconds(1)
+      // Appends should be held and joined under a light load, too.
+      configuration.streamAfter = .zero
       control(&configuration)
       // Each clock begins elsewhere: nothing may compare the clocks of two machines.
       let offset = Duration.seconds(Int(chance.below(100_000, .wallClock, UInt64(place))))
