@@ -10,10 +10,12 @@ extension ServicePlan {
       report(.failed(count: newFailures))
       if isBeyondTolerance(rollout.failures + newFailures), giveUp(rollout, because: lastFailure) { return }
     }
-    // What waits for a lost node, or for room, holds up nothing; what is about to start elsewhere does.
+    // What waits for a lost node, or for room, holds up nothing; what is about to start elsewhere does. So does a
+    // takeover from a task that has to leave: room is looked for only when that is settled.
     let present = places.filter { place in
       !place.tasks.allSatisfy { $0.standing == .lost || $0.standing == .leaving }
         || add.contains { $0.slot == place.slot }
+        || place.tasks.dropLast().contains { $0.standing == .leaving }
     }
     let updated = present.count { place in
       place.tasks.allSatisfy {
