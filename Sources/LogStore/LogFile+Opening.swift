@@ -32,11 +32,13 @@ extension LogFile {
     try check(content.state.number, keeps: promise, files)
     try database.execute("COMMIT")
     try settle(database, acknowledged, content.state, files)
+    let log = try LogFile(
+      path: files.database, database: database, acknowledged: acknowledged, state: content.state,
+      snapshotIndex: content.snapshot.position.index, checkpointFrames: checkpointFrames)
+    // Without a promise no process has come as far as to take a write.
+    if promise != nil { try log.passOverUnfinished() }
     return OpenedLog(
-      log: try LogFile(
-        path: files.database, database: database, acknowledged: acknowledged, state: content.state,
-        snapshotIndex: content.snapshot.position.index, checkpointFrames: checkpointFrames),
-      restored: content.restored, incarnation: content.owner.incarnation, isNew: isNew)
+      log: log, restored: content.restored, incarnation: content.owner.incarnation, isNew: isNew)
   }
 
   private static func takeFolder(_ files: LogFolder) throws -> AcknowledgedFile {
@@ -62,7 +64,7 @@ extension LogFile {
     return false
   }
 
-  /// The number of transactions that the log must hold; nil if none was ever acknowledged.
+  /// The number of the transaction that the log must reach; nil if none was ever acknowledged.
   private static func promise(
     _ acknowledged: borrowing AcknowledgedFile, _ files: LogFolder
   ) throws -> UInt64? {

@@ -49,6 +49,15 @@ package final class LogFile {
     return entryBytes
   }
 
+  /// Goes on with a number beyond the one that the process before may have given to a transaction that it did not
+  /// finish. Were that number used again, a write-ahead log that came back with the unfinished transaction would pass
+  /// for the one with the acknowledged transaction.
+  func passOverUnfinished() throws {
+    state.number += 1
+    _ = try store([])
+    try tidy()
+  }
+
   private func commit() throws(SQLiteFailure) {
     do {
       try statements.commit.run()

@@ -100,7 +100,7 @@ extension LogStoreError.Damage: CustomStringConvertible {
     case .entry(let index, let reason): "entry \(index): \(reason)"
     case .checksum: "it does not match its checksum"
     case .writesLost(let acknowledged, let found):
-      "\(acknowledged) transactions were acknowledged, and it ends after \(found)"
+      "transaction \(acknowledged) was acknowledged, and it ends with transaction \(found)"
     }
   }
 }

@@ -19,8 +19,8 @@ enum Schema {
   }
 
   /// Every row carries a checksum of its other columns, an entry's also of the entry before it.
-  /// `state.number` counts transactions; `base` is the last compacted entry, `last` the last stored one. The upper half
-  /// of `state.base_checksum` binds the row to others (`StateRecord.binding`); 0: it is not bound.
+  /// `state.number` rises with each transaction; `base` is the last compacted entry, `last` the last stored one.
+  /// The upper half of `state.base_checksum` binds the row to others (`StateRecord.binding`); 0: not bound.
   private static let version1 = """
     CREATE TABLE identity (
       one INTEGER PRIMARY KEY CHECK (one = 1),

@@ -57,9 +57,7 @@ package struct Damage: CustomStringConvertible {
   ///
   /// Damage in the write-ahead log can look like a torn tail. What lies beyond the last transaction is then told by
   /// `raft.acknowledged` alone, and after a power cut that may be old: the exception in `LogStore`'s header.
-  func lowestNumber(of last: Int, recorded: Int, in image: [String: [UInt8]]) -> Int {
-    let told = Int(AcknowledgedNumber(image[SimulatedDisk.acknowledged]).value ?? 0)
-    let acknowledged = max(recorded, told)
+  func lowestNumber(of last: Int, acknowledged: Int, in image: [String: [UInt8]]) -> Int {
     switch (kind, file) {
     case (_, SimulatedDisk.acknowledged): return last
     // Shorter, or as it was once: it looks like a store that has not come further.

@@ -32,8 +32,8 @@ extension StoreWorld {
 
   /// Opens the store as it is: what was under way when its process ended is there or not. All is then put back.
   private mutating func settleHistory(_ image: [String: [UInt8]]) throws {
-    let numbers = (recorded, recordedForCertain)
-    defer { (recorded, recordedForCertain) = numbers }
+    let numbers = (recorded, recordedForCertain, numbersTaken)
+    defer { (recorded, recordedForCertain, numbersTaken) = numbers }
     switch openDamaged(Self.identity) {
     case .success(let opened): try check(opened)
     case .failure(let error): throw Broken(text: "a store that is not damaged is refused: \(error)")
@@ -71,8 +71,9 @@ extension StoreWorld {
       tell("\(damage): opened, with all that it held")
       return
     }
-    let lowest = max(
-      1, min(states.count, damage.lowestNumber(of: states.count, recorded: recorded, in: image)))
+    let told = Int(AcknowledgedNumber(image[SimulatedDisk.acknowledged]).value ?? 0) - numbersTaken
+    let due = damage.lowestNumber(of: states.count, acknowledged: max(recorded, told), in: image)
+    let lowest = max(1, min(states.count, due))
     guard states[(lowest - 1)...].contains(where: { $0.restored == opened.restored }) else {
       throw Broken(
         text: "a damaged store was opened, after \(damage); \(difference(opened.restored)), "

@@ -7,8 +7,8 @@ extension StoreWorld {
   /// Opens the store; what goes wrong meanwhile ends the process, and another one tries again.
   mutating func open() throws -> LogFile {
     for attempt in 0... {
-      // To make a store takes about seventy calls, to open one half as many.
-      let (share, calls) = states.isEmpty ? (85, 70) : (25, 40)
+      // To make a store takes about seventy calls, to open one about sixty.
+      let (share, calls) = states.isEmpty ? (85, 70) : (35, 60)
       if attempt < 4, random.chance(share) { disk.fault = drawnFault(calls: calls) }
       if let log = try attemptOpening() { return log }
     }
@@ -46,9 +46,12 @@ extension StoreWorld {
       states = [StoreModel(founding: Self.founders)]
       incarnation = opened.incarnation
     }
+    let number = Int(AcknowledgedNumber(disk.image[SimulatedDisk.acknowledged]).value ?? 0)
     if let pending {
       let isNews = pending.restored != states.last?.restored
-      if opened.restored == pending.restored, isNews || isNumbered(states.count + 1) {
+      // This decides between two states that are alike, however many openings were tried.
+      let isNumbered = !(number - states.count).isMultiple(of: 2)
+      if opened.restored == pending.restored, isNews || isNumbered {
         states.append(pending)
         counts.survived += 1
       }
@@ -60,15 +63,11 @@ extension StoreWorld {
     guard opened.incarnation == incarnation else {
       throw Broken(text: "the store has taken the disk for a new one")
     }
+    numbersTaken = number - states.count
     recordedForCertain = states.count
     recorded = states.count
     tell("opened with transaction \(states.count): \(states[states.count - 1].summary)")
     trace(UInt64(states.count))
-  }
-
-  /// Whether the file that was written at the opening tells this number. It decides between two states that are alike.
-  private func isNumbered(_ number: Int) -> Bool {
-    AcknowledgedNumber(disk.image[SimulatedDisk.acknowledged]).value == UInt64(number)
   }
 
   /// Writes until it is enough, or something befalls the disk. Returns whether the process goes on.

@@ -35,10 +35,12 @@ public struct StoreWorld {
   /// The state that a transaction would have brought whose end is not known.
   var pending: StoreModel?
   var incarnation: Incarnation?
-  /// The number that `raft.acknowledged` tells at least, and the one that it tells whatever happens: it is written with
+  /// The state that `raft.acknowledged` tells at least, and the one that it tells whatever happens: it is written with
   /// each transaction, and synced at openings and ends only.
   var recorded = 0
   var recordedForCertain = 0
+  /// By how much the store's numbers are ahead of those of `states`: an opening takes two, and changes nothing.
+  var numbersTaken = 0
   /// What the folder held at the ends of earlier processes.
   var olderImages: [[String: [UInt8]]] = []
   var counts = StoreCounts()

@@ -114,7 +114,7 @@ struct DamageTests {
     image.database = older.database
     try image.write(to: path)
     let lost = try #require(await refusal(path)).description
-    #expect(lost.contains("transactions were acknowledged, and it ends after"))
+    #expect(lost.contains("was acknowledged, and it ends with transaction"))
   }
 
   @Test(

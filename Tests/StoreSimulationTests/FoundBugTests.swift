@@ -42,6 +42,29 @@ struct FoundBugTests {
     }
   }
 
+  @Test(
+    "refuses a write-ahead log that brings back a vote which was lost before it was acknowledged",
+    arguments: [[], [Write(id: 3, hardState: HardState(term: 2, vote: NodeID(3)))]])
+  func unfinishedTransaction(later: [Write]) throws {
+    let folder = SimulatedFolder()
+    let before = try folder.process { log in
+      _ = try log.store([Write(id: 1, hardState: HardState(term: 1))])
+      let image = folder.disk.image
+      _ = try log.store([Write(id: 2, hardState: HardState(term: 2, vote: NodeID(2)))])
+      return image
+    }
+    let unfinished = folder.disk.image[SimulatedDisk.writeAheadLog]
+    // As after a power failure during the sync.
+    folder.disk.image = before
+    try folder.process { log in
+      for write in later { _ = try log.store([write]) }
+    }
+
+    folder.disk.image[SimulatedDisk.writeAheadLog] = unfinished
+    let lost = LogStoreError.Damage.writesLost(acknowledged: 4 + UInt64(later.count), found: 3)
+    #expect(folder.refusal() == .damaged(file: SimulatedDisk.database, lost))
+  }
+
   @Test("does not take an I/O error for damage, at whichever call it comes")
   func readError() throws {
     let folder = SimulatedFolder()
