@@ -40,8 +40,10 @@ public struct FeatureLevel: RawRepresentable, Hashable, Comparable, Codable, Sen
   public static let namesCompleteCopies = FeatureLevel(rawValue: 5)
   /// After a recovery what only the lost managers knew of does no harm: `State.recover`.
   public static let outlivesLostEntries = FeatureLevel(rawValue: 5)
+  /// No task after a recovery has the identity of one that only the lost managers knew of: `State.recoveries`.
+  public static let countsRecoveries = FeatureLevel(rawValue: 6)
   /// The highest that this program understands.
-  public static let current = FeatureLevel(rawValue: 5)
+  public static let current = FeatureLevel(rawValue: 6)
 
   public static func < (left: FeatureLevel, right: FeatureLevel) -> Bool { left.rawValue < right.rawValue }
 }

@@ -33,6 +33,7 @@ extension State: WireCodable {
     }
     if !managers.isEmpty { writer.field(14, managers) }
     if featureLevel > .first { writer.field(15, featureLevel.rawValue) }
+    if recoveries > 0 { writer.field(16, recoveries) }
   }
 
   public init(from reader: inout WireReader) throws(WireError) {
@@ -64,6 +65,7 @@ extension State: WireCodable {
       case 13: try readRequest(reader.nested())
       case 14: managers = try reader.record()
       case 15: featureLevel = FeatureLevel(rawValue: try reader.uint())
+      case 16: recoveries = try reader.uint()
       default: throw reader.unknown(field)
       }
     }

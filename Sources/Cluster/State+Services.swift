@@ -233,8 +233,7 @@ extension State {
     }
     for task in remove { tasks[task] = nil }
     for (ordinal, assignment) in add.enumerated() {
-      // Unique and rising: an entry holds far fewer than 2^20 assignments.
-      let id = TaskID(index << 20 | UInt64(ordinal))
+      let id = TaskID(placedAt: index, recoveries: recoveries, ordinal: ordinal)
       tasks[id] = Task(
         id: id, service: assignment.service, slot: assignment.slot, node: assignment.node,
         revision: assignment.revision, attempt: assignment.attempt)

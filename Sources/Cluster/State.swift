@@ -13,6 +13,8 @@ public struct State: Hashable, Sendable {
   /// What every manager understands.
   public internal(set) var featureLevel = FeatureLevel.first
   public internal(set) var managers = ManagerRoster()
+  /// How often the cluster went on without its majority, and so gave the indices of lost entries anew.
+  var recoveries: UInt64 = 0
   public internal(set) var nodes = SortedMap<String, Node>()
   /// The stacks' names; their services and databases stand in the maps below.
   public internal(set) var stacks: [String] = []

@@ -1,6 +1,7 @@
 import Cluster
 import Raft
 import Testing
+import WireFormat
 
 @Suite("State: tasks and rollouts")
 struct StateTaskTests {
@@ -21,6 +22,22 @@ struct StateTaskTests {
       .assign(remove: [], add: (4...5).map { task($0, on: "b", revision: 3) }))
     #expect(replica.state.tasks.values.map(\.slot) == [1, 2, 3, 4, 5])
     #expect(Set(replica.state.tasks.keys).count == 5)
+  }
+
+  @Test(
+    "the identity of a task that was lost with its entry is not given again, once all understand that",
+    arguments: [(FeatureLevel.countsRecoveries, true), (.outlivesLostEntries, false)])
+  func identityAfterRecovery(level: FeatureLevel, differs: Bool) throws {
+    var survivor = prepared()
+    survivor.accept(.raise(level))
+    var lost = survivor
+    let assign = Intent.assign(remove: [], add: [task(1, on: "a", revision: 3)])
+    lost.accept(.drain(node: "b"), assign)
+    survivor.accept(.recovery(Recovery(survivor: NodeID(1), givenUp: [NodeID(2)], reason: "fire")), assign)
+    let (old, new) = (lost.state.tasks.keys[0], survivor.state.tasks.keys[0])
+    #expect(old.placedAt == new.placedAt)
+    #expect((old != new) == differs)
+    #expect(try State(decoding: survivor.state.encoded()) == survivor.state)
   }
 
   @Test("the identity of a removed task is not given again")

@@ -59,11 +59,6 @@ extension ViewReader {
   }
 }
 
-extension TaskID {
-  /// The index of the entry that assigned it, as `State.assign` makes identities.
-  var placedAt: Index { rawValue >> 20 }
-}
-
 extension RolloutStatus {
   init(_ rollout: Rollout) {
     from = rollout.from
