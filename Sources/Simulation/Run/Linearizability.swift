@@ -67,14 +67,27 @@ public struct RegisterHistory: Sendable {
       let bound = earliestReturn(place)
       if bound == .never { return .linearizable }
       furthest = max(furthest, bound)
-      for operation in candidates(place, before: bound) {
-        guard case .write = operations[operation].kind else { continue }
+      for operation in writesToTry(place, before: bound).reversed() {
         var next = place
         next.take(operation, operations[operation].kind)
         open.append(next)
       }
     }
     return .impossible(after: furthest)
+  }
+
+  /// The writes that may come next, the most urgent first. Of those with one value only the one that returned first: an
+  /// order that begins with another one is as good with the two exchanged. One that never returned can wait until a read
+  /// needs it.
+  private func writesToTry(_ place: Place, before bound: Instant) -> [Int] {
+    let open = candidates(place, before: bound).sorted { operations[$0].returned < operations[$1].returned }
+    var values: Set<Int> = []
+    return open.filter { operation in
+      guard case .write(let value) = operations[operation].kind, values.insert(value).inserted else {
+        return false
+      }
+      return operations[operation].returned != .never || open.contains { operations[$0].kind == .read(value) }
+    }
   }
 
   /// A read that finds what is there may come now: it changes nothing for the others.
