@@ -41,7 +41,11 @@ struct Shrink: AsyncParsableCommand {
     let end = clock.now.advanced(by: .seconds(seconds))
     var shrinking = Shrinking(
       scenario, mayGoOn: { clock.now < end },
-      fails: { Self.failure(of: $0, seed: seed)?.isLike(failure) == true })
+      fails: { candidate in
+        // With fewer goals any cluster counts as well too early, and then does not stay as it is.
+        if failure.isRelapse, candidate.eventually?.goals != scenario.eventually?.goals { return false }
+        return Self.failure(of: candidate, seed: seed)?.isLike(failure) == true
+      })
     let smallest = shrinking.run()
     let last = Self.failure(of: smallest, seed: seed) ?? failure
     console.line("# With seed \(seed) this breaks \(last)\(Commit.told)")
@@ -56,6 +60,9 @@ struct Shrink: AsyncParsableCommand {
 }
 
 extension Violation {
+  /// Whether the cluster came right, and did not stay so.
+  fileprivate var isRelapse: Bool { invariant == .convergence && text.hasPrefix("all was well") }
+
   /// Whether the same rule is broken; of one that has many reasons, for the same kind of reason, which the text's
   /// first word tells.
   fileprivate func isLike(_ other: Violation) -> Bool {

@@ -40,11 +40,17 @@ extension World {
     guard let databases = newestState?.databases.values else { return false }
     return databases.allSatisfy { database in
       let name = database.specification.name
-      let isReplicated =
-        if case .sync = database.mode { true } else { database.specification.zones.count < 2 }
       // The one that the log means: another one would be on nobody's watch.
-      return isReplicated && database.primary != nil
+      return isReplicated(database) && database.primary != nil
         && machines.allSatisfy { ($0.databases[name]?.server == .primary) == ($0.name == database.primary) }
+    }
+  }
+
+  /// In the log and in fact: the leader takes a while to give up a secondary that cannot follow.
+  private func isReplicated(_ database: Database) -> Bool {
+    guard case .sync(_, let secondary) = database.mode else { return database.specification.zones.count < 2 }
+    return machines.indices.contains {
+      machines[$0].name == secondary && source(of: database.specification.name, standby: $0) != nil
     }
   }
 
