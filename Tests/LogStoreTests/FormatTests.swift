@@ -48,7 +48,7 @@ struct FormatTests {
     #expect(try await reopened(folder.path).entries == expected.entries + entries(7...7, 3))
   }
 
-  @Test("a log whose rows are not bound to each other is read as it is, and bound from then on")
+  @Test("a log whose rows are not bound to each other is read as it is; its next write binds them")
   func unboundRows() async throws {
     let folder = try TemporaryFolder()
     try writeUnbound(folder)
@@ -77,10 +77,11 @@ struct FormatTests {
       folder.path, "SELECT base_checksum & 0xffffffff FROM state WHERE base_checksum >> 32 <> 0")
     #expect(own == 4_241_675_578)
     #expect(try number(folder.path, "PRAGMA user_version") == 2)
+    let old = try number(folder.path, "SELECT checksum FROM state")
     try edit(
       folder.path, "UPDATE state SET base_checksum = base_checksum & 0xffffffff; DELETE FROM admission")
     #expect(try await reopened(folder.path).hardState == HardState(term: 4))
-    #expect(try number(folder.path, "SELECT base_checksum & 0xffffffff FROM state") == own)
+    #expect(try number(folder.path, "SELECT checksum FROM state") == old)
   }
 
   /// A log of version 2 as programs wrote it that bound no rows to each other.

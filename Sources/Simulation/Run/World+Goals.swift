@@ -136,7 +136,7 @@ extension World {
       "database \(newestState?.databases.values.first?.mode.summary ?? "unknown"), servers "
         + machines.map { "\($0.name) \($0.databases[ExampleStack.database]?.server ?? .stopped)" }
         .joined(separator: ", ")
-        + ", problems \(problems)"
+        + ", replicated in fact: \(newestState?.databases.values.allSatisfy(isReplicated) == true), problems \(problems)"
     case .desiredIsActual:
       "containers "
         + machines.indices.map { index in
