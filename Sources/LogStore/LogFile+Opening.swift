@@ -34,9 +34,7 @@ extension LogFile {
     try settle(database, acknowledged, content.state, files)
     let log = try LogFile(
       path: files.database, database: database, acknowledged: acknowledged, state: content.state,
-      snapshotIndex: content.snapshot.position.index, checkpointFrames: checkpointFrames)
-    // Without a promise no process has come as far as to take a write.
-    if promise != nil { try log.passOverUnfinished() }
+      snapshotIndex: content.snapshot.position.index, checkpointFrames: checkpointFrames, isNew: isNew)
     return OpenedLog(
       log: log, restored: content.restored, incarnation: content.owner.incarnation, isNew: isNew)
   }

@@ -13,6 +13,8 @@ package final class LogFile {
   private var state: StateRecord
   private var snapshotIndex: Index
   private let checkpointFrames: Int
+  /// Whether an earlier process may have given the next number to a transaction that it did not finish.
+  private var isNextNumberUsed: Bool
 
   /// The write-ahead log's length, in frames of one page each, from which on it is brought into the main
   /// file. SQLite's own default; a log that only grows is slower, since it cannot reuse its disk space.
@@ -20,7 +22,7 @@ package final class LogFile {
 
   init(
     path: String, database: Database, acknowledged: consuming AcknowledgedFile, state: StateRecord,
-    snapshotIndex: Index, checkpointFrames: Int
+    snapshotIndex: Index, checkpointFrames: Int, isNew: Bool
   ) throws(SQLiteFailure) {
     self.path = path
     self.database = database
@@ -28,12 +30,14 @@ package final class LogFile {
     self.state = state
     self.snapshotIndex = snapshotIndex
     self.checkpointFrames = checkpointFrames
+    isNextNumberUsed = !isNew
     statements = try LogStatements(database)
   }
 
   /// Makes the writes durable, all or none, and records that they are. Returns the bytes of their entries'
   /// payloads.
   package func store(_ writes: [Write]) throws -> Int {
+    if isNextNumberUsed { try passOverNumber() }
     try statements.begin.run()
     var entryBytes = 0
     for write in writes { entryBytes += try apply(write) }
@@ -49,10 +53,11 @@ package final class LogFile {
     return entryBytes
   }
 
-  /// Goes on with a number beyond the one that the process before may have given to a transaction that it did not
-  /// finish. Were that number used again, a write-ahead log that came back with the unfinished transaction would pass
-  /// for the one with the acknowledged transaction.
-  func passOverUnfinished() throws {
+  /// Leaves a number out. Were it used again, a write-ahead log that came back with the unfinished transaction would pass
+  /// for the one with the acknowledged transaction. It takes an empty transaction, since this one may stay unfinished
+  /// too; and it is not done at the opening, which has to succeed on a full disk.
+  private func passOverNumber() throws {
+    isNextNumberUsed = false
     state.number += 1
     _ = try store([])
     try tidy()

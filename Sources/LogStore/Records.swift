@@ -33,7 +33,7 @@ struct ChainLink: Equatable {
 
 /// The row of table `state`: what changes with every transaction.
 struct StateRecord: Equatable {
-  /// The number of the transaction that wrote the row, from 1 on. Each later opening leaves one out.
+  /// The number of the transaction that wrote the row, from 1 on. Each later process that writes leaves one out.
   var number: UInt64
   var hardState: HardState
   var commit: Index

@@ -32,8 +32,8 @@ extension StoreWorld {
 
   /// Opens the store as it is: what was under way when its process ended is there or not. All is then put back.
   private mutating func settleHistory(_ image: [String: [UInt8]]) throws {
-    let numbers = (recorded, recordedForCertain, numbersTaken)
-    defer { (recorded, recordedForCertain, numbersTaken) = numbers }
+    let numbers = (recorded, recordedForCertain)
+    defer { (recorded, recordedForCertain) = numbers }
     switch openDamaged(Self.identity) {
     case .success(let opened): try check(opened)
     case .failure(let error): throw Broken(text: "a store that is not damaged is refused: \(error)")
@@ -66,7 +66,9 @@ extension StoreWorld {
 
   /// A damaged store was opened: with all that it held, or, in the one documented case, with a little less.
   private mutating func judge(_ opened: OpenedLog, _ damage: Damage, _ image: [String: [UInt8]]) throws {
-    if opened.restored == states[states.count - 1].restored {
+    // While nothing else was acknowledged since, that is a write that took long.
+    let isFinishedLate = damage.kind == .older && unfinished.contains(opened.restored)
+    if opened.restored == states[states.count - 1].restored || isFinishedLate {
       counts.whole += 1
       tell("\(damage): opened, with all that it held")
       return

@@ -7,8 +7,8 @@ extension StoreWorld {
   /// Opens the store; what goes wrong meanwhile ends the process, and another one tries again.
   mutating func open() throws -> LogFile {
     for attempt in 0... {
-      // To make a store takes about seventy calls, to open one about sixty.
-      let (share, calls) = states.isEmpty ? (85, 70) : (35, 60)
+      // To make a store takes about seventy calls, to open one half as many.
+      let (share, calls) = states.isEmpty ? (85, 70) : (25, 40)
       if attempt < 4, random.chance(share) { disk.fault = drawnFault(calls: calls) }
       if let log = try attemptOpening() { return log }
     }
@@ -49,11 +49,13 @@ extension StoreWorld {
     let number = Int(AcknowledgedNumber(disk.image[SimulatedDisk.acknowledged]).value ?? 0)
     if let pending {
       let isNews = pending.restored != states.last?.restored
-      // This decides between two states that are alike, however many openings were tried.
+      // This decides between two states that are alike, whether or not two numbers were taken before.
       let isNumbered = !(number - states.count).isMultiple(of: 2)
       if opened.restored == pending.restored, isNews || isNumbered {
         states.append(pending)
         counts.survived += 1
+      } else {
+        unfinished.append(pending.restored)
       }
       self.pending = nil
     }
@@ -72,7 +74,7 @@ extension StoreWorld {
 
   /// Writes until it is enough, or something befalls the disk. Returns whether the process goes on.
   mutating func write(to log: LogFile) throws -> Bool {
-    if random.chance(70) { disk.fault = drawnFault(calls: random.pick([4, 30, 200])) }
+    if random.chance(70) { disk.fault = drawnFault(calls: random.pick([12, 45, 200])) }
     for _ in 0..<random.pick([0, 0, 2, 10, 25]) {
       var next = states[states.count - 1]
       let writes = source.group(on: &next)

@@ -31,7 +31,9 @@ public struct StoreWorld {
   var source: WriteSource
   let checkpointFrames: Int
   /// The state after each acknowledged transaction, the first of which made the store.
-  var states: [StoreModel] = []
+  var states: [StoreModel] = [] { didSet { unfinished = [] } }
+  /// What transactions would have made of the last state that an opening did not find.
+  var unfinished: [Restored] = []
   /// The state that a transaction would have brought whose end is not known.
   var pending: StoreModel?
   var incarnation: Incarnation?
@@ -39,7 +41,8 @@ public struct StoreWorld {
   /// each transaction, and synced at openings and ends only.
   var recorded = 0
   var recordedForCertain = 0
-  /// By how much the store's numbers are ahead of those of `states`: an opening takes two, and changes nothing.
+  /// By how much the store's numbers were ahead of those of `states` at the last opening: a process takes two before it
+  /// writes.
   var numbersTaken = 0
   /// What the folder held at the ends of earlier processes.
   var olderImages: [[String: [UInt8]]] = []

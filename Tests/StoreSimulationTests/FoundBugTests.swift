@@ -42,10 +42,8 @@ struct FoundBugTests {
     }
   }
 
-  @Test(
-    "refuses a write-ahead log that brings back a vote which was lost before it was acknowledged",
-    arguments: [[], [Write(id: 3, hardState: HardState(term: 2, vote: NodeID(3)))]])
-  func unfinishedTransaction(later: [Write]) throws {
+  @Test("refuses a write-ahead log that brings back an unfinished vote in place of an acknowledged one")
+  func unfinishedTransaction() throws {
     let folder = SimulatedFolder()
     let before = try folder.process { log in
       _ = try log.store([Write(id: 1, hardState: HardState(term: 1))])
@@ -56,13 +54,22 @@ struct FoundBugTests {
     let unfinished = folder.disk.image[SimulatedDisk.writeAheadLog]
     // As after a power failure during the sync.
     folder.disk.image = before
-    try folder.process { log in
-      for write in later { _ = try log.store([write]) }
-    }
+    try folder.write(Write(id: 3, hardState: HardState(term: 2, vote: NodeID(3))))
 
     folder.disk.image[SimulatedDisk.writeAheadLog] = unfinished
-    let lost = LogStoreError.Damage.writesLost(acknowledged: 4 + UInt64(later.count), found: 3)
+    let lost = LogStoreError.Damage.writesLost(acknowledged: 5, found: 3)
     #expect(folder.refusal() == .damaged(file: SimulatedDisk.database, lost))
+  }
+
+  @Test("that was closed needs no room to be opened")
+  func openingOnFullDisk() throws {
+    let folder = SimulatedFolder()
+    try folder.process { log in
+      _ = try log.store([Write(id: 1, hardState: HardState(term: 1))])
+      try log.tidy()
+    }
+    folder.disk.fault = DiskFault(kind: .full, callsLeft: 0, hasEffect: false, lasts: true)
+    #expect(folder.refusal() == nil)
   }
 
   @Test("does not take an I/O error for damage, at whichever call it comes")
