@@ -82,7 +82,7 @@ extension RealServers {
     func logGoneMeanwhile() async throws {
       var specification = DatabaseSpecification.withoutSpareLog
       specification.parameters.append(Setting("max_slot_wal_keep_size", "16MB"))
-      try await Lab.run(startTimeout: .seconds(3), specification: specification) { lab in
+      try await Lab.run(specification: specification) { lab in
         let identity = try await lab.part()
         try await lab.killOldPrimary()
         let upstream = lab.b.upstream(for: "tercet_a_4")
@@ -93,10 +93,13 @@ extension RealServers {
         for name in Folder.names(in: log) where name.count == 24 && name.hasPrefix("00000002") {
           unlink(log + name)
         }
+        // This start never ends. The others may take their time on a busy machine.
+        await lab.a.restartDriver(startTimeout: .seconds(3))
         _ = await lab.a.perform(.follow(upstream), epoch: 4, identity)
         _ = try await lab.a.observation { $0.isRecovering && $0.server == .stopped }
         try await lab.a.refuse(.follow(upstream), epoch: 4, identity, saying: "copied anew")
         try await lab.a.succeed(.clone(from: upstream), epoch: 4, identity)
+        await lab.a.restartDriver()
         try await lab.a.succeed(.follow(upstream), epoch: 4, identity)
         _ = try await lab.b.observation { $0.streamingStandbys == ["tercet_a_4"] }
       }
