@@ -48,6 +48,8 @@ public struct DatabaseModel: Sendable {
   var epoch: UInt64 = 0
   /// What it was last configured for; nil before that.
   var configuration: DatabaseSpecification?
+  /// In which life of the machine's manager.
+  var configuredInLife = 0
   /// Rows committed here whose clients wait for the flush or the standby, oldest first.
   var waiting: [Commit] = []
 

@@ -72,7 +72,7 @@ extension World {
 
   // MARK: Steps
 
-  mutating func perform(_ action: DatabaseAction, on index: Int) -> ActionResult {
+  mutating func perform(_ action: DatabaseAction, on index: Int, life: Int) -> ActionResult {
     let name = action.specification.name
     var model = machines[index].databases[name] ?? DatabaseModel()
     guard DatabaseAction.mayTake(epoch: action.epoch, after: model.epoch) else {
@@ -141,7 +141,10 @@ extension World {
     case .promote:
       promote(&model, name, on: index)
     }
-    if action.step != .stop { model.configuration = action.specification }
+    // A tool may outlive its manager. But the manager writes the files itself: before its successor does, or never.
+    if action.step != .stop, life >= model.configuredInLife {
+      (model.configuration, model.configuredInLife) = (action.specification, life)
+    }
     return .done
   }
 

@@ -66,7 +66,7 @@ extension World {
       case .cache(let action): forget(action, on: index, life: life)
       case .balance(let balancing): balance(balancing, on: index)
       case .database(let action) where isOvertaken(action, id, on: index): overtake(action, on: index)
-      case .database(let action): inServer(action, on: index, endsWell: isAlive)
+      case .database(let action): inServer(action, on: index, life: life)
       }
     guard isAlive else { return changed(index) }
     // A slow load balancer does as it is told, and answers late.
@@ -126,14 +126,12 @@ extension World {
     return .failed("a step of a later epoch has taken its place")
   }
 
-  private mutating func inServer(
-    _ action: DatabaseAction, on index: Int, endsWell: Bool
-  ) -> ActionResult {
+  private mutating func inServer(_ action: DatabaseAction, on index: Int, life: Int) -> ActionResult {
     let server = machines[index].databases[action.specification.name] ?? DatabaseModel()
     if server.isFrozen, action.step != .stop { return .failed("the server does not answer") }
     if server.isFailing { return .failed("the server's tool failed") }
-    let result = perform(action, on: index)
-    guard result == .done, server.isHalfDone || !endsWell else { return result }
+    let result = perform(action, on: index, life: life)
+    guard result == .done, server.isHalfDone || !isAlive(index, life) else { return result }
     // The proof comes last.
     if action.step.setsStandby {
       machines[index].databases[action.specification.name]?.isSynchronousProven = false
