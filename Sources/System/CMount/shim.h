@@ -1,7 +1,9 @@
 /* Mount and namespace system calls that Swift's Glibc module leaves out. Each returns -1 and sets errno on failure. */
 #include <fcntl.h>
+#include <linux/magic.h>
 #include <linux/mount.h>
 #include <linux/sched.h>
+#include <sys/statfs.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -28,4 +30,11 @@ static inline int tercet_attach_mount(int descriptor, const char *target) {
 
 static inline int tercet_make_mount_read_only(const char *target) {
   return syscall(SYS_mount, NULL, target, NULL, (unsigned long)(MS_REMOUNT | MS_BIND | MS_RDONLY), NULL);
+}
+
+/* Returns 1 if the path is on a tmpfs or ramfs, and 0 if it is not. */
+static inline int tercet_is_in_memory(const char *path) {
+  struct statfs status;
+  if (statfs(path, &status) < 0) return -1;
+  return status.f_type == TMPFS_MAGIC || status.f_type == RAMFS_MAGIC;
 }
