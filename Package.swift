@@ -151,7 +151,7 @@ let package = Package(
     module("Support", [logging]),
     // Files people write.
     module("YAMLReader", [yams]),
-    module("StackFile", ["Cluster", "Raft", "YAMLReader"]),
+    module("StackFile", ["Cluster", "Raft", "YAMLReader", crypto]),
     // Drivers: each carries out its actions and reports what it observes.
     module(
       "DockerEngine",
@@ -172,7 +172,7 @@ let package = Package(
       "ManagerRuntime",
       [
         "APIDocuments", "ServerSupport", "Manager", "Control", "Cluster", "Raft", "LogStore", "Peers",
-        "DockerEngine",
+        "ClusterAuthority", crypto, "DockerEngine",
         "PostgresServer",
         "VarnishCache", "LoadBalancer", "NodeNetwork", nio, nioPosix, logging, lifecycle,
       ]),

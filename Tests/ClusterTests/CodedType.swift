@@ -32,6 +32,8 @@ struct CodedType: Sendable, CustomTestStringConvertible {
     CodedType(name: "TaskTemplate") { $0.template() },
     CodedType(name: "Mount") { $0.mount() },
     CodedType(name: "Mount.Kind") { $0.mountKind() },
+    CodedType(name: "Intent.secret") { Intent.secret($0.secretChange()) },
+    CodedType(name: "StoredSecret") { $0.storedSecret() },
     CodedType(name: "Port") { $0.port() },
     CodedType(name: "Healthcheck") { $0.healthcheck() },
     CodedType(name: "Resources") { $0.resources() },

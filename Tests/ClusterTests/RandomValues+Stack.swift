@@ -7,6 +7,7 @@ extension RandomValues {
       name: text(), services: list { $0.service() },
       databases: list { $0.databaseSpecification() })
     stack.purger = optional { $0.purger() }
+    stack.secrets = optional { [$0.secretDefinition()] }
     return stack
   }
 
@@ -62,6 +63,7 @@ extension RandomValues {
     template.hostname = optional { $0.text() }
     template.labels = settings()
     template.mounts = list { $0.mount() }
+    template.secrets = optional { [$0.secretMount()] }
     template.networks = texts()
     template.ports = list { $0.port() }
     template.healthcheck = optional { $0.healthcheck() }
@@ -115,6 +117,7 @@ extension RandomValues {
       name: text(), zones: texts(), port: int(), owner: text(), password: text(), parameters: settings(),
       clientNetworks: texts(), relaxAfter: optional { $0.duration() })
     database.service = optional { $0.providedService() }
+    database.passwordSecret = optional { $0.text() }
     return database
   }
 }

@@ -50,7 +50,7 @@ struct RefusalTests {
   func newerFormat() async throws {
     try await makeStore()
     try edit(path, "PRAGMA user_version = 7")
-    #expect(await refusal(path) == .newerFormat(file: database, found: 7, supported: 2))
+    #expect(await refusal(path) == .newerFormat(file: database, found: 7, supported: 3))
   }
 
   @Test("what a newer program wrote, though its checksum is right")

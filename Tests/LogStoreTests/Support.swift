@@ -25,10 +25,13 @@ final class Session: Sendable {
   let restored: Restored
   private let completions: AsyncStream<LogStore.Completion>
 
-  init(_ folder: String, node: UInt64 = 1, cluster: String = cluster) throws(LogStoreError) {
+  init(_ folder: String, node: UInt64 = 1, cluster: String = cluster, key: (any StoreKey)? = nil)
+    throws(LogStoreError)
+  {
     let (completions, continuation) = AsyncStream.makeStream(of: LogStore.Completion.self)
     (store, restored) = try LogStore.open(
-      folder: folder, identity: StoreIdentity(cluster: cluster, node: NodeID(node)), founding: founders
+      folder: folder, identity: StoreIdentity(cluster: cluster, node: NodeID(node)), founding: founders,
+      key: key
     ) { continuation.yield($0) }
     self.completions = completions
   }

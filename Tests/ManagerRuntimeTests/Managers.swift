@@ -62,7 +62,7 @@ actor Managers {
       Peers.Member(node: id(number), name: Self.name(number), host: "127.0.0.1", port: port)
     }
     running[number] = try await ManagerRuntime.start(
-      configuration(number), dataFolder: folder(number),
+      configuration(number), dataFolder: folder(number), key: try StorageKey(credentials),
       peers: { @Sendable incarnation in
         Peers.Configuration(
           credentials: credentials, incarnation: incarnation,

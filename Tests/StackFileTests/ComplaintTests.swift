@@ -16,7 +16,7 @@ struct ComplaintTests {
           ports: ["80"]
         db:
           deploy: {replicas: two}
-      secrets: {}
+      secrets: {token: {}}
       """
     let error = #expect(throws: StackFileError.self) { try parse(text) }
     #expect(
@@ -29,8 +29,8 @@ struct ComplaintTests {
         shop.yml:9:5: error: services.db: the service has no image; build the image, push it where the nodes \
         reach it, and name it here
         shop.yml:9:24: error: services.db.deploy.replicas: `two` is no whole number from 0 to 1000
-        shop.yml:10:1: error: secrets: the key is not supported; this version has no secrets; \
-        hand them over as environment variables or mounted files
+        shop.yml:10:11: error: secrets.token: the secret needs exactly one source; \
+        write `file`, `environment`, `content` or `external: true`
         """)
   }
 
@@ -98,7 +98,8 @@ struct ComplaintTests {
       ("ports: ['1:1/sctp']", "unknown protocol"), ("ports: [{published: 80}]", "the port has no `target`"),
       ("ports: [{target: 80}]", "port 80 is not published"),
       ("healthcheck: {test: [curl]}", "a list begins with `CMD`"), ("init: maybe", "neither true nor false"),
-      ("configs: [a]", "the key is not supported"), ("cpus: 2", "write it as deploy.resources.limits.cpus"),
+      ("configs: [a]", "the config `a` is not defined"),
+      ("cpus: 2", "write it as deploy.resources.limits.cpus"),
       ("ulimits: {nofile: {soft: 1}}", "needs both `soft` and `hard`"),
       ("restart: sometimes", "is none of `no`"), ("extra_hosts: [a]", "`a` has no address"),
     ])

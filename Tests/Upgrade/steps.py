@@ -15,7 +15,7 @@ import shop
 from checks import check
 from configuration import own_certificate
 from release import CURRENT, RELEASED, using
-from sessions import NAME, PORT
+from sessions import NAME, PASSWORD, PORT
 from timing import within
 
 # A manager that has just started needs some reconcile passes before it would restart anything.
@@ -36,6 +36,13 @@ def problems(text):
 
 def check_same(before, after, claim):
     check(before == after, claim if before == after else f"{claim} (before: {before}; now: {after})")
+
+
+def zones_with_plain_password():
+    def has_it(zone):
+        return any(PASSWORD.encode() in file.read_bytes() for file in (lab.DIRECTORY / zone / "tercet").iterdir())
+
+    return [zone for zone in "abc" if has_it(zone)]
 
 
 def restart(zone, programs):
@@ -68,6 +75,7 @@ class Upgrade:
             self.downgrade_secondary,
             self.old_client_with_mixed_managers,
             self.upgrade_primary,
+            self.logs_are_encrypted,
             self.new_client_with_new_managers,
             self.issue_certificates,
             self.old_client_with_new_managers,
@@ -83,6 +91,7 @@ class Upgrade:
         check(feature_level() == release.FEATURE_LEVEL, f"the feature level is {release.FEATURE_LEVEL}")
         self.shop_containers = shop.containers(shop.STACK)
         check(len(self.shop_containers) == 2, "the shop has two containers")
+        check(zones_with_plain_password() == list("abc"), "the release stores the password unencrypted")
         self.inserts.start("a")
 
     def new_client_with_old_managers(self):
@@ -121,6 +130,12 @@ class Upgrade:
             restart("a", CURRENT)
             within(30, "the feature level is raised", lambda: feature_level() > release.FEATURE_LEVEL, interval=0.5)
         check(not problems(WAITING), "the status no longer waits for a manager")
+
+    def logs_are_encrypted(self):
+        """No data directory holds the database password any more, and the encrypted log opens again."""
+        within(30, "no data directory holds the password", lambda: not zones_with_plain_password(), interval=0.5)
+        with self.undisturbed():
+            restart("b", CURRENT)
 
     def new_client_with_new_managers(self):
         """The current `tercet` finds nothing to change in the released stack file, and no pending restart."""

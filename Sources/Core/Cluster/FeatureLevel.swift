@@ -48,6 +48,8 @@ public struct FeatureLevel: RawRepresentable, Hashable, Comparable, Codable, Sen
   public static let pinsVolumes = FeatureLevel(rawValue: 7)
   /// Parameters are validated before they are in force, and databases keep a history: `Intent.databaseChange`.
   public static let operatesDatabases = FeatureLevel(rawValue: 7)
+  /// Secrets and configs: `Intent.secret`. Managers encrypt their logs, which older programs cannot open.
+  public static let storesSecrets = FeatureLevel(rawValue: 7)
   /// The highest that this program understands.
   public static let current = FeatureLevel(rawValue: 7)
 
@@ -68,6 +70,8 @@ extension Intent {
     case .network: .clusterNetwork
     case .databaseChange: .operatesDatabases
     case .database(let step): step.reason != nil ? .operatesDatabases : .first
+    case .secret: .storesSecrets
+    case .deploy(let stack) where stack.hasSecrets: .storesSecrets
     case .deploy(let stack): stack.hasNetworkFields ? .clusterNetwork : .first
     case .managerStep(.disk), .managerStep(.completed): .first
     case .remove, .scale, .promote, .purge, .drain, .activate, .managers, .recovery, .register, .health,

@@ -85,6 +85,7 @@ extension Intent: WireCodable {
     case .done(let tasks): writer.record(19) { $0.packed(1, tasks.lazy.map(\.rawValue)) }
     case .failed(let tasks): writer.record(20) { $0.packed(1, tasks.lazy.map(\.rawValue)) }
     case .network(let change): writer.field(22, change)
+    case .secret(let change): writer.field(30, change)
     case .takeOver(let database, let node):
       writer.record(21) {
         $0.field(1, database)
@@ -127,6 +128,7 @@ extension Intent: WireCodable {
     case 20: self = .failed(try Self.tasks(reader.nested()))
     case 21: self = try Self.takeOver(reader.nested())
     case 22: self = .network(try reader.record())
+    case 30: self = .secret(try reader.record())
     case 23: self = try Self.release(reader.nested())
     case 24: self = try Self.databaseChange(reader.nested())
     case let other: throw reader.unknownKind(other)

@@ -32,6 +32,7 @@ extension Intent {
     case .database(let step): "database \(step.database): \(step.mode.summary)"
     case .managers(let change): change.summary
     case .network(let change): change.summary
+    case .secret(let change): change.summary
     case .managerStep(let step): step.summary
     case .recovery(let recovery): recovery.summary
     case .raise(let level): "all managers understand feature level \(level.rawValue)"

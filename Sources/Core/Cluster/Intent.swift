@@ -17,6 +17,7 @@ public enum Intent: Hashable, Sendable {
   case release(ServiceName, from: String)
   case managers(ManagerChange)
   case network(NetworkChange)
+  case secret(SecretChange)
   /// Never proposed: it is written into the log of a stopped manager.
   case recovery(Recovery)
   // MARK: Decisions of the leader's controllers

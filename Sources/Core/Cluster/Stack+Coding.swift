@@ -6,6 +6,7 @@ extension Stack: WireCodable {
     writer.repeated(2, services)
     writer.repeated(3, databases)
     writer.field(4, purger)
+    writer.repeated(30, secrets ?? [])
   }
 
   public init(from reader: inout WireReader) throws(WireError) {
@@ -13,15 +14,18 @@ extension Stack: WireCodable {
     var services: [Service] = []
     var databases: [DatabaseSpecification] = []
     var purger: Purger?
+    var secrets: [SecretDefinition] = []
     while let field = try reader.next() {
       switch field {
       case 1: name = try reader.string()
       case 2: services.append(try reader.record())
       case 3: databases.append(try reader.record())
       case 4: purger = try reader.record()
+      case 30: secrets.append(try reader.record())
       default: throw reader.unknown(field)
       }
     }
     self.init(name: name, services: services, databases: databases, purger: purger)
+    self.secrets = secrets.isEmpty ? nil : secrets
   }
 }

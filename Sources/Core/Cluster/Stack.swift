@@ -8,6 +8,8 @@ public struct Stack: Hashable, Codable, Sendable {
   /// Sorted by name.
   public var databases: [DatabaseSpecification]
   public var purger: Purger?
+  /// The secrets and configs that the file defines, sorted; nil if there are none.
+  public var secrets: [SecretDefinition]?
 
   public init(
     name: String, services: [Service] = [], databases: [DatabaseSpecification] = [], purger: Purger? = nil
@@ -74,6 +76,8 @@ public struct TaskTemplate: Hashable, Codable, Sendable {
   /// On the containers. Sorted by name.
   public var labels: [Setting]
   public var mounts: [Mount]
+  /// Secrets and configs, sorted by target; nil if there are none.
+  public var secrets: [SecretMount]?
   /// Names of the stack's networks; empty means the stack's default network.
   public var networks: [String]
   public var ports: [Port]

@@ -33,6 +33,7 @@ extension State {
     recordVolumes(after: proposal.intent, at: index)
     if case .accepted = outcome { recordTransition(after: proposal, at: index) }
     if proposal.intent.movesTasks { setServiceCaches(at: index) }
+    if !proposal.intent.isPurge { forgetUnusedSecrets(time: proposal.wallClockMilliseconds) }
     if let request = proposal.request, !proposal.isShared {
       requests.record(request, RequestLedger.Answer(index: index, outcome: outcome))
     }
@@ -42,7 +43,8 @@ extension State {
 
   private mutating func perform(_ proposal: Proposal, at index: Index) -> Outcome {
     switch proposal.intent {
-    case .deploy(let stack): deploy(stack, at: index)
+    case .deploy(let stack): deployWithSecrets(stack, at: index, time: proposal.wallClockMilliseconds)
+    case .secret(let change): self.change(change, at: index, time: proposal.wallClockMilliseconds)
     case .remove(let stack): remove(stack: stack)
     case .scale(let service, let replicas): scale(service, to: replicas)
     case .promote(let database): promote(database)

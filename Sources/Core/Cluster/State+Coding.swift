@@ -38,6 +38,7 @@ extension State: WireCodable {
     writer.entries(18, purgers) { $0.present(1, $1) }
     writer.repeated(19, volumeRecords.values)
     writer.entries(20, removedDatabases) { $0.present(1, $1) }
+    writer.repeated(30, secrets.values)
   }
 
   public init(from reader: inout WireReader) throws(WireError) {
@@ -76,6 +77,9 @@ extension State: WireCodable {
         let record = try reader.record(VolumeRecord.self)
         volumeRecords[record.service] = record
       case 20: try reader.entry(into: &removedDatabases) { key throws(WireError) in try key.string() }
+      case 30:
+        let secret = try reader.record(StoredSecret.self)
+        secrets[secret.id] = secret
       default: throw reader.unknown(field)
       }
     }

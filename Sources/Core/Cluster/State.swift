@@ -23,6 +23,7 @@ public struct State: Hashable, Sendable {
   var volumeRecords = SortedMap<ServiceName, VolumeRecord>()
   public internal(set) var databases = SortedMap<String, Database>()
   public internal(set) var removedDatabases = SortedMap<String, RemovedDatabase>()
+  public internal(set) var secrets = SortedMap<SecretID, StoredSecret>()
   public internal(set) var caches = SortedMap<String, Cache>()
   public internal(set) var purges = PurgeQueue()
   /// By stack.

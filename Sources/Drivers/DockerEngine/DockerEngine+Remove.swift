@@ -17,6 +17,8 @@ extension DockerEngine {
         try await stop(container, named: containerName, grace: stopGracePeriod)
         try await remove(container, named: containerName)
       }
+      secrets.remove(task)
+      try await removeOrphanedSecrets()
       return .done
     } catch {
       return .failed("\(error)")

@@ -40,6 +40,8 @@ extension DockerEngine {
     let name = launch.task.containerName
     // The engine does not answer while it starts it, perhaps for a manager that has ended since.
     if let container = try await details(of: name, within: Self.launchLimit) {
+      // A reboot since its creation has emptied the tmpfs.
+      if container.state.status == "created" { _ = try secrets.provide(for: launch) }
       guard container.state.status == "removing" else { return try await start(container, launch) }
       // Somebody removes it by hand: the task goes on in another one.
       try await waitUntilGone(container.id, named: name)
@@ -47,7 +49,7 @@ extension DockerEngine {
     try await ensureImage(launch.template.image)
     try await keepingNetworks(of: launch.task.service.stack) {
       for network in launch.networks { try await ensureNetwork(network, launch) }
-      try await start(try await made(launch), launch)
+      try await start(try await made(try secrets.provide(for: launch)), launch)
     }
   }
 

@@ -16,6 +16,7 @@ public final class DockerEngine: Sendable {
   let flights = SingleFlight()
   let networkGate = NetworkGate()
   let credentials: RegistryCredentials
+  let secrets: SecretDirectory
   /// The path of the Swarm API's socket, once this process serves it.
   let swarmSocket = Mutex<String?>(nil)
 
@@ -32,6 +33,7 @@ public final class DockerEngine: Sendable {
     self.cluster = cluster
     self.node = node
     self.logger = logger
+    secrets = SecretDirectory(root: "/run/tercet/secrets-\(cluster)-\(node)")
     credentials = RegistryCredentials(file: credentialsFile)
   }
 

@@ -15,6 +15,7 @@ public enum DockerError: Error, Hashable, Sendable, CustomStringConvertible {
   /// The container's name belongs to a container that is not this task's.
   case nameTaken(container: String)
   case swarmSocketMissing
+  case secrets(String)
   case staleSwarmSocket(container: String, reason: String)
   /// Any other answer that is not success, with the engine's own words.
   case refused(what: String, status: Int, reason: String)
@@ -45,6 +46,8 @@ public enum DockerError: Error, Hashable, Sendable, CustomStringConvertible {
       "the container's name \(container) belongs to a container of somebody else: rename or remove that one"
     case .swarmSocketMissing:
       "the task mounts the Docker socket, but this node does not serve the Swarm API: see tercetd's log"
+    case .secrets(let reason):
+      "cannot provide the task's secrets and configs: \(reason)"
     case .staleSwarmSocket(let container, let reason):
       "the container \(container) has a stale Docker socket (\(reason)): stop it, and it will be replaced"
     case .refused(let what, let status, let reason):

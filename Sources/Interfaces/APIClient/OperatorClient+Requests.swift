@@ -78,7 +78,7 @@ extension OperatorClient {
     return try await document(type, question)
   }
 
-  private func document<Document: Decodable>(
+  func document<Document: Decodable>(
     _ type: Document.Type, _ question: Question
   ) async throws(ClientError) -> Document {
     let bytes = try await ask(question)

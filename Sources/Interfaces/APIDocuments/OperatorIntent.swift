@@ -27,6 +27,10 @@ internal import Raft
 ///     {"enableNetwork": {"range": "172.16.0.0/16", "port": 7445, "mtu": 1450}}
 ///     {"joinNetwork": {}}
 ///     {"disableNetwork": {}}
+///     {"createSecret": {"id": {"kind": "secret", "name": "token"}, "version": "1", "content": "BASE64"}}
+///     {"replaceSecret": {…as in createSecret…}}
+///     {"stageSecret": {…as in createSecret; for a deploy that names this version without its content…}}
+///     {"removeSecret": {"kind": "config", "name": "site_vcl"}}
 public enum OperatorIntent: Hashable, Sendable {
   case deploy(Stack)
   case remove(stack: String)
@@ -50,6 +54,9 @@ public enum OperatorIntent: Hashable, Sendable {
   case enableNetwork(NetworkSettings)
   case joinNetwork
   case disableNetwork
+  case createSecret(SecretDefinition, replaces: Bool)
+  case stageSecret(SecretDefinition)
+  case removeSecret(SecretID)
 
   /// As it goes into the log.
   public var intent: Intent {
@@ -71,6 +78,9 @@ public enum OperatorIntent: Hashable, Sendable {
     case .enableNetwork(let settings): .network(.enable(settings))
     case .joinNetwork: .network(.join)
     case .disableNetwork: .network(.disable)
+    case .createSecret(let secret, let replaces): .secret(.create(secret, replaces: replaces))
+    case .stageSecret(let secret): .secret(.stage(secret))
+    case .removeSecret(let id): .secret(.remove(id))
     case .release(let service, let node): .release(service, from: node)
     case .addManager(let member): .managers(ManagerChange(adding: member))
     case .replaceManager(let id, let member): .managers(ManagerChange(adding: member, removing: NodeID(id)))
@@ -84,6 +94,7 @@ extension OperatorIntent: Codable {
     case deploy, remove, scale, promote, takeOver, purge, drain, activate, forget, release
     case addManager, replaceManager, removeManager
     case enableNetwork, joinNetwork, disableNetwork
+    case createSecret, replaceSecret, stageSecret, removeSecret
     case restartDatabase, reinitDatabase, pauseDatabase, resumeDatabase, removeDatabase
   }
 
@@ -148,6 +159,11 @@ extension OperatorIntent: Codable {
     case .enableNetwork: self = .enableNetwork(try container.decode(NetworkSettings.self, forKey: kind))
     case .joinNetwork: self = .joinNetwork
     case .disableNetwork: self = .disableNetwork
+    case .createSecret, .replaceSecret:
+      self = .createSecret(
+        try container.decode(SecretDefinition.self, forKey: kind), replaces: kind == .replaceSecret)
+    case .stageSecret: self = .stageSecret(try container.decode(SecretDefinition.self, forKey: kind))
+    case .removeSecret: self = .removeSecret(try container.decode(SecretID.self, forKey: kind))
     case .release:
       let order = try container.decode(Releasing.self, forKey: kind)
       self = .release(try Self.service(order.service, of: kind, in: container), node: order.node)
@@ -202,6 +218,10 @@ extension OperatorIntent: Codable {
     case .enableNetwork(let settings): try container.encode(settings, forKey: .enableNetwork)
     case .joinNetwork: try container.encode([String: String](), forKey: .joinNetwork)
     case .disableNetwork: try container.encode([String: String](), forKey: .disableNetwork)
+    case .createSecret(let secret, let replaces):
+      try container.encode(secret, forKey: replaces ? .replaceSecret : .createSecret)
+    case .stageSecret(let secret): try container.encode(secret, forKey: .stageSecret)
+    case .removeSecret(let id): try container.encode(id, forKey: .removeSecret)
     case .release(let service, let node):
       try container.encode(Releasing(service: service.description, node: node), forKey: .release)
     case .addManager(let member): try container.encode(member, forKey: .addManager)

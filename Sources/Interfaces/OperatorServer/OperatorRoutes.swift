@@ -21,6 +21,8 @@ struct OperatorRoutes {
     router.get("/v1/services", use: getServices)
     router.get("/v1/stacks/{name}", use: getStack)
     router.post("/v1/plan", use: postPlan)
+    router.get("/v1/secrets", use: getSecrets)
+    router.get("/v1/export", use: getExport)
     router.get("/v1/history", use: getHistory)
     router.get("/v1/databases/{name}/history", use: getDatabaseHistory)
     router.get("/v1/watch", use: watch)

@@ -4,12 +4,16 @@ internal import Raft
 /// One entry of `x-databases`, Tercet's own extension of the format.
 enum DatabaseReader {
   private static let keys = Keys(
-    known: ["zones", "port", "owner", "password", "parameters", "clients", "relax_after", "service"])
+    known: [
+      "zones", "port", "owner", "password", "password_secret", "parameters", "clients", "relax_after",
+      "service",
+    ])
 
   /// The networks for private use: RFC 1918 and RFC 4193.
   static let privateNetworks = ["10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "fc00::/7"]
 
-  static func read(_ field: Field, services: [Service]) -> DatabaseSpecification? {
+  static func read(_ field: Field, services: [Service], secrets: SecretDefinitions) -> DatabaseSpecification?
+  {
     guard let record = Record(field.value, keys) else { return nil }
     guard let zones = record["zones"] else {
       field.value.error(
@@ -23,7 +27,12 @@ enum DatabaseReader {
       clientNetworks: record["clients"].map(readClients) ?? privateNetworks,
       relaxAfter: record["relax_after"].map(readRelaxAfter) ?? .seconds(5))
     database.service = record["service"].flatMap { readService($0, services) }
-    if database.service != nil, database.password.isEmpty {
+    if let element = record["password_secret"] {
+      database.passwordSecret = secrets.resolve(element, kind: .secret)?.id.name
+      if record["password"] != nil {
+        element.error("the database has a `password` too", remedy: "remove one")
+      }
+    } else if database.service != nil, database.password.isEmpty {
       record.keyElement("service")?.warning(
         "no client can log in to this database", remedy: "give it a `password`")
     }

@@ -8,7 +8,7 @@ enum ServiceKeys {
       "tmpfs",
       "cap_add", "cap_drop", "sysctls", "ulimits", "extra_hosts", "dns", "logging", "shm_size",
       "security_opt",
-      "restart", "depends_on", "deploy",
+      "restart", "depends_on", "deploy", "secrets", "configs",
     ],
     ignored: [
       "attach": "it is a matter of `docker compose up`",
@@ -34,8 +34,6 @@ enum ServiceKeys {
       "userns_mode": "Docker's stacks ignore it too",
     ],
     unsupported: [
-      "secrets": "this version has no secrets; hand them over as environment variables or mounted files",
-      "configs": "this version has no configs; put the file into the image or mount it from the nodes",
       "credential_spec": "it is for Windows, and nodes run Linux",
       "isolation": "it is for Windows, and nodes run Linux",
       "dns_search": "write full names",

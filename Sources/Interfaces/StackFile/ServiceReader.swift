@@ -16,6 +16,8 @@ struct ServiceReader {
     }
     var template = TaskTemplate(image: image?.nonEmptyText() ?? "")
     readContainer(record, into: &template)
+    template.secrets = SecretMountReader(definitions: definitions.secrets).read(
+      record, beside: template.mounts)
     var service = Service(name: name, template: template)
     if let restart = record["restart"] { readRestart(restart, into: &service.restart) }
     if let deploy = record["deploy"] { DeployReader.read(deploy, into: &service) }

@@ -7,11 +7,11 @@ struct StackReader {
   let reading: Reading
 
   private static let keys = Keys(
-    known: ["version", "name", "services", "networks", "volumes", "x-databases", "x-purger"],
+    known: [
+      "version", "name", "services", "networks", "volumes", "secrets", "configs", "x-databases", "x-purger",
+    ],
     unsupported: [
-      "secrets": "this version has no secrets; hand them over as environment variables or mounted files",
-      "configs": "this version has no configs; put the file into the image or mount it from the nodes",
-      "include": "merge the files before deploying, as `docker stack config` does",
+      "include": "merge the files before deploying, as `docker stack config` does"
     ])
 
   func read(_ root: Element) -> Stack {
@@ -28,9 +28,12 @@ struct StackReader {
     }
     let surroundings = Definitions(
       networks: NetworkDefinitions(record["networks"], stackName: stackName),
-      volumes: VolumeDefinitions(record["volumes"], stackName: stackName))
+      volumes: VolumeDefinitions(record["volumes"], stackName: stackName),
+      secrets: SecretDefinitions(record, stackName: stackName))
     let services = read(record["services"], Self.readService(surroundings))
-    let databases = read(record["x-databases"]) { DatabaseReader.read($0, services: services.map(\.value)) }
+    let databases = read(record["x-databases"]) {
+      DatabaseReader.read($0, services: services.map(\.value), secrets: surroundings.secrets)
+    }
     var purger: Purger?
     if let key = record.keyElement("x-purger"), let value = record["x-purger"],
       PurgerReader.holdsSettings(value, under: key)
@@ -44,6 +47,7 @@ struct StackReader {
     checkPorts(databases)
     var stack = Stack(
       name: stackName, services: services.map(\.value), databases: databases.map(\.value), purger: purger)
+    stack.secrets = surroundings.secrets.definitions
     let replaced = stack.providedServices.map(\.name)
     stack.services.removeAll { replaced.contains($0.name) }
     return stack
@@ -53,6 +57,7 @@ struct StackReader {
   struct Definitions {
     let networks: NetworkDefinitions
     let volumes: VolumeDefinitions
+    let secrets: SecretDefinitions
   }
 
   /// A value with the place of its name.

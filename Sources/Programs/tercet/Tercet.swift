@@ -21,7 +21,8 @@ struct Tercet: AsyncParsableCommand {
       DatabaseCommand.self, PurgeCommand.self,
       CacheCommand.self, Drain.self, Activate.self, Forget.self, ReleaseCommand.self, ManagerCommand.self,
       OperatorCommand.self,
-      NetworkCommand.self, Status.self, Ps.self,
+      NetworkCommand.self, SecretCommand.self, ConfigCommand.self, ClusterStateCommand.self,
+      Status.self, Ps.self,
       LogCommand.self, Logs.self,
     ])
 

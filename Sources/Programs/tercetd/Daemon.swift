@@ -98,11 +98,15 @@ struct Daemon: AsyncParsableCommand {
       // The servers' own user passes through it. Without the databases' disk the manager takes part all the same.
       do { try makeFolder(postgres.dataFolder, permissions: 0o755) } catch { logger.error("\(error)") }
     }
+    if configuration.certificateFiles.key.hasPrefix(configuration.dataFolder + "/") {
+      logger.warning("the manager's key is inside its data directory, so encryption does not protect the log")
+    }
     let drivers = configuration.drivers(group: group, logger: logger)
     let runtime: ManagerRuntime
     do {
       runtime = try await ManagerRuntime.start(
         configuration.manager(), dataFolder: configuration.dataFolder,
+        key: try StorageKey(configuration.credentials),
         peers: { configuration.peers(incarnation: $0) }, drivers: drivers, logger: logger)
     } catch {
       await drivers.close()

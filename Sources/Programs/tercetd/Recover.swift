@@ -3,6 +3,7 @@ import Cluster
 import Foundation
 import LogStore
 import Manager
+import ManagerRuntime
 import NIOCore
 import NIOPosix
 import Raft
@@ -56,7 +57,8 @@ struct Recover: AsyncParsableCommand {
     let configuration = try DaemonConfiguration.read(file: file)
     let log = try StoppedLog(
       folder: configuration.dataFolder,
-      identity: StoreIdentity(cluster: configuration.cluster, node: configuration.id))
+      identity: StoreIdentity(cluster: configuration.cluster, node: configuration.id),
+      key: try StorageKey(configuration.credentials))
     let lost = LostMajority(node: configuration.id, restored: log.restored)
     let given = GivenUp(lost, configuration)
     // Before it is shown: a log that cannot be gone on with must not be the one that is chosen.

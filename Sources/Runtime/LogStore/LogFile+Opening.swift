@@ -15,7 +15,8 @@ package struct OpenedLog {
 extension LogFile {
   /// Takes the folder, creates the log there or checks the one it finds, and reads it.
   package static func open(
-    folder: String, identity: StoreIdentity, founding: Membership, on host: any StoreHost = SystemHost(),
+    folder: String, identity: StoreIdentity, founding: Membership, key: (any StoreKey)? = nil,
+    on host: any StoreHost = SystemHost(),
     checkpointFrames: Int = LogFile.usualCheckpointFrames
   ) throws -> OpenedLog {
     let files = LogFolder(folder, on: host)
@@ -27,14 +28,15 @@ extension LogFile {
     let database = try connect(files)
     // One transaction around it all: a file that is refused stays as it was.
     try database.execute("BEGIN IMMEDIATE")
-    let isNew = try prepareTables(database, files, promise, identity, founding)
-    let content = try LogReader(database: database, path: files.database).content(of: identity)
+    let isNew = try prepareTables(database, files, promise, identity, founding, key)
+    let content = try LogReader(database: database, path: files.database, key: key).content(of: identity)
     try check(content.state.number, keeps: promise, files)
     try database.execute("COMMIT")
     try settle(database, acknowledged, content.state, files)
     let log = try LogFile(
       path: files.database, database: database, acknowledged: acknowledged, state: content.state,
-      snapshotIndex: content.snapshot.position.index, checkpointFrames: checkpointFrames, isNew: isNew)
+      snapshotIndex: content.snapshot.position.index, checkpointFrames: checkpointFrames, isNew: isNew,
+      identity: identity, encryption: content.encryption)
     return OpenedLog(
       log: log, restored: content.restored, incarnation: content.owner.incarnation, isNew: isNew)
   }
@@ -141,18 +143,19 @@ extension LogFile {
   /// Creates the tables or brings them to this program's version. Returns whether they are new.
   private static func prepareTables(
     _ database: Database, _ files: LogFolder, _ promise: UInt64?, _ identity: StoreIdentity,
-    _ founding: Membership
+    _ founding: Membership, _ key: (any StoreKey)?
   ) throws -> Bool {
     let version = try database.number("PRAGMA user_version")
-    guard version <= Schema.version else {
-      throw LogStoreError.newerFormat(file: files.database, found: version, supported: Schema.version)
+    guard version <= Schema.encryptedVersion else {
+      throw LogStoreError.newerFormat(
+        file: files.database, found: version, supported: Schema.encryptedVersion)
     }
     guard version > 0 || (version == 0 && promise == nil) else {
       throw LogStoreError.damaged(file: files.database, .structure("it has no tables"))
     }
     guard version < Schema.version else { return false }
     try Schema.migrate(database, from: version)
-    if version == 0 { try insertFirstRows(database, identity, founding, files.host) }
+    if version == 0 { try insertFirstRows(database, identity, founding, key, files.host) }
     if version == 1 { try admitOlderLog(database) }
     return version == 0
   }
@@ -164,7 +167,8 @@ extension LogFile {
   }
 
   private static func insertFirstRows(
-    _ database: Database, _ identity: StoreIdentity, _ founding: Membership, _ host: any StoreHost
+    _ database: Database, _ identity: StoreIdentity, _ founding: Membership, _ key: (any StoreKey)?,
+    _ host: any StoreHost
   ) throws {
     let owner = IdentityRecord(
       identity: identity,
@@ -179,7 +183,8 @@ extension LogFile {
     try insert.run()
     let start = ChainLink(startingAfter: 0)
     let statements = try LogStatements(database)
-    let snapshot = SnapshotRecord(Restored.fresh(founding).snapshot)
+    let encryption = try key.map { try Encryption.create(in: database, key: $0, isScrubbed: true) }
+    let snapshot = SnapshotRecord(Restored.fresh(founding).snapshot, cipher: encryption?.cipher)
     try statements.put(snapshot)
     try statements.put(
       StateRecord(

@@ -15,6 +15,8 @@ package final class LogFile {
   private let checkpointFrames: Int
   /// Whether an earlier process may have given the next number to a transaction that it did not finish.
   private var isNextNumberUsed: Bool
+  private let identity: StoreIdentity
+  private var encryption: Encryption?
 
   /// The write-ahead log's length, in frames of one page each, from which on it is brought into the main
   /// file. SQLite's own default; a log that only grows is slower, since it cannot reuse its disk space.
@@ -22,7 +24,7 @@ package final class LogFile {
 
   init(
     path: String, database: Database, acknowledged: consuming AcknowledgedFile, state: StateRecord,
-    snapshotIndex: Index, checkpointFrames: Int, isNew: Bool
+    snapshotIndex: Index, checkpointFrames: Int, isNew: Bool, identity: StoreIdentity, encryption: Encryption?
   ) throws(SQLiteFailure) {
     self.path = path
     self.database = database
@@ -30,6 +32,8 @@ package final class LogFile {
     self.state = state
     self.snapshotIndex = snapshotIndex
     self.checkpointFrames = checkpointFrames
+    self.identity = identity
+    self.encryption = encryption
     isNextNumberUsed = !isNew
     statements = try LogStatements(database)
   }
@@ -51,6 +55,25 @@ package final class LogFile {
     try commit()
     try acknowledged.record(state.number)
     return entryBytes
+  }
+
+  /// Rewrites a plain log as an encrypted one in one transaction, then removes the old plaintext from the files. It
+  /// does nothing to a log that has been through both steps.
+  package func encrypt(with key: any StoreKey) throws {
+    if encryption == nil {
+      if isNextNumberUsed { try passOverNumber() }
+      try statements.begin.run()
+      let content = try LogReader(database: database, path: path, key: nil).content(of: identity)
+      encryption = try Encryption.create(in: database, key: key, isScrubbed: false)
+      try replaceSnapshot(content.snapshot)
+      try removeEntries(from: state.base.index + 1)
+      for entry in content.entries { _ = try append(entry) }
+      state.number += 1
+      try statements.put(state)
+      try commit()
+      try acknowledged.record(state.number)
+    }
+    if encryption?.isScrubbed == false { try encryption?.scrub(database) }
   }
 
   /// Leaves a number out. Were it used again, a write-ahead log that came back with the unfinished transaction would pass
@@ -101,7 +124,7 @@ package final class LogFile {
   }
 
   private func replaceSnapshot(_ snapshot: Snapshot) throws(SQLiteFailure) {
-    let record = SnapshotRecord(snapshot)
+    let record = SnapshotRecord(snapshot, cipher: encryption?.cipher)
     try statements.put(record)
     state.snapshot = record.checksum
     snapshotIndex = snapshot.position.index
@@ -134,10 +157,11 @@ package final class LogFile {
 
   private func append(_ entry: Entry) throws(SQLiteFailure) -> Int {
     precondition(entry.index == state.last.index + 1, "entry \(entry.index) follows \(state.last.index)")
-    let payload = entry.payload.encoded()
+    let plain = entry.payload.encoded()
+    let payload = encryption?.cipher.encrypt(plain) ?? plain
     state.last = state.last.next(term: entry.term, payload: payload)
     try statements.insert(state.last, term: entry.term, payload: payload)
-    return payload.count
+    return plain.count
   }
 
   /// The checksums' chain as it stood after the entry at `index`, which is stored or the compacted one.

@@ -9,6 +9,7 @@ struct LogContent {
   let snapshot: Snapshot
   let entries: [Entry]
   let admission: Admission?
+  let encryption: Encryption?
 
   var restored: Restored {
     Restored(
@@ -22,19 +23,21 @@ struct LogContent {
 struct LogReader {
   let database: Database
   let path: String
+  let key: (any StoreKey)?
 
   /// Reads the log of the member named.
   func content(of identity: StoreIdentity) throws -> LogContent {
     try checkStructure()
     let owner = try owner()
     try check(owner.identity, is: identity)
-    let (snapshotRecord, snapshot) = try snapshot()
+    let encryption = try Encryption.read(from: database, path: path, key: key)
+    let (snapshotRecord, snapshot) = try snapshot(encryption)
     let (admissionRecord, admission) = try admission()
     let state = try state(beside: snapshotRecord, admissionRecord)
     try check(snapshot.position, fits: state)
     return LogContent(
-      owner: owner, state: state, snapshot: snapshot, entries: try entries(state, snapshot),
-      admission: admission)
+      owner: owner, state: state, snapshot: snapshot, entries: try entries(state, snapshot, encryption),
+      admission: admission, encryption: encryption)
   }
 
   /// SQLite's own check: every page is where it belongs, every row is well-formed and in order.
@@ -88,7 +91,7 @@ struct LogReader {
     return record
   }
 
-  private func snapshot() throws -> (record: SnapshotRecord, value: Snapshot) {
+  private func snapshot(_ encryption: Encryption?) throws -> (record: SnapshotRecord, value: Snapshot) {
     let row = try onlyRow("snapshot", "log_index, term, membership, state, checksum")
     let record = SnapshotRecord(
       position: Position(index: row.number(0), term: row.number(1)), membership: row.bytes(2),
@@ -96,7 +99,7 @@ struct LogReader {
     guard row.number(4) == record.checksum else { throw mismatch("snapshot") }
     let snapshot = Snapshot(
       position: record.position, membership: try decode(Membership.self, record.membership, "the snapshot"),
-      state: record.state)
+      state: try decrypt(record.state, encryption, "snapshot"))
     return (record, snapshot)
   }
 
@@ -116,7 +119,9 @@ struct LogReader {
 
   /// All entries: consecutive, chained by their checksums from the compacted one to the last, their terms
   /// never falling.
-  private func entries(_ state: StateRecord, _ snapshot: Snapshot) throws -> [Entry] {
+  private func entries(_ state: StateRecord, _ snapshot: Snapshot, _ encryption: Encryption?) throws
+    -> [Entry]
+  {
     let row = try database.prepare(
       "SELECT log_index, term, payload, checksum FROM entries ORDER BY log_index")
     var entries: [Entry] = []
@@ -134,7 +139,7 @@ struct LogReader {
       entries.append(
         Entry(
           position: Position(index: index, term: term),
-          payload: try decode(Payload.self, payload, "entry \(index)")))
+          payload: try decode(Payload.self, try decrypt(payload, encryption, "entries"), "entry \(index)")))
     }
     guard link == state.last || planted(.entryChainUnchecked) else {
       throw damage(.entry(link.index + 1, reason: "it is missing"))
@@ -167,6 +172,14 @@ struct LogReader {
       // The checksum is right, so the bytes are what was written: by a program that knows more.
       throw LogStoreError.newerContent(file: path, place: place, reason: "\(error)")
     }
+  }
+
+  private func decrypt(_ bytes: [UInt8], _ encryption: Encryption?, _ table: String) throws -> [UInt8] {
+    guard let encryption else { return bytes }
+    guard let plain = encryption.cipher.decrypt(bytes) else {
+      throw damage(.record(table: table, reason: "a row cannot be decrypted"))
+    }
+    return plain
   }
 
   private func mismatch(_ table: String) -> LogStoreError {

@@ -24,10 +24,10 @@ public final class LogStore: Sendable {
   public let isNew: Bool
   private let writer: Writer
 
-  private init(_ opened: OpenedLog, report: @escaping @Sendable (Completion) -> Void) {
+  private init(_ opened: OpenedLog, key: (any StoreKey)?, report: @escaping @Sendable (Completion) -> Void) {
     incarnation = opened.incarnation
     isNew = opened.isNew
-    writer = Writer(opened.log, report: report)
+    writer = Writer(opened.log, key: key, report: report)
     writer.start()
   }
 
@@ -40,15 +40,16 @@ public final class LogStore: Sendable {
   ///   - folder: The data folder, which exists. Nothing else may write there; a second opening is refused.
   ///   - identity: Whose log it must be, or will be.
   ///   - founding: The membership with which a new log begins.
+  ///   - key: Encrypts a new log, and opens an encrypted one. A plain log stays plain until `encrypt`.
   ///   - onCompletion: Called on the writer's thread, in the order of the writes. It must not block.
   /// - Throws: What is wrong, where, and what to do; a log that was there is unchanged then.
   public static func open(
-    folder: String, identity: StoreIdentity, founding: Membership,
+    folder: String, identity: StoreIdentity, founding: Membership, key: (any StoreKey)? = nil,
     onCompletion: @escaping @Sendable (Completion) -> Void
   ) throws(LogStoreError) -> (store: LogStore, restored: Restored) {
     do {
-      let opened = try LogFile.open(folder: folder, identity: identity, founding: founding)
-      return (LogStore(opened, report: onCompletion), opened.restored)
+      let opened = try LogFile.open(folder: folder, identity: identity, founding: founding, key: key)
+      return (LogStore(opened, key: key, report: onCompletion), opened.restored)
     } catch {
       throw LogStoreError(error, file: LogFolder(folder).database)
     }
@@ -59,6 +60,10 @@ public final class LogStore: Sendable {
   public func submit(_ write: Write) {
     writer.queue.add(write)
   }
+
+  /// Encrypts a plain log with the key of the opening, before any write that is submitted later. Never blocks. A
+  /// failure is reported like that of a write.
+  public func encrypt() { writer.queue.requestEncryption() }
 
   /// Counters since the opening.
   public var statistics: Statistics { writer.statistics }

@@ -20,6 +20,8 @@ public enum LogStoreError: Error, Hashable, Sendable {
   case newerFormat(file: String, found: Int, supported: Int)
   /// A newer version of the program wrote something that this one does not understand.
   case newerContent(file: String, place: String, reason: String)
+  /// The log is encrypted, and the key is missing or is another one.
+  case wrongKey(file: String)
   /// The content is not what was once acknowledged.
   case damaged(file: String, Damage)
   /// There is no room on the disk.
@@ -76,6 +78,11 @@ extension LogStoreError: CustomStringConvertible {
       "\(file) has format \(found), and this version knows up to \(supported); upgrade this manager"
     case .newerContent(let file, let place, let reason):
       "\(file): \(place) cannot be understood: \(reason)"
+    case .wrongKey(let file):
+      """
+      \(file) is encrypted with another key than this manager's; restore the key file that `certificates.key` named \
+      before, with its certificate, or replace this manager
+      """
     case .damaged(let file, let damage):
       """
       \(file) is damaged: \(damage). Entries or votes that this manager acknowledged may be lost, so it must \

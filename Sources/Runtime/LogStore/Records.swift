@@ -117,9 +117,10 @@ package struct SnapshotRecord {
     self.state = state
   }
 
-  init(_ snapshot: Snapshot) {
+  init(_ snapshot: Snapshot, cipher: (any StoreCipher)?) {
     self.init(
-      position: snapshot.position, membership: snapshot.membership.encoded(), state: snapshot.state)
+      position: snapshot.position, membership: snapshot.membership.encoded(),
+      state: cipher?.encrypt(snapshot.state) ?? snapshot.state)
   }
 
   package var checksum: UInt32 {

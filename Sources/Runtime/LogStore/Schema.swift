@@ -6,8 +6,25 @@ enum Schema {
   /// "Trct".
   static let applicationID = 0x5472_6374
 
-  /// The version that this program writes. Version 0 is an empty file.
+  /// The version of a log that is not encrypted. Version 0 is an empty file.
   static var version: Int { migrations.count }
+
+  /// The version of an encrypted log. An existing log gets it only by `LogStore.encrypt`, so that a manager can be
+  /// downgraded until then.
+  static let encryptedVersion = 3
+
+  static func addEncryption(_ database: Database) throws(SQLiteFailure) {
+    try database.execute(
+      """
+      CREATE TABLE encryption (
+        one INTEGER PRIMARY KEY CHECK (one = 1),
+        data_key BLOB NOT NULL,
+        checksum INTEGER NOT NULL,
+        scrubbed INTEGER NOT NULL
+      ) STRICT;
+      PRAGMA user_version = \(encryptedVersion);
+      """)
+  }
 
   /// The statements at place `n` turn version `n` into version `n + 1`. They are never changed once released.
   private static let migrations = [version1, version2]

@@ -10,12 +10,13 @@ public final class StoppedLog {
   /// Takes the log in `folder`. One that is not there is not made.
   ///
   /// - Throws: `LogStoreError`: the manager runs, the log is damaged or another one's, or there is none.
-  public init(folder: String, identity: StoreIdentity) throws(LogStoreError) {
+  public init(folder: String, identity: StoreIdentity, key: (any StoreKey)? = nil) throws(LogStoreError) {
     let files = LogFolder(folder)
     let file = files.database
     guard files.exists(file) else { throw .noLog(folder: folder) }
     do {
-      let opened = try LogFile.open(folder: folder, identity: identity, founding: Membership(voters: []))
+      let opened = try LogFile.open(
+        folder: folder, identity: identity, founding: Membership(voters: []), key: key)
       (log, restored) = (opened.log, opened.restored)
     } catch {
       throw LogStoreError(error, file: file)

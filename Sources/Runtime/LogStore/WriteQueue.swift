@@ -7,6 +7,7 @@ final class WriteQueue: Sendable {
   private struct State {
     var waiting: [Write] = []
     var lastID: WriteID = 0
+    var wantsEncryption = false
     var isClosed = false
     var isFinished = false
     var closers: [CheckedContinuation<Void, Never>] = []
@@ -28,14 +29,20 @@ final class WriteQueue: Sendable {
     if wasEmpty { wake.signal() }
   }
 
-  /// Waits for writes and takes all there are; nil when the queue is closed and empty.
-  func takeAll() -> [Write]? {
+  /// Asks the writer to encrypt the log before it takes the next writes.
+  func requestEncryption() {
+    state.withLock { $0.wantsEncryption = !$0.isClosed }
+    wake.signal()
+  }
+
+  /// Waits for work and takes all there is; nil when the queue is closed and empty.
+  func takeAll() -> (writes: [Write], encrypts: Bool)? {
     while true {
-      let (writes, isClosed) = state.withLock { state in
-        defer { state.waiting = [] }
-        return (state.waiting, state.isClosed)
+      let (writes, encrypts, isClosed) = state.withLock { state in
+        defer { (state.waiting, state.wantsEncryption) = ([], false) }
+        return (state.waiting, state.wantsEncryption, state.isClosed)
       }
-      if !writes.isEmpty { return writes }
+      if !writes.isEmpty || encrypts { return (writes, encrypts) }
       if isClosed { return nil }
       wake.wait()
     }

@@ -11,10 +11,12 @@ final class Writer: @unchecked Sendable {
   let queue = WriteQueue()
   private let counters = Mutex(LogStore.Statistics())
   private let report: @Sendable (LogStore.Completion) -> Void
+  private let key: (any StoreKey)?
   private var log: LogFile?
 
-  init(_ log: LogFile, report: @escaping @Sendable (LogStore.Completion) -> Void) {
+  init(_ log: LogFile, key: (any StoreKey)?, report: @escaping @Sendable (LogStore.Completion) -> Void) {
     self.log = log
+    self.key = key
     self.report = report
   }
 
@@ -27,17 +29,17 @@ final class Writer: @unchecked Sendable {
   }
 
   private func run() {
-    while let writes = queue.takeAll(), let log {
+    var next: WriteID = 1
+    while let (writes, encrypts) = queue.takeAll(), let log {
       do {
+        next = writes.first?.id ?? next
+        if encrypts, let key { try log.encrypt(with: key) }
+        guard let last = writes.last else { continue }
         try store(writes, in: log)
-      } catch {
-        stop(error, before: writes[0].id)
-        break
-      }
-      do {
+        next = last.id + 1
         try checkpoint(log)
       } catch {
-        stop(error, before: writes[writes.count - 1].id + 1)
+        stop(error, before: next)
         break
       }
     }

@@ -32,6 +32,7 @@ final class ManagerLoop {
   /// When the timer rings; never, if there is none.
   private var timerDue = Instant.never
   private var hasEnded = false
+  private var hasRequestedEncryption = false
 
   init(_ manager: Manager, mailbox: Mailbox, surroundings: Surroundings, eventLoop: any EventLoop) {
     self.manager = manager
@@ -135,11 +136,22 @@ final class ManagerLoop {
     }
     effects.removeAll(keepingCapacity: true)
     for (peer, frames) in frames { surroundings.peers.send(to: peer, frames: frames) }
+    encryptLogIfDue()
     // After the messages: the way to the others' disks is the longer one.
     for write in writes { surroundings.store.submit(write) }
     if let settings { surroundings.drivers.configure(settings) }
     if hasChanged { surroundings.watchers.tick() }
   }
+
+  /// Older programs cannot open an encrypted log. From this feature level on they cannot take part anyway.
+  private func encryptLogIfDue() {
+    guard !hasRequestedEncryption, Self.featureLevel(of: &manager) >= .storesSecrets else { return }
+    hasRequestedEncryption = true
+    surroundings.store.encrypt()
+  }
+
+  @inline(never)
+  private static func featureLevel(of manager: inout Manager) -> FeatureLevel { manager.state.featureLevel }
 
   private func log(_ event: ClusterEvent) {
     switch event.severity {

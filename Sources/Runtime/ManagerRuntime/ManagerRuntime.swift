@@ -35,10 +35,11 @@ public final class ManagerRuntime: Sendable {
   ///
   /// - Parameters:
   ///   - dataFolder: of this manager alone; made by its owner.
+  ///   - key: encrypts the log.
   ///   - peers: makes the link's configuration from the disk's incarnation, which the log knows.
   /// - Throws: `LogStoreError` or `PeersError`; nothing is left running then.
   public static func start(
-    _ configuration: Manager.Configuration, dataFolder: String,
+    _ configuration: Manager.Configuration, dataFolder: String, key: StorageKey,
     peers peersConfiguration: (_ incarnation: Incarnation) throws -> Peers.Configuration,
     drivers: Drivers, logger: Logger
   ) async throws -> ManagerRuntime {
@@ -47,7 +48,7 @@ public final class ManagerRuntime: Sendable {
     do {
       let (store, restored) = try LogStore.open(
         folder: dataFolder, identity: StoreIdentity(cluster: configuration.cluster, node: configuration.id),
-        founding: configuration.foundingMembership,
+        founding: configuration.foundingMembership, key: key,
         onCompletion: { completion in
           switch completion {
           case .stored(let id): mailbox.put(.stored(id))

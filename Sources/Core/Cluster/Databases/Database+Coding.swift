@@ -12,6 +12,7 @@ extension DatabaseSpecification: WireCodable {
     writer.repeated(7, clientNetworks)
     writer.optional(8, relaxAfter?.nanoseconds)
     writer.field(9, service)
+    writer.optional(30, passwordSecret)
   }
 
   public init(from reader: inout WireReader) throws(WireError) {
@@ -27,6 +28,7 @@ extension DatabaseSpecification: WireCodable {
       case 7: clientNetworks.append(try reader.string())
       case 8: relaxAfter = try reader.duration()
       case 9: service = try reader.record()
+      case 30: passwordSecret = try reader.string()
       default: throw reader.unknown(field)
       }
     }

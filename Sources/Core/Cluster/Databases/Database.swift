@@ -12,6 +12,8 @@ public struct DatabaseSpecification: Hashable, Codable, Sendable {
   public var owner: String
   /// The owner's password; empty means that clients cannot log in with one.
   public var password: String
+  /// The full name of the secret that the password comes from.
+  public var passwordSecret: String?
   /// postgresql.conf, sorted by name.
   public var parameters: [Setting]
   /// Networks in CIDR form whose clients may connect with a password.

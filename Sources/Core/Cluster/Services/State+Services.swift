@@ -133,6 +133,7 @@ extension State {
     for name in services.keys where name.stack == stack { removeService(name) }
     stacks.removeAll { $0 == stack }
     purgers[stack] = nil
+    releaseSecrets(of: stack)
     allocateAddresses()
     return .accepted
   }

@@ -10,6 +10,8 @@ public struct TaskLaunch: Hashable, Sendable {
   public var cluster: String
   /// Nil for a task that is not on the cluster network.
   public var network: TaskInterface?
+  /// The contents of the template's secrets and configs.
+  public var secrets: [SecretFileContent] = []
 
   public init(
     task: Task, template: TaskTemplate, networks: [String], cluster: String, network: TaskInterface? = nil

@@ -30,6 +30,7 @@ extension TaskTemplate: WireCodable {
     writer.field(25, logging)
     writer.optional(26, sharedMemoryBytes)
     writer.repeated(27, securityOptions)
+    writer.repeated(30, secrets ?? [])
   }
 
   public init(from reader: inout WireReader) throws(WireError) {
@@ -64,6 +65,7 @@ extension TaskTemplate: WireCodable {
       case 25: logging = try reader.record()
       case 26: sharedMemoryBytes = try reader.int64()
       case 27: securityOptions.append(try reader.string())
+      case 30: secrets = (secrets ?? []) + [try reader.record(SecretMount.self)]
       default: throw reader.unknown(field)
       }
     }

@@ -40,10 +40,11 @@ extension ServiceReconciler {
       }) {
         continue
       }
-      let launch = TaskLaunch(
+      var launch = TaskLaunch(
         task: task, template: template.filled(for: task, on: description),
         networks: template.networks(inStack: task.service.stack), cluster: cluster,
         network: state.interface(of: task.id))
+      launch.secrets = state.secretFiles(of: template)
       wanted.append(.runTask(launch))
     }
     for container in containers where !tasks.contains(where: { $0.id == container.task }) {

@@ -53,10 +53,12 @@ extension ViewReader {
   /// databases with the parameters in force.
   package func stack(named name: String) -> Stack? {
     guard state.stacks.contains(name) else { return nil }
-    return Stack(
+    var stack = Stack(
       name: name, services: state.services.filter { $0.0.stack == name }.map(\.1.specification),
       databases: state.databases.values.filter { $0.stack == name }.map(\.specification),
       purger: state.purgers[name])
+    stack.secrets = secretDefinitions(ofStack: name)
+    return stack
   }
 
   private var managers: [ClusterStatus.Manager] {

@@ -29,8 +29,10 @@ struct Deploy: ClusterCommand {
     let stack = try file.read()
     if !prune { try await checkWhole(stack, client) }
     try await checkNetwork(stack, client)
+    let submitted = try await StackSecrets(of: stack, client).upload(client)
     try await Change(client: client, cluster: cluster, waiting: waiting, stack: stack.name).make(
-      .deploy(stack), interrupted: "the deployment of \(stack.name) goes on; see `tercet ps \(stack.name)`"
+      .deploy(submitted),
+      interrupted: "the deployment of \(stack.name) goes on; see `tercet ps \(stack.name)`"
     ) { reply in
       DeployGoal(
         services: ServicesGoal(index: reply.index, names: stack.services.map { "\(stack.name)/\($0.name)" }),

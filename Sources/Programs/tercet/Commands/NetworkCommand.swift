@@ -66,19 +66,22 @@ struct NetworkCommand: AsyncParsableCommand {
         .map { NetworkSettings(range: $0.range, port: $0.port, mtu: $0.mtu) }
       _ = try await client.submit(.enableNetwork(settings(from: old ?? NetworkSettings())))
       Interrupt.announce("the nodes go on setting the network up; see `tercet network ls`")
-      let network = try await waitUntilActive(client)
+      let network = try await Self.waitUntilActive(
+        client, limit: waiting.timeout, detach: waiting.detach, isSilent: cluster.json)
       Terminal.standardOutput.line(cluster.json ? JSON.text(network) : network.text)
     }
 
-    private func waitUntilActive(_ client: OperatorClient) async throws -> NetworkStatus {
-      let deadline = ContinuousClock.now + waiting.timeout.duration
-      var display = ProgressDisplay(isSilent: cluster.json)
+    static func waitUntilActive(_ client: OperatorClient, limit: TimeLimit, detach: Bool, isSilent: Bool)
+      async throws -> NetworkStatus
+    {
+      let deadline = ContinuousClock.now + limit.duration
+      var display = ProgressDisplay(isSilent: isSilent)
       var lastWithoutError = ContinuousClock.now
       while ContinuousClock.now < deadline {
         guard let network = try await client.status(isCurrent: true).network else {
           throw CommandFailure(.error, "the cluster network was disabled meanwhile")
         }
-        if network.active || waiting.detach { return network }
+        if network.active || detach { return network }
         let errors = network.nodes.compactMap { node in node.error.map { "node \(node.name): \($0)" } }
         display.show(
           network.nodes.map {
@@ -95,7 +98,7 @@ struct NetworkCommand: AsyncParsableCommand {
         }
         try await _Concurrency.Task.sleep(for: .milliseconds(200))
       }
-      throw CommandFailure(.unfinished, "not active within \(waiting.timeout); see `tercet status`")
+      throw CommandFailure(.unfinished, "not active within \(limit); see `tercet status`")
     }
   }
 

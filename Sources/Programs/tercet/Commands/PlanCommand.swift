@@ -26,10 +26,12 @@ struct PlanCommand: ClusterCommand {
 
   func run(with client: OperatorClient) async throws {
     let wanted = try file.read()
-    var plan = Plan(
-      from: try await client.stack(named: wanted.name), to: wanted,
-      variables: ProcessInfo.processInfo.environment)
-    plan.placement = try await client.forecast(for: wanted)
+    let deployed = try await client.stack(named: wanted.name)
+    let secrets = try await StackSecrets(of: wanted, deployed: deployed, client)
+    for obstacle in secrets.obstacles { StandardError.line("warning: \(obstacle)") }
+    var plan = Plan(from: deployed, to: secrets.resolved, variables: ProcessInfo.processInfo.environment)
+    plan.changes += secrets.changes
+    plan.placement = try await client.forecast(for: secrets.stripped)
     if plan.placement == nil { StandardError.line("warning: upgrade the managers to have placement checked") }
     let terminal = Terminal.standardOutput
     terminal.write(cluster.json ? JSON.text(plan) + "\n" : plan.text(terminal, showsDefaults: verbose))

@@ -7,6 +7,8 @@ struct Attribute: Equatable {
   let value: String
   /// The value is never shown, whatever it is.
   let isSecret: Bool
+  /// Of a secret or config: compared, and never shown.
+  var version: String?
 
   init(_ key: String, _ value: String, isSecret: Bool = false) {
     self.key = key
@@ -135,7 +137,9 @@ extension DatabaseSpecification {
   var attributes: [Attribute] {
     [
       Attribute("zones", zones.joined(separator: ", ")), Attribute("port", "\(port)"),
-      Attribute("owner", owner), Attribute("password", password, isSecret: true),
+      Attribute("owner", owner),
+      passwordSecret.map { Attribute("password_secret", $0) }
+        ?? Attribute("password", password, isSecret: true),
       Attribute("relax_after", relaxAfter?.text ?? "never"),
     ] + Attribute.list("clients", clientNetworks) + Attribute.settings("parameters", parameters)
       + (service?.attributes ?? [])

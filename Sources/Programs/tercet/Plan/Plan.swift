@@ -10,7 +10,7 @@ struct Plan: Encodable, Equatable {
   }
 
   struct Change: Encodable, Equatable {
-    enum Kind: String, Encodable { case service, database, purger }
+    enum Kind: String, Encodable { case service, database, purger, secret, config }
 
     let kind: Kind
     let name: String
@@ -32,7 +32,7 @@ struct Plan: Encodable, Equatable {
 
   let stack: String
   /// In the order of names, services first.
-  let changes: [Change]
+  var changes: [Change]
   /// Missing when the manager is too old to tell.
   var placement: PlacementForecast?
 
@@ -69,8 +69,8 @@ struct Plan: Encodable, Equatable {
     from old: [DatabaseSpecification], to new: [DatabaseSpecification], _ secrets: SecretValues
   ) -> [Change] {
     names(old.map(\.name), new.map(\.name)).compactMap { name in
-      let before = old.first { $0.name == name }
-      let after = new.first { $0.name == name }
+      let before = old.first { $0.name == name }?.withoutSecretValues
+      let after = new.first { $0.name == name }?.withoutSecretValues
       if before == after { return nil }
       guard let after else {
         return Change(

@@ -9,7 +9,10 @@ struct SecretValues {
   init(of stacks: [Stack], variables: [String: String]) {
     let settings =
       stacks.flatMap(\.services).flatMap(\.template.environment) + variables.map { Setting($0.key, $0.value) }
-    values = Set(settings.filter { Setting.soundsSecret($0.name) }.map(\.value).filter(Self.tellsSomething))
+    let defined = stacks.flatMap { $0.secrets ?? [] }.filter { $0.id.kind == .secret }.compactMap(
+      \.content?.text)
+    let named = settings.filter { Setting.soundsSecret($0.name) }.map(\.value)
+    values = Set((named + defined).filter(Self.tellsSomething))
   }
 
   /// Shorter ones, and switches such as ALLOW_EMPTY_PASSWORD, stand in many texts by chance.

@@ -20,7 +20,7 @@ extension TaskTemplate {
 
   private var placeAttributes: [Attribute] {
     mounts.map { Attribute("volumes.\($0.target)", $0.text, isSecret: Attribute.carriesSecret($0.text)) }
-      + Attribute.list("networks", networks)
+      + (secrets ?? []).map(\.attribute) + Attribute.list("networks", networks)
       + ports.map { Attribute("ports.\($0.published)/\($0.transport)", "to \($0.target), \($0.words)") }
       + Attribute.list("tmpfs", temporaryFilesystems) + Attribute.list("extra_hosts", extraHosts)
       + Attribute.list("dns", nameServers)

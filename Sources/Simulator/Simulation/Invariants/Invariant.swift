@@ -66,6 +66,8 @@ public enum Invariant: String, Hashable, CaseIterable, Sendable {
   case workDoneOnce = "work-done-once"
   /// A single replica with a local volume starts on another node only after an operator has released it.
   case dataStaysWithTask = "data-stays-with-task"
+  /// A container starts with the secrets of its own revision, also after a rollback.
+  case secretsMatchRevision = "secrets-match-revision"
   /// In the log, no two nodes share a subnet and no two tasks or services an address.
   case addressesUnique = "addresses-unique"
   /// The address of a service or a task never changes.

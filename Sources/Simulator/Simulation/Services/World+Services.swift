@@ -41,6 +41,7 @@ extension World {
     if case .runTask(let launch) = action {
       checkWork(launch.task, on: index)
       checkInterface(of: launch, on: index)
+      checkSecrets(of: launch)
     }
     if case .database(let action) = action {
       let begun = begunEpochs[action.specification.name]?[index] ?? 0

@@ -362,7 +362,7 @@ extension World {
       let stack = ExampleStack.stack(
         image: image, replicas: replicas, order: order, zones: dataZones, hasAgents: hasAgents,
         agentsAreCaches: agentsAreCaches, jobs: jobs, hasStore: hasStore, namesDatabase: hasActiveNetwork)
-      return [submit(.deploy(stack), to: index)]
+      return [submit(.deploy(addingSecret(to: stack, image: image, via: index)), to: index)]
     case .scale(let replicas): return [submit(.scale(ExampleStack.web, replicas: replicas), to: index)]
     case .promote: return [submit(.promote(database: ExampleStack.database), to: index)]
     case .purge(let path, nil): return [edit(path, at: index)]

@@ -1,0 +1,60 @@
+/// A setting of a database whose value comes from a secret.
+public struct SecretSetting {
+  public let id: SecretID
+  /// The property that receives the secret's text.
+  public let value: WritableKeyPath<DatabaseSpecification, String>
+  /// The property that names the secret.
+  public let name: WritableKeyPath<DatabaseSpecification, String?>
+}
+
+extension DatabaseSpecification {
+  /// The state fills these in at each deploy, and again when an operator replaces the secret.
+  public var secretSettings: [SecretSetting] {
+    passwordSecret.map {
+      [SecretSetting(id: SecretID(.secret, $0), value: \.password, name: \.passwordSecret)]
+    } ?? []
+  }
+
+  /// As its stack file has it: without the values that came from secrets.
+  public var withoutSecretValues: DatabaseSpecification {
+    var result = self
+    for setting in secretSettings { result[keyPath: setting.value] = "" }
+    return result
+  }
+
+  /// Makes it deployable on a trial state that may lack its secrets.
+  public mutating func replaceSecretsByPlaceholders() {
+    for setting in secretSettings {
+      self[keyPath: setting.value] = "placeholder"
+      self[keyPath: setting.name] = nil
+    }
+  }
+}
+
+extension Stack {
+  /// The secrets that its services and databases need, sorted.
+  public var usedSecrets: [SecretID] {
+    let mounted = services.flatMap { $0.template.secrets ?? [] }.map(\.id)
+    return Set(mounted + databases.flatMap(\.secretSettings).map(\.id)).sorted()
+  }
+
+  /// The secrets that it needs and does not define.
+  public var externalSecrets: [SecretID] {
+    usedSecrets.filter { id in secrets?.contains { $0.id == id } != true }
+  }
+
+  public var hasSecrets: Bool { secrets != nil || !usedSecrets.isEmpty }
+
+  /// With a version for each mount that names none: the stack's own, or else the cluster's current one.
+  public func resolvingSecretVersions(current: (SecretID) -> String?) -> Stack {
+    var stack = self
+    for place in services.indices {
+      stack.services[place].template.secrets = services[place].template.secrets?.map { mount in
+        var mount = mount
+        mount.version = mount.version ?? secrets?.first { $0.id == mount.id }?.version ?? current(mount.id)
+        return mount
+      }
+    }
+    return stack
+  }
+}

@@ -1,0 +1,232 @@
+import Raft
+
+extension State {
+  /// All versions of all secrets together. Each snapshot holds them.
+  public static let maximumSecretBytes = 32 << 20
+  /// A staged version that no deploy has used is dropped after an hour.
+  private static let stagingMilliseconds: Int64 = 3_600_000
+
+  // MARK: Reading
+
+  /// The files of a task. This is all that a node needs of the secrets to run it.
+  public func secretFiles(of template: TaskTemplate) -> [SecretFileContent] {
+    (template.secrets ?? []).compactMap { mount in
+      secrets[mount.id]?.content(of: mount.version).map { SecretFileContent(mount: mount, content: $0) }
+    }
+  }
+
+  public func services(using id: SecretID) -> [ServiceName] {
+    services.filter { $0.1.specification.template.secrets?.contains { $0.id == id } == true }.map(\.0)
+  }
+
+  public func databases(using id: SecretID) -> [String] {
+    databases.filter { $0.1.specification.secretSettings.contains { $0.id == id } }.map(\.0)
+  }
+
+  // MARK: Deploys
+
+  /// Stores the stack's secrets and deploys it with them, all or nothing.
+  mutating func deployWithSecrets(_ stack: Stack, at index: Index, time: Int64) -> Outcome {
+    guard stack.hasSecrets || !secrets.isEmpty else { return deploy(stack, at: index) }
+    let before = secrets
+    let outcome: Outcome
+    do throws(SecretRefusal) {
+      for secret in stack.secrets ?? [] { try define(secret, by: stack.name, time: time) }
+      outcome = deploy(try resolved(stack), at: index)
+    } catch {
+      outcome = .refused(reason: error.reason)
+    }
+    guard !outcome.isRefused else {
+      secrets = before
+      return outcome
+    }
+    releaseSecrets(of: stack.name, keeping: (stack.secrets ?? []).map(\.id))
+    return secrets == before ? outcome : .accepted
+  }
+
+  private mutating func define(_ secret: SecretDefinition, by stack: String, time: Int64)
+    throws(SecretRefusal)
+  {
+    if let known = secrets[secret.id], known.current != nil, known.stack != stack {
+      // Docker lets several stacks declare the same secret, as long as they agree on its content.
+      if known.current == secret.version { return }
+      let owner = known.stack.map { "stack \($0)" } ?? "`tercet \(secret.id.kind.rawValue) create`"
+      throw SecretRefusal(
+        "\(secret.id) exists with other content, from \(owner); declare it `external`, or give it another name"
+      )
+    }
+    try makeCurrent(secret, stack: stack, time: time)
+  }
+
+  /// With the version of each mount, and with the databases' values.
+  private func resolved(_ stack: Stack) throws(SecretRefusal) -> Stack {
+    var stack = stack.resolvingSecretVersions { secrets[$0]?.current }
+    for service in stack.services {
+      let mounts = service.template.secrets ?? []
+      for mount in mounts {
+        guard secrets[mount.id]?.content(of: mount.version) != nil else { throw .missing(mount.id) }
+        guard mount.target.hasPrefix("/"), mounts.count(where: { $0.target == mount.target }) == 1,
+          (0...0o777).contains(mount.mode),
+          [mount.user, mount.group].allSatisfy((0...SecretMount.maximumID).contains)
+        else {
+          throw SecretRefusal("service \(service.name): \(mount.id) has an invalid target, owner or mode")
+        }
+      }
+    }
+    for place in stack.databases.indices { stack.databases[place] = try resolved(stack.databases[place]) }
+    return stack
+  }
+
+  private func resolved(_ database: DatabaseSpecification) throws(SecretRefusal) -> DatabaseSpecification {
+    var result = database
+    for setting in database.secretSettings {
+      guard let secret = secrets[setting.id], let content = secret.content(of: secret.current) else {
+        throw .missing(setting.id)
+      }
+      guard let text = content.text, !text.isEmpty else {
+        throw SecretRefusal("database \(database.name): \(setting.id) must be UTF-8 text, and not blank")
+      }
+      result[keyPath: setting.value] = text
+    }
+    return result
+  }
+
+  /// A secret that leaves its stack's file is removed, unless something still uses it: then it stays, like one that
+  /// an operator created.
+  mutating func releaseSecrets(of stack: String, keeping kept: [SecretID] = []) {
+    for secret in secrets.values where secret.stack == stack && !kept.contains(secret.id) {
+      let isUsed = !users(of: secret.id).isEmpty
+      secrets.update(secret.id) { ($0.stack, $0.current) = (nil, isUsed ? $0.current : nil) }
+    }
+  }
+
+  private func users(of id: SecretID) -> [String] {
+    services(using: id).map(\.description) + databases(using: id).map { "database \($0)" }
+  }
+
+  // MARK: Operators' changes
+
+  mutating func change(_ change: SecretChange, at index: Index, time: Int64) -> Outcome {
+    let before = secrets
+    do throws(SecretRefusal) {
+      switch change {
+      case .create(let secret, let replaces): try create(secret, replaces: replaces, at: index, time: time)
+      case .stage(let secret): try store(secret, stagedAt: time)
+      case .remove(let id): try removeSecret(id)
+      }
+    } catch {
+      secrets = before
+      return .refused(reason: error.reason)
+    }
+    return secrets == before ? .unchanged : .accepted
+  }
+
+  private mutating func create(_ secret: SecretDefinition, replaces: Bool, at index: Index, time: Int64)
+    throws(SecretRefusal)
+  {
+    if let known = secrets[secret.id], known.current != nil {
+      if known.current == secret.version { return }
+      if let stack = known.stack {
+        throw SecretRefusal("\(secret.id) is defined by stack \(stack); change it there and deploy")
+      }
+      guard replaces else {
+        throw SecretRefusal("\(secret.id) exists with other content; add --replace to change it")
+      }
+    }
+    try makeCurrent(secret, stack: nil, time: time)
+    // Everything that can be refused comes before the first change to a database or service.
+    var updated: [DatabaseSpecification] = []
+    for name in databases(using: secret.id) {
+      if let specification = databases[name]?.specification { updated.append(try resolved(specification)) }
+    }
+    for specification in updated { databases.update(specification.name) { $0.specification = specification } }
+    for name in services(using: secret.id) {
+      services.update(name) { $0.mount(secret, at: index) }
+    }
+  }
+
+  private mutating func removeSecret(_ id: SecretID) throws(SecretRefusal) {
+    guard let secret = secrets[id], secret.current != nil else { throw SecretRefusal("there is no \(id)") }
+    let users = users(of: id)
+    guard users.isEmpty else { throw SecretRefusal("\(id) is used by \(users.joined(separator: ", "))") }
+    secrets.update(id) { ($0.current, $0.stack) = (nil, nil) }
+  }
+
+  // MARK: Versions
+
+  private mutating func makeCurrent(_ secret: SecretDefinition, stack: String?, time: Int64)
+    throws(SecretRefusal)
+  {
+    try store(secret, stagedAt: nil)
+    secrets.update(secret.id) {
+      if $0.current != secret.version { $0.updatedMilliseconds = time }
+      ($0.current, $0.stack) = (secret.version, stack)
+    }
+  }
+
+  private mutating func store(_ secret: SecretDefinition, stagedAt time: Int64?) throws(SecretRefusal) {
+    if let error = secret.id.error { throw SecretRefusal(error) }
+    guard (1...128).contains(secret.version.utf8.count) else {
+      throw SecretRefusal("\(secret.id): a version has 1 to 128 bytes")
+    }
+    var stored = secrets[secret.id] ?? StoredSecret(secret.id)
+    if let place = stored.versions.firstIndex(where: { $0.version == secret.version }) {
+      guard secret.content == nil || secret.content == stored.versions[place].content else {
+        throw SecretRefusal("\(secret.id): this version exists with other content")
+      }
+      stored.versions[place].stagedMilliseconds = time
+    } else {
+      guard let content = secret.content else {
+        throw SecretRefusal("\(secret.id): the cluster lacks this version's content; deploy again")
+      }
+      if let error = content.error { throw SecretRefusal("\(secret.id): \(error)") }
+      let total = secrets.values.lazy.flatMap(\.versions).reduce(0) { $0 + $1.content.bytes.count }
+      guard total + content.bytes.count <= Self.maximumSecretBytes else {
+        throw SecretRefusal(
+          "\(secret.id): secrets and configs are limited to \(Self.maximumSecretBytes >> 20) MiB in all; remove some"
+        )
+      }
+      stored.versions.append(.init(version: secret.version, content: content, stagedMilliseconds: time))
+    }
+    secrets[secret.id] = stored
+  }
+
+  /// Drops the versions that are neither current, nor staged, nor mounted by a revision that is kept.
+  mutating func forgetUnusedSecrets(time: Int64) {
+    for secret in secrets.values where secret.versions.contains(where: { $0.version != secret.current }) {
+      let mounted = services.values.flatMap(\.revisions).flatMap { $0.template.secrets ?? [] }
+        .filter { $0.id == secret.id }.map(\.version)
+      var rest = secret
+      rest.versions.removeAll { version in
+        let isStaged = version.stagedMilliseconds.map { time &- $0 < Self.stagingMilliseconds } ?? false
+        return version.version != secret.current && !mounted.contains(version.version) && !isStaged
+      }
+      secrets[secret.id] = rest.versions.isEmpty ? nil : rest
+    }
+  }
+}
+
+extension ServiceState {
+  /// Rolls a secret's new version out.
+  fileprivate mutating func mount(_ secret: SecretDefinition, at index: Index) {
+    var template = specification.template
+    template.secrets = template.secrets?.map { mount in
+      var mount = mount
+      if mount.id == secret.id { mount.version = secret.version }
+      return mount
+    }
+    guard template != specification.template else { return }
+    specification.template = template
+    begin(template, at: index)
+  }
+}
+
+private struct SecretRefusal: Error {
+  let reason: String
+
+  init(_ reason: String) { self.reason = reason }
+
+  static func missing(_ id: SecretID) -> SecretRefusal {
+    SecretRefusal("\(id) does not exist; create it with `tercet \(id.kind.rawValue) create \(id.name) FILE`")
+  }
+}

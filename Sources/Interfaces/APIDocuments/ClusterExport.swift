@@ -1,0 +1,26 @@
+public import Cluster
+
+/// `GET /v1/export`: all that operators have asked of the cluster, with passwords and the content of secrets. Property
+/// names are the JSON keys.
+public struct ClusterExport: Hashable, Codable, Sendable {
+  public var appliedIndex: UInt64
+  /// Missing if the cluster network is not enabled.
+  public var network: NetworkSettings?
+  /// With the content of the secrets and configs that they define.
+  public var stacks: [Stack]
+  /// The secrets and configs that no stack defines.
+  public var secrets: [SecretDefinition]
+  /// Earlier versions that services still mount, after a rollback.
+  public var earlierSecrets: [SecretDefinition]
+
+  package init(
+    appliedIndex: UInt64, network: NetworkSettings?, stacks: [Stack], secrets: [SecretDefinition],
+    earlierSecrets: [SecretDefinition]
+  ) {
+    self.appliedIndex = appliedIndex
+    self.network = network
+    self.stacks = stacks
+    self.secrets = secrets
+    self.earlierSecrets = earlierSecrets
+  }
+}

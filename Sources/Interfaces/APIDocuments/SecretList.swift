@@ -1,0 +1,39 @@
+public import Cluster
+
+/// `GET /v1/secrets`: the secrets and configs, without their content. Property names are the JSON keys.
+public struct SecretList: Hashable, Codable, Sendable {
+  /// False until all managers are upgraded to a version with secrets.
+  public var available: Bool
+  public var secrets: [Entry]
+
+  package init(available: Bool, secrets: [Entry]) {
+    self.available = available
+    self.secrets = secrets
+  }
+
+  public struct Entry: Hashable, Codable, Sendable {
+    public var kind: SecretID.Kind
+    public var name: String
+    /// `tercet` compares it with a stack file's, and leaves it out of its output: it is a hash of the content.
+    public var version: String?
+    public var bytes: Int
+    /// Missing if an operator created it.
+    public var stack: String?
+    public var updatedMilliseconds: Int64
+    /// `stack/service`.
+    public var services: [String]
+    public var databases: [String]
+
+    public var id: SecretID { SecretID(kind, name) }
+
+    package init(_ secret: StoredSecret, in state: State) {
+      (kind, name, version, stack) = (secret.id.kind, secret.id.name, secret.current, secret.stack)
+      bytes = secret.content(of: secret.current)?.bytes.count ?? 0
+      updatedMilliseconds = secret.updatedMilliseconds
+      services = state.services(using: secret.id).map(\.description)
+      databases = state.databases(using: secret.id)
+    }
+  }
+
+  public subscript(id: SecretID) -> Entry? { secrets.first { $0.id == id } }
+}

@@ -1,0 +1,25 @@
+package import APIDocuments
+import Cluster
+
+extension ViewReader {
+  /// `GET /v1/export`.
+  package var export: ClusterExport {
+    func definition(_ id: SecretID, _ version: String) -> SecretDefinition {
+      SecretDefinition(id, version: version, content: state.secrets[id]?.content(of: version))
+    }
+    let stacks = state.stacks.compactMap(stack(named:)).map { stack in
+      var stack = stack
+      stack.secrets = stack.secrets?.map { definition($0.id, $0.version) }
+      return stack
+    }
+    let created = state.secrets.values.filter { $0.stack == nil }.compactMap { secret in
+      secret.current.map { definition(secret.id, $0) }
+    }
+    let earlier = stacks.flatMap(\.services).flatMap { $0.template.secrets ?? [] }
+      .filter { $0.version != state.secrets[$0.id]?.current }
+      .compactMap { mount in mount.version.map { definition(mount.id, $0) } }
+    return ClusterExport(
+      appliedIndex: state.appliedIndex, network: state.network?.settings, stacks: stacks, secrets: created,
+      earlierSecrets: Set(earlier).sorted { ($0.id, $0.version) < ($1.id, $1.version) })
+  }
+}

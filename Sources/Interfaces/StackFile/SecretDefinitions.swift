@@ -1,0 +1,108 @@
+public import Cluster
+internal import Crypto
+
+/// The top-level `secrets` and `configs`. No diagnostic shows any content.
+struct SecretDefinitions {
+  private struct Entry {
+    let id: SecretID
+    /// Nil for an external one, and after an error.
+    let definition: SecretDefinition?
+  }
+
+  /// By kind and key in the file.
+  private var entries: [SecretID: Entry] = [:]
+
+  private static let keys = Keys(
+    known: ["name", "file", "environment", "content", "external"],
+    ignored: ["labels": "secrets and configs have no labels"],
+    unsupported: [
+      "driver": "store the value with `tercet secret create`, and declare it `external`",
+      "driver_opts": "store the value with `tercet secret create`, and declare it `external`",
+      "template_driver": "render the file before deploying, or in the container's entry point",
+    ])
+
+  init(_ root: Record, stackName: String) {
+    for kind in [SecretID.Kind.secret, .config] {
+      for field in root[kind.rawValue + "s"]?.fields() ?? [] where !field.key.hasPrefix("x-") {
+        let entry = Self.read(field, kind: kind, stackName: stackName)
+        if let error = entry.id.error {
+          field.keyElement.error("`\(entry.id.name)` is invalid", remedy: error)
+        }
+        if let own = entry.definition, definitions?.contains(where: { $0.id == own.id && $0 != own }) == true
+        {
+          field.keyElement.error("\(entry.id) is defined twice, with different content")
+        }
+        entries[SecretID(kind, field.key)] = entry
+      }
+    }
+  }
+
+  /// Sorted; nil if the file defines none.
+  var definitions: [SecretDefinition]? {
+    let all = Set(entries.values.compactMap(\.definition)).sorted { $0.id < $1.id }
+    return all.isEmpty ? nil : all
+  }
+
+  /// The cluster's name for the key at an element.
+  func resolve(_ element: Element, kind: SecretID.Kind) -> (key: String, id: SecretID)? {
+    guard let key = element.nonEmptyText() else { return nil }
+    guard let entry = entries[SecretID(kind, key)] else {
+      element.error(
+        "the \(kind.rawValue) `\(key)` is not defined", remedy: "add it to the top-level `\(kind.rawValue)s`")
+      return nil
+    }
+    return (key, entry.id)
+  }
+
+  private static func read(_ field: Field, kind: SecretID.Kind, stackName: String) -> Entry {
+    let record = field.value.isNull ? nil : Record(field.value, keys)
+    let name = record?["name"]?.nonEmptyText()
+    let sources = ["file", "environment", "content"].filter { record?[$0] != nil }
+    if let external = External(record?["external"]), external.isExternal {
+      for key in sources { record?.keyElement(key)?.warning("the key has no effect beside `external`") }
+      return Entry(id: SecretID(kind, external.name ?? name ?? field.key), definition: nil)
+    }
+    let id = SecretID(kind, name ?? "\(stackName)_\(field.key)")
+    guard sources.count == 1, let element = record?[sources[0]] else {
+      field.keyElement.error(
+        "the \(kind.rawValue) needs exactly one source",
+        remedy: "write `file`, `environment`, `content` or `external: true`")
+      return Entry(id: id, definition: nil)
+    }
+    guard let content = bytes(from: element, source: sources[0]).map(SecretContent.init) else {
+      return Entry(id: id, definition: nil)
+    }
+    if let error = content.error {
+      element.error(error, remedy: content.bytes.isEmpty ? nil : "put it into the image or a volume")
+      return Entry(id: id, definition: nil)
+    }
+    return Entry(id: id, definition: SecretDefinition(id, content: content))
+  }
+
+  private static func bytes(from element: Element, source: String) -> [UInt8]? {
+    guard let text = element.nonEmptyText() else { return nil }
+    let surroundings = element.reading.surroundings
+    switch source {
+    case "file":
+      if let bytes = surroundings.readFile(text) { return bytes }
+      element.error(
+        "the file `\(text)` cannot be read", remedy: "its path starts from the stack file's directory")
+    case "environment":
+      if let value = surroundings.variables(text) { return Array(value.utf8) }
+      // Not named: `environment: ${TOKEN}` puts the secret itself here.
+      element.error("this variable is not set", remedy: "write its name without `$`, and set it")
+    default:
+      return Array(text.utf8)
+    }
+    return nil
+  }
+}
+
+extension SecretDefinition {
+  /// With the SHA-256 of name and content as its version, so that unchanged content is an unchanged stack.
+  public init(_ id: SecretID, content: SecretContent) {
+    let digest = SHA256.hash(data: Array("\(id)\0".utf8) + content.bytes)
+    let version = digest.map { String(Int($0) + 256, radix: 16).dropFirst() }.joined()
+    self.init(id, version: version, content: content)
+  }
+}

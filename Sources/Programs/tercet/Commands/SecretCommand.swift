@@ -1,0 +1,137 @@
+import APIClient
+import APIDocuments
+import ArgumentParser
+import Cluster
+import Foundation
+import StackFile
+
+/// Tells `tercet secret` from `tercet config`, which work alike.
+protocol SecretNamespace: Sendable {
+  static var kind: SecretID.Kind { get }
+}
+
+struct SecretCommand: AsyncParsableCommand, SecretNamespace {
+  static let kind = SecretID.Kind.secret
+  static let configuration = CommandConfiguration(
+    commandName: "secret", abstract: "Manages secrets, which stack files declare as `external`.",
+    discussion: """
+      Examples:
+        tercet secret create smtp_password password.txt
+        tercet secret create smtp_password - --replace
+        tercet secret ls
+      """,
+    subcommands: [ListSecrets<Self>.self, CreateSecret<Self>.self, RemoveSecrets<Self>.self],
+    defaultSubcommand: ListSecrets<Self>.self)
+}
+
+struct ConfigCommand: AsyncParsableCommand, SecretNamespace {
+  static let kind = SecretID.Kind.config
+  static let configuration = CommandConfiguration(
+    commandName: "config", abstract: "Manages configs, which stack files declare as `external`.",
+    discussion: """
+      Examples:
+        tercet config create site_vcl default.vcl
+        tercet config ls
+      """,
+    subcommands: [ListSecrets<Self>.self, CreateSecret<Self>.self, RemoveSecrets<Self>.self],
+    defaultSubcommand: ListSecrets<Self>.self)
+}
+
+struct ListSecrets<Namespace: SecretNamespace>: ClusterCommand {
+  static var configuration: CommandConfiguration {
+    CommandConfiguration(
+      commandName: "ls", abstract: "Lists the \(Namespace.kind.rawValue)s and their users.", aliases: ["list"]
+    )
+  }
+
+  @OptionGroup var cluster: ClusterOptions
+
+  func run(with client: OperatorClient) async throws {
+    var entries = try await client.secrets().secrets.filter { $0.kind == Namespace.kind }
+    for place in entries.indices { entries[place].version = nil }
+    var table = TextTable(["name", "bytes", "stack", "updated", "used by"])
+    for entry in entries {
+      let users = entry.services + entry.databases.map { "database \($0)" }
+      table.add([
+        entry.name, "\(entry.bytes)", entry.stack ?? "-",
+        String(ClockTime.text(entry.updatedMilliseconds).dropLast(4)),
+        users.isEmpty ? "-" : users.joined(separator: ", "),
+      ])
+    }
+    Terminal.standardOutput.line(cluster.json ? JSON.text(entries) : table.text)
+  }
+}
+
+struct CreateSecret<Namespace: SecretNamespace>: ClusterCommand {
+  static var configuration: CommandConfiguration {
+    CommandConfiguration(
+      commandName: "create", abstract: "Stores a file of at most 1 MiB as a \(Namespace.kind.rawValue).",
+      discussion: """
+        With --replace, the services that use it are updated, and the command waits for them. Exit codes: 3 when a \
+        service was rolled back to the old content, 4 when the update was not finished in time.
+        """)
+  }
+
+  @Argument(help: "The name that stack files use.")
+  var name: String
+  @Argument(help: "The file with the content, or - for standard input.", completion: .file())
+  var file: String
+  @Flag(help: "Change the content if the name exists.")
+  var replace = false
+
+  @OptionGroup var waiting: WaitOptions
+  @OptionGroup var cluster: ClusterOptions
+
+  private var id: SecretID { SecretID(Namespace.kind, name) }
+
+  func validate() throws {
+    if let error = id.error { throw ValidationError(error) }
+  }
+
+  func run(with client: OperatorClient) async throws {
+    let secret = SecretDefinition(id, content: try content())
+    let users = try await client.secrets().required()[id]?.services ?? []
+    try await Change(client: client, cluster: cluster, waiting: waiting).make(
+      .createSecret(secret, replaces: replace), interrupted: "the update goes on; see `tercet ps`"
+    ) { ServicesGoal(index: $0.index, names: $0.outcome == .unchanged ? [] : users) }
+  }
+
+  private func content() throws -> SecretContent {
+    var bytes: [UInt8] = []
+    do {
+      let handle = try file == "-" ? .standardInput : FileHandle(forReadingFrom: URL(fileURLWithPath: file))
+      while bytes.count <= SecretContent.maximumBytes, let part = try handle.read(upToCount: 65_536),
+        !part.isEmpty
+      {
+        bytes += part
+      }
+    } catch {
+      // Not named: people pass the secret itself here by mistake.
+      throw CommandFailure(.error, "the file cannot be read; name a file, or - for standard input")
+    }
+    let content = SecretContent(bytes)
+    if let error = content.error { throw CommandFailure(.error, "nothing was changed: \(error)") }
+    return content
+  }
+}
+
+struct RemoveSecrets<Namespace: SecretNamespace>: ClusterCommand {
+  static var configuration: CommandConfiguration {
+    CommandConfiguration(
+      commandName: "rm", abstract: "Removes \(Namespace.kind.rawValue)s that nothing uses.",
+      aliases: ["remove"])
+  }
+
+  @Argument(help: ArgumentHelp("The names to remove.", valueName: "name"))
+  var names: [String]
+
+  @OptionGroup var cluster: ClusterOptions
+
+  func run(with client: OperatorClient) async throws {
+    _ = try await client.secrets().required()
+    for id in names.map({ SecretID(Namespace.kind, $0) }) {
+      let reply = try await client.submit(.removeSecret(id))
+      Terminal.standardOutput.line(cluster.json ? JSON.text(reply) : "removed \(id)")
+    }
+  }
+}

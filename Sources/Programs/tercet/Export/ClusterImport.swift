@@ -1,0 +1,73 @@
+import APIClient
+import APIDocuments
+import Cluster
+
+/// Submits the content of an export. Each step changes nothing when it is repeated.
+struct ClusterImport {
+  let export: ClusterExport
+  private let replaces: Bool
+  private let client: OperatorClient
+
+  /// - Parameter names: the stacks to import, with the secrets that they use; empty for everything.
+  init(_ whole: ClusterExport, only names: [String], replaces: Bool, client: OperatorClient) throws {
+    let present = whole.stacks.map(\.name)
+    if let unknown = names.first(where: { !present.contains($0) }) {
+      throw CommandFailure(
+        .error, "the export has no stack \(unknown); it has \(present.joined(separator: ", "))")
+    }
+    var export = whole
+    if !names.isEmpty {
+      export.stacks.removeAll { !names.contains($0.name) }
+      let used = export.stacks.flatMap(\.usedSecrets)
+      export.secrets.removeAll { !used.contains($0.id) }
+      export.earlierSecrets.removeAll { !used.contains($0.id) }
+    }
+    self.export = export
+    self.replaces = replaces
+    self.client = client
+  }
+
+  func run(progress: (String) -> Void) async throws {
+    if !replaces { try await checkNothingIsOverwritten() }
+    if let settings = export.network, try await client.status(isCurrent: true).network?.active != true {
+      progress("enabling the cluster network")
+      _ = try await client.submit(.enableNetwork(settings))
+      _ = try await NetworkCommand.Enable.waitUntilActive(
+        client, limit: .tenMinutes, detach: false, isSilent: true)
+    }
+    for secret in export.secrets { _ = try await client.submit(.createSecret(secret, replaces: replaces)) }
+    for secret in export.earlierSecrets { _ = try await client.submit(.stageSecret(secret)) }
+    for stack in inDependencyOrder() {
+      progress("deploying \(stack.name)")
+      _ = try await client.submit(.deploy(try await StackSecrets(of: stack, client).upload(client)))
+    }
+  }
+
+  private func checkNothingIsOverwritten() async throws {
+    let known = try await client.secrets().required()
+    let secrets = export.secrets + export.stacks.flatMap { $0.secrets ?? [] }
+    var conflicts = secrets.filter { (known[$0.id]?.version ?? $0.version) != $0.version }.map(
+      \.id.description)
+    for stack in export.stacks {
+      guard let deployed = try await client.stack(named: stack.name) else { continue }
+      if !Plan(from: deployed, to: stack).isEmpty { conflicts.append("stack \(stack.name)") }
+    }
+    guard conflicts.isEmpty else {
+      throw CommandFailure(
+        .error,
+        "nothing was changed: the cluster has another \(conflicts.joined(separator: ", ")); add --replace to overwrite"
+      )
+    }
+  }
+
+  /// A stack that defines a secret comes before those that declare it `external`. In a cycle, the order is kept.
+  private func inDependencyOrder() -> [Stack] {
+    var (rest, ordered) = (export.stacks, [Stack]())
+    while !rest.isEmpty {
+      let pending = rest.flatMap { $0.secrets ?? [] }.map(\.id)
+      let next = rest.firstIndex { !$0.externalSecrets.contains(where: pending.contains) } ?? 0
+      ordered.append(rest.remove(at: next))
+    }
+    return ordered
+  }
+}

@@ -1,0 +1,117 @@
+import APIClient
+import APIDocuments
+import Cluster
+
+/// A stack file's secrets and configs beside those that the cluster has.
+struct StackSecrets {
+  /// More content than this is uploaded ahead of the deploy: a log entry holds 2 MiB.
+  private static let inlineBytes = 512 << 10
+
+  private let stack: Stack
+  private let known: SecretList
+
+  init(of stack: Stack, known: SecretList) {
+    self.stack = stack
+    self.known = known
+  }
+
+  /// Asks the cluster only if the file or the deployed stack has secrets.
+  init(of stack: Stack, deployed: Stack? = nil, _ client: OperatorClient) async throws {
+    let isNeeded = stack.hasSecrets || deployed?.hasSecrets == true
+    self.init(
+      of: stack, known: isNeeded ? try await client.secrets() : SecretList(available: true, secrets: []))
+  }
+
+  /// What keeps the stack from being deployed now: warnings for `plan`, errors for `deploy`.
+  var obstacles: [String] {
+    guard known.available else { return [SecretList.unavailable] }
+    let missing = stack.externalSecrets.filter { id in
+      known[id] == nil && !mounts.contains { $0.id == id && $0.version != nil }
+    }.map {
+      "the external \($0) does not exist; create it with `tercet \($0.kind.rawValue) create \($0.name) FILE`"
+    }
+    let taken = (stack.secrets ?? []).compactMap { secret -> String? in
+      guard let entry = known[secret.id], entry.stack != stack.name, entry.version != secret.version else {
+        return nil
+      }
+      return "\(secret.id) exists with other content; declare it `external`, or give it another name"
+    }
+    return missing + taken
+  }
+
+  private var mounts: [SecretMount] { stack.services.flatMap { $0.template.secrets ?? [] } }
+
+  /// The stack as the cluster would store it, to compare with the deployed one.
+  var resolved: Stack { stack.resolvingSecretVersions { known[$0]?.version } }
+
+  /// For the placement forecast, which needs no secrets and would refuse missing ones.
+  var stripped: Stack {
+    var result = stack
+    result.secrets = nil
+    for place in result.services.indices { result.services[place].template.secrets = nil }
+    for place in result.databases.indices { result.databases[place].replaceSecretsByPlaceholders() }
+    return result
+  }
+
+  var changes: [Plan.Change] {
+    let wanted = stack.secrets ?? []
+    let changed = wanted.filter { known[$0.id]?.version != $0.version }.map {
+      Self.change($0.id, known[$0.id] == nil ? .add : .change)
+    }
+    let removed = known.secrets.filter { entry in
+      entry.stack == stack.name && !wanted.contains { $0.id == entry.id }
+    }
+    return changed + removed.map { Self.change($0.id, .remove) }
+  }
+
+  private static func change(_ id: SecretID, _ action: Plan.Action) -> Plan.Change {
+    Plan.Change(
+      kind: id.kind == .secret ? .secret : .config, name: id.name, action: action, keys: [],
+      effect: action == .change ? "its content has changed" : nil)
+  }
+
+  /// Returns the stack to submit, after uploading contents that are too large to go with it.
+  ///
+  /// - Throws: `CommandFailure` if there are obstacles.
+  func upload(_ client: OperatorClient) async throws -> Stack {
+    guard obstacles.isEmpty else {
+      throw CommandFailure(.error, "nothing was changed: " + obstacles.joined(separator: "\n"))
+    }
+    var result = stack
+    var room = Self.inlineBytes
+    for (place, secret) in (stack.secrets ?? []).enumerated() {
+      let size = secret.content?.bytes.count ?? 0
+      if known[secret.id]?.version == secret.version {
+        result.secrets?[place].content = nil
+      } else if size <= room {
+        room -= size
+      } else {
+        _ = try await client.submit(.stageSecret(secret))
+        result.secrets?[place].content = nil
+      }
+    }
+    return result
+  }
+}
+
+extension SecretList {
+  fileprivate static let unavailable =
+    "secrets and configs need all managers upgraded; `tercet status` names those that are not"
+
+  /// - Throws: `CommandFailure` on a cluster that cannot store secrets yet.
+  func required() throws -> SecretList {
+    guard available else { throw CommandFailure(.error, Self.unavailable) }
+    return self
+  }
+}
+
+extension SecretMount {
+  /// The version is compared and never shown.
+  var attribute: Attribute {
+    let owner = user == 0 && group == 0 ? "" : ", owner \(user):\(group)"
+    let permissions = mode == 0o444 ? "" : ", mode 0\(String(mode, radix: 8))"
+    var attribute = Attribute("\(id.kind.rawValue)s.\(target)", id.name + owner + permissions)
+    attribute.version = version
+    return attribute
+  }
+}

@@ -1,0 +1,35 @@
+import Cluster
+
+extension RandomValues {
+  mutating func secretID() -> SecretID { SecretID(bool() ? .config : .secret, text()) }
+
+  mutating func secretContent() -> SecretContent { SecretContent(Array(text().utf8)) }
+
+  mutating func secretDefinition() -> SecretDefinition {
+    SecretDefinition(secretID(), version: text(), content: optional { $0.secretContent() })
+  }
+
+  mutating func secretMount() -> SecretMount {
+    SecretMount(
+      secretID(), version: optional { $0.text() }, target: text(), user: int(), group: int(), mode: int())
+  }
+
+  mutating func storedSecret() -> StoredSecret {
+    var secret = StoredSecret(secretID())
+    secret.current = optional { $0.text() }
+    secret.stack = optional { $0.text() }
+    secret.updatedMilliseconds = int64()
+    secret.versions = list {
+      .init(version: $0.text(), content: $0.secretContent(), stagedMilliseconds: $0.optional { $0.int64() })
+    }
+    return secret
+  }
+
+  mutating func secretChange() -> SecretChange {
+    switch below(3) {
+    case 0: .create(secretDefinition(), replaces: bool())
+    case 1: .stage(secretDefinition())
+    default: .remove(secretID())
+    }
+  }
+}
