@@ -20,6 +20,17 @@ struct PlaceholderTests {
       ("{{.Task.Slot}}", "2"),
       ("{{.Task.Name}}", "shop_web.2.8c"),
       ("{{.Task.ID}}", "8c"),
+      ("{{.Node.Platform.OS}}/{{.Node.Platform.Architecture}}", "linux/x86_64"),
+      (#"{{index .Service.Labels "com.docker.stack.namespace"}}"#, "shop"),
+      (#"{{index .Service.Labels "absent" | or "x"}}"#, "x"),
+      (#"{{join "-" .Service.Name .Task.Slot}}"#, "shop_web-2"),
+      (#"{{.Task.Slot | printf "%s-%02s" (slice .Node.ID 0 1)}}"#, "a-02"),
+      (#"{{"{{"}}.X{{`}}`}}"#, "{{.X}}"),
+      ("a {{- /* note */ -}} b", "ab"),
+      (
+        #"{{if eq .Task.Slot "1"}}one{{else if ne .Node.Zone "b"}}{{if false}}x{{end}}two{{else}}y{{end}}"#,
+        "two"
+      ),
       ("{{ .Task.Slot }}", "2"),
       ("{{   .Task.Slot}}", "2"),
       ("http://{{.Node.Address}}:80/{{.Node.Zone}}/", "http://10.0.0.1:80/a/"),
@@ -37,6 +48,10 @@ struct PlaceholderTests {
       ("{{.Node.Colour}}", ["{{.Node.Colour}}"]),
       ("{{ .node.id }}", ["{{ .node.id }}"]),
       ("{{}}", ["{{}}"]),
+      ("{{end}}", ["{{end}}"]),
+      ("{{.Service.Labels.absent}}", ["{{.Service.Labels.absent}}"]),
+      ("{{upper .Node.ID}}", ["{{upper .Node.ID}}"]),
+      ("{{eq .Task.Slot 1}}", ["{{eq .Task.Slot 1}}"]),
       ("{{.A}} {{.B}} {{.A}}", ["{{.A}}", "{{.B}}"]),
     ])
   func unknownNamed(_ text: String, _ expected: [String]) {
@@ -50,6 +65,23 @@ struct PlaceholderTests {
   func bareBraces(_ text: String) {
     #expect(filled(text) == text)
     #expect(unknown(text) == [])
+  }
+
+  @Test("an `if` needs its `end`, and both arms are checked")
+  func branches() {
+    #expect(unknown("{{if true}}a") == ["{{if true}}"])
+    #expect(unknown("{{if true}}a{{else}}{{.X}}{{end}}") == ["{{.X}}"])
+  }
+
+  @Test("service labels are available, and a container label keeps other programs' templates")
+  func labels() {
+    var template = TaskTemplate(image: "i")
+    template.hostname = "{{.Service.Labels.tier}}"
+    template.labels = [Setting("l", "{{if .Name}}{{.Node.ID}}{{end}}")]
+    let labels = [Setting("tier", "front")]
+    let filled = template.filled(for: task, on: node, serviceLabels: labels)
+    #expect(filled.hostname == "front" && filled.labels["l"] == "{{if .Name}}a1{{end}}")
+    #expect(template.unknownPlaceholders(serviceLabels: labels) == [])
   }
 
   @Test("of braces inside braces the innermost count")

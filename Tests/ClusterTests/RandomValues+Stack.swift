@@ -32,13 +32,14 @@ extension RandomValues {
   }
 
   mutating func attribute() -> Constraint.Attribute {
-    switch below(7) {
+    switch below(8) {
     case 0: .id
     case 1: .hostname
     case 2: .role
     case 3: .zone
     case 4: .operatingSystem
     case 5: .architecture
+    case 6: .address
     default: .label(text())
     }
   }
@@ -82,11 +83,36 @@ extension RandomValues {
     template.logging = optional { Logging(driver: $0.text(), options: $0.settings()) }
     template.sharedMemoryBytes = optional { $0.int64() }
     template.securityOptions = texts()
+    template.options = optional { $0.containerOptions() }
     return template
   }
 
   mutating func mount() -> Mount {
-    Mount(kind: mountKind(), source: text(), target: text(), isReadOnly: bool())
+    var mount = Mount(kind: mountKind(), source: text(), target: text(), isReadOnly: bool())
+    mount.options = optional { $0.mountOptions() }
+    return mount
+  }
+
+  mutating func mountOptions() -> MountOptions {
+    var options = MountOptions()
+    options.driver = optional { $0.text() }
+    options.labels = settings()
+    options.skipsCopy = bool()
+    options.propagation = optional { $0.text() }
+    options.sizeBytes = int64()
+    options.permissions = int()
+    return options
+  }
+
+  mutating func containerOptions() -> ContainerOptions {
+    var options = ContainerOptions()
+    options.searchDomains = texts()
+    options.resolverOptions = texts()
+    options.addedGroups = texts()
+    options.hasTerminal = bool()
+    options.keepsInputOpen = bool()
+    options.outOfMemoryScore = int()
+    return options
   }
 
   mutating func mountKind() -> Mount.Kind {
@@ -98,7 +124,7 @@ extension RandomValues {
   }
 
   mutating func port() -> Port {
-    Port(target: int(), published: int(), transport: raw(2), mode: raw(2))
+    Port(target: int(), published: int(), transport: raw(3), mode: raw(2))
   }
 
   mutating func healthcheck() -> Healthcheck {

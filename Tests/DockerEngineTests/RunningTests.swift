@@ -39,6 +39,33 @@ extension RealContainers {
       }
     }
 
+    @Test("container and mount options reach the container, and a terminal's output reaches the log")
+    func options() async throws {
+      try await Lab.with { lab in
+        let line =
+          "test -t 0 && echo $(cat /proc/self/oom_score_adj) $(busybox id -G) $(busybox stat -c %a /t) "
+          + "$(busybox df -k /t | busybox awk 'NR == 2 {print $2}') $(busybox grep search /etc/resolv.conf); read x"
+        let launch = lab.launch(1, line) { template in
+          var options = ContainerOptions()
+          (options.hasTerminal, options.keepsInputOpen, options.outOfMemoryScore) = (true, true, 77)
+          (options.addedGroups, options.searchDomains) = (["44"], ["a.example"])
+          template.options = options
+          var mount = Mount(kind: .temporary, source: "", target: "/t")
+          var limits = MountOptions()
+          (limits.sizeBytes, limits.permissions) = (1 << 20, 0o750)
+          mount.options = limits
+          template.mounts = [mount]
+        }
+        #expect(await lab.engine.perform(runTask: launch) == .done)
+        var lines: [String] = []
+        try await eventually("the line is in the log") {
+          lines = try await lab.engine.lastLogLines(of: launch.task.id, count: 1)
+          return !lines.isEmpty
+        }
+        #expect(lines == ["77 0 44 750 1024 search a.example"])
+      }
+    }
+
     @Test("a health check is seen to start, and to pass")
     func health() async throws {
       try await Lab.with { lab in

@@ -13,7 +13,7 @@ struct ComplaintTests {
           image: i
           replcas: 3
           container_name: web
-          ports: ["80"]
+          ports: ["80:http"]
         db:
           deploy: {replicas: two}
       secrets: {token: {}}
@@ -24,8 +24,8 @@ struct ComplaintTests {
         shop.yml:5:5: error: services.web.replcas: unknown key
         shop.yml:6:5: warning: services.web.container_name: the key has no effect; \
         a container's name is made of stack, service, slot and task
-        shop.yml:7:13: error: services.web.ports[0]: the container's port 80 is not published: \
-        Tercet draws no port by chance; write the port to publish, such as 8080:80, or leave the line out
+        shop.yml:7:13: error: services.web.ports[0]: `80:http` is no port mapping; \
+        write it as published:target, such as 8080:80
         shop.yml:9:5: error: services.db: the service has no image; build the image, push it where the nodes \
         reach it, and name it here
         shop.yml:9:24: error: services.db.deploy.replicas: `two` is no whole number from 0 to 1000
@@ -48,16 +48,17 @@ struct ComplaintTests {
       ("enviroment: {}", "unknown key; did you mean `environment`?"),
       ("deploy: {update_config: {paralelism: 1}}", "unknown key; did you mean `parallelism`?"),
       ("deploy: {update_config: {order: start-frist}}", "did you mean `start-first`?"),
-      ("deploy: {rollback_config: {failure_action: rollback}}", "a failed rollback cannot be rolled back"),
       ("deploy: {mode: replicated-job}", "jobs are not supported"),
       ("deploy: {mode: global, replicas: 2}", "a global service has one task a node"),
       ("deploy: {replicas: -1}", "`-1` is no whole number from 0 to 1000"),
       ("deploy: {placement: {constraints: [node.labels.a = b]}}", "is no constraint"),
-      ("deploy: {placement: {constraints: [engine.labels.a == b]}}", "nothing that a node is known by"),
+      ("deploy: {placement: {constraints: [node.colour == b]}}", "nothing that a node is known by"),
       ("deploy: {placement: {constraints: [node.role == boss]}}", "neither `manager` nor `worker`"),
       ("deploy: {resources: {limits: {cpus: '0.0000000001'}}}", "finer than can be told apart"),
       ("deploy: {resources: {limits: {memory: lots}}}", "`lots` is no size such as 512m or 1gb"),
-      ("deploy: {resources: {limits: {memory: 1m}, reservations: {memory: 2m}}}", "more memory is reserved"),
+      (
+        "deploy: {resources: {limits: {memory: 10m}, reservations: {memory: 20m}}}", "more memory is reserved"
+      ),
       ("deploy: {resources: {limits: {memory: 99999999999999999g}}}", "too large"),
       ("deploy: [a]", "expected a mapping of keys to values, found a list"),
       ("deploy: {update_config: {max_failure_ratio: 1.5}}", "a ratio lies between 0 and 1"),
@@ -76,32 +77,23 @@ struct ComplaintTests {
       ("env_file: [{path: none.env, required: true}]", "the file `none.env` cannot be read"),
       ("env_file: [{required: false}]", "the file has no `path`"),
       ("env_file: wide.env", "the file `wide.env` is not UTF-8 text"),
-      ("group_add: [video]", "the key is not supported; name one group in `user`"),
       ("networks: [missing]", "the network `missing` is not defined"),
       ("networks: {default: {aliases: [a/b]}}", "not a valid host name"),
       ("volumes: ['data:/data']", "the volume `data` is not defined"),
       ("volumes: ['./data:/data']", "the path `./data` is not absolute"),
       ("volumes: ['/a:b']", "the container's path `b` is not absolute"),
       ("volumes: [{type: volume, source: v, target: /b, volume: {subpath: media}}]", "a volume of its own"),
-      ("volumes: [{type: volume, target: /b, volume: {nocopy: true}}]", "`nocopy` is not supported"),
-      ("volumes: ['/a:/b:ro,nocopy']", "`nocopy` is not supported"),
-      ("volumes: ['/a:/b:rslave']", "the propagation `rslave` is not supported"),
-      (
-        "volumes: [{type: bind, source: /a, target: /b, bind: {propagation: shared}}]",
-        "the propagation `shared` is not supported"
-      ),
-      ("volumes: [{type: tmpfs, target: /b, tmpfs: {size: 64m}}]", "as /path:size=64m"),
-      ("volumes: ['/a:/b:rx']", "unknown option `rx`"), ("volumes: ['/a:/b', '/c:/b']", "the same place"),
-      ("ports: ['8080:http']", "is no port mapping"), ("ports: ['0:80']", "is no port mapping"),
-      ("ports: ['8080-8090:80']", "have different lengths"),
+      ("volumes: ['/a:/b:ro,nocopy']", "`nocopy` is only for volumes"),
+      ("volumes: ['/a:/b', '/c:/b']", "the same place"),
+      ("ports: ['8080:http']", "is no port mapping"), ("ports: ['80:0']", "is no port mapping"),
+      ("ports: ['8080-8090:80-81']", "have different lengths"),
       ("ports: ['1:1', '1:2']", "port 1 is published twice"),
-      ("ports: ['1:1/sctp']", "unknown protocol"), ("ports: [{published: 80}]", "the port has no `target`"),
-      ("ports: [{target: 80}]", "port 80 is not published"),
+      ("ports: ['1:1/quic']", "unknown protocol"), ("ports: [{published: 80}]", "the port has no `target`"),
       ("healthcheck: {test: [curl]}", "a list begins with `CMD`"), ("init: maybe", "neither true nor false"),
       ("configs: [a]", "the config `a` is not defined"),
       ("cpus: 2", "write it as deploy.resources.limits.cpus"),
       ("ulimits: {nofile: {soft: 1}}", "needs both `soft` and `hard`"),
-      ("restart: sometimes", "is none of `no`"), ("extra_hosts: [a]", "`a` has no address"),
+      ("restart: sometimes", "is none of `no`"), ("extra_hosts: ['a:b']", "is not a name with an IP address"),
     ])
   func mistakes(_ keys: String, _ message: String) throws {
     let found = complaints(
@@ -126,7 +118,10 @@ struct ComplaintTests {
     "keys that Docker's stacks ignore warn and are no errors",
     arguments: [
       "build: .", "links: [a]", "network_mode: host", "privileged: true", "container_name: a", "expose: [80]",
-      "ports: ['127.0.0.1:80:80']", "tty: true",
+      "ports: ['127.0.0.1:80:80']", "extra_hosts: [a]", "volumes: ['/a:/b:rx']", "entrypoint: ''",
+      "entrypoint: []", "command: a\u{a0}b", "deploy: {rollback_config: {failure_action: rollback}}",
+      "credential_spec: {file: a}",
+      "deploy: {placement: {constraints: [engine.labels.a == b]}}",
       "platform: linux/amd64", "develop: {watch: []}",
       "volumes: [{type: bind, source: /a, target: /b, bind: {create_host_path: true, propagation: rprivate}}]",
     ])

@@ -16,9 +16,17 @@ struct HostileFileTests {
       ("services:\n\tweb: {image: i}\n", 2, "YAML is indented with spaces, this line has a tab"),
       ("services:\r\n\tweb: {image: i}\r\n", 2, "YAML is indented with spaces, this line has a tab"),
       ("services:\n  web: {image: i}\n  web: {image: i}\n", 2, "`web` stands more than once"),
-      ("services: {web: *gone}\n", 1, "undefined alias"), ("a: 1\n---\nb: 2\n", 2, "another document"),
+      ("services: {web: *gone}\n", 1, "undefined alias"), ("a: 1\n---\nb: 2\n", 3, "another document"),
       ("services:\n  web: {image: \u{1}}\n", 2, "no valid YAML"),
-      ("x: &x i\nservices:\n  *x : {image: i}\n", 3, "an alias cannot be a key"),
+      ("```yaml\nservices: {}\n```\n", 1, "Markdown code fence"),
+      ("x: &x [i]\nservices:\n  *x : {image: i}\n", 3, "cannot be a key"),
+      ("x: &x [i]\nservices: {'a': 1, [*x]: {image: i}}\n", 2, "cannot be a key"),
+      ("services:\n  web:\n    image: i\n\tuser: u\n", 4, "this line has a tab"),
+      ("services:\n  web:\n    command: |\n      a\n\tuser: u\n", 5, "this line has a tab"),
+      ("services:\n\u{a0}\u{a0}web:\n    image: i\n", 2, "a no-break space (U+00A0)"),
+      ("services:\n  web:\n    image:\u{a0}i\n    user: u\n", 3, "a no-break space"),
+      ("services:\n  web:\n    image: i\n  \u{a0} user: u\n    init: true\n", 4, "a no-break space"),
+      ("services:\n  web:\n    image: i\n    dns:\n      -\u{202f}1.1.1.1\n", 5, "(U+202F)"),
       ("services:\n  [a, b]: {image: i}\n", 2, "a key must be a single word"),
       ("services:\n  a b: {image: i}\n", 2, "`a b` is no valid name"),
       ("services:\n  web:\n    <<: text\n    image: i\n", 3, "only a mapping"),
@@ -28,6 +36,14 @@ struct HostileFileTests {
     #expect(found.first?.severity == .error)
     #expect(found.first?.line == line)
     #expect(found.first?.description.contains(message) == true, "\(found)")
+  }
+
+  @Test("unusual spaces and stars inside values are content, and an empty last document is ignored")
+  func content() throws {
+    let keys = "environment:\n  A: |\n    \u{a0}a\n    *b: c\n  B: \"x\n    \u{a0}y\"\n  C: a\u{a0}b"
+    #expect(
+      try service(keys, rest: "---\n").template.environment
+        == settings(["A": "\u{a0}a\n*b: c\n", "B": "x \u{a0}y", "C": "a\u{a0}b"]))
   }
 
   @Test("text that is not UTF-8 is told with its line")
@@ -69,7 +85,11 @@ struct HostileFileTests {
       text += "x-\(level): &a\(level) [\(aliases)]\n"
     }
     let lists = complaints(text + "services: {web: {image: i, command: *a9}}")
-    #expect(lists.map(\.severity) == [.error])
+    #expect(lists.map(\.severity) == [.error] && lists.first?.line == 6)
+    #expect(complaints(text + "services: {web: {image: i}}").map(\.line) == [6])
+    let long =
+      "x-a: &a \(String(repeating: "x", count: 500_000))\nx-b: [\(String(repeating: "*a, ", count: 40))]"
+    #expect(complaints(long).map(\.message) == ["the aliases up to here stand for more than 16 MiB"])
 
     text = "x-0: &a0 {k: v}\n"
     for level in 1...9 {
@@ -77,7 +97,7 @@ struct HostileFileTests {
       text += "x-\(level): &a\(level) {<<: [\(aliases)]}\n"
     }
     let merges = complaints(text + "services: {web: {image: i, environment: *a9}}")
-    #expect(merges.first?.message.contains("with its aliases followed") == true)
+    #expect(merges.first?.message.contains("more than 100000 values") == true)
   }
 
   @Test("chains, nests and repetitions end in an error, not in a crash", .timeLimit(.minutes(1)))
@@ -89,8 +109,8 @@ struct HostileFileTests {
     let aliases = "x: &x i\nx-many: [" + String(repeating: "*x, ", count: 2000) + "]\n"
     #expect(complaints(aliases + "services: {}").first?.message.contains("more than 1000 aliases") == true)
     var chain = "x-0: &a0 {k: v}\n"
-    for level in 1...300 { chain += "x-\(level): &a\(level) {<<: *a\(level - 1)}\n" }
-    let merged = complaints(chain + "services: {web: {image: i, environment: *a300}}")
+    for level in 1...150 { chain += "x-\(level): &a\(level) {<<: *a\(level - 1)}\n" }
+    let merged = complaints(chain + "services: {web: {image: i, environment: *a150}}")
     #expect(merged.first?.message.contains("merged through more than 100") == true)
     let services = (0..<5000).map { "  s\($0): {imag: i}\n" }.joined()
     #expect(complaints("services:\n" + services).count == 201)
@@ -113,7 +133,8 @@ struct HostileFileTests {
         return error.complaints.map(\.message)
       }
     }
-    #expect(complaints("name: shop\na: &a [b]\n*a : c\n") == ["an alias cannot be a key"])
+    #expect(
+      complaints("name: shop\na: &a [b]\n*a : c\n") == ["an alias of a list or mapping cannot be a key"])
     let long = "name: shop\n" + String(repeating: "# remark\n", count: 200_000)
     #expect(complaints(long).first?.contains("a stack file has at most") == true)
   }

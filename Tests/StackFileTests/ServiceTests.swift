@@ -33,9 +33,10 @@ struct ServiceTests {
     #expect(try service("command: \(text)").template.command == nil)
   }
 
-  @Test("environment and labels are a mapping or a list, and values stay text")
+  @Test("environment and labels are a mapping or a list, and quoted values stay text")
   func settingsInBothForms() throws {
-    let map = try service("environment:\n  B: 0644\n  A: yes\n  TIME: 22:22\n  EMPTY: ''\nlabels: {x: 1.10}")
+    let map = try service(
+      "environment:\n  B: '0644'\n  A: yes\n  TIME: 22:22\n  EMPTY: ''\nlabels: {x: '1.10'}")
     #expect(map.template.environment == settings(["A": "yes", "B": "0644", "EMPTY": "", "TIME": "22:22"]))
     #expect(map.template.labels == settings(["x": "1.10"]))
     let list = try service("environment: [B=0644, A=yes, TIME=22:22, EMPTY=]\nlabels: [x=1.10]")
@@ -128,7 +129,8 @@ struct ServiceTests {
       tmpfs: /run:size=64m
       """,
       rest:
-        "volumes:\n  data:\n  shared: {external: true}\n  named: {name: exact, driver_opts: {type: nfs}}\n")
+        "volumes:\n  data:\n  shared: {external: true}\n  named: {name: exact, driver_opts: {type: nfs, device: d}}\n"
+    )
     let template = try parse(text, folder: "/home/ops").0.services[0].template
     #expect(
       template.mounts == [
@@ -139,7 +141,9 @@ struct ServiceTests {
         Mount(kind: .volume(driverOptions: []), source: "shared", target: "/shared", isReadOnly: true),
         Mount(kind: .bind, source: "/srv/d", target: "/d"),
         Mount(kind: .temporary, source: "", target: "/t"),
-        Mount(kind: .volume(driverOptions: settings(["type": "nfs"])), source: "exact", target: "/named"),
+        Mount(
+          kind: .volume(driverOptions: settings(["device": "d", "type": "nfs"])), source: "exact",
+          target: "/named"),
       ])
     #expect(template.temporaryFilesystems == ["/run:size=64m"])
   }

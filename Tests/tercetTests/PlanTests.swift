@@ -128,6 +128,7 @@ struct PlanTests {
     for name in ["RABBITMQ_DEFAULT_PASS", "MYSQL_PWD", "SMTP_AUTH", "signing_key", "LDAP_BIND_PW"] {
       #expect(Attribute.isSecret(name: name, value: "x"))
     }
+    #expect(!Attribute.isSecret(name: "KEYCLOAK_URL", value: "http://keycloak:8080"))
     #expect(!Attribute.isSecret(name: "PWD", value: "/srv"))
     #expect(!text.contains("web:1 (default)"))
   }

@@ -50,6 +50,8 @@ public struct FeatureLevel: RawRepresentable, Hashable, Comparable, Codable, Sen
   public static let operatesDatabases = FeatureLevel(rawValue: 7)
   /// Secrets and configs: `Intent.secret`. Managers encrypt their logs, which older programs cannot open.
   public static let storesSecrets = FeatureLevel(rawValue: 7)
+  /// Assigned ports, SCTP, mount and container options, `node.ip`, and template actions: `Stack.needsFullFormat`.
+  public static let fullStackFormat = FeatureLevel(rawValue: 7)
   /// The highest that this program understands.
   public static let current = FeatureLevel(rawValue: 7)
 
@@ -72,6 +74,7 @@ extension Intent {
     case .database(let step): step.reason != nil ? .operatesDatabases : .first
     case .secret: .storesSecrets
     case .deploy(let stack) where stack.hasSecrets: .storesSecrets
+    case .deploy(let stack) where stack.needsFullFormat: .fullStackFormat
     case .deploy(let stack): stack.hasNetworkFields ? .clusterNetwork : .first
     case .managerStep(.disk), .managerStep(.completed): .first
     case .remove, .scale, .promote, .purge, .drain, .activate, .managers, .recovery, .register, .health,

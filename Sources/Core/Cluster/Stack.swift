@@ -103,6 +103,8 @@ public struct TaskTemplate: Hashable, Codable, Sendable {
   /// Bytes of /dev/shm; nil keeps the engine's default.
   public var sharedMemoryBytes: Int64?
   public var securityOptions: [String]
+  /// Nil if everything in it has its default.
+  public var options: ContainerOptions?
 
   public init(image: String) {
     self.image = image
@@ -141,6 +143,8 @@ public struct Mount: Hashable, Codable, Sendable {
   /// The path in the container.
   public var target: String
   public var isReadOnly: Bool
+  /// Nil if everything in it has its default.
+  public var options: MountOptions?
 
   public init(kind: Kind, source: String, target: String, isReadOnly: Bool = false) {
     self.kind = kind
@@ -162,11 +166,12 @@ public struct Port: Hashable, Codable, Sendable {
   public enum Transport: UInt64, Hashable, Codable, Sendable {
     case tcp = 0
     case udp = 1
+    case sctp = 2
   }
 
   /// Inside the container: 1 to 65535.
   public var target: Int
-  /// On the zone's machines: 1 to 65535.
+  /// On the zone's machines: 1 to 65535. In a stack that is yet to be deployed, 0 asks the cluster to assign one.
   public var published: Int
   public var transport: Transport
   public var mode: Mode
@@ -271,6 +276,8 @@ public struct Constraint: Hashable, Codable, Sendable, CustomStringConvertible {
     case operatingSystem
     case architecture
     case label(String)
+    /// `node.ip`: compared with an address or an IPv4 subnet.
+    case address
   }
 
   public var attribute: Attribute
@@ -292,6 +299,7 @@ public struct Constraint: Hashable, Codable, Sendable, CustomStringConvertible {
       case .zone: "node.zone"
       case .operatingSystem: "node.platform.os"
       case .architecture: "node.platform.arch"
+      case .address: "node.ip"
       case .label(let label): "node.labels.\(label)"
       }
     return "\(name) \(isEqual ? "==" : "!=") \(value)"

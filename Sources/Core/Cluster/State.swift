@@ -82,8 +82,9 @@ extension Node {
         case .operatingSystem: description.operatingSystem
         case .architecture: description.architecture
         case .label(let label): description.labels[label]
+        case .address: description.address
         }
-      return (actual == constraint.value) == constraint.isEqual
+      return (actual.map(constraint.matches) ?? false) == constraint.isEqual
     }
   }
 }

@@ -17,6 +17,8 @@ extension ContainerBody {
       exposedPorts: Dictionary(template.ports.map { ($0.engineName, Empty()) }) { first, _ in first },
       hostConfig: HostConfigBody(launch),
       networking: NetworkingBody(endpoints: Dictionary(uniqueKeysWithValues: networks)))
+    hasTerminal = template.options?.hasTerminal
+    keepsInputOpen = template.options?.keepsInputOpen
     if let interface = launch.network { attach(interface, for: launch) }
   }
 }
@@ -48,6 +50,10 @@ extension HostConfigBody {
       extraHosts: template.extraHosts, nameServers: template.nameServers,
       logging: template.logging.map { LoggingBody(driver: $0.driver, options: $0.options.dictionary) },
       sharedMemory: template.sharedMemoryBytes, securityOptions: template.securityOptions)
+    searchDomains = template.options?.searchDomains
+    resolverOptions = template.options?.resolverOptions
+    addedGroups = template.options?.addedGroups
+    outOfMemoryScore = template.options?.outOfMemoryScore
   }
 
   private static func bindings(_ ports: [Port]) -> [String: [PortBindingBody]] {
@@ -72,13 +78,20 @@ extension MountBody {
   init(_ mount: Mount, _ launch: TaskLaunch) {
     let source = mount.source.isEmpty ? nil : mount.source
     switch mount.kind {
-    case .bind: self.init(type: "bind", source: source, target: mount.target, isReadOnly: mount.isReadOnly)
-    case .temporary: self.init(type: "tmpfs", source: nil, target: mount.target, isReadOnly: mount.isReadOnly)
+    case .bind:
+      self.init(type: "bind", source: source, target: mount.target, isReadOnly: mount.isReadOnly)
+      bind = mount.options?.propagation.map { ["Propagation": $0] }
+    case .temporary:
+      self.init(type: "tmpfs", source: nil, target: mount.target, isReadOnly: mount.isReadOnly)
+      temporary = mount.options.map { ["SizeBytes": $0.sizeBytes, "Mode": Int64($0.permissions)] }
     case .volume(let options):
-      let driver = options.isEmpty ? nil : DriverBody(name: "local", options: options.dictionary)
+      let name = mount.options?.driver ?? (options.isEmpty ? nil : "local")
+      let labels = (mount.options?.labels.dictionary ?? [:]).merging(Labels.shared(launch)) { _, own in own }
       self.init(
         type: "volume", source: source, target: mount.target, isReadOnly: mount.isReadOnly,
-        volume: VolumeBody(labels: Labels.shared(launch), driver: driver))
+        volume: VolumeBody(
+          labels: labels, driver: name.map { DriverBody(name: $0, options: options.dictionary) },
+          skipsCopy: mount.options?.skipsCopy))
     }
   }
 }
@@ -93,7 +106,7 @@ extension HealthcheckBody {
 
 extension Port {
   /// Such as `80/tcp`.
-  fileprivate var engineName: String { "\(target)/\(transport == .tcp ? "tcp" : "udp")" }
+  fileprivate var engineName: String { "\(target)/\(transport)" }
 }
 
 extension Duration {

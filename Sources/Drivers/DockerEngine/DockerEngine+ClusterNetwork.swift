@@ -69,9 +69,10 @@ extension ContainerBody {
     hostConfig.networkMode = DockerEngine.clusterNetwork
     hostConfig.nameServers.insert("\(interface.subnet.gateway)", at: 0)
     // Docker's resolver answers first with any `hostname` on the bridge, also another stack's. It is left out
-    // unless the container needs it for node-local networks or name servers of its own.
+    // unless the container needs it for node-local networks or resolver settings of its own.
     let file = "/etc/resolv.conf"
     guard launch.networks.isEmpty, launch.template.nameServers.isEmpty,
+      (hostConfig.searchDomains ?? []).isEmpty, (hostConfig.resolverOptions ?? []).isEmpty,
       !hostConfig.mounts.contains(where: { [file, "/etc"].contains($0.target) })
     else { return }
     hostConfig.mounts.append(

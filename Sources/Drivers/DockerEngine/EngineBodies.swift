@@ -17,6 +17,8 @@ package struct ContainerBody: Encodable {
   var exposedPorts: [String: Empty]
   var hostConfig: HostConfigBody
   var networking: NetworkingBody
+  var hasTerminal: Bool?
+  var keepsInputOpen: Bool?
 
   struct Empty: Encodable {}
 
@@ -35,6 +37,8 @@ package struct ContainerBody: Encodable {
     case exposedPorts = "ExposedPorts"
     case hostConfig = "HostConfig"
     case networking = "NetworkingConfig"
+    case hasTerminal = "Tty"
+    case keepsInputOpen = "OpenStdin"
   }
 }
 
@@ -75,6 +79,10 @@ struct HostConfigBody: Encodable {
   var logging: LoggingBody?
   var sharedMemory: Int64?
   var securityOptions: [String]
+  var searchDomains: [String]?
+  var resolverOptions: [String]?
+  var addedGroups: [String]?
+  var outOfMemoryScore: Int?
 
   enum CodingKeys: String, CodingKey {
     case networkMode = "NetworkMode"
@@ -96,6 +104,10 @@ struct HostConfigBody: Encodable {
     case logging = "LogConfig"
     case sharedMemory = "ShmSize"
     case securityOptions = "SecurityOpt"
+    case searchDomains = "DnsSearch"
+    case resolverOptions = "DnsOptions"
+    case addedGroups = "GroupAdd"
+    case outOfMemoryScore = "OomScoreAdj"
   }
 }
 
@@ -111,14 +123,18 @@ struct MountBody: Encodable {
   var target: String
   var isReadOnly: Bool
   var volume: VolumeBody?
+  var bind: [String: String]?
+  var temporary: [String: Int64]?
 
   /// How to make the volume when the node has none of its name.
   struct VolumeBody: Encodable {
     var labels: [String: String]
     var driver: DriverBody?
+    var skipsCopy: Bool?
     enum CodingKeys: String, CodingKey {
       case labels = "Labels"
       case driver = "DriverConfig"
+      case skipsCopy = "NoCopy"
     }
   }
 
@@ -137,6 +153,8 @@ struct MountBody: Encodable {
     case target = "Target"
     case isReadOnly = "ReadOnly"
     case volume = "VolumeOptions"
+    case bind = "BindOptions"
+    case temporary = "TmpfsOptions"
   }
 }
 

@@ -8,6 +8,6 @@ enum DatabaseParameterReader {
       let parameter = Setting(field.key, field.value.rawText ?? "")
       if let complaint = DatabaseParameters.complaint(about: parameter) { field.keyElement.error(complaint) }
     }
-    return element.settings()
+    return element.settings(value: { $0.text() })
   }
 }

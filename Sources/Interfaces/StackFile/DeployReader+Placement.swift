@@ -5,7 +5,7 @@ extension DeployReader {
     guard let record = Record(element, ServiceKeys.placement) else { return }
     placement.constraints = (record["constraints"]?.list() ?? []).compactMap(constraint)
     placement.spread = (record["preferences"]?.list() ?? []).compactMap(spread)
-    placement.maximumPerNode = record["max_replicas_per_node"]?.integer(0...10_000) ?? 0
+    placement.maximumPerNode = record["max_replicas_per_node"]?.integer(0...Int(Int32.max)) ?? 0
   }
 
   private static func constraint(_ element: Element) -> Constraint? {
@@ -15,7 +15,7 @@ extension DeployReader {
       return nil
     }
     let name = trimmed(text[..<comparison.lowerBound])
-    let value = trimmed(text[comparison.upperBound...])
+    var value = trimmed(text[comparison.upperBound...])
     guard !value.isEmpty else {
       element.error("the constraint compares `\(name)` with nothing")
       return nil
@@ -23,9 +23,16 @@ extension DeployReader {
     guard let attribute = attribute(name) else {
       element.error(
         "`\(name)` is nothing that a node is known by",
-        remedy: "use node.id, node.hostname, node.role, node.zone, node.labels.…, node.platform.os or .arch")
+        remedy:
+          "use node.id, node.hostname, node.ip, node.role, node.zone, node.labels.…, node.platform.os or .arch"
+      )
       return nil
     }
+    if attribute == .role { value = value.lowercased() }
+    if attribute == .address, !EngineRules.isAddress(value), Subnet(value) == nil {
+      element.error("`\(value)` is neither an IP address nor an IPv4 subnet such as 10.0.1.0/24")
+    }
+    warnOfEngineLabel(name, at: element)
     if attribute == .role, !["manager", "worker"].contains(value) {
       element.error("`\(value)` is neither `manager` nor `worker`")
     } else if attribute == .role, (value == "manager") != (text[comparison] == "==") {
@@ -35,7 +42,8 @@ extension DeployReader {
   }
 
   private static func attribute(_ name: String) -> Constraint.Attribute? {
-    switch name {
+    switch name.lowercased() {
+    case "node.ip": .address
     case "node.id": .id
     case "node.hostname": .hostname
     case "node.role": .role
@@ -50,18 +58,27 @@ extension DeployReader {
     guard let record = Record(element, Keys(known: ["spread"])), let spread = record["spread"],
       let text = spread.nonEmptyText()
     else { return nil }
+    warnOfEngineLabel(text, at: spread)
     if let label = label(text) { return label }
     if ["node.id", "node.hostname", "node.zone"].contains(text) {
       spread.warning("tasks are spread over zones and nodes in any case")
     } else {
-      spread.error("`\(text)` is nothing to spread over", remedy: "write it as node.labels.name")
+      spread.warning(
+        "`\(text)` is not a label, so the preference has no effect", remedy: "write it as node.labels.name")
     }
     return nil
   }
 
   private static func label(_ name: String) -> String? {
-    let prefix = "node.labels."
-    return name.hasPrefix(prefix) && name.count > prefix.count ? String(name.dropFirst(prefix.count)) : nil
+    ["node.labels.", "engine.labels."].first { name.lowercased().hasPrefix($0) && name.count > $0.count }
+      .map { String(name.dropFirst($0.count)) }
+  }
+
+  private static func warnOfEngineLabel(_ name: String, at element: Element) {
+    guard name.lowercased().hasPrefix("engine."), let label = label(name) else { return }
+    element.warning(
+      "the engine's labels are not read: `node.labels.\(label)` is used instead",
+      remedy: "give the nodes that label")
   }
 
   private static func trimmed(_ text: Substring) -> String {

@@ -42,7 +42,7 @@ enum DeployReader {
   private static func readMode(_ record: Record) -> Service.Mode {
     let replicas = record["replicas"]?.integer(0...Service.maximumReplicas)
     guard let element = record["mode"] else { return .replicated(replicas ?? 1) }
-    switch element.text() {
+    switch element.optionalText() {
     case "global":
       if replicas != nil {
         record.keyElement("replicas")?.error(
@@ -60,7 +60,7 @@ enum DeployReader {
 
   private static func readUpdate(_ element: Element, isRollback: Bool, into policy: inout UpdatePolicy) {
     guard let record = Record(element, ServiceKeys.update) else { return }
-    if let parallelism = record["parallelism"]?.integer(0...Service.maximumReplicas) {
+    if let parallelism = record["parallelism"]?.integer(0...Int(Int32.max)) {
       policy.parallelism = parallelism
     }
     if let delay = record["delay"]?.duration() { policy.delay = delay }
@@ -76,7 +76,8 @@ enum DeployReader {
     ]
     guard let element = record["failure_action"], let action = element.choice(actions) else { return }
     if isRollback, action == .rollBack {
-      element.error("a failed rollback cannot be rolled back", remedy: "write `pause` or `continue`")
+      return element.warning(
+        "a failed rollback cannot be rolled back, so it pauses", remedy: "write `pause` or `continue`")
     }
     policy.failureAction = action
   }
@@ -106,7 +107,13 @@ enum DeployReader {
     if let limits = record["limits"].flatMap({ Record($0, ServiceKeys.limits) }) {
       resources.limitNanoCPUs = limits["cpus"]?.nanoCPUs() ?? 0
       resources.limitMemoryBytes = limits["memory"]?.byteCount() ?? 0
-      resources.limitProcesses = Int64(limits["pids"]?.integer(0...Int(Int32.max)) ?? 0)
+      resources.limitProcesses = Int64(max(0, limits["pids"]?.integer(-1...Int(Int32.max)) ?? 0))
+      if (1..<EngineRules.minimumNanoCPUs).contains(resources.limitNanoCPUs) {
+        limits["cpus"]?.error("Docker's smallest CPU limit is 0.01")
+      }
+      if (1..<EngineRules.minimumMemoryBytes).contains(resources.limitMemoryBytes) {
+        limits["memory"]?.error("Docker's smallest memory limit is 6M", remedy: "add a unit, as in 512M")
+      }
     }
     if let reservations = record["reservations"].flatMap({ Record($0, ServiceKeys.reservations) }) {
       resources.reservedNanoCPUs = reservations["cpus"]?.nanoCPUs() ?? 0

@@ -12,6 +12,20 @@ extension Element {
     return text
   }
 
+  /// Nil for an empty text too: Docker takes an empty optional value, such as `${USER:-}`, for an unset one.
+  func optionalText() -> String? { text().flatMap { $0.isEmpty ? nil : $0 } }
+
+  /// The value of a variable, label or option. Docker rewrites an unquoted number there.
+  func settingText() -> String? {
+    guard isUntypedScalar, let raw = rawText, let number = YAMLNumber.canonicalText(raw), number != raw else {
+      return text()
+    }
+    warning(
+      "this is a number in YAML, and is passed on in another spelling, as by Docker (0644 becomes 420, 1.10 "
+        + "becomes 1.1)", remedy: "put it in quotes to keep it as it is written")
+    return number
+  }
+
   func bool() -> Bool? {
     guard let text = text() else { return nil }
     switch text.lowercased() {
@@ -25,7 +39,8 @@ extension Element {
 
   func integer(_ range: ClosedRange<Int>) -> Int? {
     guard let text = text() else { return nil }
-    guard let value = Int(text), range.contains(value) else {
+    let number = isUntypedScalar && rawText == text ? YAMLNumber.integer(text) : nil
+    guard let value = number.flatMap({ Int(exactly: $0) }) ?? Int(text), range.contains(value) else {
       let bounds =
         range.upperBound == .max
         ? "of \(range.lowerBound) or more" : "from \(range.lowerBound) to \(range.upperBound)"
@@ -49,14 +64,17 @@ extension Element {
   func byteCount() -> Int64? { quantity(Quantity.bytes) }
 
   func nanoCPUs() -> Int64? {
-    quantity { text throws(Quantity.Malformed) in
+    if quietText == "" { return text().map { _ in 0 } }
+    return quantity { text throws(Quantity.Malformed) in
       try Quantity.fraction(text, partsOfOne: 1_000_000_000)
     }
   }
 
   /// A ratio from 0 to 1 in thousandths.
   func permille() -> Int? {
-    let parts = quantity { text throws(Quantity.Malformed) in try Quantity.fraction(text, partsOfOne: 1000) }
+    let parts = quantity { text throws(Quantity.Malformed) in
+      try Quantity.fraction(text, partsOfOne: 1000, dropsRemainder: true)
+    }
     guard let parts else { return nil }
     guard parts <= 1000 else {
       error("a ratio lies between 0 and 1")
@@ -73,10 +91,11 @@ extension Element {
     }
   }
 
-  /// One of a few words.
+  /// One of a few words, in any case and with `_` for `-`. Nil for an empty text too.
   func choice<Value>(_ choices: KeyValuePairs<String, Value>) -> Value? {
-    guard let text = text() else { return nil }
-    if let choice = choices.first(where: { $0.key == text }) { return choice.value }
+    guard let text = optionalText() else { return nil }
+    let spellings = [text, text.lowercased().replacing("_", with: "-")]
+    if let choice = choices.first(where: { spellings.contains($0.key) }) { return choice.value }
     let near = Suggestion.nearest(to: text, among: choices.map(\.key))
     error(
       "`\(text)` is none of \(choices.map { "`\($0.key)`" }.joined(separator: ", "))",
@@ -87,11 +106,21 @@ extension Element {
 
 /// Lists and mappings with a meaning.
 extension Element {
-  /// The scalars below, and this one, that hold a placeholder that is none.
-  var unknownPlaceholders: [Element] {
-    if isList { return (list() ?? []).flatMap(\.unknownPlaceholders) }
-    if isMapping { return (fields() ?? []).flatMap(\.value.unknownPlaceholders) }
-    return rawText.map(TaskTemplate.hasUnknownPlaceholder) == true ? [self] : []
+  /// The scalars below, and this one, that hold a placeholder that cannot be filled in.
+  func unknownPlaceholders(serviceLabels: [Setting]) -> [Element] {
+    guard let text = quietText else {
+      let parts = isList ? list() ?? [] : (fields() ?? []).map(\.value)
+      return parts.flatMap { $0.unknownPlaceholders(serviceLabels: serviceLabels) }
+    }
+    return TaskTemplate.hasUnknownPlaceholder(text, serviceLabels: serviceLabels) ? [self] : []
+  }
+
+  /// The elements of a list, or this one.
+  var oneOrMore: [Element] { isList ? list() ?? [] : [self] }
+
+  /// One key of a mapping whose other keys another reader checks; nil if it is absent or has no value.
+  func value(_ key: String) -> Element? {
+    isMapping ? fields()?.first { $0.key == key && !$0.value.isNull }?.value : nil
   }
 
   /// A list of texts.
@@ -107,32 +136,42 @@ extension Element {
       return words.isEmpty ? nil : words
     }
     guard let line = text() else { return nil }
-    guard let words = ShellWords.split(line) else {
+    guard let split = ShellWords(line) else {
       error("a quote in the command is not closed")
       return nil
     }
-    return words.isEmpty ? nil : words
+    if line.unicodeScalars.contains(where: { !$0.isASCII && $0.properties.isWhitespace }) {
+      warning(
+        "the command has a no-break or typographic space, which does not separate words",
+        remedy: "use a plain space, or write the command as a list")
+    }
+    if split.dropsBackslash {
+      warning(
+        "a backslash inside double quotes is removed, as by Docker",
+        remedy: "double it, or write the command as a list")
+    }
+    return split.words.isEmpty ? nil : split.words
   }
 
   /// Names with values, from a mapping or a list of `NAME=value`; sorted by name, the last of a name wins.
   /// - Parameters:
   ///   - missing: the value of a name that stands alone; nil leaves it out.
   ///   - check: complains of a setting, at its place.
+  ///   - value: reads a value of a mapping.
   func settings(
     missing: (Element, String) -> String? = { _, _ in "" },
-    check: (Element, Setting) -> Void = { _, _ in }
+    check: (Element, Setting) -> Void = { _, _ in }, value: (Element) -> String? = { $0.settingText() }
   ) -> [Setting] {
     var values: [String: String] = [:]
     if isList {
       for item in list() ?? [] {
         guard let text = item.text() else { continue }
-        let name = String(text.prefix { $0 != "=" })
+        let (name, value) = text.assignment
         guard !name.isEmpty else {
           item.error("expected NAME=value")
           continue
         }
-        let standsAlone = name.count == text.count
-        values[name] = standsAlone ? missing(item, name) : String(text.dropFirst(name.count + 1))
+        values[name] = value ?? missing(item, name)
         if let value = values[name] { check(item, Setting(name, value)) }
       }
     } else {
@@ -141,7 +180,7 @@ extension Element {
           field.keyElement.error("the name is empty")
           continue
         }
-        values[field.key] = field.value.isNull ? missing(field.value, field.key) : field.value.text()
+        values[field.key] = field.value.isNull ? missing(field.value, field.key) : value(field.value)
         if let value = values[field.key] { check(field.value, Setting(field.key, value)) }
       }
     }

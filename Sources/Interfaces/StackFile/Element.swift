@@ -6,6 +6,23 @@ struct Element {
   /// Such as `services.web.ports[0]`.
   let path: String
   let reading: Reading
+  /// Replaces the node's own content where files are merged.
+  var content: Content?
+  /// The values of earlier files that this one was merged over.
+  var earlier: [Element] = []
+
+  enum Content {
+    case fields([Field])
+    case items([Element])
+    /// The part of a scalar after its first `=`.
+    case assignedValue
+    case null
+  }
+
+  /// The value as each file has it, first to last, for keys that are resolved within their own file.
+  var layers: [Element] {
+    earlier.isEmpty ? [self] : earlier + [Element(node: node, path: path, reading: reading)]
+  }
 
   func error(_ message: String, remedy: String? = nil) { complain(.error, message, remedy: remedy) }
 
@@ -19,12 +36,23 @@ struct Element {
 
   /// An absent value: nothing after the colon, `~` or `null`.
   var isNull: Bool {
-    guard let text = node.text, node.isPlain else { return false }
+    if case .null? = content { return true }
+    guard let text = node.text, isUntypedScalar else { return false }
     return ["", "~", "null", "Null", "NULL"].contains(text)
   }
 
-  var isMapping: Bool { node.kind == .mapping }
-  var isList: Bool { node.kind == .sequence }
+  /// Whether YAML derives the scalar's type from its text: it has neither quotes nor a tag.
+  var isUntypedScalar: Bool { content == nil && node.isPlain && node.tag != "tag:yaml.org,2002:str" }
+
+  var isMapping: Bool {
+    guard let content else { return node.kind == .mapping }
+    return if case .fields = content { true } else { false }
+  }
+
+  var isList: Bool {
+    guard let content else { return node.kind == .sequence }
+    return if case .items = content { true } else { false }
+  }
 
   /// Whether the value of `key` is written as `&name …`. An alias has the anchor too, but the place of an earlier line.
   func definesAnchor(under key: Element) -> Bool {
@@ -32,21 +60,45 @@ struct Element {
   }
 
   /// The scalar's text as it is written, without looking for variables.
-  var rawText: String? { node.text }
+  var rawText: String? { node.text.map(part) }
+
+  /// The scalar's text with variables filled in, without complaints; for finding out how to read or merge it.
+  var quietText: String? {
+    node.text.map { raw in
+      part((try? Interpolation.expand(raw, variables: reading.surroundings.variables) { _ in }) ?? raw)
+    }
+  }
+
+  private func part(_ text: String) -> String {
+    guard case .assignedValue? = content else { return text }
+    return text.assignment.value ?? ""
+  }
 
   /// The scalar's text with variables filled in. Complains of a list or a mapping.
   func text() -> String? {
-    guard let raw = rawText else {
+    guard let raw = node.text else {
       error("expected a single value, found \(kind)")
       return nil
     }
     if isNull { return "" }
+    guard !raw.utf8.contains(0) else {
+      error("the value contains a null character")
+      return nil
+    }
     do {
-      return try Interpolation.expand(raw, variables: reading.surroundings.variables) { name in
+      let text = try Interpolation.expand(raw, variables: reading.surroundings.variables) { name in
         warning(
           "the variable `\(name)` is not set and stands for an empty text",
           remedy: "set it, or write a default: ${\(name):-value}")
       }
+      if let docker = SwarmInterpolation.expand(raw, variables: reading.surroundings.variables),
+        docker != text
+      {
+        warning(
+          "`docker stack` fills in these variables differently; Tercet follows the Compose specification",
+          remedy: "write ${NAME} with braces, and keep `$` out of defaults and `-` out of messages")
+      }
+      return part(text)
     } catch {
       self.error(error.message, remedy: error.remedy)
       return nil
@@ -55,17 +107,19 @@ struct Element {
 
   /// The elements of a list.
   func list() -> [Element]? {
+    if case .items(let items)? = content { return items }
     guard let sequence = node.items else {
       error("expected a list, found \(kind)")
       return nil
     }
-    return sequence.enumerated().compactMap { index, node in
-      reading.visit() ? Element(node: node, path: "\(path)[\(index)]", reading: reading) : nil
+    return sequence.enumerated().map { index, node in
+      Element(node: node, path: "\(path)[\(index)]", reading: reading)
     }
   }
 
   /// What a mapping holds, in the order of the file; merged keys (`<<`) come last.
   func fields() -> [Field]? {
+    if case .fields(let fields)? = content { return fields }
     guard let mapping = node.entries else {
       error("expected a mapping of keys to values, found \(kind)")
       return nil
@@ -80,6 +134,14 @@ struct Element {
     case .sequence: "a list"
     case .alias: "an alias"
     }
+  }
+}
+
+extension String {
+  /// `NAME=value` cut at its first `=`; no value if it has none.
+  var assignment: (name: String, value: String?) {
+    guard let sign = unicodeScalars.firstIndex(of: "=") else { return (self, nil) }
+    return (String(unicodeScalars[..<sign]), String(unicodeScalars[sign...].dropFirst()))
   }
 }
 
@@ -105,7 +167,7 @@ extension Element {
     }
     var fields: [Field] = []
     var merges: [YAMLNode] = []
-    for (key, value) in mapping where reading.visit() {
+    for (key, value) in mapping {
       guard let name = key.text else {
         Element(node: key, path: path, reading: reading).error("a key must be a single word")
         continue

@@ -12,15 +12,13 @@ struct EndpointReader {
       endpoint.aliases = (element.fields() ?? []).filter { !$0.value.isNull }.flatMap(aliases)
     }
     endpoint.resolvesToTasks =
-      value("endpoint_mode", in: record["deploy"])?.choice(["vip": false, "dnsrr": true]) ?? false
-    for port in record["ports"]?.list() ?? [] {
-      guard let name = value("app_protocol", in: port)?.text()?.lowercased(), !name.isEmpty,
-        let target = value("target", in: port)?.port()
-      else { continue }
+      record["deploy"]?.value("endpoint_mode")?.choice(["vip": false, "dnsrr": true]) ?? false
+    for entry in record["ports"].map(PortReader.read) ?? [] {
+      guard let name = entry.item.value("app_protocol")?.optionalText()?.lowercased() else { continue }
       if ["http", "ws"].contains(name) {
-        endpoint.httpPorts.append(target)
+        endpoint.httpPorts.append(entry.port.target)
       } else {
-        endpoint.tcpPorts.append(target)
+        endpoint.tcpPorts.append(entry.port.target)
       }
     }
     return endpoint == ServiceEndpoint() ? nil : endpoint
@@ -28,7 +26,7 @@ struct EndpointReader {
 
   private func aliases(on field: Field) -> [NetworkAlias] {
     (Record(field.value, ServiceKeys.network)?["aliases"]?.list() ?? []).compactMap { item in
-      guard let name = item.text(), name != service, let network = networks.fullName(field.key) else {
+      guard let name = item.optionalText(), name != service, let network = networks.fullName(field.key) else {
         return nil
       }
       guard isValidHostName(name) else {
@@ -39,12 +37,6 @@ struct EndpointReader {
       }
       return NetworkAlias(name: name, network: network)
     }
-  }
-
-  /// One key of a mapping whose other keys another reader checks.
-  private func value(_ key: String, in element: Element?) -> Element? {
-    guard let element, element.isMapping else { return nil }
-    return element.fields()?.first { $0.key == key && !$0.value.isNull }?.value
   }
 }
 

@@ -2,42 +2,63 @@ internal import Cluster
 
 /// A service's `environment` over its `env_file`s. No complaint tells a value: it may be a password.
 enum EnvironmentReader {
-  /// Sorted by name.
+  /// Sorted by name. As in Docker, each stack file's `env_file` and `environment` are resolved before the files are
+  /// merged.
   static func read(_ record: Record) -> [Setting] {
+    let (files, own) = (record["env_file"]?.layers ?? [], record["environment"]?.layers ?? [])
     var values: [String: String] = [:]
-    for file in record["env_file"].map(files) ?? [] {
-      for setting in read(file.path, isRequired: file.isRequired) { values[setting.name] = setting.value }
+    for index in Set((files + own).map(\.reading.fileIndex)).sorted() {
+      let environment = own.first { $0.reading.fileIndex == index }
+      let layer = read(files: files.first { $0.reading.fileIndex == index }, environment, inherited: values)
+      values.merge(layer) { earlier, later in later.isEmpty ? earlier : later }
     }
-    var unset: [String] = []
-    let own = record["environment"]?.settings(missing: { element, name in
-      let value = ownValue(element, name)
-      if value == nil { unset.append(name) }
-      return value
-    })
-    // A name alone wins over the file, too.
-    for name in unset { values[name] = nil }
-    for setting in own ?? [] { values[setting.name] = setting.value }
-    // As with Docker, what is left empty comes from where the file is deployed.
-    let surroundings = (record["environment"] ?? record["env_file"])?.reading.surroundings
-    return values.map { name, value in
-      Setting(name, value.isEmpty ? surroundings?.variables(name) ?? "" : value)
-    }.sorted()
+    return values.map { Setting($0.key, $0.value) }.sorted()
   }
 
-  /// A variable named without a value has the one it has where the file is deployed from.
-  private static func ownValue(_ element: Element, _ name: String) -> String? {
-    let value = element.reading.surroundings.variables(name)
-    if value == nil {
-      element.warning(
-        "the variable `\(name)` is not set and is left out", remedy: "set it, or give it a value here")
+  private static func read(files: Element?, _ environment: Element?, inherited: [String: String])
+    -> [String: String]
+  {
+    guard let variables = (files ?? environment)?.reading.surroundings.variables else { return [:] }
+    var values: [String: String] = [:]
+    for file in files.map(Self.files) ?? [] {
+      for setting in read(file.path, isRequired: file.isRequired) { values[setting.name] = setting.value }
     }
-    return value
+    // A name alone has the value that it has where the file is deployed from, and wins over the file too.
+    let own = environment?.settings(
+      missing: { element, name in
+        values[name] = nil
+        if variables(name) == nil, inherited[name] == nil {
+          element.warning(
+            "the variable `\(name)` is not set and is left out", remedy: "set it, or give it a value here")
+        }
+        return variables(name)
+      },
+      check: { element, setting in
+        guard setting.value.isEmpty, variables(setting.name) == nil, inherited[setting.name]?.isEmpty == false
+        else { return }
+        element.warning(
+          "an empty value does not override that of an earlier file, as in Docker",
+          remedy: "write `environment: !override` and list all variables")
+      })
+    for setting in own ?? [] { values[setting.name] = setting.value }
+    // As with Docker, what is left empty comes from where the file is deployed.
+    for (name, value) in values where value.isEmpty { values[name] = variables(name) ?? "" }
+    return values
   }
 
   /// A word of an `env_file` that can be a variable's name: the others may be secrets whose name is missing.
   private static func isName(_ text: some StringProtocol) -> Bool {
     guard let first = text.first, first.isASCII, first.isLetter || first == "_" else { return false }
     return text.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "_.-".contains($0)) }
+  }
+
+  /// What Compose and shells would strip from a value, and Docker's stacks do not.
+  private static func literalExtra(in value: String) -> String? {
+    if value.count > 1, value.first == value.last, value.first == "\"" || value.first == "'" {
+      return "its quotes"
+    }
+    if value.contains(" #") { return "what looks like a comment" }
+    return value.last?.isWhitespace == true ? "the spaces at its end" : nil
   }
 
   private static let fileKeys = Keys(
@@ -64,21 +85,31 @@ enum EnvironmentReader {
       file.error("the file `\(path)` cannot be read", remedy: "its path starts from the stack file's folder")
       return []
     }
+    guard bytes.count <= VariableFile.maximumBytes else {
+      file.error("the file `\(path)` is larger than \(VariableFile.maximumBytes >> 20) MiB")
+      return []
+    }
     guard let text = TextFile.text(of: bytes) else {
       file.error("the file `\(path)` is not UTF-8 text", remedy: "save it as UTF-8")
       return []
     }
-    let lines = text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline)
+    let lines = TextFile.lines(of: text)
     return lines.enumerated().compactMap { number, line in
-      let line = line.drop { $0 == " " || $0 == "\t" }
+      let line = line.drop(while: \.isWhitespace)
       guard !line.isEmpty, !line.hasPrefix("#") else { return nil }
-      let name = String(line.prefix { $0 != "=" })
-      let standsAlone = name.count == line.count
-      guard standsAlone ? isName(name) : !name.isEmpty && !name.contains(where: \.isWhitespace) else {
+      let (name, assigned) = String(line).assignment
+      guard assigned == nil ? isName(name) : !name.isEmpty && !name.contains(where: \.isWhitespace) else {
         file.error("line \(number + 1) of `\(path)` is not NAME=value")
         return nil
       }
-      guard standsAlone else { return Setting(name, String(line.dropFirst(name.count + 1))) }
+      if let assigned {
+        if let extra = literalExtra(in: assigned) {
+          file.warning(
+            "line \(number + 1) of `\(path)`: the value includes \(extra), as in Docker",
+            remedy: "everything after `=` is the value")
+        }
+        return Setting(name, assigned)
+      }
       guard let value = file.reading.surroundings.variables(name) else {
         // Not even the name: it may be a password that lost its own.
         file.warning(

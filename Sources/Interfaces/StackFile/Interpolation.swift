@@ -1,4 +1,4 @@
-/// Fills in variables as `docker stack` does: `$NAME`, `${NAME}`, `${NAME:-default}` and `-` (empty counts as
+/// Fills in variables as the Compose specification says: `$NAME`, `${NAME}`, `${NAME:-default}` and `-` (empty counts as
 /// set), `${NAME:?message}` and `?`, `${NAME:+instead}` and `+`, and `$$` for a dollar sign. What stands after the
 /// operator may hold variables itself.
 enum Interpolation {

@@ -4,44 +4,63 @@ internal import Cluster
 struct MountReader {
   let volumes: VolumeDefinitions
 
-  func read(_ element: Element) -> [Mount] {
-    (element.list() ?? []).compactMap { $0.isMapping ? long($0) : short($0) }
+  /// An item as the file has it.
+  private struct Request {
+    enum Kind { case bind, volume, temporary }
+
+    var kind: Kind
+    var source: String?
+    var target: String
+    var isReadOnly = false
+    var options = MountOptions()
   }
+
+  func read(_ element: Element) -> [Mount] {
+    (element.list() ?? []).compactMap { item in
+      (item.isMapping ? long(item) : short(item)).flatMap { mount($0, at: item) }
+    }
+  }
+
+  /// An item's path in the container, without complaints.
+  static func target(of item: Element) -> String? {
+    let parts = item.quietText?.split(separator: ":").prefix(2)
+    return (parts?.last.map(String.init) ?? item.value("target")?.quietText).map(EngineRules.cleaned)
+  }
+
+  /// `private` is taken for the default, `rprivate`.
+  private static let propagations: KeyValuePairs<String, String?> = [
+    "rprivate": nil, "private": nil, "shared": "shared", "rshared": "rshared", "slave": "slave",
+    "rslave": "rslave",
+  ]
 
   // MARK: Short form
 
-  private func short(_ element: Element) -> Mount? {
+  private func short(_ element: Element) -> Request? {
     guard let text = element.nonEmptyText() else { return nil }
     let parts = text.split(separator: ":", omittingEmptySubsequences: false).map(String.init)
     guard parts.count <= 3, !parts.contains("") else {
       element.error("`\(text)` is no mount", remedy: "write it as source:/path or source:/path:ro")
       return nil
     }
-    guard parts.count > 1 else {
-      return mount(.volume(driverOptions: []), source: "", target: text, at: element)
-    }
-    let isReadOnly = parts.count == 3 && readOptions(parts[2], at: element)
-    if "./~".contains(parts[0].prefix(1)) {
-      return bind(parts[0], target: parts[1], isReadOnly: isReadOnly, at: element)
-    }
-    return volume(parts[0], target: parts[1], isReadOnly: isReadOnly, at: element)
-  }
-
-  /// - Returns: whether the mount is read-only.
-  private func readOptions(_ text: String, at element: Element) -> Bool {
-    var isReadOnly = false
-    for option in text.split(separator: ",") {
+    guard parts.count > 1 else { return Request(kind: .volume, target: text) }
+    var request = Request(
+      kind: "./~".contains(parts[0].prefix(1)) ? .bind : .volume, source: parts[0], target: parts[1])
+    for option in parts.dropFirst(2).flatMap({ $0.split(separator: ",") }) {
       switch option {
-      case "ro": isReadOnly = true
-      case "rw", "cached", "delegated", "consistent": break
+      case "ro", "rw": request.isReadOnly = option == "ro"
+      case "cached", "delegated", "consistent": break
       case "z", "Z": element.warning("the option `\(option)` has no effect")
-      case "nocopy": refuseNoCopy(at: element)
-      case "private", "rprivate", "shared", "rshared", "slave", "rslave":
-        checkPropagation(String(option), at: element)
-      default: element.error("unknown option `\(option)`", remedy: "the options are `ro` and `rw`")
+      case "nocopy": request.options.skipsCopy = true
+      default:
+        guard let propagation = Self.propagations.first(where: { $0.key == option }) else {
+          element.warning(
+            "the unknown option `\(option)` is ignored, as by Docker", remedy: "write `ro` or `rw`")
+          continue
+        }
+        request.options.propagation = propagation.value
       }
     }
-    return isReadOnly
+    return request
   }
 
   // MARK: Long form
@@ -57,116 +76,102 @@ struct MountReader {
     unsupported: ["recursive": "leave it out: what is mounted below the path is in the container, too"])
 
   private static let volumeKeys = Keys(
-    known: ["nocopy"], ignored: ["labels": "the volume has Tercet's own labels"],
+    known: ["nocopy"], ignored: ["labels": "write them under the top-level `volumes`"],
     unsupported: ["subpath": "give the service a volume of its own: this one would be mounted whole"])
 
-  private static let temporaryKeys = Keys(
-    known: [],
-    unsupported: [
-      "size": "write the mount under the service's `tmpfs`, as /path:size=64m",
-      "mode": "write the mount under the service's `tmpfs`, as /path:mode=1777",
-    ])
-
-  private enum Kind { case bind, volume, temporary }
-
-  private func long(_ element: Element) -> Mount? {
+  private func long(_ element: Element) -> Request? {
     guard let record = Record(element, Self.keys) else { return nil }
-    guard let typeElement = record["type"], let targetElement = record["target"] else {
+    guard let type = record["type"], let targetElement = record["target"] else {
       element.error("a mount needs `type` and `target`")
       return nil
     }
-    let kinds: KeyValuePairs = ["bind": Kind.bind, "volume": .volume, "tmpfs": .temporary]
-    guard let kind = typeElement.choice(kinds), let target = targetElement.nonEmptyText() else { return nil }
-    readOptions(record)
-    let source = record["source"]?.nonEmptyText()
-    let isReadOnly = record["read_only"]?.bool() ?? false
-    switch (kind, source) {
-    case (.bind, nil):
-      element.error("a bind mount needs a `source`: the path on the node")
-      return nil
-    case (.bind, let source?): return bind(source, target: target, isReadOnly: isReadOnly, at: element)
-    case (.volume, nil):
-      return mount(
-        .volume(driverOptions: []), source: "", target: target, isReadOnly: isReadOnly, at: element)
-    case (.volume, let source?): return volume(source, target: target, isReadOnly: isReadOnly, at: element)
-    case (.temporary, _):
-      return mount(.temporary, source: "", target: target, isReadOnly: isReadOnly, at: element)
-    }
-  }
-
-  private func readOptions(_ record: Record) {
-    if let element = record["bind"].flatMap({ Record($0, Self.bindKeys) })?["propagation"],
-      let propagation = element.text()
-    {
-      checkPropagation(propagation, at: element)
-    }
-    if let element = record["volume"].flatMap({ Record($0, Self.volumeKeys) })?["nocopy"],
-      element.bool() == true
-    {
-      refuseNoCopy(at: element)
-    }
-    if let element = record["tmpfs"] { _ = Record(element, Self.temporaryKeys) }
+    let kinds: KeyValuePairs = ["bind": Request.Kind.bind, "volume": .volume, "tmpfs": .temporary]
+    guard let kind = type.choice(kinds) ?? (type.quietText == "" ? .volume : nil),
+      let target = targetElement.nonEmptyText()
+    else { return nil }
+    var request = Request(
+      kind: kind, source: record["source"]?.optionalText(), target: target,
+      isReadOnly: record["read_only"]?.bool() ?? false)
+    let bind = record["bind"].flatMap { Record($0, Self.bindKeys) }
+    request.options.propagation = bind?["propagation"]?.choice(Self.propagations) ?? nil
+    request.options.skipsCopy =
+      record["volume"].flatMap { Record($0, Self.volumeKeys) }?["nocopy"]?.bool() ?? false
+    let temporary = record["tmpfs"].flatMap { Record($0, Keys(known: ["size", "mode"])) }
+    request.options.sizeBytes = temporary?["size"]?.byteCount() ?? 0
+    request.options.permissions = temporary?["mode"]?.integer(0...0o7777) ?? 0
+    return request
   }
 
   // MARK: Both
 
-  private func checkPropagation(_ text: String, at element: Element) {
-    // As without any.
-    guard text != "rprivate", text != "private" else { return }
-    element.error(
-      "the propagation `\(text)` is not supported: what is mounted later is not passed on",
-      remedy: "leave it out, and mount on the node before the service starts")
+  private func mount(_ request: Request, at element: Element) -> Mount? {
+    guard EngineRules.isMountTarget(request.target, at: element) else { return nil }
+    checkOptions(request, at: element)
+    var mount = Mount(kind: .temporary, source: "", target: request.target, isReadOnly: request.isReadOnly)
+    var options = request.options
+    switch (request.kind, request.source) {
+    case (.temporary, _): break
+    case (.bind, nil):
+      element.error("a bind mount needs a `source`: the path on the node")
+      return nil
+    case (.bind, let source?):
+      guard let path = absolute(source, at: element) else { return nil }
+      (mount.kind, mount.source) = (.bind, path)
+    case (.volume, nil):
+      if request.isReadOnly {
+        element.error("an anonymous volume cannot be read-only", remedy: "name a volume")
+      }
+      mount.kind = .volume(driverOptions: [])
+    case (.volume, let name?):
+      guard let volume = volume(name, at: element) else { return nil }
+      (mount.kind, mount.source) = (.volume(driverOptions: volume.driverOptions), volume.fullName)
+      (options.driver, options.labels) = (volume.options.driver, volume.options.labels)
+    }
+    mount.options = options == MountOptions() ? nil : options
+    return mount
   }
 
-  private func refuseNoCopy(at element: Element) {
-    element.error(
-      "`nocopy` is not supported: an empty volume gets what the image has at its path",
-      remedy: "mount it where the image has nothing, or mount a folder of the nodes")
+  private func checkOptions(_ request: Request, at element: Element) {
+    let options = request.options
+    if options.skipsCopy, request.kind != .volume { element.error("`nocopy` is only for volumes") }
+    if options.propagation != nil, request.kind != .bind {
+      element.error("a propagation is only for bind mounts")
+    }
+    if options.sizeBytes != 0 || options.permissions != 0, request.kind != .temporary {
+      element.error("`tmpfs` options are only for mounts of the type `tmpfs`")
+    }
   }
 
-  private func volume(_ name: String, target: String, isReadOnly: Bool, at element: Element) -> Mount? {
+  /// A definition is checked when it is used: Docker ignores the others.
+  private func volume(_ name: String, at element: Element) -> VolumeDefinitions.Volume? {
     guard let volume = volumes.volume(name) else {
       element.error(
         "the volume `\(name)` is not defined",
         remedy: "add it to the top-level `volumes`, or write an absolute path")
       return nil
     }
-    return mount(
-      .volume(driverOptions: volume.driverOptions), source: volume.fullName, target: target,
-      isReadOnly: isReadOnly,
-      at: element)
-  }
-
-  private func bind(_ source: String, target: String, isReadOnly: Bool, at element: Element) -> Mount? {
-    guard let path = absolute(source, from: element.reading.surroundings.folder) else {
+    guard volume.options.driver == nil else { return volume }
+    if let definition = volume.definition {
+      EngineRules.checkLocalVolume(volume.driverOptions, at: definition)
+    }
+    // An external volume may belong to a plugin with other rules, but no driver takes a path or a space.
+    if TaskTemplate.withoutPlaceholders(volume.fullName).contains(where: { $0 == "/" || $0.isWhitespace }) {
       element.error(
-        "the path `\(source)` is not absolute", remedy: "write the path as it is on the nodes, from the root")
-      return nil
+        "`\(volume.fullName)` is not a valid volume name", remedy: "use letters, digits, `_`, `.` and `-`")
     }
-    return mount(.bind, source: path, target: target, isReadOnly: isReadOnly, at: element)
+    return volume
   }
 
-  private func absolute(_ path: String, from folder: String?) -> String? {
-    if path.hasPrefix("/") { return path }
-    guard let folder, !path.hasPrefix("~") else { return nil }
-    var parts = folder.split(separator: "/")
-    for part in path.split(separator: "/") {
-      switch part {
-      case ".": break
-      case "..": _ = parts.popLast()
-      default: parts.append(part)
-      }
+  private func absolute(_ source: String, at element: Element) -> String? {
+    let surroundings = element.reading.surroundings
+    if source.hasPrefix("/") { return source }
+    if source.hasPrefix("~") {
+      if let home = surroundings.variables("HOME"), home.hasPrefix("/") { return home + source.dropFirst() }
+    } else if let folder = surroundings.folder {
+      return EngineRules.cleaned("\(folder)/\(source)")
     }
-    return "/" + parts.joined(separator: "/")
-  }
-
-  private func mount(
-    _ kind: Mount.Kind, source: String, target: String, isReadOnly: Bool = false, at element: Element
-  ) -> Mount? {
-    guard target.hasPrefix("/") else {
-      element.error("the container's path `\(target)` is not absolute", remedy: "begin it with a slash")
-      return nil
-    }
-    return Mount(kind: kind, source: source, target: target, isReadOnly: isReadOnly)
+    element.error(
+      "the path `\(source)` is not absolute", remedy: "write the path as it is on the nodes, from the root")
+    return nil
   }
 }

@@ -17,7 +17,7 @@ struct NetworkDefinitions {
 
   init(_ element: Element?, stackName: String) {
     var fullNames = ["default": "\(stackName)_default"]
-    for field in element?.fields() ?? [] where !field.key.hasPrefix("x-") {
+    for field in element?.fields() ?? [] where !field.key.hasPrefix("x-") || field.value.isNull {
       fullNames[field.key] = Self.fullName(of: field, stackName: stackName)
     }
     self.fullNames = fullNames
@@ -29,7 +29,7 @@ struct NetworkDefinitions {
   private static func fullName(of field: Field, stackName: String) -> String {
     let standard = "\(stackName)_\(field.key)"
     guard !field.value.isNull, let record = Record(field.value, keys) else { return standard }
-    let name = record["name"]?.nonEmptyText()
+    let name = record["name"]?.optionalText()
     if let external = External(record["external"]), external.isExternal {
       let name = external.name ?? name ?? field.key
       if ["host", "none"].contains(name) {
@@ -64,7 +64,7 @@ struct External {
     guard let element else { return nil }
     if element.isMapping {
       isExternal = true
-      name = Record(element, Keys(known: ["name"]))?["name"]?.nonEmptyText()
+      name = Record(element, Keys(known: ["name"]))?["name"]?.optionalText()
     } else {
       guard let value = element.bool() else { return nil }
       isExternal = value

@@ -1,6 +1,6 @@
 internal import Raft
 
-/// Exact readings of durations, sizes and fractions: integers throughout, and nothing is rounded but parts of a byte.
+/// Exact readings of durations, sizes and fractions: integers throughout, and nothing is rounded but parts of the smallest unit.
 enum Quantity {
   struct Malformed: Error {
     let message: String
@@ -8,13 +8,13 @@ enum Quantity {
 
   /// Go's form: `1m30s`, `500ms`, `1.5h`, `0`.
   static func duration(_ text: String) throws(Malformed) -> Duration {
-    if text == "0" { return .zero }
-    var rest = Substring(text)
+    var rest = text.dropFirst(text.hasPrefix("+") ? 1 : 0)
+    if rest == "0" { return .zero }
     var nanoseconds: Int64 = 0
     repeat {
       let number = rest.prefix { $0.isASCII && $0.isNumber || $0 == "." }
       rest = rest.dropFirst(number.count)
-      let unit = rest.prefix { !($0.isASCII && $0.isNumber) }
+      let unit = rest.prefix { !($0.isASCII && $0.isNumber || $0 == ".") }
       rest = rest.dropFirst(unit.count)
       guard let factor = nanosecondsPerUnit[String(unit)] else {
         throw Malformed(
@@ -22,7 +22,7 @@ enum Quantity {
             ? "`\(text)` has no unit; write \(text)s for seconds"
             : "`\(text)` is no duration such as 30s, 1m30s or 500ms")
       }
-      let part = try scaled(number, by: factor, what: text)
+      let part = try scaled(number, by: factor, dropsRemainder: true, what: text)
       let (sum, overflow) = nanoseconds.addingReportingOverflow(part)
       guard !overflow else { throw Malformed(message: "`\(text)` is too long") }
       nanoseconds = sum
@@ -38,7 +38,7 @@ enum Quantity {
   /// Docker's form, in powers of 1024: `512m`, `1gb`, `1.5GiB`, `65536`.
   static func bytes(_ text: String) throws(Malformed) -> Int64 {
     let lowered = text.lowercased()
-    let number = lowered.prefix { $0.isASCII && $0.isNumber || $0 == "." }
+    let number = lowered.prefix { $0.isASCII && $0.isNumber || ".+e".contains($0) }
     var unit = lowered.dropFirst(number.count).drop { $0 == " " }
     if unit.hasSuffix("ib") {
       unit = unit.dropLast(2)
@@ -53,22 +53,43 @@ enum Quantity {
     return try scaled(number, by: 1 << shift, dropsRemainder: true, what: text)
   }
 
-  /// A fraction such as `0.5` in parts of one: nanos for processors, thousandths for ratios.
-  static func fraction(_ text: String, partsOfOne: Int64) throws(Malformed) -> Int64 {
-    try scaled(Substring(text), by: partsOfOne, what: text)
+  /// A fraction such as `0.5` or `1/2` in parts of one: nanos for processors, thousandths for ratios.
+  static func fraction(_ text: String, partsOfOne: Int64, dropsRemainder: Bool = false) throws(Malformed)
+    -> Int64
+  {
+    let halves = text.split(separator: "/", maxSplits: 1, omittingEmptySubsequences: false)
+    let parts = try scaled(halves[0], by: partsOfOne, dropsRemainder: dropsRemainder, what: text)
+    guard halves.count == 2 else { return parts }
+    guard let divisor = Int64(halves[1]), divisor > 0, dropsRemainder || parts.isMultiple(of: divisor) else {
+      throw Malformed(message: "`\(text)` is not an exact decimal number")
+    }
+    return parts / divisor
+  }
+
+  /// `+1.5e3` as `1500`; any other text as it is.
+  private static func plainDecimal(_ text: Substring) -> Substring {
+    let number = text.dropFirst(text.hasPrefix("+") ? 1 : 0)
+    let halves = number.split(omittingEmptySubsequences: false) { $0 == "e" || $0 == "E" }
+    guard halves.count == 2, !halves[0].isEmpty, let exponent = Int8(halves[1]) else { return number }
+    let zeros = String(repeating: "0", count: abs(Int(exponent)))
+    var digits = zeros + halves[0].replacing(".", with: "", maxReplacements: 1) + zeros
+    let point = zeros.count + halves[0].prefix { $0 != "." }.count + Int(exponent)
+    digits.insert(".", at: digits.index(digits.startIndex, offsetBy: point))
+    return digits[...]
   }
 
   /// A decimal number times a factor, when that is a whole number or the remainder does not matter.
   private static func scaled(
     _ number: Substring, by factor: Int64, dropsRemainder: Bool = false, what text: String
   ) throws(Malformed) -> Int64 {
-    let parts = number.split(separator: ".", maxSplits: 1, omittingEmptySubsequences: false)
+    let parts = plainDecimal(number).split(separator: ".", maxSplits: 1, omittingEmptySubsequences: false)
     let fraction = parts.count == 2 ? parts[1] : ""
     guard !number.isEmpty, parts.allSatisfy({ $0.utf8.allSatisfy { (0x30...0x39).contains($0) } }),
       !(parts[0].isEmpty && fraction.isEmpty)
     else { throw Malformed(message: "`\(text)` is no number") }
     var digits = fraction
     while digits.last == "0" { digits = digits.dropLast() }
+    if dropsRemainder { digits = digits.prefix(18) }
     guard digits.count <= 18, let whole = Int64(parts[0].isEmpty ? "0" : parts[0]) else {
       throw Malformed(message: "`\(text)` has too many digits")
     }

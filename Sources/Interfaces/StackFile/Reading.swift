@@ -1,60 +1,67 @@
 /// One walk over one file: what it knows of the file's surroundings and the complaints it gathers. A reference,
 /// because all elements of the walk write to the same list; it never leaves `StackFile.parse`.
 final class Reading {
-  /// Aliases are followed, not copied; a file of a few lines may still name an enormous tree with them. Nothing
-  /// near this many nodes is a stack file.
-  private static let maximumNodes = 100_000
-  private static let maximumComplaints = 200
-
   let fileName: String
   let surroundings: StackFile.Surroundings
-  private var complaints: [Complaint] = []
-  private var places: Set<Place> = []
-  private var visitedNodes = 0
+  /// The file's position among the files that are merged, from 0.
+  let fileIndex: Int
+  private let list: ComplaintList
+
+  /// - Parameter previous: the reading of the file that this one overrides. They share their complaints.
+  init(fileName: String, surroundings: StackFile.Surroundings, after previous: Reading? = nil) {
+    self.fileName = fileName
+    self.surroundings = surroundings
+    fileIndex = previous.map { $0.fileIndex + 1 } ?? 0
+    list = previous?.list ?? ComplaintList()
+  }
+
+  /// Those of all files, in the order of files, lines and columns.
+  var sortedComplaints: [Complaint] {
+    list.entries.sorted {
+      ($0.file, $0.complaint.line, $0.complaint.column) < ($1.file, $1.complaint.line, $1.complaint.column)
+    }.map(\.complaint)
+  }
+
+  var hasErrors: Bool { list.hasErrors }
+
+  func complain(
+    _ severity: Complaint.Severity, line: Int, column: Int, path: String, _ message: String, remedy: String?
+  ) {
+    list.add(
+      Complaint(
+        severity: severity, fileName: fileName, line: line, column: column, path: path, message: message,
+        remedy: remedy), file: fileIndex)
+  }
+}
+
+private final class ComplaintList {
+  /// Of errors, and of warnings: a flood of warnings must not hide an error.
+  private static let maximum = 200
 
   /// A node that many aliases name is complained of once.
   private struct Place: Hashable {
+    let file: Int
     let line: Int
     let column: Int
     let message: String
   }
 
-  init(fileName: String, surroundings: StackFile.Surroundings) {
-    self.fileName = fileName
-    self.surroundings = surroundings
-  }
+  private(set) var entries: [(file: Int, complaint: Complaint)] = []
+  private var places: Set<Place> = []
+  private var counts: [Complaint.Severity: Int] = [:]
 
-  /// In the order of lines; on one line, in the order of columns.
-  var sortedComplaints: [Complaint] {
-    complaints.sorted { ($0.line, $0.column) < ($1.line, $1.column) }
-  }
+  var hasErrors: Bool { counts[.error] != nil }
 
-  var hasErrors: Bool { complaints.contains { $0.severity == .error } }
-
-  func complain(
-    _ severity: Complaint.Severity, line: Int, column: Int, path: String, _ message: String, remedy: String?
-  ) {
-    guard complaints.count <= Self.maximumComplaints,
-      places.insert(Place(line: line, column: column, message: message)).inserted
-    else { return }
-    let isLast = complaints.count == Self.maximumComplaints
-    complaints.append(
-      Complaint(
-        severity: severity, fileName: fileName, line: line, column: column, path: isLast ? "" : path,
-        message: isLast
-          ? "there is more to complain of than \(Self.maximumComplaints) lines can tell" : message,
-        remedy: isLast ? nil : remedy))
-  }
-
-  /// Counts one more node; false when the file has used up what any sensible file needs.
-  func visit() -> Bool {
-    visitedNodes += 1
-    if visitedNodes == Self.maximumNodes {
-      complain(
-        .error, line: 1, column: 1, path: "",
-        "with its aliases followed, the file has more than \(Self.maximumNodes) values",
-        remedy: "write out what the aliases stand for, or split the stack")
+  func add(_ complaint: Complaint, file: Int) {
+    let count = counts[complaint.severity] ?? 0
+    let place = Place(file: file, line: complaint.line, column: complaint.column, message: complaint.message)
+    guard count <= Self.maximum, places.insert(place).inserted else { return }
+    counts[complaint.severity] = count + 1
+    var complaint = complaint
+    if count == Self.maximum {
+      (complaint.path, complaint.remedy) = ("", nil)
+      complaint.message = "there are more than \(Self.maximum) \(complaint.severity.rawValue)s"
     }
-    return visitedNodes < Self.maximumNodes
+    entries.append((file, complaint))
   }
 }

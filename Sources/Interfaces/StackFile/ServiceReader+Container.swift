@@ -10,11 +10,11 @@ extension ServiceReader {
     template.labels = record["labels"]?.settings(check: Self.checkLabel) ?? []
     template.mounts = record["volumes"].map { MountReader(volumes: definitions.volumes).read($0) } ?? []
     template.networks = readNetworks(record["networks"])
-    template.ports = record["ports"].map(PortReader.read) ?? []
+    template.ports = record["ports"].map(PortReader.read)?.map(\.port) ?? []
     template.healthcheck = record["healthcheck"].flatMap(readHealthcheck)
     template.logging = record["logging"].flatMap(readLogging)
+    template.options = readOptions(record)
     checkTargets(record, template)
-    checkPlaceholders(record, template)
   }
 
   /// A service is a cache by a label of its own; one of its containers' would be taken for it and have no effect.
@@ -26,39 +26,62 @@ extension ServiceReader {
 
   private func readProcess(_ record: Record, into template: inout TaskTemplate) {
     template.entrypoint = record["entrypoint"]?.command()
+    if template.entrypoint == nil, let element = record["entrypoint"], element.quietText ?? "" == "" {
+      element.warning(
+        "an empty value keeps the image's entrypoint, as in `docker stack`",
+        remedy: "write [\"\"] to clear it")
+    }
     template.command = record["command"]?.command()
     template.environment = EnvironmentReader.read(record)
-    template.user = record["user"]?.nonEmptyText()
-    template.workingDirectory = record["working_dir"]?.nonEmptyText()
-    template.hostname = record["hostname"]?.nonEmptyText()
+    template.user = record["user"]?.optionalText()
+    template.workingDirectory = record["working_dir"].flatMap(EngineRules.workingDirectory)
+    template.hostname = record["hostname"].flatMap(EngineRules.hostname)
     template.runsInit = record["init"]?.bool()
-    template.stopSignal = record["stop_signal"]?.nonEmptyText()
+    template.stopSignal = record["stop_signal"].flatMap(EngineRules.signal)
     if let grace = record["stop_grace_period"]?.duration() { template.stopGracePeriod = grace }
   }
 
   private func readSurroundings(_ record: Record, into template: inout TaskTemplate) {
     template.isReadOnly = record["read_only"]?.bool() ?? false
-    template.temporaryFilesystems = record["tmpfs"]?.oneOrMoreTexts() ?? []
-    template.nameServers = record["dns"]?.oneOrMoreTexts() ?? []
-    template.sharedMemoryBytes = record["shm_size"]?.byteCount()
-    template.extraHosts = record["extra_hosts"].map(readExtraHosts) ?? []
+    template.temporaryFilesystems =
+      record["tmpfs"]?.oneOrMore.compactMap(EngineRules.temporaryFilesystem) ?? []
+    template.nameServers = record["dns"]?.oneOrMore.compactMap(EngineRules.nameServer) ?? []
+    if let size = record["shm_size"], size.optionalText() != nil {
+      template.sharedMemoryBytes = size.byteCount()
+    }
+    template.extraHosts = record["extra_hosts"]?.layers.flatMap(readExtraHosts) ?? []
   }
 
   private func readRights(_ record: Record, into template: inout TaskTemplate) {
-    template.addedCapabilities = record["cap_add"]?.texts() ?? []
-    template.droppedCapabilities = record["cap_drop"]?.texts() ?? []
-    template.securityOptions = record["security_opt"]?.texts() ?? []
-    template.sysctls = record["sysctls"]?.settings() ?? []
+    template.addedCapabilities = record["cap_add"]?.list()?.compactMap(EngineRules.capability) ?? []
+    template.droppedCapabilities = record["cap_drop"]?.list()?.compactMap(EngineRules.capability) ?? []
+    template.securityOptions = record["security_opt"]?.list()?.compactMap(EngineRules.securityOption) ?? []
+    template.sysctls = record["sysctls"]?.settings(check: EngineRules.checkSysctl) ?? []
     template.ulimits = record["ulimits"].map(readUlimits) ?? []
+  }
+
+  private func readOptions(_ record: Record) -> ContainerOptions? {
+    func texts(_ key: String) -> [String] { record[key]?.oneOrMore.compactMap { $0.optionalText() } ?? [] }
+    var options = ContainerOptions()
+    options.searchDomains = texts("dns_search")
+    options.resolverOptions = texts("dns_opt")
+    options.addedGroups = texts("group_add")
+    options.hasTerminal = record["tty"]?.bool() ?? false
+    options.keepsInputOpen = record["stdin_open"]?.bool() ?? false
+    options.outOfMemoryScore = record["oom_score_adj"]?.integer(-1000...1000) ?? 0
+    // The only one that Linux has.
+    _ = record["isolation"]?.choice(["default": ()])
+    return options == ContainerOptions() ? nil : options
   }
 
   /// Full names: see `NetworkDefinitions`.
   private func readNetworks(_ element: Element?) -> [String] {
     guard let element else { return [definitions.networks.defaultName] }
-    if element.isList {
-      return (element.list() ?? []).compactMap { item in item.text().flatMap { fullName($0, at: item) } }
-    }
-    return (element.fields() ?? []).compactMap { fullName($0.key, at: $0.keyElement) }
+    let names =
+      element.isList
+      ? (element.list() ?? []).compactMap { item in item.text().flatMap { fullName($0, at: item) } }
+      : (element.fields() ?? []).compactMap { fullName($0.key, at: $0.keyElement) }
+    return names.isEmpty ? [definitions.networks.defaultName] : names
   }
 
   private func fullName(_ network: String, at element: Element) -> String? {
@@ -73,13 +96,18 @@ extension ServiceReader {
     guard let record = Record(element, ServiceKeys.healthcheck) else { return nil }
     if record["disable"]?.bool() == true { return Healthcheck(test: ["NONE"]) }
     // Without a test of its own the image's check stays, with what is given here; zero leaves a value as it is.
+    let test = record["test"].map(readTest) ?? []
     var check =
-      record["test"].map { Healthcheck(test: readTest($0)) }
-      ?? Healthcheck(test: [], interval: .zero, timeout: .zero, retries: 0)
+      test.isEmpty
+      ? Healthcheck(test: [], interval: .zero, timeout: .zero, retries: 0) : Healthcheck(test: test)
+    for time in ["interval", "timeout", "start_period"].compactMap({ record[$0] }) {
+      guard let duration = time.duration(), duration > .zero, duration < .milliseconds(1) else { continue }
+      time.error("a time of a health check is at least 1ms")
+    }
     if let interval = record["interval"]?.duration() { check.interval = interval }
     if let timeout = record["timeout"]?.duration() { check.timeout = timeout }
     if let startPeriod = record["start_period"]?.duration() { check.startPeriod = startPeriod }
-    if let retries = record["retries"]?.integer(1...1000) { check.retries = retries }
+    if let retries = record["retries"]?.integer(0...Int(Int32.max)) { check.retries = retries }
     return check
   }
 
@@ -87,7 +115,8 @@ extension ServiceReader {
     guard element.isList else { return element.text().map { ["CMD-SHELL", $0] } ?? [] }
     let words = element.texts()
     switch words.first {
-    case "NONE" where words.count == 1, "CMD-SHELL" where words.count == 2, "CMD" where words.count > 1: break
+    case nil, "NONE": break
+    case "CMD-SHELL" where words.count > 1, "CMD" where words.count > 1: break
     default:
       element.error(
         "a list begins with `CMD` and a program, or is [\"CMD-SHELL\", line] or [\"NONE\"]",
@@ -98,31 +127,42 @@ extension ServiceReader {
 
   private func readLogging(_ element: Element) -> Logging? {
     guard let record = Record(element, Keys(known: ["driver", "options"])) else { return nil }
-    let options = record["options"]?.settings() ?? []
-    return Logging(driver: record["driver"]?.nonEmptyText() ?? "json-file", options: options)
+    let driver = record["driver"]?.optionalText() ?? "json-file"
+    let options = record["options"]?.settings(check: { EngineRules.checkLogOption($0, $1, driver: driver) })
+    return Logging(driver: driver, options: options ?? [])
   }
 
   /// In the order of the file, since a name may have several addresses.
   private func readExtraHosts(_ element: Element) -> [String] {
     if element.isMapping {
-      return (element.fields() ?? []).flatMap { field in
-        field.value.oneOrMoreTexts().map { "\(field.key):\($0)" }
+      return (element.fields() ?? []).filter { !$0.value.isNull }.flatMap { field in
+        field.value.oneOrMore.compactMap { item in item.text().flatMap { host(field.key, $0, at: item) } }
       }
     }
     return (element.list() ?? []).compactMap { item in
-      guard let text = item.text() else { return nil }
-      guard let separator = text.firstIndex(where: { $0 == "=" || $0 == ":" }), separator != text.startIndex,
-        text.index(after: separator) < text.endIndex
-      else {
-        item.error("`\(text)` has no address", remedy: "write it as name:address")
+      guard let text = item.optionalText() else { return nil }
+      guard let separator = text.firstIndex(of: "=") ?? text.firstIndex(of: ":") else {
+        item.warning("`\(text)` has no address and is left out", remedy: "write it as name:address")
         return nil
       }
-      return "\(text[..<separator]):\(text[text.index(after: separator)...])"
+      return host(String(text[..<separator]), String(text[separator...].dropFirst()), at: item)
     }
   }
 
+  private func host(_ name: String, _ text: String, at element: Element) -> String? {
+    let address = EngineRules.withoutBrackets(text.filter { $0 != " " })
+    guard !name.isEmpty, address == "host-gateway" || EngineRules.isAddress(address) else {
+      element.error(
+        "`\(name):\(text)` is not a name with an IP address",
+        remedy: "write it as name:address or name:host-gateway")
+      return nil
+    }
+    return "\(name):\(address)"
+  }
+
   private func readUlimits(_ element: Element) -> [Ulimit] {
-    let limits = (element.fields() ?? []).compactMap { field -> Ulimit? in
+    let fields = element.fields() ?? []
+    let limits = fields.compactMap { field -> Ulimit? in
       if !field.value.isMapping {
         return field.value.integer(-1...Int.max).map {
           Ulimit(name: field.key, soft: Int64($0), hard: Int64($0))
@@ -136,28 +176,36 @@ extension ServiceReader {
       }
       return Ulimit(name: field.key, soft: Int64(soft), hard: Int64(hard))
     }
+    for (limit, field) in zip(limits, fields) where limits.count == fields.count {
+      EngineRules.check(limit, at: field.keyElement)
+    }
     return limits.sorted { $0.name < $1.name }
   }
 
   /// What is unknown is not shown: it may be a part of a password.
-  private func checkPlaceholders(_ record: Record, _ template: TaskTemplate) {
-    guard !template.unknownPlaceholders().isEmpty else { return }
-    let keys = ["hostname", "environment", "labels", "volumes"]
-    let inPlace = keys.compactMap { record[$0] }.flatMap(\.unknownPlaceholders)
-    // Otherwise it came from elsewhere: another file, a volume's definition, or a variable.
+  func checkPlaceholders(_ record: Record, _ service: Service) {
+    guard !service.template.unknownPlaceholders(serviceLabels: service.labels).isEmpty else { return }
+    let keys = ["hostname", "environment", "volumes"]
+    let inPlace = keys.flatMap { record[$0]?.layers ?? [] }.flatMap {
+      $0.unknownPlaceholders(serviceLabels: service.labels)
+    }
+    // Otherwise it came from elsewhere: another file or a volume's definition.
     let named = (["env_file"] + keys).compactMap { record.keyElement($0) }.prefix(1)
     for place in inPlace.isEmpty ? Array(named) : inPlace {
       place.error(
         "nothing can be put in the place of a placeholder in this value",
-        remedy: "known are \(TaskTemplate.placeholders.joined(separator: ", "))")
+        remedy:
+          "known are \(TaskTemplate.placeholders.joined(separator: ", ")); write {{\"{{\"}} for the text {{")
     }
   }
 
   private func checkTargets(_ record: Record, _ template: TaskTemplate) {
     var targets: Set<String> = []
     let temporary = template.temporaryFilesystems.map { String($0.prefix { $0 != ":" }) }
-    for target in template.mounts.map(\.target) + temporary where !targets.insert(target).inserted {
-      record.keyElement("volumes")?.error("two mounts have the same place in the container: \(target)")
+    for target in template.mounts.map(\.target) + temporary
+    where !targets.insert(EngineRules.cleaned(target)).inserted {
+      (record.keyElement("volumes") ?? record.keyElement("tmpfs"))?.error(
+        "two mounts have the same place in the container: \(target)")
     }
   }
 }

@@ -15,6 +15,9 @@ struct ServiceReader {
         remedy: "build the image, push it where the nodes reach it, and name it here")
     }
     var template = TaskTemplate(image: image?.nonEmptyText() ?? "")
+    if !template.image.isEmpty, let problem = ImageReferenceRules.problem(with: template.image) {
+      image?.error("`\(template.image)` is not an image reference: \(problem)")
+    }
     readContainer(record, into: &template)
     template.secrets = SecretMountReader(definitions: definitions.secrets).read(
       record, beside: template.mounts)
@@ -22,12 +25,13 @@ struct ServiceReader {
     if let restart = record["restart"] { readRestart(restart, into: &service.restart) }
     if let deploy = record["deploy"] { DeployReader.read(deploy, into: &service) }
     service.endpoint = EndpointReader(service: name, networks: definitions.networks).read(record)
+    checkPlaceholders(record, service)
     return service
   }
 
   /// Compose's own `restart`, in the words of `deploy.restart_policy`.
   private func readRestart(_ element: Element, into policy: inout RestartPolicy) {
-    guard let text = element.text() else { return }
+    guard let text = element.optionalText() else { return }
     let parts = text.split(separator: ":", maxSplits: 1).map(String.init)
     switch parts.first {
     case "no": policy.condition = .none

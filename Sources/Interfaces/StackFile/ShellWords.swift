@@ -1,36 +1,36 @@
-/// Splits a command line into words as a POSIX shell does, without expanding anything.
-enum ShellWords {
+/// Splits a command line into words as Docker does, without expanding anything. Unlike a POSIX shell, Docker removes
+/// every backslash inside double quotes.
+struct ShellWords {
+  private(set) var words: [String] = []
+  /// Whether a backslash was removed that a shell would keep.
+  private(set) var dropsBackslash = false
+
   /// Nil when a quote is not closed or the line ends in a backslash.
-  static func split(_ line: String) -> [String]? {
-    var words: [String] = []
-    var word = ""
-    var isInWord = false
-    var quote: Character?
-    var isEscaped = false
-    for character in line {
-      if isEscaped {
-        // Inside double quotes a backslash stays unless it protects one of these.
-        if quote == "\"", !"\"\\$`".contains(character) { word.append("\\") }
-        word.append(character)
-        isEscaped = false
-      } else if character == "\\", quote != "'" {
-        isInWord = true
-        isEscaped = true
-      } else if character == quote {
+  init?(_ line: String) {
+    var rest = line.unicodeScalars[...]
+    var word: String?
+    var quote: Unicode.Scalar?
+    while var scalar = rest.popFirst() {
+      if scalar == quote {
         quote = nil
-      } else if quote == nil, character == "\"" || character == "'" {
-        isInWord = true
-        quote = character
-      } else if quote == nil, character.isWhitespace {
-        if isInWord { words.append(word) }
-        (word, isInWord) = ("", false)
+      } else if quote == nil, scalar == "\"" || scalar == "'" {
+        (quote, word) = (scalar, word ?? "")
+      } else if quote == nil, " \t\r\n".unicodeScalars.contains(scalar) {
+        if let word { words.append(word) }
+        word = nil
+      } else if scalar == "#", word == nil {
+        rest = rest.drop { $0 != "\n" }
       } else {
-        isInWord = true
-        word.append(character)
+        if scalar == "\\", quote != "'" {
+          guard let escaped = rest.popFirst() else { return nil }
+          if quote != nil, !"\"\\$`\n".unicodeScalars.contains(escaped) { dropsBackslash = true }
+          scalar = escaped
+        }
+        if word == nil { word = "" }
+        word?.unicodeScalars.append(scalar)
       }
     }
-    guard quote == nil, !isEscaped else { return nil }
-    if isInWord { words.append(word) }
-    return words
+    guard quote == nil else { return nil }
+    if let word { words.append(word) }
   }
 }

@@ -4,7 +4,6 @@
 /// that `22:22` stays a port and `0644` a mode. Where Docker's documents leave a value open, the default is Swarm's.
 
 public import Cluster
-internal import YAMLReader
 
 public enum StackFile {
   /// Where a file's words lead outside of it.
@@ -27,50 +26,74 @@ public enum StackFile {
     }
   }
 
-  /// Reads a stack file.
-  ///
-  /// - Parameters:
-  ///   - text: the whole file, at most 1 MiB.
-  ///   - fileName: how complaints name the file.
-  ///   - stackName: the stack's name; names of volumes and networks start with it. Nil for what the file says under
-  ///     `name`, or else its folder's.
-  ///   - surroundings: variables and other files.
-  /// - Returns: the stack, and warnings in the order of lines.
-  /// - Throws: `StackFileError` with all complaints when at least one is an error.
-  public static func parse(
-    text: String, fileName: String, stackName: String?, surroundings: Surroundings = Surroundings()
-  ) throws(StackFileError) -> (Stack, [Complaint]) {
-    let reading = Reading(fileName: fileName, surroundings: surroundings)
-    var stack = Stack(name: stackName ?? "")
-    if let root = YAMLDocument.root(of: text, reading: reading) {
-      let name = stackName ?? root.ownName ?? surroundings.folderName
-      stack = StackReader(stackName: name, reading: reading).read(root)
+  /// One of the files of a stack.
+  public struct Source {
+    /// The whole file: UTF-8, at most 1 MiB.
+    public var bytes: [UInt8]
+    /// How complaints name the file.
+    public var fileName: String
+    public var surroundings: Surroundings
+    /// Whether the name of its directory may serve as the stack's name.
+    public var isInOwnDirectory = true
+
+    public init(bytes: [UInt8], fileName: String, surroundings: Surroundings = Surroundings()) {
+      self.bytes = bytes
+      self.fileName = fileName
+      self.surroundings = surroundings
     }
-    let complaints = reading.sortedComplaints
-    if complaints.contains(where: { $0.severity == .error }) { throw StackFileError(complaints: complaints) }
+  }
+
+  /// Reads a stack from one or more files. Each overrides those before it, by Docker's rules: see `Merging`.
+  ///
+  /// - Parameter stackName: the stack's name; names of volumes and networks start with it. Nil for what the files say
+  ///   under `name`, or else the name of the first one's directory.
+  /// - Returns: the stack, and warnings in the order of files and lines.
+  /// - Throws: `StackFileError` with all complaints when at least one is an error.
+  public static func parse(_ sources: [Source], stackName: String?) throws(StackFileError) -> (
+    Stack, [Complaint]
+  ) {
+    precondition(!sources.isEmpty, "a stack has at least one file")
+    var readings: [Reading] = []
+    var roots: [Element] = []
+    for source in sources {
+      guard let text = TextFile.text(of: source.bytes) else {
+        throw StackFileError(complaints: [
+          YAMLDocument.encodingComplaint(source.bytes, fileName: source.fileName)
+        ])
+      }
+      let reading = Reading(
+        fileName: source.fileName, surroundings: source.surroundings, after: readings.last)
+      readings.append(reading)
+      if let root = YAMLDocument.root(of: text, reading: reading), root.fields() != nil { roots.append(root) }
+    }
+    var stack = Stack(name: stackName ?? "")
+    if roots.count == sources.count {
+      let root = roots.dropFirst().reduce(roots[0], Merging.stack)
+      let directory = sources[0].isInOwnDirectory ? sources[0].surroundings.folderName : ""
+      let name = stackName ?? root.value("name")?.quietText ?? directory
+      stack = StackReader(stackName: name, reading: readings[0]).read(root)
+    }
+    let complaints = readings[0].sortedComplaints
+    if readings[0].hasErrors { throw StackFileError(complaints: complaints) }
     return (stack, complaints)
   }
 
-  /// Reads a stack file from its bytes, which must be UTF-8; otherwise like `parse(text:…)`.
+  /// Reads a stack from the text of one file; otherwise like `parse(_:stackName:)`.
+  public static func parse(
+    text: String, fileName: String, stackName: String?, surroundings: Surroundings = Surroundings()
+  ) throws(StackFileError) -> (Stack, [Complaint]) {
+    try parse(bytes: Array(text.utf8), fileName: fileName, stackName: stackName, surroundings: surroundings)
+  }
+
+  /// Reads a stack from the bytes of one file; otherwise like `parse(_:stackName:)`.
   public static func parse(
     bytes: [UInt8], fileName: String, stackName: String?, surroundings: Surroundings = Surroundings()
   ) throws(StackFileError) -> (Stack, [Complaint]) {
-    guard let text = TextFile.text(of: bytes) else {
-      throw StackFileError(complaints: [YAMLDocument.encodingComplaint(bytes, fileName: fileName)])
-    }
-    return try parse(text: text, fileName: fileName, stackName: stackName, surroundings: surroundings)
+    try parse([Source(bytes: bytes, fileName: fileName, surroundings: surroundings)], stackName: stackName)
   }
 }
 
 extension StackFile.Surroundings {
   /// The last part of its path.
   fileprivate var folderName: String { folder?.split(separator: "/").last.map(String.init) ?? "" }
-}
-
-extension Element {
-  /// What the file calls the stack. Complaints about it are the reader's.
-  fileprivate var ownName: String? {
-    guard let raw = node["name"]?.text else { return nil }
-    return (try? Interpolation.expand(raw, variables: reading.surroundings.variables) { _ in }) ?? raw
-  }
 }

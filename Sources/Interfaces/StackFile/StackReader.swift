@@ -15,7 +15,9 @@ struct StackReader {
     ])
 
   func read(_ root: Element) -> Stack {
-    if !isValidName(stackName) {
+    if stackName.isEmpty {
+      root.error("the stack has no name", remedy: "add `name:` to the file, or name it with --stack")
+    } else if !isValidName(stackName) {
       root.error(
         "`\(stackName)` cannot name a stack",
         remedy:
@@ -87,7 +89,7 @@ struct StackReader {
   private func checkPorts(_ services: [Placed<Service>]) {
     var owners: [PublishedPort: String] = [:]
     for service in services {
-      for port in service.value.template.ports {
+      for port in service.value.template.ports where port.published != 0 {
         let published = PublishedPort(number: port.published, transport: port.transport)
         if let owner = owners[published], owner != service.field.key {
           service.field.keyElement.error(

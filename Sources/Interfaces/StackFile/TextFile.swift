@@ -6,4 +6,9 @@ enum TextFile {
     guard !bytes.contains(0) else { return nil }
     return String(validating: bytes.starts(with: mark) ? bytes.dropFirst(3) : bytes[...], as: UTF8.self)
   }
+
+  /// Lines end with LF, CRLF or CR. Other Unicode line separators are content.
+  static func lines(of text: String) -> [Substring] {
+    text.split(omittingEmptySubsequences: false) { $0 == "\n" || $0 == "\r\n" || $0 == "\r" }
+  }
 }

@@ -5,18 +5,19 @@ internal import Cluster
 struct VolumeDefinitions {
   struct Volume {
     let fullName: String
-    let driverOptions: [Setting]
+    var driverOptions: [Setting] = []
+    var options = MountOptions()
+    /// Where its driver options are declared.
+    var definition: Element?
   }
 
   private let volumes: [String: Volume]
 
-  private static let keys = Keys(
-    known: ["name", "driver", "driver_opts", "external"],
-    ignored: ["labels": "the volume has Tercet's own labels"])
+  private static let keys = Keys(known: ["name", "driver", "driver_opts", "external", "labels"])
 
   init(_ element: Element?, stackName: String) {
     var volumes: [String: Volume] = [:]
-    for field in element?.fields() ?? [] where !field.key.hasPrefix("x-") {
+    for field in element?.fields() ?? [] where !field.key.hasPrefix("x-") || field.value.isNull {
       volumes[field.key] = Self.volume(field, stackName: stackName)
     }
     self.volumes = volumes
@@ -26,17 +27,15 @@ struct VolumeDefinitions {
 
   private static func volume(_ field: Field, stackName: String) -> Volume {
     let standard = "\(stackName)_\(field.key)"
-    guard !field.value.isNull, let record = Record(field.value, keys) else {
-      return Volume(fullName: standard, driverOptions: [])
+    let record = field.value.isNull ? nil : Record(field.value, keys)
+    let name = record?["name"]?.optionalText()
+    if let external = External(record?["external"]), external.isExternal {
+      return Volume(fullName: external.name ?? name ?? field.key)
     }
-    let name = record["name"]?.nonEmptyText()
-    if let external = External(record["external"]), external.isExternal {
-      return Volume(fullName: external.name ?? name ?? field.key, driverOptions: [])
-    }
-    if let element = record["driver"], let driver = element.text(), driver != "local" {
-      element.error(
-        "the driver `\(driver)` is not supported", remedy: "use `local`, with driver_opts for NFS")
-    }
-    return Volume(fullName: name ?? standard, driverOptions: record["driver_opts"]?.settings() ?? [])
+    var volume = Volume(fullName: name ?? standard, driverOptions: record?["driver_opts"]?.settings() ?? [])
+    volume.options.labels = record?["labels"]?.settings() ?? []
+    volume.options.driver = record?["driver"]?.optionalText().flatMap { $0 == "local" ? nil : $0 }
+    volume.definition = record?.keyElement("driver_opts")
+    return volume
   }
 }

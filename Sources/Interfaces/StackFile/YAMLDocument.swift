@@ -37,14 +37,7 @@ enum YAMLDocument {
       message = "the key \(names) stands more than once in one mapping; here is the first"
     case .other: message = "no valid YAML: \(failure)"
     }
-    return (message, remedy(line: failure.position.line, text: text))
-  }
-
-  private static func remedy(line: Int, text: String) -> String? {
-    let lines = text.split(maxSplits: line, omittingEmptySubsequences: false, whereSeparator: \.isNewline)
-    guard lines.indices.contains(line - 1) else { return nil }
-    let indentation = lines[line - 1].prefix { $0 == " " || $0 == "\t" }
-    return indentation.contains("\t") ? "YAML is indented with spaces, this line has a tab" : nil
+    return (message, nil)
   }
 
   /// Where the first line that is not UTF-8 is.

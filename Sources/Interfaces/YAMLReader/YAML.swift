@@ -6,22 +6,22 @@ package enum YAML {
   /// An alias is cheap to write and may stand for much; the nodes behind it share memory, but a chain of tens of
   /// thousands would end the stack when it is freed.
   static let maximumAliases = 1000
+  /// All aliases of a text together may stand for this much.
+  static let maximumAliasedValues = 100_000
+  static let maximumAliasedBytes = 16 << 20
 
-  /// The root of the text's only document; nil if the text is empty.
+  /// The root of the text's only document; nil if the text is empty. Empty documents after it are ignored.
   package static func parse(_ text: String) throws(YAMLFailure) -> YAMLNode? {
-    try checkLimits(of: text)
-    do {
-      // Without resolver rules every scalar keeps its text: no number, date or boolean is guessed.
-      let parser = try Yams.Parser(yaml: text, resolver: .basic)
-      return try parser.singleRoot().map { YAMLNode($0, parser: parser) }
-    } catch {
-      throw YAMLFailure(error, in: text)
-    }
+    let whiteSpace = try check(text)
+    let root: YAMLNode?
+    do { root = try onlyRoot(of: text) } catch { throw failure(error, in: text, whiteSpace) }
+    if let failure = whiteSpace.falseSpace() { throw failure }
+    return root
   }
 
   /// - Throws: `YAMLFailure`, or `DecodingError` if the document does not fit the type.
   package static func decode<Value: Decodable>(_ type: Value.Type, from text: String) throws -> Value {
-    try checkLimits(of: text)
+    _ = try parse(text)
     do {
       return try YAMLDecoder().decode(type, from: text)
     } catch DecodingError.dataCorrupted(let context) {
@@ -32,12 +32,38 @@ package enum YAML {
     }
   }
 
-  private static func checkLimits(of text: String) throws(YAMLFailure) {
+  private static func onlyRoot(of text: String) throws -> YAMLNode? {
+    // Without resolver rules every scalar keeps its text: no number, date or boolean is guessed.
+    let parser = try Yams.Parser(yaml: text, resolver: .basic)
+    let root = try parser.nextRoot()
+    while let next = try parser.nextRoot() {
+      guard next.scalar?.string != "" else { continue }
+      let problem = "another document starts here, and only one is allowed"
+      throw YAMLFailure(
+        kind: .syntax(problem: problem, context: nil),
+        position: YAMLNode(next, parser: parser).position ?? .start, description: problem)
+    }
+    return root.map { YAMLNode($0, parser: parser) }
+  }
+
+  private static func failure(_ error: any Error, in text: String, _ whiteSpace: WhiteSpaceCheck)
+    -> YAMLFailure
+  {
+    if let failure = error as? YAMLFailure { return failure }
+    let failure = YAMLFailure(error, in: text)
+    guard case .syntax = failure.kind else { return whiteSpace.falseSpace() ?? failure }
+    return whiteSpace.falseSpace(upToLine: failure.position.line) ?? whiteSpace.tab(causing: failure.position)
+      ?? whiteSpace.fence(at: failure.position) ?? failure
+  }
+
+  private static func check(_ text: String) throws(YAMLFailure) -> WhiteSpaceCheck {
     guard text.utf8.count <= maximumBytes else {
       throw YAMLFailure(
         kind: .tooLarge, position: .start,
         description: "the file has \(text.utf8.count) bytes; at most \(maximumBytes) are allowed")
     }
-    if let failure = AliasScan.complaint(about: text) { throw failure }
+    let scan = EventScan(text)
+    if let failure = scan.failure { throw failure }
+    return WhiteSpaceCheck(text, skipping: scan.contentLines)
   }
 }

@@ -35,6 +35,12 @@ package struct YAMLNode {
 
   package var hasAnchor: Bool { node.anchor != nil }
 
+  /// The tag that is written before a value, such as `!reset`; nil if there is none. Not meaningful for keys.
+  package var tag: String? {
+    let name = node.scalar?.tag.rawValue ?? node.mapping?.tag.rawValue ?? node.sequence?.tag.rawValue
+    return name == "" ? nil : name
+  }
+
   /// The text of a scalar.
   package var text: String? { node.scalar?.string }
 

@@ -22,11 +22,12 @@ final class Complaints {
   /// What the parser says, on one line and at its place.
   func add(invalid failure: YAMLFailure) {
     switch failure.kind {
-    case .syntax(let problem, _): add(failure.position, "no valid YAML: \(problem)")
+    case .syntax(let problem, _), .badCharacter(let problem):
+      add(failure.position, "no valid YAML: \(problem)")
     case .duplicateKeys(let keys):
       for key in keys { add(failure.position, "the key \(key) is given twice") }
     case .tooLarge, .aliasAsKey, .tooManyAliases: add(failure.position, failure.description)
-    case .badCharacter, .other: add(nil, "no valid YAML: \(failure)")
+    case .other: add(nil, "no valid YAML: \(failure)")
     }
   }
 

@@ -205,7 +205,8 @@ extension DaemonConfiguration {
   private static func labels(_ root: Section) -> [Setting] {
     let labels = root.texts("labels").map { text in
       let parts = text.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
-      return Setting(String(parts[0]), parts.count > 1 ? String(parts[1]) : "")
+        .map { String($0.drop(while: \.isWhitespace).reversed().drop(while: \.isWhitespace).reversed()) }
+      return Setting(parts[0], parts.count > 1 ? parts[1] : "")
     }.sorted()
     for (one, other) in zip(labels, labels.dropFirst()) where one.name == other.name {
       root.complain("labels", "labels: \(one.name) stands twice")

@@ -112,7 +112,10 @@ struct NetworkPlanner {
       guard let task = state.tasks[id], !task.isDone else { return [] }
       var names = [task.containerName]
       if let template = template(of: id), template.hostname != nil, let host = state.nodes[task.node],
-        let hostname = template.filled(for: task, on: host.description).hostname
+        let hostname = template.filled(
+          for: task, on: host.description,
+          serviceLabels: state.services[task.service, \.specification.labels] ?? []
+        ).hostname
       {
         names.append(hostname)
       }

@@ -26,7 +26,7 @@ extension Intent {
       return self
     }
     for index in stack.services.indices { stack.services[index].endpoint = nil }
-    return .deploy(stack)
+    return .deploy(stack.withoutFormerlyIgnoredKeys)
   }
 }
 

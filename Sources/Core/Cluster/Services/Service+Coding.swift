@@ -122,6 +122,7 @@ extension Constraint.Attribute: WireCodable {
     case .operatingSystem: writer.bare(5)
     case .architecture: writer.bare(6)
     case .label(let name): writer.present(7, name)
+    case .address: writer.bare(46)
     }
   }
 
@@ -134,6 +135,7 @@ extension Constraint.Attribute: WireCodable {
     case 5: self = try reader.bare(.operatingSystem)
     case 6: self = try reader.bare(.architecture)
     case 7: self = .label(try reader.string())
+    case 46: self = try reader.bare(.address)
     case let other: throw reader.unknownKind(other)
     }
     try reader.end()

@@ -7,6 +7,9 @@ extension State {
   /// revision and a rollout; one that is no longer in the file goes with its tasks; a database that is no
   /// longer in the file stays, for its data's sake.
   mutating func deploy(_ stack: Stack, at index: Index) -> Outcome {
+    guard let stack = assigningPorts(in: stack) else {
+      return .refused(reason: "too few ports from 30000 to 32767 are free; name the published ports")
+    }
     if let reason = refusal(of: stack) { return .refused(reason: reason) }
     let before = (services, databases, stacks, purgers)
     if !stacks.contains(stack.name) {
@@ -38,7 +41,11 @@ extension State {
         return "service \(service.name): replicas must be from 0 to \(Service.maximumReplicas), not \(count)"
       }
       if let reason = service.impossibleNumber { return reason }
-      if let unknown = service.template.unknownPlaceholders().first {
+      let unknown =
+        featureLevel >= .fullStackFormat
+        ? service.template.unknownPlaceholders(serviceLabels: service.labels)
+        : service.template.placeholdersBeyondBasicSet()
+      if let unknown = unknown.first {
         return "service \(service.name): nothing can be put in the place of \(unknown)"
       }
       if let reason = portConflict(of: service, in: stack) { return reason }

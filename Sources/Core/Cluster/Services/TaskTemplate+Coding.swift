@@ -31,6 +31,7 @@ extension TaskTemplate: WireCodable {
     writer.optional(26, sharedMemoryBytes)
     writer.repeated(27, securityOptions)
     writer.repeated(30, secrets ?? [])
+    writer.field(46, options)
   }
 
   public init(from reader: inout WireReader) throws(WireError) {
@@ -66,6 +67,7 @@ extension TaskTemplate: WireCodable {
       case 26: sharedMemoryBytes = try reader.int64()
       case 27: securityOptions.append(try reader.string())
       case 30: secrets = (secrets ?? []) + [try reader.record(SecretMount.self)]
+      case 46: options = try reader.record()
       default: throw reader.unknown(field)
       }
     }
@@ -81,6 +83,7 @@ extension Mount: WireCodable {
     writer.field(2, source)
     writer.field(3, target)
     writer.field(4, isReadOnly)
+    writer.field(46, options)
   }
 
   public init(from reader: inout WireReader) throws(WireError) {
@@ -88,17 +91,20 @@ extension Mount: WireCodable {
     var source = ""
     var target = ""
     var isReadOnly = false
+    var options: MountOptions?
     while let field = try reader.next() {
       switch field {
       case 1: kind = try reader.record()
       case 2: source = try reader.string()
       case 3: target = try reader.string()
       case 4: isReadOnly = try reader.bool()
+      case 46: options = try reader.record()
       default: throw reader.unknown(field)
       }
     }
     self.init(
       kind: try kind.required("a mount's kind"), source: source, target: target, isReadOnly: isReadOnly)
+    self.options = options
   }
 }
 

@@ -57,7 +57,9 @@ extension ServiceReconciler {
       }
       guard task.node == node, task.service == name,
         let ports = state.services[name, { $0.ports(of: task.revision) }],
-        let port = ports.first(where: { $0.published == published.published })
+        let port = ports.first(where: {
+          $0.published == published.published && $0.transport == published.transport
+        })
       else { return nil }
       return container.server(for: port)
     }

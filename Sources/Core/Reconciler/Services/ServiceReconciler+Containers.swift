@@ -40,8 +40,9 @@ extension ServiceReconciler {
       }) {
         continue
       }
+      let labels = state.services[task.service, \.specification.labels] ?? []
       var launch = TaskLaunch(
-        task: task, template: template.filled(for: task, on: description),
+        task: task, template: template.filled(for: task, on: description, serviceLabels: labels),
         networks: template.networks(inStack: task.service.stack), cluster: cluster,
         network: state.interface(of: task.id))
       launch.secrets = state.secretFiles(of: template)

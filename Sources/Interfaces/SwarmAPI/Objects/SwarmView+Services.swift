@@ -109,7 +109,7 @@ extension Service.Mode {
 extension Port {
   var swarmDocument: JSON {
     [
-      "Protocol": transport == .tcp ? "tcp" : "udp", "TargetPort": target, "PublishedPort": published,
+      "Protocol": "\(transport)", "TargetPort": target, "PublishedPort": published,
       "PublishMode": mode == .host ? "host" : "ingress",
     ]
   }

@@ -14,6 +14,8 @@ struct Deploy: ClusterCommand {
       Examples:
         tercet deploy shop/stack.yml
         tercet deploy stack.yml --stack shop --timeout 5m
+        tercet deploy -c base.yml -c prod.yml --env-file prod.env shop
+        ./render-stack | tercet deploy -c - shop
         tercet deploy stack.yml --detach
         tercet deploy stack.yml --prune
       """)
@@ -27,6 +29,7 @@ struct Deploy: ClusterCommand {
 
   func run(with client: OperatorClient) async throws {
     let stack = try file.read()
+    try await checkFormat(stack, client)
     if !prune { try await checkWhole(stack, client) }
     try await checkNetwork(stack, client)
     let submitted = try await StackSecrets(of: stack, client).upload(client)
@@ -37,6 +40,31 @@ struct Deploy: ClusterCommand {
       DeployGoal(
         services: ServicesGoal(index: reply.index, names: stack.services.map { "\(stack.name)/\($0.name)" }),
         databases: stack.databases.map(\.name))
+    }
+    await tellAssignedPorts(stack, client)
+  }
+
+  /// An older manager would drop the keys that it does not know. It has no forecast either.
+  private func checkFormat(_ stack: Stack, _ client: OperatorClient) async throws {
+    guard stack.withoutFormerlyIgnoredKeys.needsFullFormat,
+      try await client.forecast(for: Stack(name: stack.name)) == nil
+    else { return }
+    throw CommandFailure(
+      .error,
+      "nothing was changed: the stack uses keys that this manager's version lacks; upgrade the managers")
+  }
+
+  /// The deployment has succeeded, so a failure to ask is no error.
+  private func tellAssignedPorts(_ stack: Stack, _ client: OperatorClient) async {
+    guard stack.services.contains(where: { $0.template.ports.contains { $0.published == 0 } }),
+      let deployed = try? await client.stack(named: stack.name)
+    else { return }
+    for (wanted, service) in zip(stack.services, stack.keepingAssignedPorts(of: deployed.services).services) {
+      for (asked, port) in zip(wanted.template.ports, service.template.ports) where asked != port {
+        StandardError.line(
+          "\(stack.name)/\(service.name): port \(port.target)/\(port.transport) is published as \(port.published)"
+        )
+      }
     }
   }
 

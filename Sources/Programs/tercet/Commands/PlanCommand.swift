@@ -2,7 +2,6 @@ import APIClient
 import APIDocuments
 import ArgumentParser
 import Cluster
-import Foundation
 
 struct PlanCommand: ClusterCommand {
   static let configuration = CommandConfiguration(
@@ -16,6 +15,7 @@ struct PlanCommand: ClusterCommand {
       Examples:
         tercet plan shop/stack.yml
         tercet plan shop/stack.yml --verbose
+        tercet plan -c base.yml -c prod.yml --env-file prod.env shop
       """)
 
   @OptionGroup var file: StackArgument
@@ -25,11 +25,12 @@ struct PlanCommand: ClusterCommand {
   @OptionGroup var cluster: ClusterOptions
 
   func run(with client: OperatorClient) async throws {
-    let wanted = try file.read()
+    let variables = try file.variables()
+    let wanted = try file.read(variables: variables)
     let deployed = try await client.stack(named: wanted.name)
     let secrets = try await StackSecrets(of: wanted, deployed: deployed, client)
     for obstacle in secrets.obstacles { StandardError.line("warning: \(obstacle)") }
-    var plan = Plan(from: deployed, to: secrets.resolved, variables: ProcessInfo.processInfo.environment)
+    var plan = Plan(from: deployed, to: secrets.resolved, variables: variables)
     plan.changes += secrets.changes
     plan.placement = try await client.forecast(for: secrets.stripped)
     if plan.placement == nil { StandardError.line("warning: upgrade the managers to have placement checked") }

@@ -52,6 +52,9 @@ extension Attribute {
         // Quotes as in JSON.
         let rest = lower[range.upperBound...].drop { $0.isLetter || "_-\"'\\".contains($0) }
         let next = rest.first { $0 != " " }
+        // `keycloak:8080` and `passenger=1` only begin like a secret's name.
+        let name = lower[range.lowerBound..<rest.startIndex]
+        guard Setting.soundsSecret(String(name)) else { return false }
         return next == "=" || next == ":" || rest.first == " " && lower.isOption(at: range.lowerBound)
       }
     }

@@ -40,6 +40,7 @@ struct Plan: Encodable, Equatable {
 
   /// - Parameter variables: those of the place where the file was read; their secrets are not shown.
   init(from deployed: Stack?, to wanted: Stack, variables: [String: String] = [:]) {
+    let wanted = wanted.keepingAssignedPorts(of: deployed?.services ?? [])
     stack = wanted.name
     let secrets = SecretValues(of: [deployed, wanted].compactMap(\.self), variables: variables)
     changes =

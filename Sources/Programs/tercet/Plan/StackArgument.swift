@@ -3,68 +3,112 @@ import Cluster
 import Foundation
 import StackFile
 
-/// A stack file on the command line.
+/// A stack on the command line: `FILE`, or Docker's `-c FILE -c FILE NAME`.
 struct StackArgument: ParsableArguments {
-  @Argument(help: "The stack file.", completion: .file(extensions: ["yml", "yaml"]))
-  var file: String
+  @Argument(
+    help: ArgumentHelp(
+      "The stack file, or - for standard input. With -c: the stack's name.", valueName: "file-or-name"),
+    completion: .file(extensions: ["yml", "yaml"]))
+  var fileOrName: String?
 
-  @Option(help: "The stack's name; otherwise the file's `name:`, otherwise its folder's.")
+  @Option(
+    name: [.customShort("c"), .customLong("compose-file")],
+    help: ArgumentHelp(
+      "A stack file, or - for standard input. Repeat it to merge files; later ones override.",
+      valueName: "file"),
+    completion: .file(extensions: ["yml", "yaml"]))
+  var files: [String] = []
+
+  @Option(
+    name: .customLong("env-file"),
+    help: ArgumentHelp(
+      "A file of NAME=value lines for the stack files' variables. May be repeated; the environment wins.",
+      valueName: "file"), completion: .file())
+  var variableFiles: [String] = []
+
+  @Option(help: "The stack's name; otherwise the file's `name:`, otherwise its directory's.")
   var stack: String?
 
-  /// What is larger is no stack file.
-  private static let maximumBytes = 4 << 20
-
-  /// - Throws: `CommandFailure` with the reason and the remedy.
-  private static func contents(of url: URL, named file: String) throws -> Data {
-    let remedy = "name a stack file, such as docker-stack.yml"
-    var isFolder: ObjCBool = false
-    guard FileManager.default.fileExists(atPath: url.path, isDirectory: &isFolder) else {
-      throw CommandFailure(.error, "\(file) does not exist; \(remedy)")
+  /// Docker also takes `-c base.yml,prod.yml`.
+  private var paths: [String] {
+    guard !files.isEmpty else { return fileOrName.map { [$0] } ?? [] }
+    return files.flatMap { file in
+      !file.contains(",") || FileManager.default.fileExists(atPath: file)
+        ? [file] : file.split(separator: ",").map(String.init)
     }
-    guard !isFolder.boolValue else { throw CommandFailure(.error, "\(file) is a folder; \(remedy)") }
-    // Not the whole-file way, which takes no pipes.
-    guard let handle = FileHandle(forReadingAtPath: url.path),
-      let data = try? handle.read(upToCount: maximumBytes + 1) ?? Data()
-    else {
-      throw CommandFailure(.error, "\(file) cannot be read; see who may read it, or \(remedy)")
-    }
-    guard data.count <= maximumBytes else {
-      throw CommandFailure(.error, "\(file) is larger than \(maximumBytes >> 20) MiB; \(remedy)")
-    }
-    guard !data.isEmpty else { throw CommandFailure(.error, "\(file) is empty; \(remedy)") }
-    return data
   }
 
-  /// Where the file lies; nil for a pipe, whose path says nothing of the stack.
-  private static func folder(of url: URL) -> URL? {
-    let attributes = try? FileManager.default.attributesOfItem(atPath: url.resolvingSymlinksInPath().path)
-    let isFile = attributes?[.type] as? FileAttributeType == .typeRegular
-    // /dev/stdin may be a file as well.
-    return isFile && !url.path.hasPrefix("/dev/") ? url.deletingLastPathComponent() : nil
+  func validate() throws {
+    guard !paths.isEmpty else { throw ValidationError("Name a stack file, as an argument or with -c.") }
+    guard (paths + variableFiles).count(where: { $0 == "-" }) <= 1 else {
+      throw ValidationError("Standard input (-) can be read only once.")
+    }
+    guard !files.isEmpty, let name = fileOrName else { return }
+    if name.hasSuffix(".yml") || name.hasSuffix(".yaml") {
+      throw ValidationError("With -c, the argument is the stack's name. Write -c before \(name) too.")
+    }
+    if let stack, stack != name { throw ValidationError("The stack has two names: \(name) and \(stack).") }
   }
 
-  /// Reads the file; warnings go to standard error.
+  /// The variables of `--env-file`, overridden by the environment. Warnings go to standard error.
   ///
   /// - Throws: `CommandFailure` with every complaint.
-  func read() throws -> Stack {
-    let url = URL(fileURLWithPath: file).standardizedFileURL
-    let data = try Self.contents(of: url, named: file)
-    let folder = Self.folder(of: url)
+  func variables() throws -> [String: String] {
     let environment = ProcessInfo.processInfo.environment
-    let surroundings = StackFile.Surroundings(
-      variables: { environment[$0] },
-      readFile: { path in
-        FileManager.default.contents(atPath: URL(fileURLWithPath: path, relativeTo: folder).path).map {
-          Array($0)
-        }
-      }, folder: folder?.path)
+    var variables: [String: String] = [:]
+    for file in variableFiles.map(InputFile.init) {
+      let bytes = try file.contents(remedy: "give --env-file a file of NAME=value lines")
+      do throws(StackFileError) {
+        let warnings = try VariableFile.read(
+          bytes, fileName: file.name, environment: environment, into: &variables)
+        for warning in warnings { StandardError.line(warning.description) }
+      } catch {
+        throw CommandFailure(.error, "the variables cannot be read\n\(error)")
+      }
+    }
+    return variables.merging(environment) { _, own in own }
+  }
+
+  /// Reads and merges the files; warnings go to standard error.
+  ///
+  /// - Parameter variables: the result of `variables()`, if the caller needs it too: a pipe can be read only once.
+  /// - Throws: `CommandFailure` with every complaint.
+  func read(variables: [String: String]? = nil) throws -> Stack {
+    let variables = try variables ?? self.variables()
+    let inputs = paths.map(InputFile.init)
+    let sources = try inputs.map { try source($0, first: inputs[0], variables) }
     do throws(StackFileError) {
       let (stack, warnings) = try StackFile.parse(
-        bytes: Array(data), fileName: file, stackName: stack, surroundings: surroundings)
+        sources, stackName: stack ?? (files.isEmpty ? nil : fileOrName))
       for warning in warnings { StandardError.line(warning.description) }
       return stack
     } catch {
       throw CommandFailure(.error, "the stack file cannot be deployed\n\(error)")
     }
+  }
+
+  /// As in Docker, relative paths start from the first file's directory. A file that is not there is looked for beside
+  /// the stack file that names it.
+  private func source(_ file: InputFile, first: InputFile, _ variables: [String: String]) throws
+    -> StackFile.Source
+  {
+    let remedy = "name a stack file, such as docker-stack.yml"
+    let bytes = try file.contents(remedy: remedy)
+    guard !bytes.isEmpty else { throw CommandFailure(.error, "\(file.name) is empty; \(remedy)") }
+    let directories = [first.directory, file.directory]
+    let surroundings = StackFile.Surroundings(
+      variables: { variables[$0] },
+      readFile: { path in
+        let found = directories.map { URL(fileURLWithPath: path, relativeTo: $0).standardizedFileURL.path }
+          .filter(FileManager.default.fileExists(atPath:))
+        if Set(found).count > 1 {
+          StandardError.line(
+            "\(file.name): warning: `\(path)` is read from \(found[0]), as by Docker, not \(found[1])")
+        }
+        return found.first.flatMap { InputFile.start(of: $0) }
+      }, folder: first.directory?.path)
+    var source = StackFile.Source(bytes: bytes, fileName: file.name, surroundings: surroundings)
+    source.isInOwnDirectory = !file.isStandardInput
+    return source
   }
 }

@@ -5,7 +5,7 @@ extension TaskTemplate {
   /// All but the image.
   var attributes: [Attribute] {
     processAttributes + Attribute.settings("environment", environment) + Attribute.settings("labels", labels)
-      + placeAttributes + healthAttributes + limitAttributes + safetyAttributes
+      + placeAttributes + healthAttributes + limitAttributes + safetyAttributes + (options?.attributes ?? [])
   }
 
   private var processAttributes: [Attribute] {
@@ -21,7 +21,7 @@ extension TaskTemplate {
   private var placeAttributes: [Attribute] {
     mounts.map { Attribute("volumes.\($0.target)", $0.text, isSecret: Attribute.carriesSecret($0.text)) }
       + (secrets ?? []).map(\.attribute) + Attribute.list("networks", networks)
-      + ports.map { Attribute("ports.\($0.published)/\($0.transport)", "to \($0.target), \($0.words)") }
+      + ports.map { Attribute("ports.\($0.key)/\($0.transport)", "to \($0.target), \($0.words)") }
       + Attribute.list("tmpfs", temporaryFilesystems) + Attribute.list("extra_hosts", extraHosts)
       + Attribute.list("dns", nameServers)
   }
@@ -74,10 +74,31 @@ extension Mount {
       case .volume(let options): "volume \(source)" + options.map { ", \($0.name)=\($0.value)" }.joined()
       case .temporary: "tmpfs"
       }
-    return what + (isReadOnly ? ", read-only" : "")
+    return what + (options?.words.map { ", \($0)" }.joined() ?? "") + (isReadOnly ? ", read-only" : "")
+  }
+}
+
+extension MountOptions {
+  fileprivate var words: [String] {
+    [
+      driver.map { "driver \($0)" }, skipsCopy ? "nocopy" : nil, propagation,
+      sizeBytes > 0 ? "size \(sizeBytes)" : nil,
+      permissions > 0 ? "mode \(String(permissions, radix: 8))" : nil,
+    ].compactMap(\.self) + labels.map { "label \($0.name)=\($0.value)" }
+  }
+}
+
+extension ContainerOptions {
+  fileprivate var attributes: [Attribute] {
+    Attribute.list("dns_search", searchDomains) + Attribute.list("dns_opt", resolverOptions)
+      + Attribute.list("group_add", addedGroups) + Attribute.optional("tty", hasTerminal ? "true" : nil)
+      + Attribute.optional("stdin_open", keepsInputOpen ? "true" : nil)
+      + Attribute.optional("oom_score_adj", outOfMemoryScore == 0 ? nil : "\(outOfMemoryScore)")
   }
 }
 
 extension Port {
+  fileprivate var key: String { published == 0 ? "assigned:\(target)" : "\(published)" }
+
   fileprivate var words: String { mode == .balanced ? "balanced" : "on the task's own node" }
 }

@@ -1,0 +1,188 @@
+/// Placeholders in Docker's manner (`docker service create --help`, "Create services using templates"): each
+/// stands for something that is known only when a task is placed, as in `{{.Node.Hostname}}`. Spaces inside the
+/// braces are allowed. Docker's `.Node.ID` and `.Service.ID` are random; here names are identities, so they
+/// are the node's and the service's name. `.Node.Address` and `.Node.Zone` are Tercet's own.
+enum Placeholder: String, CaseIterable, Sendable {
+  case nodeHostname = ".Node.Hostname"
+  case nodeID = ".Node.ID"
+  case nodeAddress = ".Node.Address"
+  case nodeZone = ".Node.Zone"
+  case nodeOperatingSystem = ".Node.Platform.OS"
+  case nodeArchitecture = ".Node.Platform.Architecture"
+  case serviceName = ".Service.Name"
+  case serviceID = ".Service.ID"
+  case taskSlot = ".Task.Slot"
+  case taskName = ".Task.Name"
+  case taskID = ".Task.ID"
+
+  /// Whether programs below `FeatureLevel.fullStackFormat` know it.
+  fileprivate var isBasic: Bool { self != .nodeOperatingSystem && self != .nodeArchitecture }
+
+  /// Whether the text is filled in differently for every task.
+  static func differsByTask(_ text: String) -> Bool { TextTemplate(text).prints([.taskID, .taskName]) }
+
+  /// Whether the text is filled in differently for every service.
+  static func differsByService(_ text: String) -> Bool {
+    TextTemplate(text).prints([.serviceID, .serviceName])
+  }
+
+  func value(for task: Task, on node: NodeDescription) -> String {
+    switch self {
+    case .nodeHostname, .nodeID: node.name
+    case .nodeAddress: node.address
+    case .nodeZone: node.zone
+    case .nodeOperatingSystem: node.operatingSystem
+    case .nodeArchitecture: node.architecture
+    case .serviceName, .serviceID: "\(task.service.stack)_\(task.service.service)"
+    case .taskSlot: String(task.slot)
+    case .taskName: task.containerName
+    case .taskID: task.id.description
+    }
+  }
+}
+
+/// The values that a template can refer to.
+struct TemplateContext {
+  let task: Task
+  let node: NodeDescription
+  /// `.Service.Labels`: `deploy.labels`, and the two that `docker stack deploy` adds.
+  let labels: [Setting]
+
+  init(task: Task, node: NodeDescription, image: String, serviceLabels: [Setting]) {
+    self.task = task
+    self.node = node
+    labels =
+      [Setting("com.docker.stack.image", image), Setting("com.docker.stack.namespace", task.service.stack)]
+      + serviceLabels
+  }
+
+  /// An imaginary task, for checking templates before any task is placed.
+  static func sample(image: String, serviceLabels: [Setting]) -> TemplateContext {
+    let name = String(repeating: "x", count: 63)
+    let task = Task(
+      id: TaskID(.max), service: ServiceName(stack: name, service: name), slot: 1, node: name, revision: 1,
+      attempt: 0)
+    return TemplateContext(
+      task: task, node: NodeDescription(name: name, zone: name, address: "255.255.255.255"), image: image,
+      serviceLabels: serviceLabels)
+  }
+}
+
+extension TaskTemplate {
+  /// The template with its placeholders replaced, in environment values, hostname, labels' values, and mounts: their
+  /// sources, targets, labels and driver options. An action that cannot be evaluated stays as it is.
+  ///
+  /// Docker does not expand labels, and they often hold templates for other programs. So only plain placeholders are
+  /// replaced there.
+  public func filled(for task: Task, on node: NodeDescription, serviceLabels: [Setting] = []) -> TaskTemplate
+  {
+    let context = TemplateContext(task: task, node: node, image: image, serviceLabels: serviceLabels)
+    var filled = self
+    filled.forEachTemplate { $0 = TextTemplate($0).render(context).text }
+    for index in labels.indices {
+      filled.labels[index].value = pieces(of: labels[index].value)
+        .map { $0.placeholder?.value(for: task, on: node) ?? String($0.text) }.joined()
+    }
+    return filled
+  }
+
+  /// The actions that cannot be evaluated, such as `{{.Node.Colour}}`: each once, in the order of the template's
+  /// fields. A deployment with one is a mistake.
+  public func unknownPlaceholders(serviceLabels: [Setting] = []) -> [String] {
+    let context = TemplateContext.sample(image: image, serviceLabels: serviceLabels)
+    return Self.unique(templates.flatMap { TextTemplate($0).render(context).failures })
+  }
+
+  /// Whether the text holds an action that cannot be evaluated.
+  public static func hasUnknownPlaceholder(_ text: String, serviceLabels: [Setting] = []) -> Bool {
+    !TextTemplate(text).render(.sample(image: "", serviceLabels: serviceLabels)).failures.isEmpty
+  }
+
+  /// The parts of a text that are the same for every task.
+  public static func withoutPlaceholders(_ text: String) -> String { TextTemplate(text).fixedText }
+
+  /// Everything in braces that programs below `FeatureLevel.fullStackFormat` refuse.
+  func placeholdersBeyondBasicSet() -> [String] {
+    let braced = (templates + labels.map(\.value)).flatMap(pieces).filter(\.isBraced)
+    return Self.unique(braced.filter { $0.placeholder?.isBasic != true }.map { String($0.text) })
+  }
+
+  /// All that are known, with their braces.
+  public static var placeholders: [String] {
+    Placeholder.allCases.map { "{{\($0.rawValue)}}" } + ["{{index .Service.Labels \"NAME\"}}"]
+  }
+
+  private static func unique(_ texts: [String]) -> [String] {
+    var known = Set<String>()
+    return texts.filter { known.insert($0).inserted }
+  }
+
+  private var templates: [String] {
+    var texts: [String] = []
+    var copy = self
+    copy.forEachTemplate { texts.append($0) }
+    return texts
+  }
+
+  /// All texts that Docker treats as templates.
+  private mutating func forEachTemplate(_ body: (inout String) -> Void) {
+    func visit(_ settings: inout [Setting]) {
+      for index in settings.indices { body(&settings[index].value) }
+    }
+    visit(&environment)
+    if var name = hostname {
+      body(&name)
+      hostname = name
+    }
+    for index in mounts.indices {
+      body(&mounts[index].source)
+      body(&mounts[index].target)
+      if case .volume(var options) = mounts[index].kind {
+        visit(&options)
+        mounts[index].kind = .volume(driverOptions: options)
+      }
+      if var labels = mounts[index].options?.labels {
+        visit(&labels)
+        mounts[index].options?.labels = labels
+      }
+    }
+  }
+}
+
+/// A stretch of a text: a placeholder with its braces, or what stands between two of them.
+private struct Piece {
+  var text: Substring
+  var isBraced = false
+
+  var placeholder: Placeholder? {
+    guard isBraced else { return nil }
+    var inner = text.dropFirst(2).dropLast(2)
+    while inner.first == " " { inner.removeFirst() }
+    while inner.last == " " { inner.removeLast() }
+    return Placeholder(rawValue: String(inner))
+  }
+}
+
+/// Cuts a text at its placeholders. Of braces inside braces the innermost count; braces that are never closed
+/// are text.
+private func pieces(of text: String) -> [Piece] {
+  let bytes = text.utf8
+  var pieces: [Piece] = []
+  var start = bytes.startIndex
+  var open: String.Index?
+  var index = start
+  while index < bytes.endIndex {
+    let next = bytes.index(after: index)
+    if bytes[index...].starts(with: "{{".utf8) { open = index }
+    if let brace = open, bytes[index...].starts(with: "}}".utf8) {
+      let end = bytes.index(after: next)
+      pieces.append(Piece(text: text[start..<brace]))
+      pieces.append(Piece(text: text[brace..<end], isBraced: true))
+      (start, open, index) = (end, nil, end)
+    } else {
+      index = next
+    }
+  }
+  pieces.append(Piece(text: text[start...]))
+  return pieces
+}

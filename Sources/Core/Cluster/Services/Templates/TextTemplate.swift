@@ -1,0 +1,94 @@
+/// A text with actions in the syntax of Go's `text/template`, which Docker uses: pipelines, comments, trim markers and
+/// `if`, `else if`, `else`, `end`. Variables, `range` and `with` are not supported.
+///
+/// Braces that are never closed are text, and of braces inside braces the innermost count.
+struct TextTemplate {
+  private enum Part {
+    case text(ArraySlice<UInt8>)
+    /// The tokens are nil if the action is malformed.
+    case action([TemplateToken]?, source: String)
+  }
+
+  /// An `if` whose `end` is still to come.
+  private struct Branch {
+    let source: String
+    var isActive: Bool
+    /// One of its arms has been chosen.
+    var isDecided: Bool
+  }
+
+  private var parts: [Part] = []
+
+  init(_ text: String) {
+    let bytes = Array(text.utf8)
+    var (start, index) = (0, 0)
+    while index < bytes.count {
+      guard bytes[index] == UInt8(ascii: "{"), let action = TemplateAction(bytes, at: index) else {
+        index += 1
+        continue
+      }
+      var before = bytes[start..<index]
+      while action.trimsBefore, before.last.map(TemplateAction.isSpace) == true { before.removeLast() }
+      let source = String(decoding: bytes[index..<action.end], as: UTF8.self)
+      parts += [.text(before), .action(action.tokens, source: source)]
+      index = action.end
+      while action.trimsAfter, index < bytes.count, TemplateAction.isSpace(bytes[index]) { index += 1 }
+      start = index
+    }
+    parts.append(.text(bytes[start...]))
+  }
+
+  /// The text outside of actions.
+  var fixedText: String {
+    parts.map { if case .text(let bytes) = $0 { String(decoding: bytes, as: UTF8.self) } else { "" } }
+      .joined()
+  }
+
+  /// Whether the result contains the whole value of one of the placeholders.
+  func prints(_ placeholders: [Placeholder]) -> Bool {
+    guard parts.count > 1 else { return false }
+    let sample = TemplateContext.sample(image: "", serviceLabels: [])
+    var task = sample.task
+    task.service = ServiceName(stack: "\u{1}", service: "\u{2}")
+    let text = render(TemplateContext(task: task, node: sample.node, image: "", serviceLabels: [])).text
+    return placeholders.contains { text.contains($0.value(for: task, on: sample.node)) }
+  }
+
+  /// - Returns: the result, in which an action that fails stays as it is written, and those actions. Arms that are not
+  ///   chosen are checked too, because another task may choose them.
+  func render(_ context: TemplateContext) -> (text: String, failures: [String]) {
+    var (text, failures) = ("", [String]())
+    var branches: [Branch] = []
+    var inactive = 0
+    func value(_ tokens: ArraySlice<TemplateToken>) -> TemplateValue? {
+      TemplateEvaluator.value(of: tokens, in: context)
+    }
+    for part in parts {
+      switch part {
+      case .text(let bytes): if inactive == 0 { text += String(decoding: bytes, as: UTF8.self) }
+      case .action(let tokens, let source):
+        let tokens = tokens ?? [.close]
+        if tokens.isEmpty { continue }
+        if tokens.first == .word("if"), let holds = value(tokens.dropFirst())?.isTrue {
+          branches.append(Branch(source: source, isActive: holds, isDecided: holds))
+          if !holds { inactive += 1 }
+        } else if tokens.first == .word("else"), let last = branches.last,
+          let holds = tokens.count == 1
+            ? true : tokens[1] == .word("if") ? value(tokens.dropFirst(2))?.isTrue : nil
+        {
+          let isActive = holds && !last.isDecided
+          inactive += (isActive ? 0 : 1) - (last.isActive ? 0 : 1)
+          branches[branches.count - 1].isActive = isActive
+          branches[branches.count - 1].isDecided = holds || last.isDecided
+        } else if tokens == [.word("end")], let last = branches.popLast() {
+          if !last.isActive { inactive -= 1 }
+        } else {
+          let result = value(tokens[...])?.text
+          if result == nil { failures.append(source) }
+          if inactive == 0 { text += result ?? source }
+        }
+      }
+    }
+    return (text, failures + branches.map(\.source))
+  }
+}

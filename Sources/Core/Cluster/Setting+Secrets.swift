@@ -1,0 +1,42 @@
+extension Setting {
+  /// Whether a name sounds like that of a secret: a guess on the safe side, for what is shown or logged.
+  ///
+  /// Short terms count only at the end of a word: `APIKEY` and `basicauth` are secrets, `keycloak` and `author` are not.
+  public static func soundsSecret(_ name: String) -> Bool {
+    let name = withoutTraefikObjectName(name)
+    let upper = name.uppercased()
+    // The working directory, not a password.
+    guard upper != "PWD", upper != "OLDPWD" else { return false }
+    return secretTerms.contains { upper.contains($0) }
+      || words(of: name).contains { word in secretEndings.contains { word.hasSuffix($0) } }
+  }
+
+  private static let secretTerms = [
+    "PASSW", "PASSPHRASE", "PASSCODE", "PASSHASH", "PWD", "_PW", "SECRET", "TOKEN", "CREDENTIAL", "PRIVATE",
+    "DSN", "APIKEY", "ACCESSKEY", "KEYBASE", "KEYDATA", "KEYPAIR", "KEYRING", "KEYSTORE", "KEYTAB",
+    "AUTHORIZATION", "AUTHENTICAT", "AUTHCODE", "AUTHSTRING", "AUTHHEADER",
+  ]
+
+  private static let secretEndings = ["PASS", "KEY", "KEYS", "AUTH"]
+
+  /// In upper case. Words end at anything but a letter, and where camel case starts a new one.
+  private static func words(of name: String) -> [String] {
+    var words = [""]
+    var previous: Character?
+    for character in name {
+      if !character.isLetter || (character.isUppercase && previous?.isLowercase == true) { words.append("") }
+      if character.isLetter { words[words.count - 1] += character.uppercased() }
+      previous = character
+    }
+    return words
+  }
+
+  /// The fourth part of `traefik.http.routers.auth.rule` is a name that the user chose; it says nothing about the value.
+  private static func withoutTraefikObjectName(_ name: String) -> String {
+    var parts = name.split(separator: ".")
+    guard parts.count > 4, parts[0] == "traefik", ["routers", "services", "middlewares"].contains(parts[2])
+    else { return name }
+    parts.remove(at: 3)
+    return parts.joined(separator: ".")
+  }
+}

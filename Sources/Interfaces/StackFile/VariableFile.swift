@@ -1,0 +1,107 @@
+/// A file of variables for `--env-file`, in the `.env` format of Docker Compose. No diagnostic shows a value.
+///
+///     NAME=value           # a comment needs a space before it
+///     export NAME="a ${OTHER}\n"
+///     NAME='taken as it is'
+public enum VariableFile {
+  static let maximumBytes = 1 << 20
+
+  /// - Parameters:
+  ///   - environment: the command's own variables, which win where a value refers to a variable.
+  ///   - variables: those of earlier files; this file's are added, and replace them.
+  /// - Returns: warnings.
+  public static func read(
+    _ bytes: [UInt8], fileName: String, environment: [String: String], into variables: inout [String: String]
+  ) throws(StackFileError) -> [Complaint] {
+    guard let text = TextFile.text(of: bytes) else {
+      throw StackFileError(complaints: [YAMLDocument.encodingComplaint(bytes, fileName: fileName)])
+    }
+    let reading = Reading(fileName: fileName, surroundings: StackFile.Surroundings())
+    var lines = TextFile.lines(of: text)[...]
+    var size = bytes.count
+    while size <= maximumBytes, !lines.isEmpty {
+      let number = lines.startIndex + 1
+      func complain(_ severity: Complaint.Severity, _ message: String, _ remedy: String?) {
+        reading.complain(severity, line: number, column: 1, path: "", message, remedy: remedy)
+      }
+      do throws(Interpolation.Failure) {
+        guard let (name, template) = try assignment(from: &lines) else { continue }
+        let lookUp: (String) -> String? = { [variables] in environment[$0] ?? variables[$0] }
+        let value = try Interpolation.expand(template, variables: lookUp) { _ in
+          // The name may be a part of a password.
+          complain(
+            .warning, "the value of `\(name)` refers to a variable that is not set",
+            "put it in single quotes if `$` is meant as text")
+        }
+        size += max(0, value.utf8.count - template.utf8.count)
+        variables[name] = value
+      } catch {
+        complain(.error, error.message, error.remedy)
+      }
+    }
+    if size > maximumBytes {
+      reading.complain(
+        .error, line: 1, column: 1, path: "", "the variables are larger than \(maximumBytes >> 20) MiB",
+        remedy: nil)
+    }
+    guard !reading.hasErrors else { throw StackFileError(complaints: reading.sortedComplaints) }
+    return reading.sortedComplaints
+  }
+
+  /// Takes one line, or several for a quoted value. In the value, a literal dollar sign is doubled.
+  private static func assignment(from lines: inout ArraySlice<Substring>) throws(Interpolation.Failure)
+    -> (name: String, template: String)?
+  {
+    var line = lines.removeFirst().drop(while: \.isWhitespace)
+    guard !line.isEmpty, line.first != "#" else { return nil }
+    if line.hasPrefix("export"), line.dropFirst(6).first?.isWhitespace == true {
+      line = line.dropFirst(6).drop(while: \.isWhitespace)
+    }
+    let name = line.prefix { $0.isASCII && ($0.isLetter || $0.isNumber || "_.-".contains($0)) }
+    let rest = line[name.endIndex...].drop(while: \.isWhitespace).unicodeScalars
+    // A name alone refers to the environment, which counts anyway.
+    if rest.isEmpty { return nil }
+    guard !name.isEmpty, rest.first == "=" || rest.first == ":" else {
+      throw Interpolation.Failure(message: "the line is not NAME=value", remedy: "start a comment with `#`")
+    }
+    let value = Substring(rest.dropFirst())
+    let start = value.drop(while: \.isWhitespace)
+    if let quote = start.first, quote == "\"" || quote == "'" {
+      return (String(name), try quoted(start.dropFirst(), by: quote, continuedIn: &lines))
+    }
+    let comment = zip(value, value.indices.dropFirst()).first { $0.isWhitespace && value[$1] == "#" }?.1
+    var bare = value[..<(comment ?? value.endIndex)].drop(while: \.isWhitespace)
+    while bare.last?.isWhitespace == true { bare.removeLast() }
+    return (String(name), String(bare))
+  }
+
+  private static func quoted(
+    _ start: Substring, by quote: Character, continuedIn lines: inout ArraySlice<Substring>
+  )
+    throws(Interpolation.Failure) -> String
+  {
+    let escapes: [Character: String] =
+      quote == "'" ? ["'": "'"] : ["\"": "\"", "\\": "\\", "$": "$$", "n": "\n", "r": "\r", "t": "\t"]
+    var (rest, value) = (start, "")
+    while rest.first != quote {
+      guard let character = rest.popFirst() else {
+        guard let next = lines.popFirst() else {
+          throw Interpolation.Failure(message: "a quote is not closed", remedy: nil)
+        }
+        rest = next
+        value += "\n"
+        continue
+      }
+      if character == "\\", let escaped = rest.first.flatMap({ escapes[$0] }) {
+        rest.removeFirst()
+        value += escaped
+      } else {
+        value += character == "$" && quote == "'" ? "$$" : String(character)
+      }
+    }
+    guard rest.dropFirst().first(where: { !$0.isWhitespace }) ?? "#" == "#" else {
+      throw Interpolation.Failure(message: "text follows the closing quote", remedy: "quote the whole value")
+    }
+    return value
+  }
+}

@@ -1,0 +1,52 @@
+import Foundation
+
+/// A file that the command line names; `-` is standard input.
+struct InputFile {
+  /// What is larger is no stack file.
+  private static let maximumBytes = 4 << 20
+
+  let path: String
+
+  var isStandardInput: Bool { path == "-" }
+
+  /// For messages.
+  var name: String { isStandardInput ? "<stdin>" : path }
+
+  /// Where its relative paths start; nil for a pipe, whose path says nothing of the stack.
+  var directory: URL? {
+    guard !isStandardInput else {
+      return URL(fileURLWithPath: FileManager.default.currentDirectoryPath, isDirectory: true)
+    }
+    let url = URL(fileURLWithPath: path).standardizedFileURL
+    let attributes = try? FileManager.default.attributesOfItem(atPath: url.resolvingSymlinksInPath().path)
+    let isFile = attributes?[.type] as? FileAttributeType == .typeRegular
+    // /dev/stdin may be a file as well.
+    return isFile && !url.path.hasPrefix("/dev/") ? url.deletingLastPathComponent() : nil
+  }
+
+  /// - Throws: `CommandFailure` with the reason and the remedy.
+  func contents(remedy: String) throws -> [UInt8] {
+    var isFolder: ObjCBool = false
+    guard isStandardInput || FileManager.default.fileExists(atPath: path, isDirectory: &isFolder) else {
+      throw CommandFailure(.error, "\(name) does not exist; \(remedy)")
+    }
+    guard !isFolder.boolValue else { throw CommandFailure(.error, "\(name) is a folder; \(remedy)") }
+    guard let bytes = isStandardInput ? Self.start(of: .standardInput) : Self.start(of: path) else {
+      throw CommandFailure(.error, "\(name) cannot be read; see who may read it, or \(remedy)")
+    }
+    guard bytes.count <= Self.maximumBytes else {
+      throw CommandFailure(.error, "\(name) is larger than \(Self.maximumBytes >> 20) MiB; \(remedy)")
+    }
+    return bytes
+  }
+
+  /// A file's bytes, up to one more than any caller accepts; nil if it cannot be read.
+  static func start(of path: String) -> [UInt8]? {
+    FileHandle(forReadingAtPath: path).flatMap { start(of: $0) }
+  }
+
+  /// Not the whole-file way, which takes no pipes.
+  private static func start(of handle: FileHandle) -> [UInt8]? {
+    try? Array(handle.read(upToCount: maximumBytes + 1) ?? Data())
+  }
+}

@@ -1,0 +1,67 @@
+import Cluster
+import FakeManager
+import Foundation
+import Testing
+
+@Suite("stack files on the command line")
+struct StackArgumentTests {
+  private static let files = [
+    "base.yml":
+      "services: {web: {image: 'web:${TAG}', user: $WHO, command: 'run $DB_PASSWORD', ports: [80]}}",
+    "prod/prod.yml": "services: {web: {env_file: [first.env, own.env], deploy: {replicas: 0}}}",
+    "first.env": "A=first", "prod/first.env": "A=second", "prod/own.env": "B=own",
+    "vars.env": "TAG='2'\nWHO=file\nDB_PASSWORD=hunter2",
+  ]
+
+  /// Runs a shell line in a directory with the files above.
+  private func withShell(
+    _ body: @escaping @Sendable (@Sendable (String) async throws -> CommandLineTool) async throws -> Void
+  ) async throws {
+    let manager = FakeManager()
+    manager.registerNodes()
+    try await Operator.withManager(manager) { ana async throws in
+      try FileManager.default.createDirectory(atPath: "\(ana.home)/prod", withIntermediateDirectories: true)
+      for (name, text) in Self.files {
+        try text.write(toFile: "\(ana.home)/\(name)", atomically: false, encoding: .utf8)
+      }
+      let environment = ["TERCET_HOME": ana.home, "TERCET": try CommandLineTool.path(), "WHO": "shell"]
+      try await body { line in
+        try await CommandLineTool.run(
+          ["-c", "cd $TERCET_HOME; \(line)"], environment: environment, executable: "/bin/sh")
+      }
+    }
+  }
+
+  @Test("files are merged, variables come from a file, and its secrets are hidden")
+  func merged() async throws {
+    try await withShell { shell in
+      for files in [
+        "-c base.yml -c prod/prod.yml", "-c - --compose-file prod/prod.yml", "-c base.yml,prod/prod.yml",
+      ] {
+        let tool = try await shell("$TERCET plan \(files) --env-file vars.env shop < base.yml")
+        let lines = tool.output.split(separator: "\n").map { $0.split(separator: " ").joined(separator: " ") }
+        #expect(tool.errors.contains("warning: `first.env` is read from"))
+        #expect(tool.code == 2, "\(tool.errors)")
+        for line in [
+          "Stack shop: 1 to add, 0 to change, 0 to remove", "image: web:2", "replicas: 0", "user: shell",
+          "command: (hidden)", "environment.A: first", "environment.B: own",
+        ] { #expect(lines.contains(line), "\(line)") }
+      }
+    }
+  }
+
+  @Test("a command line that cannot be meant is refused")
+  func mistakes() async throws {
+    try await withShell { shell in
+      for (arguments, message) in [
+        ("", "Name a stack file"), ("-c - -c - shop", "only once"),
+        ("-c base.yml prod.yml", "Write -c before"),
+        ("-c base.yml a --stack b", "two names"), ("- --env-file vars.env", "the stack has no name"),
+        ("base.yml --env-file gone.env", "gone.env does not exist"), ("-c - shop", "<stdin>:1:25: error"),
+      ] {
+        let tool = try await shell("$TERCET deploy \(arguments) < base.yml")
+        #expect([1, 64].contains(tool.code) && tool.errors.contains(message), "\(tool.errors)")
+      }
+    }
+  }
+}
