@@ -299,6 +299,17 @@ let package = Package(
   swiftLanguageModes: [.v6]
 )
 
+// Tests that wait for servers or read files gain nothing from the optimizer, which costs CI minutes. Those of the core
+// calculate, and keep it.
+let optimizedTests = [
+  "WireFormat", "Raft", "Cluster", "Control", "Manager", "Simulation", "StoreSimulation", "LogStore",
+]
+for target in package.targets where target.isTest && !optimizedTests.contains(String(target.name.dropLast(5)))
+{
+  target.swiftSettings =
+    (target.swiftSettings ?? []) + [.unsafeFlags(["-Onone"], .when(configuration: .release))]
+}
+
 // SwiftPM links all test targets into one program. TERCET_TESTS=ControlTests,ClusterTests leaves out everything that
 // these do not need: see `Tests/run --only`.
 if let only = Context.environment["TERCET_TESTS"], !only.isEmpty {
