@@ -24,6 +24,7 @@ struct CodedType: Sendable, CustomTestStringConvertible {
     CodedType(name: "Stack") { $0.stack() },
     CodedType(name: "Service") { $0.service() },
     CodedType(name: "Service.Mode") { $0.serviceMode() },
+    CodedType(name: "Job") { $0.job() },
     CodedType(name: "Placement") { $0.placement() },
     CodedType(name: "Constraint") { $0.constraint() },
     CodedType(name: "Constraint.Attribute") { $0.attribute() },

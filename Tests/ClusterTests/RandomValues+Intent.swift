@@ -9,7 +9,7 @@ extension RandomValues {
   }
 
   mutating func intent() -> Intent {
-    switch below(24) {
+    switch below(25) {
     case 0: .deploy(stack())
     case 1: .remove(stack: text())
     case 2: .scale(serviceName(), replicas: int())
@@ -34,6 +34,7 @@ extension RandomValues {
     case 19: .takeOver(database: text(), on: text())
     case 20: .release(serviceName(), from: text())
     case 21: .network(networkChange())
+    case 23: .job(serviceName(), jobChange())
     case 22: .databaseChange(text(), databaseChange())
     default: .cachePositions(list { CachePosition(cache: $0.text(), position: $0.uint()) })
     }

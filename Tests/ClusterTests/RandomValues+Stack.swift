@@ -16,6 +16,7 @@ extension RandomValues {
       name: text(), template: template(), mode: serviceMode(), placement: placement(),
       restart: restartPolicy(), update: updatePolicy(), rollback: updatePolicy(), labels: settings())
     service.endpoint = optional { $0.serviceEndpoint() }
+    service.job = optional { $0.job() }
     return service
   }
 

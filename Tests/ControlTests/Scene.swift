@@ -18,6 +18,8 @@ struct Scene {
   var images = SortedMap<String, [ImageReport]>()
   /// Nodes whose container engine does not answer. Looked up only.
   var engineless: Set<String> = []
+  /// What the wall clock showed at `Instant.origin`, in milliseconds.
+  var wallClockOrigin: Int64 = 1_800_000_000_000
   var leadingSince = Instant.origin
   var listeningSince = Instant.origin
   /// When the nodes that keep silent spoke last.
@@ -74,10 +76,11 @@ struct Scene {
       heard[node.name] = silent[node.name] ?? now
       if !unreported.contains(node.name) { reports[node.name] = report(of: node) }
     }
-    return controllers.decide(
-      Situation(
-        state: state, reports: reports, heard: heard, listeningSince: listeningSince,
-        leadingSince: leadingSince, now: now))
+    var situation = Situation(
+      state: state, reports: reports, heard: heard, listeningSince: listeningSince,
+      leadingSince: leadingSince, now: now)
+    situation.wallClockMilliseconds = wallClockOrigin + now.nanoseconds / 1_000_000
+    return controllers.decide(situation)
   }
 
   mutating func look(after duration: Duration) -> [Intent] {

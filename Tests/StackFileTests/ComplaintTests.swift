@@ -48,7 +48,7 @@ struct ComplaintTests {
       ("enviroment: {}", "unknown key; did you mean `environment`?"),
       ("deploy: {update_config: {paralelism: 1}}", "unknown key; did you mean `parallelism`?"),
       ("deploy: {update_config: {order: start-frist}}", "did you mean `start-first`?"),
-      ("deploy: {mode: replicated-job}", "jobs are not supported"),
+      ("deploy: {mode: job}", "is neither `replicated` nor `global`"),
       ("deploy: {mode: global, replicas: 2}", "a global service has one task a node"),
       ("deploy: {replicas: -1}", "`-1` is no whole number from 0 to 1000"),
       ("deploy: {placement: {constraints: [node.labels.a = b]}}", "is no constraint"),

@@ -52,6 +52,8 @@ public struct FeatureLevel: RawRepresentable, Hashable, Comparable, Codable, Sen
   public static let storesSecrets = FeatureLevel(rawValue: 7)
   /// Assigned ports, SCTP, mount and container options, `node.ip`, and template actions: `Stack.needsFullFormat`.
   public static let fullStackFormat = FeatureLevel(rawValue: 7)
+  /// Services may be jobs: `Service.job`, `Intent.job`.
+  public static let runsJobs = FeatureLevel(rawValue: 7)
   /// The highest that this program understands.
   public static let current = FeatureLevel(rawValue: 7)
 
@@ -70,6 +72,8 @@ extension Intent {
     case .takeOver: .takesOverIncomplete
     case .managerStep(.abandoned): .endsManagerChanges
     case .network: .clusterNetwork
+    case .job: .runsJobs
+    case .deploy(let stack) where stack.hasJobs: .runsJobs
     case .databaseChange: .operatesDatabases
     case .database(let step): step.reason != nil ? .operatesDatabases : .first
     case .secret: .storesSecrets

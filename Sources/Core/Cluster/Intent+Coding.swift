@@ -86,6 +86,7 @@ extension Intent: WireCodable {
     case .failed(let tasks): writer.record(20) { $0.packed(1, tasks.lazy.map(\.rawValue)) }
     case .network(let change): writer.field(22, change)
     case .secret(let change): writer.field(30, change)
+    case .job(let name, let change): writer.record(34) { Self.encode(job: name, change, into: &$0) }
     case .takeOver(let database, let node):
       writer.record(21) {
         $0.field(1, database)
@@ -129,6 +130,7 @@ extension Intent: WireCodable {
     case 21: self = try Self.takeOver(reader.nested())
     case 22: self = .network(try reader.record())
     case 30: self = .secret(try reader.record())
+    case 34: self = try Self.job(reading: reader.nested())
     case 23: self = try Self.release(reader.nested())
     case 24: self = try Self.databaseChange(reader.nested())
     case let other: throw reader.unknownKind(other)

@@ -33,6 +33,7 @@ extension Intent {
     case .managers(let change): change.summary
     case .network(let change): change.summary
     case .secret(let change): change.summary
+    case .job(let name, let change): "job \(name): \(change.summary)"
     case .managerStep(let step): step.summary
     case .recovery(let recovery): recovery.summary
     case .raise(let level): "all managers understand feature level \(level.rawValue)"
@@ -76,6 +77,7 @@ extension Stack {
 extension Service {
   fileprivate var summary: String {
     switch mode {
+    case _ where job != nil: "job \(name)"
     case .replicated(let count): "\(name) ×\(count)"
     case .global: "\(name) everywhere"
     }

@@ -18,6 +18,8 @@ public enum Intent: Hashable, Sendable {
   case managers(ManagerChange)
   case network(NetworkChange)
   case secret(SecretChange)
+  /// An operator's request, or a step of the leader.
+  case job(ServiceName, JobChange)
   /// Never proposed: it is written into the log of a stopped manager.
   case recovery(Recovery)
   // MARK: Decisions of the leader's controllers

@@ -35,6 +35,8 @@ public struct Service: Hashable, Codable, Sendable {
   public var labels: [Setting]
   /// Nil if everything in it has its default.
   public var endpoint: ServiceEndpoint?
+  /// Nil unless its tasks run to completion, on a schedule or once.
+  public var job: Job?
 
   public enum Mode: Hashable, Codable, Sendable {
     /// So many tasks, wherever they fit.

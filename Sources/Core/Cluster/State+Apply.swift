@@ -30,6 +30,7 @@ extension State {
       return Applied(index: answer.index, outcome: answer.outcome, isRepeated: true)
     }
     let outcome = perform(proposal, at: index)
+    recordJobs(after: proposal)
     recordVolumes(after: proposal.intent, at: index)
     if case .accepted = outcome { recordTransition(after: proposal, at: index) }
     if proposal.intent.movesTasks { setServiceCaches(at: index) }
@@ -65,6 +66,8 @@ extension State {
     case .cachePositions(let positions): acknowledge(positions)
     case .managers(let change): self.change(change, at: index)
     case .network(let change): self.change(change, at: index)
+    case .job(let name, let change):
+      self.change(job: name, change, proposedAt: proposal.wallClockMilliseconds, at: index)
     case .managerStep(let step): take(step)
     case .recovery(let recovery): recover(recovery)
     case .raise(let level): raise(to: level)
@@ -75,6 +78,7 @@ extension State {
   private mutating func record(_ proposal: Proposal, _ outcome: Outcome, at index: Index) {
     if case .cachePositions = proposal.intent { return }
     if case .network(.release) = proposal.intent { return }
+    if case .job(_, let change) = proposal.intent, !change.isRequest { return }
     history.append(
       HistoryRecord(
         index: index, wallClockMilliseconds: proposal.wallClockMilliseconds, origin: proposal.origin,
@@ -87,7 +91,7 @@ extension Intent {
   /// Whether tasks, or the labels of their services, may be others afterwards.
   fileprivate var movesTasks: Bool {
     switch self {
-    case .deploy, .remove, .assign, .done, .failed, .release: true
+    case .deploy, .remove, .assign, .done, .failed, .job, .release: true
     default: false
     }
   }

@@ -37,6 +37,7 @@ extension State: WireCodable {
     writer.field(17, network)
     writer.entries(18, purgers) { $0.present(1, $1) }
     writer.repeated(19, volumeRecords.values)
+    writer.entries(34, jobs) { $0.field(1, $1) }
     writer.entries(20, removedDatabases) { $0.present(1, $1) }
     writer.repeated(30, secrets.values)
   }
@@ -73,6 +74,7 @@ extension State: WireCodable {
       case 16: recoveries = try reader.uint()
       case 17: network = try reader.record()
       case 18: try reader.entry(into: &purgers) { key throws(WireError) in try key.string() }
+      case 34: try reader.entry(into: &jobs) { key throws(WireError) in try key.record() }
       case 19:
         let record = try reader.record(VolumeRecord.self)
         volumeRecords[record.service] = record

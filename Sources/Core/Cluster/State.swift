@@ -20,6 +20,8 @@ public struct State: Hashable, Sendable {
   public internal(set) var stacks: [String] = []
   public internal(set) var services = SortedMap<ServiceName, ServiceState>()
   public internal(set) var tasks = SortedMap<TaskID, Task>()
+  /// One for each service that is a job.
+  public internal(set) var jobs = SortedMap<ServiceName, JobState>()
   var volumeRecords = SortedMap<ServiceName, VolumeRecord>()
   public internal(set) var databases = SortedMap<String, Database>()
   public internal(set) var removedDatabases = SortedMap<String, RemovedDatabase>()
@@ -60,9 +62,10 @@ extension State {
     return service.specification.template.image
   }
 
-  /// How many tasks a service should have, on the nodes there are.
+  /// How many tasks a service should keep running, on the nodes there are. A job keeps none.
   public func wantedTasks(of service: ServiceState) -> Int {
     switch service.specification.mode {
+    case _ where service.specification.job != nil: 0
     case .replicated(let count): count
     case .global:
       nodes.values.count { $0.takesTasks && $0.satisfies(service.specification.placement.constraints) }

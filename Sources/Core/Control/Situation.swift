@@ -17,6 +17,8 @@ public struct Situation: Sendable {
   /// Since when this manager leads: before that not everyone spoke to it often.
   public var leadingSince: Instant
   public var now: Instant
+  /// The leader's wall clock at `now`, in milliseconds since 1970; 0 if it is unknown. Only schedules depend on it.
+  public var wallClockMilliseconds: Int64 = 0
   /// Nodes whose container engine has been away for so long that their tasks count as lost.
   var engineless: [String] = []
 

@@ -23,9 +23,12 @@ extension Manager {
     guard raft.isCurrent, !awaitsDecision, now >= leaderBackoff.decideAfter, let since = leading?.since,
       changes.needsLook || changes.hasNews || now >= leading?.controllers.nextLook ?? .never
     else { return }
-    let situation = Situation(
+    var situation = Situation(
       state: state, reports: reporting.reports, heard: contact.heard, listeningSince: contact.listeningSince,
       leadingSince: since, now: now)
+    if wallClockMilliseconds > 0 {
+      situation.wallClockMilliseconds = wallClockMilliseconds + Int64((now - wallClockReadAt).milliseconds)
+    }
     guard let intents = leading?.controllers.decide(situation), !intents.isEmpty else { return }
     let origin = "controller/\(configuration.node.name)"
     let commands = intents.map { propose($0, request: nil, origin: origin).encoded() }

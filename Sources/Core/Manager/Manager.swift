@@ -27,6 +27,7 @@ public struct Manager: Sendable {
   var reconciler: Reconciler
   var changes = Changes(needsLook: true)
   var wallClockMilliseconds: Int64 = 0
+  var wallClockReadAt = Instant.origin
   /// Why the manager has stopped for good; nil while it works.
   public private(set) var haltReason: String?
   private let anchor = Anchor()
@@ -70,7 +71,7 @@ public struct Manager: Sendable {
       return
     }
     if case .wallClock(let milliseconds) = input {
-      wallClockMilliseconds = milliseconds
+      (wallClockMilliseconds, wallClockReadAt) = (milliseconds, now)
       return
     }
     if let reason = managers.acquaintances.refusal {

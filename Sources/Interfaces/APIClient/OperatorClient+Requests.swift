@@ -69,6 +69,13 @@ extension OperatorClient {
     try await view(DatabaseHistory.self, at: "/v1/databases/\(Self.escaped(name))/history")
   }
 
+  /// A job's recent runs.
+  ///
+  /// - Throws: `ClientError.rejected` with `notFound` if there is no such job, or the manager is too old.
+  public func history(ofJob name: ServiceName) async throws(ClientError) -> JobHistory {
+    try await view(JobHistory.self, at: "/v1/jobs/\(name)/history")
+  }
+
   /// A document that a manager also gives without a quorum.
   private func view<Document: Decodable>(_ type: Document.Type, at path: String) async throws(ClientError)
     -> Document

@@ -35,6 +35,8 @@ public struct ClusterStatus: Hashable, Codable, Sendable {
   public var caches: [CacheStatus]
   /// Missing until the cluster network is enabled.
   public var network: NetworkStatus?
+  /// Sorted by name. Older managers omit it.
+  public var jobs: [JobStatus]?
   /// What is wrong, in sentences for people, the worst first; empty when all is well.
   public var problems: [String]
 

@@ -25,6 +25,8 @@ internal import Raft
 ///     {"replaceManager": {"id": 1, "by": {…as in addManager, with an id that nobody had…}}}
 ///     {"removeManager": {"id": 4}}
 ///     {"enableNetwork": {"range": "172.16.0.0/16", "port": 7445, "mtu": 1450}}
+///     {"runJob": {"service": "shop/pack"}}
+///     {"stopJob": {"service": "shop/pack"}}
 ///     {"joinNetwork": {}}
 ///     {"disableNetwork": {}}
 ///     {"createSecret": {"id": {"kind": "secret", "name": "token"}, "version": "1", "content": "BASE64"}}
@@ -51,6 +53,8 @@ public enum OperatorIntent: Hashable, Sendable {
   case addManager(ManagerMember)
   case replaceManager(id: UInt64, by: ManagerMember)
   case removeManager(id: UInt64)
+  case runJob(ServiceName)
+  case stopJob(ServiceName)
   case enableNetwork(NetworkSettings)
   case joinNetwork
   case disableNetwork
@@ -75,6 +79,8 @@ public enum OperatorIntent: Hashable, Sendable {
     case .drain(let node): .drain(node: node)
     case .activate(let node): .activate(node: node)
     case .forget(let node): .forget(node: node)
+    case .runJob(let job): .job(job, .run)
+    case .stopJob(let job): .job(job, .stop)
     case .enableNetwork(let settings): .network(.enable(settings))
     case .joinNetwork: .network(.join)
     case .disableNetwork: .network(.disable)
@@ -93,6 +99,7 @@ extension OperatorIntent: Codable {
   private enum Kind: String, CodingKey, CaseIterable {
     case deploy, remove, scale, promote, takeOver, purge, drain, activate, forget, release
     case addManager, replaceManager, removeManager
+    case runJob, stopJob
     case enableNetwork, joinNetwork, disableNetwork
     case createSecret, replaceSecret, stageSecret, removeSecret
     case restartDatabase, reinitDatabase, pauseDatabase, resumeDatabase, removeDatabase
@@ -108,6 +115,7 @@ extension OperatorIntent: Codable {
     var database: String
     var nodes: [String]?
   }
+  private struct NamedJob: Codable { var service: String }
   private struct Purging: Codable { var purges: [Purge] }
   private struct NodeChange: Codable { var node: String }
   private struct ManagerRemoval: Codable { var id: UInt64 }
@@ -156,6 +164,10 @@ extension OperatorIntent: Codable {
     case .drain: self = .drain(node: try container.decode(NodeChange.self, forKey: kind).node)
     case .activate: self = .activate(node: try container.decode(NodeChange.self, forKey: kind).node)
     case .forget: self = .forget(node: try container.decode(NodeChange.self, forKey: kind).node)
+    case .runJob, .stopJob:
+      let job = try Self.service(
+        container.decode(NamedJob.self, forKey: kind).service, of: kind, in: container)
+      self = kind == .runJob ? .runJob(job) : .stopJob(job)
     case .enableNetwork: self = .enableNetwork(try container.decode(NetworkSettings.self, forKey: kind))
     case .joinNetwork: self = .joinNetwork
     case .disableNetwork: self = .disableNetwork
@@ -215,6 +227,8 @@ extension OperatorIntent: Codable {
     case .drain(let node): try container.encode(NodeChange(node: node), forKey: .drain)
     case .activate(let node): try container.encode(NodeChange(node: node), forKey: .activate)
     case .forget(let node): try container.encode(NodeChange(node: node), forKey: .forget)
+    case .runJob(let job): try container.encode(NamedJob(service: job.description), forKey: .runJob)
+    case .stopJob(let job): try container.encode(NamedJob(service: job.description), forKey: .stopJob)
     case .enableNetwork(let settings): try container.encode(settings, forKey: .enableNetwork)
     case .joinNetwork: try container.encode([String: String](), forKey: .joinNetwork)
     case .disableNetwork: try container.encode([String: String](), forKey: .disableNetwork)

@@ -43,6 +43,8 @@ public struct ServiceStatus: Hashable, Codable, Sendable {
   public var tasks: [TaskStatus]
   /// Missing when the service may run on any node.
   public var pin: PinStatus?
+  /// Missing unless the service is a job; `wanted` and `serving` are 0 then.
+  public var job: JobStatus?
 
   package init(
     name: String, image: String, revision: UInt64, wanted: Int, serving: Int, converged: Bool,

@@ -25,6 +25,7 @@ struct OperatorRoutes {
     router.get("/v1/export", use: getExport)
     router.get("/v1/history", use: getHistory)
     router.get("/v1/databases/{name}/history", use: getDatabaseHistory)
+    router.get("/v1/jobs/{stack}/{service}/history", use: getJobHistory)
     router.get("/v1/watch", use: watch)
     router.get("/v1/logs/{stack}/{service}", use: getLogs)
   }

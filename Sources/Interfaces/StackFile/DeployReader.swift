@@ -19,11 +19,6 @@ enum DeployReader {
   /// Labels are for whoever reads them, but this one is for Tercet: with another value the service's tasks would be
   /// caches that nobody purges.
   private static func checkLabel(_ element: Element, _ label: Setting) {
-    if label.name == "swarm.cronjob.enable" {
-      element.error(
-        "there is no Swarm whose services swarm-cronjob could start",
-        remedy: "run it from cron or a systemd timer")
-    }
     if [Service.httpPortsLabel, Service.tcpPortsLabel, Service.proxyProtocolLabel].contains(label.name),
       Service.ports(inLabel: label.value) == nil
     {
@@ -43,17 +38,17 @@ enum DeployReader {
     let replicas = record["replicas"]?.integer(0...Service.maximumReplicas)
     guard let element = record["mode"] else { return .replicated(replicas ?? 1) }
     switch element.optionalText() {
-    case "global":
+    case "global", "global-job":
       if replicas != nil {
         record.keyElement("replicas")?.error(
           "a global service has one task a node", remedy: "leave out `replicas`, or `mode: global`")
       }
       return .global
-    case "replicated", nil: break
-    case "replicated-job", "global-job":
+    case "replicated", "replicated-job", nil: break
+    case let mode?:
       element.error(
-        "jobs are not supported", remedy: "run it as a service with `restart_policy.condition: none`")
-    case let mode?: element.error("`\(mode)` is neither `replicated` nor `global`")
+        "`\(mode)` is neither `replicated` nor `global`",
+        remedy: "a job has the mode `replicated-job` or `global-job`")
     }
     return .replicated(replicas ?? 1)
   }
@@ -98,7 +93,7 @@ enum DeployReader {
     if policy.condition != .none, policy.delay > max(policy.window, .seconds(60)) {
       record.keyElement("delay")?.warning(
         "it is no period: a task is started again at once when it ends for the first time, or has run for `window`",
-        remedy: "what is to run now and then belongs to cron or a systemd timer")
+        remedy: "to run it on a schedule, use the label `swarm.cronjob.schedule`")
     }
   }
 

@@ -48,7 +48,8 @@ struct StackReader {
     checkPorts(services)
     checkPorts(databases)
     var stack = Stack(
-      name: stackName, services: services.map(\.value), databases: databases.map(\.value), purger: purger)
+      name: stackName, services: JobReader.resolve(services.map { ($0.field, $0.value) }),
+      databases: databases.map(\.value), purger: purger)
     stack.secrets = surroundings.secrets.definitions
     let replaced = stack.providedServices.map(\.name)
     stack.services.removeAll { replaced.contains($0.name) }

@@ -18,6 +18,7 @@ struct Tercet: AsyncParsableCommand {
     version: Release.version,
     subcommands: [
       Bootstrap.self, PlanCommand.self, Deploy.self, Remove.self, Scale.self, Promote.self,
+      JobCommand.self,
       DatabaseCommand.self, PurgeCommand.self,
       CacheCommand.self, Drain.self, Activate.self, Forget.self, ReleaseCommand.self, ManagerCommand.self,
       OperatorCommand.self,

@@ -68,7 +68,7 @@ extension State {
     guard let network else { return [] }
     return services.keys.filter { name in
       let own = tasks(of: name)
-      return !own.contains(where: \.isDone)
+      return !isJob(name) && !own.contains(where: \.isDone)
         && own.contains { network.attachments[$0.id]?.isTransitional != false }
     }
   }

@@ -27,6 +27,7 @@ extension State {
       managers.giveUp(id)
     }
     if featureLevel >= .outlivesLostEntries { outliveLostEntries() }
+    abandonRunsAfterRecovery()
     if featureLevel >= .countsRecoveries { recoveries &+= 1 }
     return .accepted
   }

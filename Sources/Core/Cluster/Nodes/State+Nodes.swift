@@ -63,7 +63,9 @@ extension State {
     guard let node = nodes[name] else { return nil }
     guard node.health == .lost else { return "node \(name) is there; only one that is lost can be forgotten" }
     if let reason = pinConflict(ofForgetting: name) { return reason }
-    if let task = tasks.values.first(where: { $0.node == name && !$0.isDone && !isEverywhere($0.service) }) {
+    if let task = tasks.values.first(where: {
+      $0.node == name && !$0.isDone && !isEverywhere($0.service) && !isJob($0.service)
+    }) {
       return "\(task.containerName) has no other place than node \(name) yet"
     }
     if let database = databases.values.first(where: { $0.members.contains(name) }) {

@@ -12,6 +12,7 @@ extension Service: WireCodable {
     writer.field(7, rollback)
     writer.repeated(8, labels)
     writer.field(9, endpoint)
+    writer.field(34, job)
   }
 
   public init(from reader: inout WireReader) throws(WireError) {
@@ -24,6 +25,7 @@ extension Service: WireCodable {
     var rollback: UpdatePolicy?
     var labels: [Setting] = []
     var endpoint: ServiceEndpoint?
+    var job: Job?
     while let field = try reader.next() {
       switch field {
       case 1: name = try reader.string()
@@ -35,6 +37,7 @@ extension Service: WireCodable {
       case 7: rollback = try reader.record()
       case 8: labels.append(try reader.record())
       case 9: endpoint = try reader.record()
+      case 34: job = try reader.record()
       default: throw reader.unknown(field)
       }
     }
@@ -47,6 +50,7 @@ extension Service: WireCodable {
       rollback: try rollback.required("a service's rollback policy"),
       labels: labels.sortedByName())
     self.endpoint = endpoint
+    self.job = job
   }
 }
 

@@ -155,6 +155,9 @@ extension State {
     guard (0...Service.maximumReplicas).contains(replicas) else {
       return .refused(reason: "replicas must be from 0 to \(Service.maximumReplicas), not \(replicas)")
     }
+    guard service.specification.job == nil else {
+      return .refused(reason: "\(name) is a job: start it with `tercet job run \(name)`")
+    }
     switch service.specification.mode {
     case .global: return .refused(reason: "\(name) is global: it runs once on every node that fits")
     case .replicated(replicas): return .unchanged
@@ -187,6 +190,9 @@ extension Service {
       policies.flatMap { [$0.delay, $0.monitor] } + [restart.delay, restart.window, template.stopGracePeriod]
       + (template.healthcheck.map { [$0.interval, $0.timeout, $0.startPeriod] } ?? [])
     func refuse(_ what: String) -> String { "service \(name): \(what)" }
+    if let job, job.startDeadline < .seconds(1) || job.startDeadline > Self.maximumDuration {
+      return refuse("the start deadline is not from one second to a year")
+    }
     if template.ports.count > Self.maximumPorts {
       return refuse("it publishes more than \(Self.maximumPorts) ports")
     }

@@ -59,6 +59,8 @@ public struct Forecast {
         } else {
           Self.reschedule(lost.count, of: name, service, with: &trial)
         }
+      // The next run of a job goes elsewhere.
+      if service.specification.job != nil, impact == .restarts { return nil }
       return lost.count == nodes.count ? (name, impact) : nil
     }
   }
@@ -79,10 +81,11 @@ public struct Forecast {
       where node.takesTasks && node.satisfies(service.specification.placement.constraints) {
         scheduler.keep(name, on: node.name)
       }
-      return state.wantedTasks(of: service)
+      return state.eligibleNodes(for: service.specification).count
     }
     var slots: Set<Int> = []
     for task in state.tasks(of: name) where slots.count < wanted && !slots.contains(task.slot) {
+      if task.isDone, service.specification.job != nil { continue }
       if !task.isDone || task.revision != service.revision {
         guard let node = state.nodes[task.node], scheduler.misfit(of: name, service, on: node) == nil else {
           continue

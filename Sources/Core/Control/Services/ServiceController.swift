@@ -7,7 +7,7 @@ extension Controllers {
   mutating func decideServices(_ situation: Situation, _ look: inout Look) {
     // One for all services: what one of them takes of a node in this look, the next does not have.
     var scheduler = Scheduler(situation, settings: settings, setbacks: setbacks)
-    for (name, service) in situation.state.services {
+    for (name, service) in situation.state.services where service.specification.job == nil {
       var plan = ServicePlan(
         name: name, service: service, situation: situation, settings: settings, scheduler: scheduler)
       plan.assess(&timers, &look)
@@ -19,6 +19,7 @@ extension Controllers {
       for intent in plan.intents { look.propose(intent) }
       scheduler = plan.scheduler
     }
+    decideJobs(situation, &scheduler, &look)
     setbacks = scheduler.setbacks
   }
 }

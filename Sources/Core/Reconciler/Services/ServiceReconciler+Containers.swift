@@ -23,6 +23,7 @@ extension ServiceReconciler {
       gracePeriods[task.id] = template.stopGracePeriod
       let condition = containers.firstIndex { $0.task == task.id }.map { containers[$0].condition }
       if condition != nil { images[template.image] = now }
+      if holdsBack(job: task, containers, state, at: now) { continue }
       // A container that ended stays until the leader has decided what takes its place. What is done needs none.
       guard condition == nil || condition == .created, launchFailures[task.id] == nil,
         !task.isDone, !awaitsNetwork(task.id, state, facts)
@@ -133,7 +134,8 @@ extension ServiceReconciler {
   func taskReports(_ state: State) -> [TaskReport] {
     var reports: [TaskReport] = []
     for task in state.tasks(on: node) {
-      let container = (containers ?? lastContainers)?.first { $0.task == task.id }
+      let container =
+        (containers ?? lastContainers)?.first { $0.task == task.id } ?? startedJobs[task.id]?.container
       reports.append(
         TaskReport(task: task.id, name: task.containerName, phase: phase(of: task, container, state)))
     }

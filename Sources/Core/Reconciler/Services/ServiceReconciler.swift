@@ -16,6 +16,7 @@ struct ServiceReconciler: Sendable {
   var lastContainers: [ContainerObservation]?
   /// Tasks whose container could not be made, with the reason.
   var launchFailures = SortedMap<TaskID, String>()
+  var startedJobs = SortedMap<TaskID, StartedJob>()
   /// Since when the load balancer should have left out a container that is to be stopped.
   var leavingSince = SortedMap<TaskID, Instant>()
   /// Containers whose last requests were waited for.
@@ -50,6 +51,7 @@ struct ServiceReconciler: Sendable {
   mutating func forgetTasks(where isGone: (TaskID) -> Bool, containers names: @autoclosure () -> [String]) {
     launchFailures.removeAll { task, _ in isGone(task) }
     gracePeriods.removeAll { task, _ in isGone(task) }
+    startedJobs.removeAll { task, _ in isGone(task) }
     leavingSince.removeAll { task, _ in isGone(task) }
     drained.removeAll { task, _ in isGone(task) }
     guard attempts.hasFailures else { return }

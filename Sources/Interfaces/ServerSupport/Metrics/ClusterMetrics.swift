@@ -19,6 +19,7 @@ package struct ClusterMetrics {
     writeRaft(to: &text)
     writeManagers(to: &text)
     writeServices(to: &text)
+    writeJobs(to: &text)
     writeDatabases(to: &text)
     writeCaches(to: &text)
   }

@@ -8,8 +8,10 @@ struct Diagnosis {
 
   /// The worst first.
   var problems: [String] {
-    leadership + managers + databases + services + caches + nodes + network
+    leadership + managers + databases + services + jobs + caches + nodes + network
   }
+
+  private var jobs: [String] { status.jobs?.flatMap(\.problems) ?? [] }
 
   private var network: [String] {
     guard let network = status.network, network.active, !network.notJoined.isEmpty else { return [] }

@@ -12,11 +12,16 @@ extension ViewReader {
 
   func status(of name: ServiceName, _ service: ServiceState) -> ServiceStatus {
     let tasks = state.tasks(of: name)
-    return ServiceStatus(
+    var status = ServiceStatus(
       name: name.description, image: service.specification.template.image, revision: service.revision,
       wanted: state.wantedTasks(of: service), serving: tasks.count { isAtWork($0, service) },
       converged: isConverged(name, service), rollout: service.rollout.map(RolloutStatus.init),
-      tasks: tasks.map { status(of: $0, service) }, pin: pin(of: name, service))
+      tasks: tasks.map { self.status(of: $0, service) }, pin: pin(of: name, service))
+    if let job = job(name) {
+      (status.job, status.serving) = (job, 0)
+      status.converged = !job.active.contains { $0.trigger == "deploy" }
+    }
+    return status
   }
 
   private func status(of task: Task, _ service: ServiceState) -> TaskStatus {
@@ -25,8 +30,8 @@ extension ViewReader {
       id: task.id.description, service: task.service.description, slot: task.slot, node: task.node,
       zone: zone(of: task.node), revision: task.revision,
       image: service.template(of: task.revision)?.image ?? "",
-      wanted: task.revision == service.revision, phase: phase, message: message,
-      placedMilliseconds: placedMilliseconds(task.id))
+      wanted: task.revision == service.revision || state.isJob(task.service), phase: phase, message: message,
+      placedMilliseconds: state.run(of: task)?.startedMilliseconds ?? placedMilliseconds(task.id))
   }
 
   private func phase(of task: Task) -> (TaskStatus.Phase, message: String?) {

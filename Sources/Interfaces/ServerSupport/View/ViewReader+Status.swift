@@ -19,6 +19,7 @@ extension ViewReader {
     let used = view.managers.map(\.id) + state.managers.removed
     status.nextManagerID = used.max().flatMap { $0.rawValue < .max ? $0.rawValue + 1 : nil }
     status.network = network
+    status.jobs = jobs
     status.problems = Diagnosis(status).problems
     return status
   }

@@ -18,7 +18,7 @@ extension SwarmView {
     return allServices.filter { name, service in
       filters.accepts("id", prefixOf: id(name)) && filters.accepts("name", prefixOf: name.swarmName)
         && filters.accepts("label", labels: labels(of: name)) && filters.accepts("runtime", "container")
-        && filters.accepts("mode", service.specification.mode == .global ? "global" : "replicated")
+        && filters.accepts("mode", service.specification.swarmMode)
     }.map { document($0, request) }
   }
 
@@ -47,7 +47,8 @@ extension SwarmView {
     return metadata(id: id(service.name), created: revisions.first ?? 0, updated: revisions.last ?? 0)
       .merging([
         "Spec": JSON([
-          "Name": service.name.swarmName, "Labels": labels, "Mode": specification.mode.swarmDocument,
+          "Name": service.name.swarmName, "Labels": labels,
+          "Mode": specification.swarmJobMode ?? specification.mode.swarmDocument,
           "TaskTemplate": taskSpecification(
             specification.template, of: specification, stack: service.name.stack),
           "UpdateConfig": specification.update.swarmDocument,
@@ -56,6 +57,7 @@ extension SwarmView {
         ]),
         "Endpoint": JSON(["Spec": endpoint, "Ports": ports, "VirtualIPs": addresses]),
         "UpdateStatus": service.state.rollout.map(updateStatus),
+        "JobStatus": jobStatus(of: service.name),
         "ServiceStatus": request.flag("status") ? taskCounts(of: service) : nil,
       ])
   }
@@ -73,6 +75,7 @@ extension SwarmView {
   }
 
   private func taskCounts(of service: NamedService) -> JSON {
+    if let counts = jobTaskCounts(of: service.name) { return counts }
     let states = state.tasks(of: service.name).map { status(of: $0).state }
     return [
       "RunningTasks": states.count { $0 == .running }, "CompletedTasks": states.count { $0 == .complete },

@@ -24,7 +24,7 @@ extension SwarmView {
         && filters.accepts("name", prefixOf: task.containerName)
         && filters.accepts("label", labels: labels(of: task.service))
         && filters.accepts("runtime", "container")
-        && filters.accepts("desired-state", task.desiredState)
+        && filters.accepts("desired-state", desiredState(of: task))
     }.map(document)
   }
 
@@ -34,15 +34,17 @@ extension SwarmView {
     }
     let template = service.template(of: task.revision) ?? service.specification.template
     let status = status(of: task)
+    let run = state.run(of: task)
     let ports = template.ports.filter { $0.mode == .host }.map(\.swarmDocument)
     return metadata(id: task.id.description, created: task.id.placedAt).merging([
       "ServiceID": id(task.service), "NodeID": task.node, "Labels": JSON([:]),
-      "DesiredState": task.desiredState,
+      "DesiredState": desiredState(of: task),
+      "JobIteration": run.map { JSON(["Index": $0.number]) },
       "Slot": service.specification.mode == .global ? nil : task.slot,
       "Spec": taskSpecification(template, of: service.specification, stack: task.service.stack),
       "NetworksAttachments": attachments(of: task),
       "Status": JSON([
-        "Timestamp": timestamp(task.id.placedAt), "State": status.state.rawValue,
+        "Timestamp": run.map(Self.startTime) ?? timestamp(task.id.placedAt), "State": status.state.rawValue,
         "Message": status.state.rawValue,
         "Err": status.error, "PortStatus": JSON(["Ports": ports]),
       ]),
@@ -70,8 +72,11 @@ extension SwarmView {
   }
 }
 
-extension Task {
-  fileprivate var desiredState: String { isDone ? "shutdown" : "running" }
+extension SwarmView {
+  fileprivate func desiredState(of task: Task) -> String {
+    if state.isJob(task.service) { return task.hasFailed ? "shutdown" : "complete" }
+    return task.isDone ? "shutdown" : "running"
+  }
 }
 
 extension Report {

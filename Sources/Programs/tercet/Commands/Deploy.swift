@@ -2,6 +2,7 @@ import APIClient
 import APIDocuments
 import ArgumentParser
 import Cluster
+import StackFile
 
 struct Deploy: ClusterCommand {
   static let configuration = CommandConfiguration(
@@ -32,6 +33,8 @@ struct Deploy: ClusterCommand {
     try await checkFormat(stack, client)
     if !prune { try await checkWhole(stack, client) }
     try await checkNetwork(stack, client)
+    // An older manager would run a job as an ordinary service.
+    if stack.hasJobs { _ = try await client.status(isCurrent: true).supportedJobs() }
     let submitted = try await StackSecrets(of: stack, client).upload(client)
     try await Change(client: client, cluster: cluster, waiting: waiting, stack: stack.name).make(
       .deploy(submitted),
@@ -81,7 +84,9 @@ struct Deploy: ClusterCommand {
 
   /// A file that lacks a service may be the wrong one, or a part.
   private func checkWhole(_ stack: Stack, _ client: OperatorClient) async throws {
-    let removed = Plan(from: try await client.stack(named: stack.name), to: stack).changes
+    var deployed = try await client.stack(named: stack.name)
+    deployed?.services.removeAll(where: \.isSwarmCronjob)
+    let removed = Plan(from: deployed, to: stack).changes
       .filter { $0.kind == .service && $0.action == .remove }.map(\.name)
       .filter { name in !stack.providedServices.contains { $0.name == name } }
     guard removed.isEmpty else {

@@ -6,8 +6,9 @@ struct Drain: ClusterCommand {
   static let configuration = CommandConfiguration(
     abstract: "Empties a node, for a planned reboot.",
     discussion: """
-      Its tasks move start-first, its databases switch over, and another manager leads. Waits until nothing is \
-      left there that is needed elsewhere. Exit code 4 if a task or a database has no other place to go to.
+      Its tasks move start-first, its databases switch over, and another manager leads. Waits until running \
+      jobs have ended and nothing is left there that is needed elsewhere. Exit code 4 if a task or a database has \
+      no other place to go to.
 
       Example:
         tercet drain a && ssh a reboot

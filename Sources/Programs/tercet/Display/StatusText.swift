@@ -6,7 +6,9 @@ struct StatusText {
   let terminal: Terminal
 
   var text: String {
-    ([head] + [managers, services, databases, caches].filter { !$0.isEmpty }).joined(separator: "\n")
+    ([head]
+      + [managers, services, JobText.overview(status.jobs ?? []), databases, caches].filter { !$0.isEmpty })
+      .joined(separator: "\n")
   }
 
   private var head: String {
@@ -34,9 +36,12 @@ struct StatusText {
   }
 
   private var services: String {
-    guard !status.services.isEmpty else { return "" }
+    let services = status.services.filter { service in
+      status.jobs?.contains { $0.name == service.name } != true
+    }
+    guard !services.isEmpty else { return "" }
     var table = TextTable(["service", "at work", "rollout"])
-    for service in status.services {
+    for service in services {
       table.add([
         service.name, "\(service.serving)/\(service.wanted)", service.rollout?.phase.words ?? "-",
       ])

@@ -77,7 +77,8 @@ extension String {
 extension Service {
   /// Everything that the file can say of it and that is not empty, in the file's order of thought.
   var attributes: [Attribute] {
-    [Attribute("image", template.image)] + modeAttributes + template.attributes + placementAttributes
+    [Attribute("image", template.image)] + (job?.attributes(mode) ?? []) + modeAttributes
+      + template.attributes + placementAttributes
       + restartAttributes + policy("update_config", update) + policy("rollback_config", rollback)
       + Attribute.settings("deploy.labels", labels) + (endpoint?.attributes ?? [])
   }

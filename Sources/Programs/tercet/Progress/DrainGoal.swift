@@ -37,6 +37,8 @@ struct DrainGoal: Goal {
   /// Whether nothing takes a task's place elsewhere at present. A rollout may still make room.
   private func stays(_ task: TaskStatus, in report: ProgressReport) -> Bool {
     guard let service = report.services.first(where: { $0.name == task.service }) else { return false }
+    // A job's task is never moved: the drain waits for its end.
+    if service.job != nil { return false }
     if service.pin?.node == node { return true }
     let isChanging = [.updating, .rollingBack].contains(service.rollout?.phase)
     return !isChanging && !service.tasks.contains { $0.slot == task.slot && $0.node != node }
@@ -51,7 +53,11 @@ struct DrainGoal: Goal {
     let tasks = tasks(in: report)
     let databases = report.databases.filter { $0.primary == node || $0.isUnderWay }
     let leading = leads(report) ? [ProgressDisplay.Item(name: "leader", text: report.leader ?? "none")] : []
+    let jobs = report.services.filter { service in
+      service.job != nil && tasks.contains { $0.service == service.name }
+    }
     return [.init(name: node, text: "\(tasks.count) tasks left")]
+      + jobs.map { .init(name: $0.name, text: "waiting for the job's run to end") }
       + report.services.filter { $0.serving < $0.wanted }.flatMap { ServicesGoal.items($0).prefix(1) }
       + databases.map { .init(name: $0.name, text: $0.summary) } + leading
   }

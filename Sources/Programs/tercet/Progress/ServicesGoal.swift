@@ -14,6 +14,11 @@ struct ServicesGoal: Goal {
       guard let service = report.services.first(where: { $0.name == name }) else {
         return .failed("\(name) was removed meanwhile")
       }
+      if service.job?.lastRequested?.index == index,
+        case .failed(let reason) = JobRunGoal(index: index, name: name).progress(in: report)
+      {
+        return .failed(reason)
+      }
       switch service.rollout?.phase {
       // Only what this change brought counts, not what became of an earlier one.
       case .rolledBack where service.rollout?.from == index: rolledBack.append("\(name): \(service.why)")
@@ -34,6 +39,7 @@ struct ServicesGoal: Goal {
   }
 
   static func items(_ service: ServiceStatus) -> [ProgressDisplay.Item] {
+    if let job = service.job { return job.progressItems }
     let rollout = service.rollout.map { $0.phase == .completed ? "" : ", \($0.phase.words)" } ?? ""
     let wait = service.pin.map { $0.waiting == nil ? "" : ", \($0.summary)" } ?? ""
     let head = ProgressDisplay.Item(

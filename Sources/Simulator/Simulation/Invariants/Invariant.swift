@@ -64,6 +64,10 @@ public enum Invariant: String, Hashable, CaseIterable, Sendable {
   case rolloutKeepsMinimum = "rollout-keeps-minimum"
   /// No node begins work that it knows to be done.
   case workDoneOnce = "work-done-once"
+  /// No due time of a cron job starts twice, and with `skip-running` no run starts beside another.
+  case dueTimeStartsOnce = "due-time-starts-once"
+  /// Every due time that the leader's clock has passed is in exactly one record: a run, skipped or missed.
+  case dueTimeRecorded = "due-time-recorded"
   /// A single replica with a local volume starts on another node only after an operator has released it.
   case dataStaysWithTask = "data-stays-with-task"
   /// A container starts with the secrets of its own revision, also after a rollback.

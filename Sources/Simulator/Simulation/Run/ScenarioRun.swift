@@ -25,6 +25,7 @@ public struct ScenarioRun: Sendable {
     world.isDrawn = scenario.allowsMisses
     world.hasAgents = scenario.settings.contains(.agents)
     world.jobs = scenario.jobs
+    for case .cron(let overlap) in scenario.settings { world.cronSkipsRunning = overlap == .skipRunning }
     world.hasStore = scenario.settings.contains(.volume)
     load = LoadGenerator(scenario.load, chance: Chance(seed))
   }
@@ -91,6 +92,9 @@ public struct ScenarioRun: Sendable {
       if world.newestState?.services.isEmpty == false, goals.allSatisfy({ world.meets($0) }) {
         // Work is not waited for: it is what is to be disturbed.
         if world.jobs > 0 { deploy(jobs: world.jobs) }
+        if let skips = world.cronSkipsRunning {
+          load.note([world.submit(.deploy(ExampleStack.cronStack(skipsRunning: skips)), to: 0)])
+        }
         return
       }
       world.run(for: .milliseconds(100))
@@ -327,7 +331,7 @@ extension Manager.Configuration {
       case .uncommittedBytes(let bytes): uncommitted = bytes
       case .inFlight(let count): inFlight = count
       case .program(let program): featureLevel = program.featureLevel
-      case .relaxAfter, .replicas, .agents, .jobs, .volume, .network: break
+      case .relaxAfter, .replicas, .agents, .jobs, .cron, .volume, .network: break
       }
     }
     do throws(SettingsError) {

@@ -61,7 +61,7 @@ extension World {
     let wanted = servers.reduce(0) { $0 + state.wantedTasks(of: $1.1) }
     // Of the work those are left that somebody wants, whether it is done or not.
     let containers = machines.map { machine in
-      machine.containers.running.filter { !$0.isOfWork || state.tasks[$0.task] == nil }
+      machine.containers.running.filter { !$0.isOfWork && !$0.isOfCron || state.tasks[$0.task] == nil }
     }
     let running = containers.reduce(0) { $0 + $1.count { $0.isWell } }
     let present = containers.reduce(0) { $0 + $1.count }
@@ -70,6 +70,7 @@ extension World {
       return own == 0 || serving(at: index).count >= own
     }
     return running == wanted && present == wanted && isServing && misconfigured == nil && hasDoneWork(state)
+      && followsSchedule(state)
       && state.services.values.allSatisfy { $0.rollout?.isMoving != true }
       && isSpread(containers.map { $0.count { !$0.isOfStore } })
   }
@@ -147,6 +148,7 @@ extension World {
         }.joined(separator: ", ")
         + ", wanted \(newestState.map { state in state.services.values.map { state.wantedTasks(of: $0) } } ?? [])"
         + ", rollouts \(newestState?.services.values.compactMap(\.rollout?.phase) ?? []), server not as deployed: \(misconfigured ?? "none"), "
+        + (newestState.map(followsSchedule) == false ? "the cron job is behind, " : "")
         + "work \(newestState.map(hasDoneWork) == false ? "not done" : "done"), problems \(problems)"
     case .allPurged:
       "positions \(newestState?.caches.values.map(\.position) ?? []) of \(newestState?.purges.last ?? 0)"

@@ -100,6 +100,8 @@ extension Scenario {
     case agents
     /// Tasks that end by themselves, some with a failure.
     case jobs(Int)
+    /// A cron job that is due every five seconds runs beside the example stack.
+    case cron(CronOverlap)
     /// A single replica with a local volume runs beside the replicated service.
     case volume
     /// The cluster network is active before the stack is deployed.
@@ -256,6 +258,10 @@ extension Scenario {
       case fences
       /// The longest that an acknowledged commit waited, in milliseconds.
       case longestCommit = "longest-commit-ms"
+      /// Due times of the cron job that started a container, were missed, or were skipped.
+      case cronStarts = "cron-starts"
+      case cronMissed = "cron-missed"
+      case cronSkipped = "cron-skipped"
     }
   }
 

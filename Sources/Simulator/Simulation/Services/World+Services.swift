@@ -117,6 +117,7 @@ extension World {
   private mutating func run(_ launch: TaskLaunch, on index: Int) {
     counters[.starts] += 1
     if launch.task.service == ExampleStack.work { beginWork(launch.task, on: index) }
+    if launch.task.service == ExampleStack.cron { beginCronTask(launch.task, on: index) }
     if launch.task.service == ExampleStack.store { mountVolume(for: launch.task, on: index) }
     let nature = images[launch.template.image] ?? .well
     guard let started = machines[index].containers.run(launch, as: nature, at: now) else { return }

@@ -52,6 +52,9 @@ extension Scenario.Measure.Counter {
     case .lostRecords: 23
     case .fences: 24
     case .longestCommit: 25
+    case .cronStarts: 26
+    case .cronMissed: 27
+    case .cronSkipped: 28
     }
   }
 }

@@ -94,6 +94,7 @@ extension World {
     if let broken = lived.violation { violate(broken) }
     if invariants.appliedAnywhere > checked, let state = machines[index].process?.manager.currentState() {
       if hasStore { volumes.observe(state) }
+      checkCron(in: state)
       checkAddresses(in: state)
     }
     carryOut(effects, of: index)

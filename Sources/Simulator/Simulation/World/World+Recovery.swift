@@ -19,6 +19,7 @@ extension World {
     let losesCommits = invariants.recovered(machines[index].id, log: recovered)
     // Addresses and pins in lost entries are allocated again.
     if losesCommits { (addresses, volumes) = (AddressRule(), VolumeRule()) }
+    if losesCommits { cron.forgetRecords() }
     if losesCommits, isDrawn { excuseLosses() }
     for other in machines.indices where lost.others.contains(machines[other].id) {
       machines[other].disk.giveUp()
@@ -35,7 +36,7 @@ extension World {
   private mutating func excuseLosses() {
     let excused: [Invariant] = [
       .linearizable, .noStalePage, .noLostRow, .oneWriter, .promoteOnce, .rolloutKeepsMinimum,
-      .dataStaysWithTask, .addressHeldWhileUsed,
+      .dataStaysWithTask, .addressHeldWhileUsed, .dueTimeStartsOnce,
     ]
     watched = (watched.isEmpty ? Invariant.allCases : watched).filter { !excused.contains($0) }
   }

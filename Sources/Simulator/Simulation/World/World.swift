@@ -35,6 +35,8 @@ public struct World: Sendable {
   var jobs = 0
   /// Whether it has a service with a local volume.
   var hasStore = false
+  /// Nil without a cron job.
+  var cronSkipsRunning: Bool?
   /// When the world is to stand still, for whoever wants to look at it.
   public var standsStillAt = Instant.never
   /// What happened, for people; recorded only when asked for.
@@ -47,6 +49,7 @@ public struct World: Sendable {
   var invariants: Invariants
   var addresses = AddressRule()
   var volumes = VolumeRule()
+  var cron = CronRule()
   private var queue = Heap<Event>()
   private(set) var sequence: UInt64 = 0
   private var nextToken: UInt64 = 1

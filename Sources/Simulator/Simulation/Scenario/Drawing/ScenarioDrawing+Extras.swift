@@ -14,8 +14,11 @@ extension ScenarioDrawing {
 
   private var hasVolume: Bool { hasExtras && dice.isOne(in: 3, "volume") }
 
+  private var hasCron: Bool { hasExtras && !beginsOlder && dice.isOne(in: 4, "cron") }
+
   var extraSettings: [Scenario.ScenarioSetting] {
     (hasVolume ? [.volume] : []) + (networkUse == .fromTheStart ? [.network] : [])
+      + (hasCron ? [.cron(dice.pick(CronOverlap.allCases, "cron overlap"))] : [])
   }
 
   var extraEpisodes: [[Scenario.Step]] { [releases, migration, firewallFault] }

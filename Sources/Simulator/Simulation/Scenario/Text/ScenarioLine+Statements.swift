@@ -72,6 +72,7 @@ extension ScenarioLine {
       case .inFlight: .inFlight(try count("a number of messages", in: 1...1_000))
       case .replicas: .replicas(try count("a number of tasks", in: 0...1_000))
       case .agents: try flag(.agents, "everywhere")
+      case .cron: .cron(try choice("what a job does that is due while it runs"))
       case .volume: try flag(.volume, "local")
       case .network: try flag(.network, "enabled")
       case .jobs: .jobs(try count("a number of tasks", in: 0...100))
@@ -186,6 +187,7 @@ extension Scenario.ScenarioSetting {
     case agents
     case jobs
     case program
+    case cron
     case volume
     case network
   }
@@ -203,6 +205,7 @@ extension Scenario.ScenarioSetting {
     case .replicas: .replicas
     case .agents: .agents
     case .jobs: .jobs
+    case .cron: .cron
     case .volume: .volume
     case .network: .network
     case .program: .program
@@ -219,6 +222,7 @@ extension Scenario.ScenarioSetting {
         .chunkBytes(let count), .uncommittedBytes(let count), .inFlight(let count):
         "\(count)"
       case .agents: "everywhere"
+      case .cron(let overlap): overlap.rawValue
       case .volume: "local"
       case .network: "enabled"
       case .program(let program): program.rawValue

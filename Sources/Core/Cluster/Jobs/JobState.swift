@@ -1,0 +1,54 @@
+/// The replicated state of one job: how far its schedule has been followed, and its recent runs.
+public struct JobState: Hashable, Sendable {
+  /// Oldest first: all active runs, and at most `runsKept` records in all.
+  public internal(set) var runs: [JobRun] = []
+  var lastNumber = 0
+  /// The service's revision that was last seen, to notice a deploy.
+  var revision: UInt64 = 0
+  /// The nodes that got a task since the last deploy of a `global-job`; sorted.
+  public internal(set) var coveredNodes: [String] = []
+
+  /// The schedule that `anchor` and `cursor` belong to. The leader's first `advance` after a deploy sets it.
+  var schedule: Schedule?
+  /// When the schedule took effect; `@every` counts from here.
+  var anchor: Int64 = 0
+  /// Every due time up to this Unix second has a record. It never goes back, so no due time starts twice.
+  public internal(set) var cursor: Int64 = 0
+  /// Stretches before `cursor` in which nothing started. If the clock jumped ahead and is set back, the job runs in
+  /// them, and does not have to wait until the clock reaches `cursor` again.
+  var gaps: [Gap] = []
+  /// A recovery may have lost entries that started runs: the next `advance` starts nothing.
+  var isAfterRecovery = false
+
+  public static let runsKept = 200
+  /// Large runs shorten the history, so that snapshots stay small.
+  static let taskRecordsKept = 2_000
+  static let gapsKept = 8
+
+  struct Gap: Hashable, Sendable {
+    var after: Int64
+    var through: Int64
+    /// The record that lists its due times as missed; 0 if there is none.
+    var run: Int
+  }
+
+  public var activeRuns: [JobRun] { runs.filter(\.phase.isActive) }
+
+  mutating func append(_ trigger: JobRun.Trigger, due: Int64, _ phase: JobRun.Phase, reason: String = "") {
+    lastNumber += 1
+    runs.append(JobRun(number: lastNumber, trigger: trigger, due: due, phase: phase))
+    runs[runs.count - 1].reason = reason
+  }
+
+  /// Drops the oldest records, but none that is active or still has a container.
+  mutating func trim(hasContainer: (TaskID) -> Bool) {
+    var taskRecords = runs.reduce(0) { $0 + $1.tasks.count }
+    while runs.count > Self.runsKept || taskRecords > Self.taskRecordsKept,
+      let oldest = runs.dropLast().firstIndex(where: { run in
+        !run.phase.isActive && !run.tasks.contains { hasContainer($0.id) }
+      })
+    {
+      taskRecords -= runs.remove(at: oldest).tasks.count
+    }
+  }
+}

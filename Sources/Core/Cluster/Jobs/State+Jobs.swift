@@ -1,0 +1,196 @@
+import Raft
+
+// MARK: Reading
+
+extension State {
+  public func isJob(_ name: ServiceName) -> Bool { jobs.has(name) }
+
+  /// The run that a task belongs to; nil for the task of an ordinary service.
+  public func run(of task: Task) -> JobRun? {
+    jobs[task.service]?.runs.last { $0.tasks.contains { $0.id == task.id } }
+  }
+
+  /// Whether a later run of the task's job has started. A node that learns of such a task late must not start it.
+  public func isSuperseded(_ task: Task) -> Bool {
+    guard let own = run(of: task), let runs = jobs[task.service]?.runs else { return false }
+    return runs.contains { $0.number > own.number && !$0.tasks.isEmpty && $0.trigger != .newNode }
+  }
+
+  /// The nodes on which a global service may have a task now.
+  public func eligibleNodes(for service: Service) -> [String] {
+    nodes.values.filter { $0.takesTasks && $0.satisfies(service.placement.constraints) }.map(\.name)
+  }
+}
+
+// MARK: Applying intents
+
+extension State {
+  /// The containers of so many finished runs are kept for their logs, and those of the last failed one.
+  public static let runsWithLogs = 5
+  /// Kept containers hold addresses: older runs give way when a job has this many.
+  static let finishedTasksKept = 20
+
+  mutating func change(job name: ServiceName, _ change: JobChange, proposedAt time: Int64, at index: Index)
+    -> Outcome
+  {
+    guard let service = services[name], let job = service.specification.job, var state = jobs[name] else {
+      return .refused(
+        reason: services.has(name) ? "\(name) is a service, not a job" : "there is no job \(name)")
+    }
+    let before = state
+    let active = state.runs.indices.filter { state.runs[$0].phase.isActive }
+    func place(of run: Int) -> Int? { active.first { state.runs[$0].number == run } }
+    let ended = Outcome.refused(reason: "the run of \(name) has moved on")
+    switch change {
+    case .run, .coverNewNodes:
+      if let run = active.last.map({ state.runs[$0] }) {
+        return .refused(
+          reason: "run \(run.number) of \(name) is still \(run.phase); wait, or use `tercet job stop \(name)`"
+        )
+      }
+      state.append(change == .run ? .manual : .newNode, due: time / 1_000, .waiting)
+      if change == .run { state.runs[state.runs.count - 1].index = index }
+    case .stop:
+      for place in active { finish(&state.runs[place], .stopped, "an operator stopped it", at: time) }
+    case .advance(let now):
+      guard (1...Schedule.endOfTime).contains(now) else { return .refused(reason: "\(now) is not a time") }
+      state.advance(job, to: now)
+    case .wait(let run, let reason, let isHeld):
+      guard let place = place(of: run), state.runs[place].phase == .waiting else { return ended }
+      state.runs[place].reason = reason
+      if isHeld { state.runs[place].wasHeld = true }
+    case .start(let run, let assignments):
+      guard let place = place(of: run), assignments.allSatisfy({ $0.service == name }) else { return ended }
+      if let refusal = start(assignments, of: &state.runs[place], service, proposedAt: time, at: index) {
+        return refusal
+      }
+      if job.runsOnDeploy, service.specification.mode == .global {
+        state.coveredNodes = Set(state.coveredNodes + assignments.map(\.node)).sorted()
+      }
+    case .endTask(let task, let phase, let message):
+      guard phase != .running, let place = active.first(where: { state.runs[$0].isRunning(task) }) else {
+        return ended
+      }
+      end(task, of: &state.runs[place], phase, message)
+    case .finish(let run, let phase, let reason):
+      guard !phase.isActive, let place = place(of: run) else { return ended }
+      finish(&state.runs[place], phase, reason, at: time)
+    }
+    guard state != before else { return .unchanged }
+    store(state, of: name)
+    return .accepted
+  }
+
+  /// Returns a refusal, or nil if the tasks were added.
+  private mutating func start(
+    _ assignments: [Assignment], of run: inout JobRun, _ service: ServiceState, proposedAt time: Int64,
+    at index: Index
+  ) -> Outcome? {
+    guard (1...Service.maximumReplicas).contains(assignments.count) else {
+      return .refused(reason: "a run cannot start \(assignments.count) tasks")
+    }
+    if run.phase == .waiting {
+      (run.phase, run.reason, run.startedMilliseconds) = (.running, "", time)
+      run.revision = assignments[0].revision
+      if case .replicated(let count) = service.specification.mode { run.replicas = max(1, count) }
+    }
+    for (ordinal, new) in assignments.enumerated() {
+      let task = JobTask(
+        id: TaskID(placedAt: index, recoveries: recoveries, ordinal: ordinal), slot: new.slot, node: new.node,
+        attempt: new.attempt)
+      // The decision may come twice, from two leaders.
+      let last = run.tasks.last { run.sharesPlace($0, task) }
+      guard
+        last.map({ $0.phase != .running && new.attempt > 0 && $0.attempt == new.attempt - 1 })
+          ?? (new.attempt == 0)
+      else { return .refused(reason: "slot \(new.slot) of run \(run.number) has started already") }
+      run.tasks.append(task)
+      run.tasks.removeAll { [run] in
+        run.sharesPlace($0, task) && $0.attempt <= new.attempt - JobRun.attemptsKept
+      }
+    }
+    let outcome = assign(remove: [], add: assignments, at: index)
+    return outcome.isRefused ? outcome : nil
+  }
+
+  private mutating func end(_ id: TaskID, of run: inout JobRun, _ phase: JobTask.Phase, _ message: String) {
+    guard let place = run.tasks.firstIndex(where: { $0.id == id }) else { return }
+    (run.tasks[place].phase, run.tasks[place].message) = (phase, String(message.prefix(300)))
+    if phase == .succeeded || phase == .failed {
+      tasks.update(id) { ($0.isDone, $0.hasFailed) = (true, phase == .failed) }
+    } else {
+      tasks[id] = nil
+    }
+  }
+
+  private mutating func finish(_ run: inout JobRun, _ phase: JobRun.Phase, _ reason: String, at time: Int64) {
+    for task in run.tasks where task.phase == .running { end(task.id, of: &run, .stopped, reason) }
+    (run.phase, run.reason) = (phase, reason)
+    if !run.tasks.isEmpty { run.endedMilliseconds = time }
+  }
+
+  /// Stores a job's state, and removes the tasks of the service that no recent run needs.
+  private mutating func store(_ state: consuming JobState, of name: ServiceName) {
+    var kept = Set(state.activeRuns.flatMap(\.tasks).map(\.id))
+    let finished = state.runs.filter { !$0.phase.isActive && !$0.tasks.isEmpty }
+    var room = Self.finishedTasksKept
+    let lastFailure = finished.last { $0.phase == .failed }.map { [$0] } ?? []
+    let recent: [JobRun] = Array(finished.reversed().prefix(Self.runsWithLogs))
+    let wanted: [JobRun] = Array(recent.prefix(1)) + lastFailure + recent
+    for (rank, run) in wanted.enumerated() where !kept.contains(run.tasks[0].id) {
+      room -= run.tasks.count
+      if rank == 0 || room >= 0 { kept.formUnion(run.tasks.map(\.id)) }
+    }
+    tasks.removeAll { $1.service == name && !kept.contains($0) }
+    state.trim { tasks.has($0) }
+    jobs[name] = state
+  }
+
+  /// Keeps `jobs` in step with `services`, whichever intent changed those.
+  mutating func recordJobs(after proposal: Proposal) {
+    guard !proposal.intent.isPurge else { return }
+    for name in jobs.keys where services[name, { $0.specification.job != nil }] != true {
+      jobs[name] = nil
+      tasks.removeAll { $1.service == name }
+    }
+    for name in services.keys {
+      guard let job = services[name, \.specification.job] ?? nil, let revision = services[name, \.revision]
+      else { continue }
+      // A running task keeps its revision; the next run takes the new one.
+      services.update(name) { $0.rollout = nil }
+      if job.schedule == nil { jobs.update(name) { $0.schedule = nil } }
+      guard jobs[name, \.revision] != revision else { continue }
+      var state = jobs[name] ?? JobState()
+      (state.revision, state.coveredNodes) = (revision, [])
+      if job.runsOnDeploy, services[name, \.specification.mode] != .replicated(0) {
+        for index in state.runs.indices where state.runs[index].phase == .waiting {
+          (state.runs[index].phase, state.runs[index].reason) = (.skipped, "a deploy replaced it")
+        }
+        state.append(.deploy, due: proposal.wallClockMilliseconds / 1_000, .waiting)
+        state.runs[state.runs.count - 1].index = appliedIndex
+      }
+      store(state, of: name)
+    }
+  }
+
+  /// Lost entries may have started waiting runs, and may have ended running ones and removed their containers.
+  mutating func abandonRunsAfterRecovery() {
+    let reason = "the cluster was recovered; the result is unknown"
+    for (name, var state) in jobs {
+      for index in state.runs.indices where state.runs[index].phase.isActive {
+        for task in state.runs[index].tasks where task.phase == .running {
+          end(task.id, of: &state.runs[index], .lost, reason)
+        }
+        finish(&state.runs[index], state.runs[index].tasks.isEmpty ? .missed : .failed, reason, at: 0)
+      }
+      (state.isAfterRecovery, state.gaps) = (state.schedule != nil, [])
+      store(state, of: name)
+    }
+  }
+}
+
+extension JobRun {
+  fileprivate func isRunning(_ task: TaskID) -> Bool {
+    tasks.contains { $0.id == task && $0.phase == .running }
+  }
+}

@@ -1,0 +1,146 @@
+import Cluster
+import Raft
+
+extension Controllers {
+  /// Records due times, starts runs and follows them to their end.
+  ///
+  /// A due time is committed as a waiting run before anything starts, so a later leader cannot start it again.
+  mutating func decideJobs(_ situation: Situation, _ scheduler: inout Scheduler, _ look: inout Look) {
+    for (name, state) in situation.state.jobs {
+      guard let service = situation.state.services[name], let job = service.specification.job else {
+        continue
+      }
+      let plan = JobPlan(
+        name: name, service: service, job: job, state: state, situation: situation, settings: settings)
+      for run in state.runs where run.phase == .running { plan.follow(run, &scheduler, &timers, &look) }
+      if plan.followSchedule(&look) { continue }
+      if let run = state.runs.last(where: { $0.phase == .waiting }) {
+        plan.begin(run, heldBecause: hold(run, of: plan, &look), &scheduler, &look)
+      }
+      plan.coverNewNodes(&look)
+    }
+  }
+
+  /// The one place where a run that is due may be held back. It is asked at every pass until the run starts.
+  ///
+  /// A held run has no start deadline. It is recorded as missed, with this reason, when the next one is due.
+  ///
+  /// - Returns: why the run must wait, or nil. Each new text is committed, so it must not contain the present time.
+  private mutating func hold(_ run: JobRun, of plan: JobPlan, _ look: inout Look) -> String? {
+    nil
+  }
+}
+
+/// The decisions of one pass for one job.
+struct JobPlan {
+  let name: ServiceName
+  let service: ServiceState
+  let job: Job
+  let state: JobState
+  let situation: Situation
+  let settings: ControlSettings
+
+  /// Unix seconds.
+  var now: Int64 { situation.wallClockMilliseconds / 1_000 }
+
+  func propose(_ change: JobChange, _ look: inout Look) { look.propose(.job(name, change)) }
+
+  /// Returns whether a due time is being recorded; it may supersede the waiting run.
+  func followSchedule(_ look: inout Look) -> Bool {
+    guard (1...Schedule.endOfTime).contains(now) else { return false }
+    if state.needsAdvance(of: job, at: now) {
+      propose(.advance(to: now), &look)
+      return true
+    }
+    // Passes are a second apart at most, so a jump of the wall clock is noticed.
+    if let due = state.nextDue(of: job, at: now), due <= now + 2 {
+      look.wait(until: situation.now + .milliseconds(Int(due * 1_000 - situation.wallClockMilliseconds)))
+    }
+    return false
+  }
+
+  /// Starts a waiting run, or records why it cannot start.
+  func begin(_ run: JobRun, heldBecause hold: String?, _ scheduler: inout Scheduler, _ look: inout Look) {
+    func wait(_ reason: String, _ look: inout Look) {
+      if reason != run.reason { propose(.wait(run: run.number, reason: reason, isHeld: hold != nil), &look) }
+    }
+    if let hold { return wait(hold, &look) }
+    if run.trigger == .schedule, !run.wasHeld, job.isPastDeadline(due: run.due, at: now) {
+      let reason = run.reason.isEmpty ? "its start deadline passed" : run.reason
+      return propose(.finish(run: run.number, .missed, reason: reason), &look)
+    }
+    if let reason = predecessor(of: run, &look) { return wait(reason, &look) }
+    let (assignments, obstacle) = firstTasks(of: run, &scheduler)
+    guard !assignments.isEmpty else {
+      return wait(obstacle ?? "no available node fits its constraints", &look)
+    }
+    propose(.start(run: run.number, assignments), &look)
+  }
+
+  /// Why an earlier run keeps this one waiting. A scheduled run replaces the earlier ones, as under swarm-cronjob.
+  private func predecessor(of run: JobRun, _ look: inout Look) -> String? {
+    for earlier in state.runs where earlier.phase == .running {
+      guard run.trigger == .schedule, !job.skipsRunning else {
+        return "run \(earlier.number) is still running"
+      }
+      // A task on a lost node cannot be stopped. Its result is recorded when the node returns.
+      let running = earlier.tasks.filter { $0.phase == .running }
+      guard running.contains(where: { !isLost($0.node) }) else { continue }
+      replace(earlier, &look)
+      return "run \(earlier.number) is being stopped"
+    }
+    let replicas = if case .replicated(let count) = service.specification.mode { max(1, count) } else { 1 }
+    guard service.replacement.order == .stopFirst,
+      (1...replicas).contains(where: { situation.hasLeftover(of: name, slot: $0) })
+    else { return nil }
+    return run.reason.hasSuffix("is being stopped") ? run.reason : "an earlier task is being stopped"
+  }
+
+  private func firstTasks(of run: JobRun, _ scheduler: inout Scheduler) -> ([Assignment], obstacle: String?) {
+    if case .replicated(let count) = service.specification.mode {
+      return place(slots: Array(1...max(1, count)), revision: service.revision, &scheduler)
+    }
+    let nodes = run.trigger == .newNode ? newNodes : situation.state.eligibleNodes(for: service.specification)
+    return (nodes.compactMap { place(on: $0, revision: service.revision, &scheduler) }, nil)
+  }
+
+  /// Places as many of the slots as fit now.
+  func place(slots: [Int], revision: UInt64, attempt: Int = 0, _ scheduler: inout Scheduler) -> (
+    [Assignment], obstacle: String?
+  ) {
+    var assignments: [Assignment] = []
+    for slot in slots.prefix(ServicePlan.startsAtOnce) {
+      switch scheduler.place(name, service, slot: slot) {
+      case .success(let node):
+        assignments.append(
+          Assignment(service: name, slot: slot, node: node, revision: revision, attempt: attempt))
+      case .failure(let unplaceable):
+        return (assignments, "no node can run it: \(unplaceable.cause)")
+      }
+    }
+    return (assignments, nil)
+  }
+
+  func place(on node: String, revision: UInt64, attempt: Int = 0, _ scheduler: inout Scheduler) -> Assignment?
+  {
+    guard scheduler.addressShortage(on: node) == nil else { return nil }
+    scheduler.count(name, on: node)
+    return Assignment(service: name, slot: 1, node: node, revision: revision, attempt: attempt)
+  }
+
+  func isLost(_ node: String) -> Bool {
+    situation.state.nodes[node, \.health] != .ready || situation.engineless.contains(node)
+  }
+
+  private var newNodes: [String] {
+    situation.state.eligibleNodes(for: service.specification).filter { !state.coveredNodes.contains($0) }
+  }
+
+  /// A `global-job` also runs on nodes that appear later, as in Swarm.
+  func coverNewNodes(_ look: inout Look) {
+    guard !state.coveredNodes.isEmpty, service.specification.mode == .global, job.schedule == nil,
+      state.runs.last?.phase != .stopped, state.activeRuns.isEmpty, !newNodes.isEmpty
+    else { return }
+    propose(.coverNewNodes, &look)
+  }
+}

@@ -1,0 +1,99 @@
+import Cluster
+import Raft
+
+// MARK: A run that has started
+
+extension JobPlan {
+  /// Records the tasks that ended, starts retries and slots that had no room, and ends the run.
+  ///
+  /// A running task stays where it is, whatever happens to its node or service: elsewhere it would start again.
+  func follow(_ run: JobRun, _ scheduler: inout Scheduler, _ timers: inout Timers, _ look: inout Look) {
+    var run = run
+    for index in run.tasks.indices {
+      guard let (phase, message) = result(of: run.tasks[index]) else { continue }
+      (run.tasks[index].phase, run.tasks[index].message) = (phase, message)
+      propose(.endTask(run.tasks[index].id, phase, message: message), &look)
+    }
+    let later = state.runs.filter { $0.number > run.number }
+    let tasks = run.latestTasks
+    let isRunning = tasks.contains { $0.phase == .running }
+    let unstarted = (0..<run.replicas).map { $0 + 1 }.filter { slot in !tasks.contains { $0.slot == slot } }
+    if later.contains(where: { !$0.tasks.isEmpty }), isRunning {
+      // Its node was lost when the later run started.
+      return replace(run, &look)
+    }
+    let goesOn = !later.contains { $0.phase == .waiting || !$0.tasks.isEmpty }
+    let retries = goesOn ? tasks.filter { mayRetry($0, of: run) } : []
+    if isRunning || goesOn && !(retries.isEmpty && unstarted.isEmpty) {
+      if goesOn { start(retries, and: unstarted, of: run, &scheduler, &timers, &look) }
+    } else if let failure = tasks.first(where: { $0.phase != .succeeded }) {
+      propose(.finish(run: run.number, .failed, reason: "on \(failure.node): \(failure.message)"), &look)
+    } else if !unstarted.isEmpty {
+      propose(
+        .finish(run: run.number, .failed, reason: "\(unstarted.count) of its tasks never started"), &look)
+    } else {
+      propose(.finish(run: run.number, .succeeded, reason: ""), &look)
+    }
+  }
+
+  /// Stops the tasks of a run that a later one takes the place of. Those on lost nodes wait for their node.
+  func replace(_ run: JobRun, _ look: inout Look) {
+    let running = run.tasks.filter { $0.phase == .running && result(of: $0) == nil }
+    let reason = "it was still running when the next run was due"
+    let changes: [JobChange] =
+      !running.isEmpty && !running.contains { isLost($0.node) }
+      ? [.finish(run: run.number, .replaced, reason: reason)]
+      : running.filter { !isLost($0.node) }.map { .endTask($0.id, .stopped, message: reason) }
+    for change in changes where !look.intents.contains(.job(name, change)) { propose(change, &look) }
+  }
+
+  /// How a task has ended that the log still calls running.
+  private func result(of record: JobTask) -> (JobTask.Phase, message: String)? {
+    guard record.phase == .running else { return nil }
+    guard let task = situation.state.tasks[record.id] else {
+      return (.lost, "its node was forgotten, or its data was released")
+    }
+    switch situation.phase(of: task) {
+    case .ended(true, _)?: return (.succeeded, "")
+    case .ended(false, let message)?: return (.failed, message)
+    case .unhealthy?: return (.stopped, "its health check failed")
+    case .preparing?, .starting?, .well?, .serving?, nil: return nil
+    }
+  }
+
+  private func mayRetry(_ task: JobTask, of run: JobRun) -> Bool {
+    let policy = service.specification.restart
+    guard task.phase == .failed || task.phase == .stopped, policy.condition != .none,
+      policy.maximumAttempts == 0 || task.attempt < policy.maximumAttempts
+    else { return false }
+    return run.replicas > 0 || situation.state.eligibleNodes(for: service.specification).contains(task.node)
+  }
+
+  private func start(
+    _ retries: [JobTask], and slots: [Int], of run: JobRun, _ scheduler: inout Scheduler,
+    _ timers: inout Timers,
+    _ look: inout Look
+  ) {
+    let revision = service.template(of: run.revision) == nil ? service.revision : run.revision
+    var (assignments, obstacle) = place(slots: slots, revision: revision, &scheduler)
+    for task in retries
+    where timers.hasHeld(.failed(task.id), for: service.specification.restart.delay, &look) {
+      guard assignments.count < ServicePlan.startsAtOnce,
+        !situation.hasLeftover(of: name, slot: task.slot, on: task.node)
+      else { continue }
+      if run.replicas == 0 {
+        assignments += [place(on: task.node, revision: revision, attempt: task.attempt + 1, &scheduler)]
+          .compactMap(\.self)
+      } else {
+        let placed = place(slots: [task.slot], revision: revision, attempt: task.attempt + 1, &scheduler)
+        assignments += placed.0
+        obstacle = obstacle ?? placed.obstacle
+      }
+    }
+    if !assignments.isEmpty {
+      propose(.start(run: run.number, assignments), &look)
+    } else if let obstacle, !run.tasks.contains(where: { $0.phase == .running }) {
+      look.note("job \(name): run \(run.number) cannot go on: \(obstacle)")
+    }
+  }
+}

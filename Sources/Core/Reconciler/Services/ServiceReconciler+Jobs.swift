@@ -1,0 +1,39 @@
+import Cluster
+import Raft
+
+// MARK: Tasks of jobs
+
+/// The last observation of a job's container that has started.
+struct StartedJob: Hashable, Sendable {
+  var container: ContainerObservation
+  var seen: Instant
+}
+
+extension ServiceReconciler {
+  /// A listing of the engine may be older than a start.
+  private static let missingJobPatience = Duration.seconds(10)
+
+  /// Notes a job's container, and returns whether the task must not be started.
+  ///
+  /// A container that is removed before the log has its result, as by `docker system prune` on a node that is cut off,
+  /// must not be created again.
+  mutating func holdsBack(
+    job task: Task, _ containers: [ContainerObservation], _ state: State, at now: Instant
+  )
+    -> Bool
+  {
+    guard !task.isDone, state.isJob(task.service) else { return false }
+    if let container = containers.first(where: { $0.task == task.id }) {
+      if container.condition != .created {
+        startedJobs[task.id] = StartedJob(container: container, seen: now)
+      }
+    } else if let last = startedJobs[task.id], !last.container.hasExited,
+      now - last.seen >= Self.missingJobPatience
+    {
+      startedJobs.update(task.id) {
+        $0.container.condition = .exited(code: -1, outOfMemory: false, message: "its container was removed")
+      }
+    }
+    return startedJobs.has(task.id) || state.isSuperseded(task)
+  }
+}

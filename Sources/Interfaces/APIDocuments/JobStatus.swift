@@ -1,0 +1,127 @@
+/// One job, in `GET /v1/status` and with its service. Property names are the JSON keys.
+public struct JobStatus: Hashable, Codable, Sendable {
+  /// `stack/service`.
+  public var name: String
+  /// `cron`, `replicated-job`, `global-job`, or `disabled` for a cron job that runs only on request.
+  public var kind: String
+  /// Without the time zone.
+  public var schedule: String?
+  public var timeZone: String?
+  public var skipRunning: Bool
+  /// The tasks of one run; missing for a global job.
+  public var replicas: Int?
+  /// Milliseconds since 1970, as all times here.
+  public var nextDueMilliseconds: Int64?
+  /// The runs that are waiting or running, oldest first.
+  public var active: [JobRunStatus] = []
+  /// The latest record that has ended and was not skipped.
+  public var last: JobRunStatus?
+  /// The latest run that an operator or a deploy asked for.
+  public var lastRequested: JobRunStatus?
+  /// When the latest successful run in the history ended.
+  public var lastSuccessMilliseconds: Int64?
+  /// Sentences for people; empty if nothing is wrong.
+  public var problems: [String] = []
+
+  package init(name: String, kind: String, skipRunning: Bool) {
+    self.name = name
+    self.kind = kind
+    self.skipRunning = skipRunning
+  }
+}
+
+/// One record of a job's history: a run, or consecutive due times that were skipped or missed.
+public struct JobRunStatus: Hashable, Codable, Sendable {
+  public var run: Int
+  /// `schedule`, `manual`, `deploy` or `newNode`.
+  public var trigger: String
+  /// The log entry that asked for it; missing for a scheduled run.
+  public var index: UInt64?
+  /// `waiting`, `running`, `succeeded`, `failed`, `stopped`, `replaced`, `skipped` or `missed`.
+  public var state: String
+  /// The first due time, or when the run was asked for.
+  public var dueMilliseconds: Int64
+  /// The last due time that the record stands for.
+  public var lastDueMilliseconds: Int64
+  /// How many due times it stands for; 1000 means at least so many.
+  public var count: Int
+  /// When the leader assigned its first task, and when it learned that the last had ended.
+  public var startedMilliseconds: Int64?
+  public var endedMilliseconds: Int64?
+  /// Why it waits, or did not succeed.
+  public var reason: String?
+  /// Oldest first; a retry is another task.
+  public var tasks: [Task] = []
+
+  public struct Task: Hashable, Codable, Sendable {
+    /// As in `tercet ps --json`, and in the container's name.
+    public var id: String
+    public var slot: Int
+    public var node: String
+    /// From 1.
+    public var attempt: Int
+    /// `running`, `succeeded`, `failed`, `stopped` or `lost`.
+    public var state: String
+    public var message: String?
+    /// Whether its container is still kept.
+    public var hasLogs: Bool
+
+    package init(
+      id: String, slot: Int, node: String, attempt: Int, state: String, message: String?, hasLogs: Bool
+    ) {
+      (self.id, self.slot, self.node, self.attempt) = (id, slot, node, attempt)
+      (self.state, self.message, self.hasLogs) = (state, message, hasLogs)
+    }
+  }
+
+  package init(
+    run: Int, trigger: String, state: String, dueMilliseconds: Int64, lastDueMilliseconds: Int64, count: Int
+  ) {
+    (self.run, self.trigger, self.state, self.count) = (run, trigger, state, count)
+    (self.dueMilliseconds, self.lastDueMilliseconds) = (dueMilliseconds, lastDueMilliseconds)
+  }
+
+  public var isActive: Bool { state == "waiting" || state == "running" }
+
+  /// Such as `run 7 failed: on a: ended with code 1`.
+  public var summary: String {
+    let verb =
+      switch state {
+      case "waiting", "running": "is \(state)"
+      case "succeeded", "failed": state
+      default: "was \(state)"
+      }
+    return (count > 1 ? "\(count) due times were \(state)" : "run \(run) \(verb)")
+      + (reason.map { ": \($0)" } ?? "")
+  }
+}
+
+/// `GET /v1/jobs/STACK/SERVICE/history`.
+public struct JobHistory: Hashable, Codable, Sendable {
+  /// Entries up to here are what this document shows.
+  public var appliedIndex: UInt64
+  /// The manager that answered.
+  public var answeredBy: String
+  /// As in `ClusterStatus`.
+  public var isCurrent: Bool
+  public var unconfirmedMilliseconds: Int
+  /// Oldest first.
+  public var runs: [JobRunStatus]
+
+  package init(
+    appliedIndex: UInt64, answeredBy: String, isCurrent: Bool, unconfirmedMilliseconds: Int,
+    runs: [JobRunStatus]
+  ) {
+    self.appliedIndex = appliedIndex
+    self.answeredBy = answeredBy
+    self.isCurrent = isCurrent
+    self.unconfirmedMilliseconds = unconfirmedMilliseconds
+    self.runs = runs
+  }
+
+  package var freshness: Freshness {
+    Freshness(
+      answeredBy: answeredBy, appliedIndex: appliedIndex, isCurrent: isCurrent,
+      unconfirmedMilliseconds: unconfirmedMilliseconds)
+  }
+}

@@ -1,0 +1,88 @@
+package import APIDocuments
+package import Cluster
+import Manager
+import Raft
+
+extension ViewReader {
+  /// A run waits for a moment whenever it replaces another.
+  private static let noticeableWaitSeconds: Int64 = 15
+
+  var jobs: [JobStatus] { state.jobs.keys.compactMap(job) }
+
+  /// Nil for an ordinary service.
+  func job(_ name: ServiceName) -> JobStatus? {
+    guard let record = state.jobs[name], let service = state.services[name]?.specification,
+      let job = service.job
+    else { return nil }
+    let once = service.mode == .global ? "global-job" : "replicated-job"
+    var status = JobStatus(
+      name: name.description, kind: job.schedule != nil ? "cron" : job.runsOnDeploy ? once : "disabled",
+      skipRunning: job.skipsRunning)
+    (status.schedule, status.timeZone) = (job.schedule?.expression, job.schedule?.zone.name)
+    if case .replicated(let count) = service.mode { status.replicas = count }
+    status.nextDueMilliseconds = record.nextDue(of: job, at: now).map { $0 * 1_000 }
+    status.active = record.activeRuns.map(document)
+    // A run on a node that was cut off ends after later ones: the newest counts, not the last to end.
+    status.last = record.runs.last { !$0.phase.isActive && $0.phase != .skipped }.map(document)
+    status.lastRequested = record.runs.last { $0.trigger == .manual || $0.trigger == .deploy }.map(document)
+    status.lastSuccessMilliseconds = record.runs.last { $0.phase == .succeeded }?.endedMilliseconds
+    status.problems = problems(of: status, record).map { "job \(name): \($0)" }
+    return status
+  }
+
+  /// `GET /v1/jobs/STACK/SERVICE/history`; nil if there is no such job.
+  package func history(ofJob name: ServiceName) -> JobHistory? {
+    state.jobs[name].map {
+      JobHistory(
+        appliedIndex: state.appliedIndex, answeredBy: view.node, isCurrent: isCurrent,
+        unconfirmedMilliseconds: view.unconfirmedFor.milliseconds, runs: $0.runs.map(document))
+    }
+  }
+
+  private var now: Int64 { view.wallClockMilliseconds / 1_000 }
+
+  private func problems(of status: JobStatus, _ record: JobState) -> [String] {
+    var problems: [String] = []
+    if let last = status.last, ["failed", "replaced", "missed"].contains(last.state) {
+      problems.append(last.summary)
+    }
+    for run in record.activeRuns {
+      if run.phase == .waiting, !run.reason.isEmpty, now - run.due >= Self.noticeableWaitSeconds {
+        problems.append(document(run).summary)
+      }
+      if let task = run.tasks.first(where: { $0.phase == .running && state.nodes[$0.node, \.health] == .lost }
+      ) {
+        problems.append(
+          "run \(run.number) counts as running on the lost node \(task.node); `tercet job stop` gives it up")
+      }
+      if let task = run.tasks.last(where: { $0.phase == .failed }) {
+        problems.append(
+          "run \(run.number): attempt \(task.attempt + 1) failed on \(task.node): \(task.message)")
+      }
+    }
+    if status.schedule != nil, record.cursor > now + 60,
+      status.nextDueMilliseconds.map({ $0 > record.cursor * 1_000 }) == true
+    {
+      problems.append(
+        "a leader's clock was \(record.cursor - now) s ahead of \(view.node)'s; due times that were used do not run again"
+      )
+    }
+    return problems
+  }
+
+  private func document(_ run: JobRun) -> JobRunStatus {
+    var status = JobRunStatus(
+      run: run.number, trigger: "\(run.trigger)", state: "\(run.phase)", dueMilliseconds: run.due * 1_000,
+      lastDueMilliseconds: run.lastDue * 1_000, count: run.count)
+    status.index = run.index == 0 ? nil : run.index
+    status.startedMilliseconds = run.startedMilliseconds == 0 ? nil : run.startedMilliseconds
+    status.endedMilliseconds = run.endedMilliseconds == 0 ? nil : run.endedMilliseconds
+    status.reason = run.reason.isEmpty ? nil : run.reason
+    status.tasks = run.tasks.map {
+      .init(
+        id: $0.id.description, slot: $0.slot, node: $0.node, attempt: $0.attempt + 1, state: "\($0.phase)",
+        message: $0.message.isEmpty ? nil : $0.message, hasLogs: state.tasks.has($0.id))
+    }
+    return status
+  }
+}

@@ -1,0 +1,152 @@
+public import Cluster
+internal import Raft
+
+/// Turns services into jobs: those with swarm-cronjob's labels, and those in the modes `replicated-job` and
+/// `global-job`. It runs after all services are read, because a swarm-cronjob service gives the default time zone.
+struct JobReader {
+  private static let prefix = "swarm.cronjob."
+  private static let labels = [
+    "enable", "schedule", "skip-running", "replicas", "registry-auth", "query-registry", "scaledown",
+  ].map { prefix + $0 }
+  private static let deadlineLabel = "tercet.job.start-deadline"
+
+  /// The `TZ` of the stack's swarm-cronjob service.
+  private let zoneName: String?
+
+  /// The services with their jobs, without swarm-cronjob itself: beside Tercet it would start every job again.
+  static func resolve(_ services: [(field: Field, service: Service)]) -> [Service] {
+    let schedulers = services.filter { isScheduler(image: $0.service.template.image) }
+    let reader = JobReader(
+      zoneName: schedulers.lazy.compactMap { $0.service.template.environment["TZ"] }.first)
+    for (field, service) in schedulers {
+      let zone = service.template.environment["TZ"].flatMap {
+        ["", "UTC", "Etc/UTC"].contains($0) ? nil : $0
+      }
+      field.keyElement.warning(
+        "swarm-cronjob is unnecessary and is not deployed: Tercet runs the jobs from their labels",
+        remedy: zone.map {
+          "its TZ applies to this stack only; in other stacks, start each schedule with `CRON_TZ=\($0)`"
+        } ?? "remove the service")
+    }
+    return services.filter { !isScheduler(image: $0.service.template.image) }.map {
+      reader.read($0.field.value, $0.service)
+    }
+  }
+
+  /// Whether a service is the image `swarm-cronjob`, from any registry and with any tag or digest.
+  static func isScheduler(image: String) -> Bool {
+    image.prefix { $0 != "@" }.split(separator: "/").last?.prefix { $0 != ":" } == "swarm-cronjob"
+  }
+
+  private func read(_ element: Element, _ service: Service) -> Service {
+    let deploy = element.child("deploy")
+    let runsOnDeploy = deploy?.child("mode")?.text()?.hasSuffix("-job") == true
+    var service = service
+    if service.template.labels[Self.prefix + "enable"] != nil, service.labels[Self.prefix + "enable"] == nil {
+      element.child("labels")?.warning(
+        "swarm-cronjob's labels have no effect on a container", remedy: "move them to `deploy.labels`")
+    }
+    var labels: [String: (place: Element, value: String)] = [:]
+    if service.labels.contains(where: { $0.name.hasPrefix(Self.prefix) || $0.name == Self.deadlineLabel }) {
+      _ = deploy?.child("labels")?.settings(check: { labels[$1.name] = ($0, $1.value) })
+    }
+    for (name, label) in labels where name.hasPrefix(Self.prefix) && !Self.labels.contains(name) {
+      label.place.warning(
+        "`\(name)` is not a label of swarm-cronjob",
+        remedy: Suggestion.nearest(to: name, among: Self.labels).map { "did you mean `\($0)`?" })
+    }
+    let enable = labels[Self.prefix + "enable"]
+    let isEnabled = enable.flatMap(Self.bool)
+    if enable == nil {
+      labels[Self.prefix + "schedule"]?.place.warning(
+        "the schedule has no effect", remedy: "add the label `swarm.cronjob.enable=true`")
+    }
+    // With tasks of its own, a service whose schedule is disabled is an ordinary one.
+    guard isEnabled == true || runsOnDeploy || isEnabled == false && service.mode == .replicated(0) else {
+      return service
+    }
+    var job = Job(runsOnDeploy: runsOnDeploy)
+    job.skipsRunning = labels[Self.prefix + "skip-running"].flatMap(Self.bool) ?? false
+    for name in ["registry-auth", "query-registry"] { _ = labels[Self.prefix + name].flatMap(Self.bool) }
+    if let deadline = labels[Self.deadlineLabel].flatMap(Self.deadline) { job.startDeadline = deadline }
+    if let enable, isEnabled == true {
+      if let label = labels[Self.prefix + "schedule"] {
+        job.schedule = schedule(label)
+      } else {
+        enable.place.error(
+          "the job has no schedule", remedy: "add a label such as `swarm.cronjob.schedule=0 4 * * *`")
+      }
+    }
+    if !runsOnDeploy { adaptToSchedule(&service, deploy, replicas: labels[Self.prefix + "replicas"]) }
+    // As in Swarm, a job that succeeded is never restarted.
+    if service.restart.condition == .any { service.restart.condition = .onFailure }
+    service.job = job
+    return service
+  }
+
+  /// Under Swarm, `replicas` and the default restart policy would start a cron job outside its schedule.
+  private func adaptToSchedule(
+    _ service: inout Service, _ deploy: Element?, replicas: (place: Element, value: String)?
+  ) {
+    if case .replicated(let count) = service.mode {
+      if count > 0 {
+        deploy?.child("replicas")?.warning(
+          "a cron job starts on its schedule only, not when it is deployed",
+          remedy: "write `replicas: 0`; the label `swarm.cronjob.replicas` sets the tasks of a run")
+      }
+      service.mode = .replicated(replicas.flatMap(Self.replicas) ?? 1)
+    }
+    guard service.restart.condition == .any else { return }
+    deploy?.child("restart_policy")?.child("condition")?.warning(
+      "a cron job is not restarted when it ends",
+      remedy: "write `none`, or `on-failure` to retry failed tasks")
+    service.restart.condition = .none
+  }
+
+  private func schedule(_ label: (place: Element, value: String)) -> Schedule? {
+    let hasOwnZone = ["TZ=", "CRON_TZ="].contains { label.value.drop(while: \.isWhitespace).hasPrefix($0) }
+    guard let zoneName, !hasOwnZone else { return label.place.schedule(from: label.value) }
+    guard let zone = label.place.reading.timeZone(named: String(zoneName.drop { $0 == ":" })) else {
+      let error = ScheduleError.unknownZone(zoneName)
+      label.place.error(error.message + " in TZ of the swarm-cronjob service", remedy: error.remedy)
+      return nil
+    }
+    return label.place.schedule(from: label.value, defaultZone: zone)
+  }
+
+  /// The spellings of Go's `strconv.ParseBool`.
+  private static func bool(_ label: (place: Element, value: String)) -> Bool? {
+    if ["1", "t", "T", "true", "TRUE", "True"].contains(label.value) { return true }
+    if ["0", "f", "F", "false", "FALSE", "False"].contains(label.value) { return false }
+    label.place.error("`\(label.value)` is neither `true` nor `false`")
+    return nil
+  }
+
+  private static func replicas(_ label: (place: Element, value: String)) -> Int? {
+    if let count = Int(label.value), (1...Service.maximumReplicas).contains(count) { return count }
+    label.place.error("`\(label.value)` is not a number of tasks from 1 to \(Service.maximumReplicas)")
+    return nil
+  }
+
+  private static func deadline(_ label: (place: Element, value: String)) -> Duration? {
+    if let time = try? Quantity.duration(label.value), time >= .seconds(1), time <= Service.maximumDuration {
+      return time
+    }
+    label.place.error(
+      "`\(label.value)` is not a duration from 1s to a year", remedy: "write one such as `2h`")
+    return nil
+  }
+}
+
+extension Service {
+  /// Whether it runs swarm-cronjob, which stack files may contain and which is never deployed.
+  public var isSwarmCronjob: Bool { JobReader.isScheduler(image: template.image) }
+}
+
+extension Element {
+  /// The value of a key that an earlier reader has checked.
+  fileprivate func child(_ key: String) -> Element? {
+    guard isMapping, let value = fields()?.first(where: { $0.key == key })?.value else { return nil }
+    return value.isNull ? nil : value
+  }
+}

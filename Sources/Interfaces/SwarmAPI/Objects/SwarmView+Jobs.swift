@@ -1,0 +1,42 @@
+internal import Cluster
+internal import Foundation
+
+// Swarm has no schedules: a cron job appears as a job whose iteration is the number of its latest run.
+
+extension SwarmView {
+  func latestRun(of name: ServiceName) -> JobRun? { state.jobs[name]?.runs.last { !$0.tasks.isEmpty } }
+
+  func jobStatus(of name: ServiceName) -> JSON? {
+    guard state.isJob(name) else { return nil }
+    let run = latestRun(of: name)
+    return [
+      "JobIteration": JSON(["Index": run?.number ?? 0]),
+      "LastExecution": run.map(Self.startTime),
+    ]
+  }
+
+  /// `docker service ls` shows them as `1/2 (3/5 completed)`. Only the latest run's tasks count as completed.
+  func jobTaskCounts(of name: ServiceName) -> JSON? {
+    guard let runs = state.jobs[name]?.activeRuns else { return nil }
+    let desired = runs.flatMap(\.tasks).filter { $0.phase == .running }.compactMap { state.tasks[$0.id] }
+    return [
+      "RunningTasks": desired.count { status(of: $0).state == .running }, "DesiredTasks": desired.count,
+      "CompletedTasks": latestRun(of: name)?.tasks.count { $0.phase == .succeeded } ?? 0,
+    ]
+  }
+
+  static func startTime(of run: JobRun) -> String {
+    Date(timeIntervalSince1970: Double(run.startedMilliseconds / 1_000)).formatted(.iso8601)
+  }
+}
+
+extension Service {
+  /// As in the `mode` filter.
+  var swarmMode: String { (mode == .global ? "global" : "replicated") + (job == nil ? "" : "-job") }
+
+  var swarmJobMode: JSON? {
+    guard job != nil else { return nil }
+    guard case .replicated(let count) = mode else { return ["GlobalJob": JSON([:])] }
+    return ["ReplicatedJob": JSON(["MaxConcurrent": count, "TotalCompletions": count])]
+  }
+}

@@ -1,0 +1,146 @@
+import APIClient
+import APIDocuments
+import ArgumentParser
+import Cluster
+
+/// `tercet job`: cron jobs, and services in the modes `replicated-job` and `global-job`.
+struct JobCommand: ParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "job", abstract: "Lists, starts and inspects cron jobs and one-off jobs.",
+    discussion: """
+      `tercet deploy` creates jobs from services with swarm-cronjob's labels, or with the mode replicated-job or \
+      global-job.
+      """,
+    subcommands: [List.self, Run.self, Stop.self, History.self, Logs.self])
+
+  struct List: ClusterCommand {
+    static let configuration = CommandConfiguration(
+      commandName: "ls", abstract: "Lists the jobs with their next and last runs.",
+      discussion: """
+        Times are in this machine's time zone. With --json each job is one line.
+
+        Examples:
+          tercet job ls
+          tercet job ls plone --json
+        """)
+
+    @Argument(help: "The stack's name; all stacks if left out.")
+    var stack: String?
+
+    @OptionGroup var cluster: ClusterOptions
+
+    func run(with client: OperatorClient) async throws {
+      let status = try await client.status()
+      if let stack, !status.stacks.contains(stack) {
+        throw CommandFailure(.error, "there is no stack \(stack)")
+      }
+      let jobs = try status.supportedJobs().filter { job in stack.map { job.name.hasPrefix("\($0)/") } ?? true
+      }
+      AgeWarning.show(status.freshness)
+      for line in cluster.json ? jobs.map({ JSON.text($0) }) : JobText.table(jobs).lines {
+        Terminal.standardOutput.line(line)
+      }
+    }
+  }
+
+  struct Run: ClusterCommand {
+    static let configuration = CommandConfiguration(
+      abstract: "Starts a run now, and waits for its result.",
+      discussion: """
+        Refused while another run of the job is waiting or running. Exit code 1 if the run does not succeed.
+
+        Examples:
+          tercet job run plone/pack --timeout 2h
+          tercet job run plone/pack --detach
+        """)
+
+    @Argument(help: ArgumentHelp("The job.", valueName: "stack/service"))
+    var job: ServiceArgument
+
+    @OptionGroup var waiting: WaitOptions
+    @OptionGroup var cluster: ClusterOptions
+
+    func run(with client: OperatorClient) async throws {
+      _ = try await client.status().supportedJobs()
+      let name = job.name
+      try await Change(
+        client: client, cluster: cluster, waiting: waiting, stack: name.stack,
+        followUp: "tercet job history \(name)"
+      ).make(.runJob(name), interrupted: "the run goes on; `tercet job stop \(name)` stops it") {
+        JobRunGoal(index: $0.index, name: name.description)
+      }
+    }
+  }
+
+  struct Stop: ClusterCommand {
+    static let configuration = CommandConfiguration(
+      abstract: "Stops the runs of a job that are waiting or running.",
+      discussion: """
+        Their containers are removed, with their logs; on an unreachable node, when it returns. The schedule goes on.
+
+        Example:
+          tercet job stop plone/pack
+        """)
+
+    @Argument(help: ArgumentHelp("The job.", valueName: "stack/service"))
+    var job: ServiceArgument
+
+    @OptionGroup var cluster: ClusterOptions
+
+    func run(with client: OperatorClient) async throws {
+      _ = try await client.status().supportedJobs()
+      let reply = try await client.submit(.stopJob(job.name))
+      let sentence =
+        reply.outcome == .unchanged ? "\(job.name) has no active run" : "\(job.name) is being stopped"
+      Terminal.standardOutput.line(cluster.json ? JSON.text(reply) : sentence)
+    }
+  }
+
+  struct History: ClusterCommand {
+    static let configuration = CommandConfiguration(
+      abstract: "Lists a job's runs, and the due times that were skipped or missed.",
+      discussion: """
+        The last \(JobState.runsKept) records are kept, and shown oldest first. With --json each is one line.
+
+        Example:
+          tercet job history plone/pack
+        """)
+
+    @Argument(help: ArgumentHelp("The job.", valueName: "stack/service"))
+    var job: ServiceArgument
+
+    @OptionGroup var cluster: ClusterOptions
+
+    func run(with client: OperatorClient) async throws {
+      let runs = try await client.runs(of: job.name)
+      for line in cluster.json ? runs.map({ JSON.text($0) }) : JobText.table(runs).lines {
+        Terminal.standardOutput.line(line)
+      }
+    }
+  }
+}
+
+extension ClusterStatus {
+  /// - Throws: `CommandFailure` if the manager predates jobs.
+  func supportedJobs() throws -> [JobStatus] {
+    guard let jobs else {
+      throw CommandFailure(.error, "\(answeredBy) runs a version without jobs: upgrade the managers")
+    }
+    return jobs
+  }
+}
+
+extension OperatorClient {
+  /// A job's history, after a warning if it may be stale.
+  func runs(of job: ServiceName) async throws -> [JobRunStatus] {
+    do throws(ClientError) {
+      let history = try await history(ofJob: job)
+      AgeWarning.show(history.freshness)
+      return history.runs
+    } catch {
+      // Either the job or the route is unknown; the status tells which.
+      if case .rejected(.notFound, _) = error { _ = try await status().supportedJobs() }
+      throw error
+    }
+  }
+}

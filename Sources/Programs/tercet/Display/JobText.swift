@@ -1,0 +1,67 @@
+import APIDocuments
+import Cluster
+
+/// Jobs and their runs for people.
+enum JobText {
+  static func table(_ jobs: [JobStatus]) -> TextTable {
+    var table = TextTable(["job", "schedule", "next", "state", "last run"])
+    for job in jobs {
+      let zone = job.timeZone.map { $0 == "UTC" ? "" : " (\($0))" } ?? ""
+      table.add([
+        job.name, job.schedule.map { $0 + zone } ?? job.kind, job.nextDueMilliseconds.map(time) ?? "-",
+        job.active.last?.state ?? "idle",
+        job.last.map { "\($0.state), \(time($0.lastDueMilliseconds))" } ?? "-",
+      ])
+    }
+    return table
+  }
+
+  static func table(_ runs: [JobRunStatus]) -> TextTable {
+    var table = TextTable(["run", "due", "trigger", "state", "took", "nodes", "reason"])
+    for run in runs {
+      let more = run.count >= JobRun.maximumCount ? " or more" : ""
+      let range =
+        run.count > 1 ? "\(run.count)\(more) due times through \(time(run.lastDueMilliseconds)): " : ""
+      let nodes = Set(run.tasks.map(\.node)).sorted().joined(separator: ",")
+      table.add([
+        String(run.run), time(run.dueMilliseconds), run.trigger, run.state, duration(of: run),
+        nodes.isEmpty ? "-" : nodes, range + (run.reason ?? ""),
+      ])
+    }
+    return table
+  }
+
+  /// The short form for `tercet status`.
+  static func overview(_ jobs: [JobStatus]) -> String {
+    guard !jobs.isEmpty else { return "" }
+    var table = TextTable(["job", "state", "last run", "next"])
+    for job in jobs {
+      table.add([
+        job.name, job.active.last?.state ?? "idle", job.last?.state ?? "-",
+        job.nextDueMilliseconds.map(time) ?? "-",
+      ])
+    }
+    return table.text + "\n"
+  }
+
+  /// A run and its tasks, while a command waits for it.
+  static func items(_ run: JobRunStatus, of name: String) -> [ProgressDisplay.Item] {
+    [ProgressDisplay.Item(name: name, text: run.summary)]
+      + run.tasks.map { task in
+        ProgressDisplay.Item(
+          name:
+            "  \(name).\(task.slot) on \(task.node)\(task.attempt > 1 ? ", attempt \(task.attempt)" : "")",
+          text: task.state + (task.message.map { ": \($0)" } ?? ""))
+      }
+  }
+
+  static func time(_ milliseconds: Int64) -> String {
+    String(ClockTime.text(milliseconds).prefix { $0 != "." })
+  }
+
+  private static func duration(of run: JobRunStatus) -> String {
+    guard let start = run.startedMilliseconds, let end = run.endedMilliseconds else { return "-" }
+    let tenths = max(0, end - start) / 100
+    return tenths < 1_200 ? "\(tenths / 10).\(tenths % 10)s" : Ps.age(start, now: end)
+  }
+}

@@ -1,0 +1,133 @@
+import APIClient
+import APIDocuments
+import Cluster
+import Foundation
+
+/// Prints the output of a service's containers, from all nodes.
+struct LogPrinter {
+  let client: OperatorClient
+  let service: ServiceName
+  var tail: Int?
+  var since: TimeLimit?
+  var follow: Bool
+  var json: Bool
+  /// The nodes to ask; nil for all.
+  var nodes: [String]?
+  var shows: @Sendable (TaskID) -> Bool = { _ in true }
+
+  private var managers: [OperatorClient.Manager] {
+    client.managers.filter { nodes?.contains($0.name) ?? true }
+  }
+
+  /// - Throws: `CommandFailure` if lines are missing.
+  func run() async throws {
+    if let node = nodes?.first(where: { node in !client.managers.contains { $0.name == node } }) {
+      throw CommandFailure(.error, "the output is on node \(node), which is not among the managers to ask")
+    }
+    if follow {
+      await showAsTheyCome()
+    } else if await showMerged() {
+      return
+    }
+    throw CommandFailure(.error, nil)
+  }
+
+  private func complain(of manager: String, _ error: String) {
+    StandardError.line("tercet: lines of \(manager) are missing: \(error)")
+  }
+
+  private func lines(_ manager: OperatorClient.Manager) -> AsyncThrowingStream<
+    LogLine, any Error
+  > {
+    let start = since.map {
+      Int64((Date().timeIntervalSince1970 - Double($0.duration.components.seconds)) * 1_000)
+    }
+    return client.logs(
+      of: service, at: manager, tail: tail ?? (since == nil ? Self.usualTail : nil),
+      sinceMilliseconds: start, follows: follow)
+  }
+
+  /// Lines are held until all nodes have sent theirs, to be shown in the order of their time.
+  private static let usualTail = 1_000
+
+  /// - Returns: whether no manager's lines are missing.
+  private func showMerged() async -> Bool {
+    var all: [LogLine] = []
+    var failures: [(manager: String, error: String)] = []
+    await withTaskGroup(of: (String, [LogLine], String?).self) { group in
+      for manager in managers {
+        group.addTask { await collected(manager) }
+      }
+      for await (manager, lines, error) in group {
+        all += lines
+        if let error { failures.append((manager, error)) }
+      }
+    }
+    for line in all.sorted(by: LogText.precedes) { show(line) }
+    for failure in failures.sorted(by: { $0.manager < $1.manager }) {
+      complain(of: failure.manager, failure.error)
+    }
+    return failures.isEmpty
+  }
+
+  private func collected(
+    _ manager: OperatorClient.Manager
+  ) async -> (String, [LogLine], String?) {
+    var lines: [LogLine] = []
+    do {
+      for try await line in self.lines(manager) { lines.append(line) }
+      return (manager.name, lines, nil)
+    } catch {
+      return (manager.name, lines, "\(error)")
+    }
+  }
+
+  /// Their order over nodes is that of their arrival. Ends when no manager is left.
+  private func showAsTheyCome() async {
+    await withTaskGroup(of: Void.self) { group in
+      for manager in managers {
+        group.addTask {
+          do {
+            for try await line in lines(manager) { show(line) }
+          } catch {
+            complain(of: manager.name, "\(error)")
+          }
+        }
+      }
+    }
+  }
+
+  private func show(_ line: LogLine) {
+    guard shows(line.task) else { return }
+    Terminal.standardOutput.line(json ? JSON.text(LogRecord(line)) : LogText.text(line))
+  }
+}
+
+/// A line with `--json`. It names its task as `tercet ps` does.
+private struct LogRecord: Encodable {
+  let task: String
+  let slot: Int
+  let node: String
+  let stream: LogLine.Stream
+  let wallClockMilliseconds: Int64
+  let text: String
+
+  init(_ line: LogLine) {
+    task = line.task.description
+    slot = line.slot
+    node = line.node
+    stream = line.stream
+    wallClockMilliseconds = line.wallClockMilliseconds
+    text = line.text
+  }
+}
+
+enum LogText {
+  static func text(_ line: LogLine) -> String {
+    "\(ClockTime.text(line.wallClockMilliseconds))  \(line.node).\(line.slot)  \(line.text)"
+  }
+
+  static func precedes(_ left: LogLine, _ right: LogLine) -> Bool {
+    (left.wallClockMilliseconds, left.node, left.slot) < (right.wallClockMilliseconds, right.node, right.slot)
+  }
+}
