@@ -112,6 +112,7 @@ private func defaults(in value: Any, at path: String = "") -> [String] {
       }
     }
   if isDefault { return [path] }
-  if value is String { return [] }
+  // A schedule is encoded as text and parsed again; `ScheduleTests` covers its parts.
+  if value is String || value is Schedule { return [] }
   return mirror.children.flatMap { defaults(in: $0.value, at: "\(path).\($0.label ?? "_")") }
 }

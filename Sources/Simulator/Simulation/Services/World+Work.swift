@@ -7,6 +7,8 @@ import Raft
 extension World {
   /// A manager has decided to start a task. It may be one whose work another has done, as long as it does not know.
   mutating func checkWork(_ task: Task, on index: Int) {
+    // Each run of the cron job uses the same slot again; `CronRule` checks those.
+    guard task.service != ExampleStack.cron else { return }
     if machines[index].process?.manager.hasDone(task) == true {
       violate(.workDoneOnce, "\(machines[index].name) does \(task.containerName) again")
     }
