@@ -66,7 +66,7 @@ extension ThreeZones {
         #expect(plan.status == 0 && plan.errors.contains("swarm-cronjob is unnecessary"), "\(plan)")
 
         let run = try await Cluster.tercet("job", "run", "jobs/pack", "--timeout", "30s")
-        #expect(run.status == 1 && run.errors.contains("ended with code 3"), "\(run)")
+        #expect(run.status == 1 && run.errors.contains("exit code 3"), "\(run)")
         #expect(try await Cluster.status().problems.contains { $0.hasPrefix("job jobs/pack: run 1 failed") })
         let logs = try await Lab.exec(in: .c, "tercet", "job", "logs", "jobs/pack")
         #expect(logs.lines.count == 1 && logs.output.hasSuffix("packing\n"), "\(logs)")

@@ -83,7 +83,7 @@ public struct JobRunStatus: Hashable, Codable, Sendable {
 
   public var isActive: Bool { state == "waiting" || state == "running" }
 
-  /// Such as `run 7 failed: on a: ended with code 1`.
+  /// Such as `run 7 failed: on a: exit code 1`.
   public var summary: String {
     let verb =
       switch state {
