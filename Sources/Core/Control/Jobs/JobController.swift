@@ -69,6 +69,9 @@ struct JobPlan {
       let reason = run.reason.isEmpty ? "its start deadline passed" : run.reason
       return propose(.finish(run: run.number, .missed, reason: reason), &look)
     }
+    if run.trigger == .newNode, newNodes.isEmpty {
+      return propose(.finish(run: run.number, .skipped, reason: "its node is not available any more"), &look)
+    }
     if let reason = predecessor(of: run, &look) { return wait(reason, &look) }
     let (assignments, obstacle) = firstTasks(of: run, &scheduler)
     guard !assignments.isEmpty else {

@@ -46,12 +46,15 @@ extension World {
     }
   }
 
-  /// Whether the records have caught up with the leader's clock, and no run has been active for long.
+  /// Whether the records have caught up with the leader's clock, and no run on a reachable node has been active for long.
   func followsSchedule(_ state: State) -> Bool {
     guard let job = state.jobs[ExampleStack.cron] else { return true }
     guard let leader else { return false }
     return job.cursor > wallMilliseconds(of: leader) / 1_000 - CronRule.period - 1
-      && job.activeRuns.allSatisfy { $0.number > (job.runs.last?.number ?? 0) - 3 }
+      && job.activeRuns.allSatisfy { run in
+        run.number > (job.runs.last?.number ?? 0) - 3
+          || run.tasks.contains { state.nodes[$0.node, \.health] == .lost }
+      }
   }
 }
 
