@@ -7,6 +7,7 @@ import time
 from contextlib import ExitStack
 from functools import partial
 
+import garbage
 import lab
 import stack
 import walkthrough
@@ -141,6 +142,15 @@ def managers_killed():
         load.check_edits_kept(zone)
 
 
+def pack():
+    check(garbage.plant("plone"), "the database has an old object that nothing refers to")
+    lab.show("exec", "c", "tercet", "job", "run", "plone/pack")
+    check(not garbage.exists("plone"), "zodbpack has removed it")
+    walkthrough.wait_until_served()
+    details = lab.docker("a", "inspect", *stack.containers("a", "backend"))
+    check(os.environ["PLONE_DB_PASSWORD"] not in details, "the backend's settings do not contain the password")
+
+
 CASES = {
     "walk-through": walkthrough.walk,
     # In this order each failover leaves the primary where the next case needs it.
@@ -150,6 +160,7 @@ CASES = {
         for zone in lab.DATA_ZONES
         for role in ("primary", "secondary")
     },
+    "pack": pack,
     "cut-during-commit": partial(lose_zone, cut_during_commit, "b", "secondary"),
     "rolling-update": partial(fails_no_request, update_backends),
     "drain": partial(fails_no_request, drain_secondary),

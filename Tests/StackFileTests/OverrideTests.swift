@@ -108,7 +108,7 @@ struct OverrideTests {
     let (stack, _) = try merged(
       web("image: i, secrets: [a, b], configs: [{source: c, target: /old}]")
         + "secrets: {a: {file: one}, b: {file: gone}}\nconfigs: {c: {external: true}}",
-      web("secrets: [{source: b, target: new}], configs: [c]")
+      web("secrets: [{source: b, target: new, uid: ''}], configs: [c]")
         + "secrets: {b: {file: two}}\nconfigs: {c: {file: one}}",
       files: files)
     let (expected, _) = try merged(

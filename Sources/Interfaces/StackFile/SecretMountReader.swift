@@ -34,9 +34,12 @@ struct SecretMountReader {
       item.error("the target must be a file")
       return nil
     }
+    func number(_ key: String) -> Int {
+      guard let element = record?[key], element.optionalText() != nil else { return 0 }
+      return element.integer(0...SecretMount.maximumID) ?? 0
+    }
     return SecretMount(
-      id, target: target, user: record?["uid"]?.integer(0...SecretMount.maximumID) ?? 0,
-      group: record?["gid"]?.integer(0...SecretMount.maximumID) ?? 0,
+      id, target: target, user: number("uid"), group: number("gid"),
       mode: record?["mode"].flatMap(Self.mode) ?? 0o444)
   }
 

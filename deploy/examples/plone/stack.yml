@@ -2,7 +2,8 @@
 #
 #   visitor → Traefik (HTTPS) → Varnish → Traefik → Plone → Postgres, Solr
 #
-# Specific to Tercet: the two x- keys at the end, the tercet.* labels and the node.zone constraints.
+# Specific to Tercet: the two x- keys at the end, the tercet.* labels, the node.zone constraints, and secrets that
+# come from variables.
 
 services:
   traefik:
@@ -84,7 +85,7 @@ services:
   backend:
     image: example/plone-backend:${PLONE_VERSION:-1}
     environment:
-      RELSTORAGE_DSN: host=db dbname=plone user=plone password='${PLONE_DB_PASSWORD:?}' connect_timeout=2
+      RELSTORAGE_DSN: &dsn host=db dbname=plone user=plone passfile=/run/secrets/pgpass connect_timeout=2
       # Objects for each thread, pickles for the whole process, and files on disk.
       ZODB_CACHE_SIZE: 50000
       RELSTORAGE_CACHE_LOCAL_MB: 200
@@ -92,6 +93,9 @@ services:
       COLLECTIVE_SOLR_HOST: solr
       # Used once, when the site is created.
       ADMIN_PASSWORD: ${PLONE_ADMIN_PASSWORD:?}
+    secrets:
+      # libpq ignores a password file that others can read.
+      - &pgpass {source: pgpass, uid: "65534", mode: 0400}
     volumes:
       - backend-cache:/data
     networks: [web, search, database]
@@ -109,6 +113,24 @@ services:
         - traefik.http.routers.backend.entrypoints=internal
         - traefik.http.routers.backend.rule=Host(`${PLONE_HOST:-plone.example}`)
         - traefik.http.routers.backend.middlewares=virtual-host
+
+  # Removes the objects that nothing refers to any more, every Sunday at 04:00 UTC.
+  pack:
+    image: example/plone-backend:${PLONE_VERSION:-1}
+    command: [/opt/tercet-site/bin/zodbpack, --days, "7", /zodbpack.conf]
+    environment:
+      RELSTORAGE_DSN: *dsn
+    configs:
+      - {source: zodbpack, target: /zodbpack.conf}
+    secrets: [*pgpass]
+    networks: [database]
+    deploy:
+      replicas: 0
+      restart_policy: {condition: none}
+      labels:
+        - swarm.cronjob.enable=true
+        - swarm.cronjob.schedule=0 4 * * SUN
+        - swarm.cronjob.skip-running=true
 
   # Replaced by the managed database (x-databases), which keeps its networks.
   db:
@@ -152,13 +174,21 @@ volumes:
   solr-leader:
   solr-follower:
 
+secrets:
+  db-password: {environment: PLONE_DB_PASSWORD}
+  # The same password in the format of libpq's password file.
+  pgpass: {content: "db:5432:plone:plone:${PLONE_DB_PASSWORD:?}"}
+
+configs:
+  zodbpack: {file: ./zodbpack.conf}
+
 x-purger: purger
 
 x-databases:
   plone:
     zones: [a, b]
     service: db
-    password: ${PLONE_DB_PASSWORD:?}
+    password_secret: db-password
     # Saves wait this long for a lost secondary. The default is 5s.
     relax_after: 1s
     # A backend that vanishes in the middle of a commit holds RelStorage's commit lock until its session ends.

@@ -31,7 +31,7 @@ SETTINGS = {
     "plone.cachepurging.interfaces.ICachePurgingSettings.enabled": True,
     "plone.cachepurging.interfaces.ICachePurgingSettings.cachingProxies": ("http://purger",),
     "plone.app.caching.interfaces.IPloneCacheSettings.purgedContentTypes": ITEM_TYPES,
-    "collective.solr.active": True,
+    "collective.solr.active": "COLLECTIVE_SOLR_HOST" in os.environ,
     "collective.solr.index_timeout": 20.0,
     "collective.solr.search_timeout": 10.0,
     # Solr cannot read Plone's blob directory, so files are sent to it. Their text goes to the field "content".
