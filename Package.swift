@@ -35,7 +35,7 @@ let unixSignals: Target.Dependency = .product(name: "UnixSignals", package: "swi
 /// The directories under Sources and their modules. Sources/README.md describes them.
 let layers = [
   "Programs": ["tercet", "tercetd", "tercet-sim"],
-  "Simulator": ["Simulation", "StoreSimulation"],
+  "Simulator": ["Simulation", "StoreSimulation", "LabRunner"],
   "Interfaces": [
     "APIDocuments", "APITransport", "APIClient", "ServerSupport", "OperatorServer", "ZoneEndpoint",
     "SwarmAPI", "StackFile", "YAMLReader",
@@ -43,7 +43,7 @@ let layers = [
   "Runtime": ["ManagerRuntime", "Peers", "LogStore", "ClusterAuthority"],
   "Drivers": ["DockerEngine", "PostgresServer", "VarnishCache", "LoadBalancer", "NodeNetwork"],
   "Core": ["Manager", "Reconciler", "Control", "Cluster", "Raft", "WireFormat", "PlantedBugs"],
-  "System": ["Support", "StandardStreams", "CSQLite", "CPostgres", "CMalloc", "CProcess", "CMount"],
+  "System": ["Support", "StandardStreams", "CSQLite", "CPostgres", "CMalloc", "CProcess", "CMount", "CLab"],
 ]
 
 func directory(of module: String) -> String? {
@@ -136,6 +136,7 @@ let package = Package(
     library("CMalloc"),
     library("CProcess"),
     library("CMount"),
+    library("CLab", pkgConfig: "libcurl", debian: "libcurl4-openssl-dev"),
     // Pure: no IO, no clock, no `async`, no Foundation; checked by `PurityTests`.
     module("WireFormat", []),
     module("PlantedBugs", []),
@@ -228,12 +229,17 @@ let package = Package(
       // Its tests look inside, and are built in release too.
       settings: strict + [.unsafeFlags(["-enable-testing"])]),
     module("Simulation", ["WireFormat", "Manager", "Control", "Cluster", "Raft", "PlantedBugs", heap]),
+    // libcurl and libpq instead of NIO: the simulator with planted bugs is a second build.
+    module(
+      "LabRunner", ["Simulation", "Cluster", "Raft", "CLab", "CPostgres"],
+      // Its tests use internal types, and are built in release too.
+      settings: strict + [.unsafeFlags(["-enable-testing"])]),
     module("StoreSimulation", ["LogStore", "Simulation", "Raft", "CSQLite"]),
     program(
       "tercet-sim",
       [
-        "StoreSimulation", "Simulation", "Manager", "Cluster", "Raft", "WireFormat", "PlantedBugs",
-        "StandardStreams", arguments,
+        "LabRunner", "StoreSimulation", "Simulation", "Manager", "Cluster", "Raft", "WireFormat",
+        "PlantedBugs", "StandardStreams", arguments,
       ], linking: selfContained),
     program(
       "benchmarks",
@@ -243,6 +249,7 @@ let package = Package(
     .target(name: "Eventually", path: "Tests/Eventually", swiftSettings: strict),
     tests("WireFormat"),
     tests("Support"),
+    tests("LabRunner", ["Simulation", "Raft"]),
     tests("Raft", ["Simulation", "WireFormat"]),
     tests("Cluster", ["Raft", "WireFormat"]),
     tests("Control", ["Cluster", "Raft"]),

@@ -10,7 +10,10 @@ struct Run: AsyncParsableCommand {
     discussion: """
       Each file is run with the seed given, or with several from it on. Its format is taught in simulations/README.md.
 
-      Exit codes: 0 every promise was kept, 1 one was broken or a file could not be read, 64 usage.
+      With --lab each file is played once on real zones, which needs root; see deploy/docs/chaos.md.
+
+      Exit codes: 0 every promise was kept, 1 one was broken or a file could not be read, 64 usage, 130 a run on the \
+      lab was interrupted.
       """)
 
   @Argument(help: "Scenario files.", completion: .file(extensions: ["scn"]))
@@ -19,22 +22,44 @@ struct Run: AsyncParsableCommand {
   @Option(help: "The first seed.")
   var seed: UInt64 = 1
 
-  @Option(help: "How many seeds for each file.")
-  var seeds: UInt64 = 1
+  @Option(help: "How many seeds for each file. (default: 1, or 20 with --compare)")
+  var seeds: UInt64?
 
-  @Option(help: "How many runs at the same time.")
-  var jobs = Machinery.processors
+  @Option(help: "How many runs at the same time. (default: the number of processors, or 1 with --lab)")
+  var jobs: Int?
 
-  @Flag(help: "Print a line for each run, with its trace hash.")
+  @Flag(
+    help:
+      "Print a line for each run, with its trace hash; with --lab, each step and each change of the cluster.")
   var verbose = false
 
+  @Flag(help: "Play the files on real zones, each on a lab that is started and removed for it.")
+  var lab = false
+
+  @Flag(help: "Only show which of the files can run on real zones, and why the others cannot.")
+  var list = false
+
+  @OptionGroup(title: "With --lab") var labArguments: LabArguments
+
   mutating func validate() throws {
-    guard seeds >= 1 else { throw ValidationError("--seeds must be at least 1") }
-    try Machinery.check(seeds, seedsFrom: seed)
-    guard (1...256).contains(jobs) else { throw ValidationError("--jobs must be from 1 to 256") }
+    guard seeds ?? 1 >= 1 else { throw ValidationError("--seeds must be at least 1") }
+    try Machinery.check(seeds ?? 1, seedsFrom: seed)
+    let mostJobs = lab ? 16 : 256
+    guard (1...mostJobs).contains(jobs ?? 1) else {
+      throw ValidationError("--jobs must be from 1 to \(mostJobs)")
+    }
+    guard lab || list || !labArguments.isUsed else {
+      throw ValidationError("--plone, --compare, --output, --keep and --after-setup need --lab")
+    }
+    guard !lab || labArguments.compare || seeds == nil else {
+      throw ValidationError("with --lab, --seeds is the number of simulated runs of --compare")
+    }
   }
 
   mutating func run() async throws {
+    guard !list else { return try listForLab() }
+    guard !lab else { return try await runOnLab() }
+    let (seeds, jobs) = (seeds ?? 1, jobs ?? Machinery.processors)
     var tally = Tally()
     // All files are read first: a mistake in the last one is told before an hour of runs.
     let scenarios = try files.map { (path: $0, scenario: try Scenario.read($0)) }
@@ -56,7 +81,9 @@ struct Run: AsyncParsableCommand {
 
 extension Scenario {
   /// Reads a scenario file; a mistake in it ends the program with its place.
-  static func read(_ path: String) throws -> Scenario {
+  static func read(_ path: String) throws -> Scenario { try readWithText(path).scenario }
+
+  static func readWithText(_ path: String) throws -> (scenario: Scenario, text: String) {
     let text: String
     do {
       text = try String(contentsOfFile: path, encoding: .utf8)
@@ -64,7 +91,7 @@ extension Scenario {
       throw FileFailure(text: "\(path) cannot be read: \(error.localizedDescription)")
     }
     do {
-      return try Scenario(parsing: text, file: path)
+      return (try Scenario(parsing: text, file: path), text)
     } catch {
       throw FileFailure(text: "\(error)")
     }

@@ -1,5 +1,6 @@
 import Cluster
 import Foundation
+import LabRunner
 import Manager
 import Raft
 import Simulation
@@ -7,8 +8,7 @@ import WireFormat
 
 /// The timeline of one run as a page: what happened as data, and a small script that draws it.
 struct TimelinePage {
-  let run: ScenarioRun
-  let outcome: ScenarioRun.Outcome
+  private let content: Content
 
   /// What the script reads. Times are milliseconds since the world began.
   private struct Content: Encodable {
@@ -54,21 +54,33 @@ struct TimelinePage {
     return Self.page.replacingOccurrences(of: "/*content*/null", with: data)
   }
 
-  private var content: Content {
+  init(run: ScenarioRun, outcome: ScenarioRun.Outcome) {
     let chronicle = run.world.chronicle
-    return Content(
+    content = Content(
       title: "\(outcome.scenario), seed \(outcome.seed)",
       verdict: outcome.failure.map { "\($0)" } ?? "every promise was kept",
       isBroken: outcome.failure != nil,
       end: Self.milliseconds(run.world.now),
       machines: run.world.machines.map { Content.Machine(name: $0.name, zone: $0.zone) },
-      events: (chronicle?.lines ?? []).map { line in
-        Content.Event(
-          time: Self.milliseconds(line.time), machine: line.machine, other: line.kind.other,
-          kind: line.kind.name,
-          text: line.kind.text)
-      },
+      events: (chronicle?.lines ?? []).map(Self.event),
       messages: (chronicle?.messages ?? []).compactMap(Self.message))
+  }
+
+  /// Of a run on real zones, whose logs name each machine after its zone and show no messages.
+  init(_ outcome: LabOutcome, of scenario: Scenario) {
+    content = Content(
+      title: "\(scenario.name), on real zones",
+      verdict: outcome.findings.isEmpty
+        ? "all checks passed" : outcome.findings.map(\.description).joined(separator: "; "),
+      isBroken: !outcome.findings.isEmpty, end: max(1, outcome.seconds * 1_000),
+      machines: zip(scenario.nodes, Zone.allCases).map { Content.Machine(name: $0.name, zone: $1.rawValue) },
+      events: outcome.lines.map(Self.event), messages: [])
+  }
+
+  private static func event(_ line: Chronicle.Line) -> Content.Event {
+    Content.Event(
+      time: milliseconds(line.time), machine: line.machine, other: line.kind.other, kind: line.kind.name,
+      text: line.kind.text)
   }
 
   private static func milliseconds(_ instant: Instant) -> Double { Double(instant.nanoseconds) / 1e6 }

@@ -13,6 +13,7 @@ public struct ScenarioRun: Sendable {
   private var origin = Instant.origin
   private var atOrigin = Counters()
   private var lastStep = Instant.origin
+  private var isMeasured = false
 
   /// - Parameter chronicle: what to record of the run; nothing if nil.
   public init(_ scenario: Scenario, seed: UInt64, chronicle: Chronicle? = nil) {
@@ -55,6 +56,19 @@ public struct ScenarioRun: Sendable {
       faults: world.faults, time: world.now - .origin, events: world.events, traceHash: world.traceHash)
   }
 
+  /// Runs it with a probe that writes to the database. The probe's rows count as `rows`, so there is no verdict.
+  package mutating func measure() -> Availability {
+    isMeasured = true
+    // A lab run does not wait out a drawn scenario's two minutes, and ordinary runs compare the managers' states.
+    world.isDrawn = false
+    world.invariants.comparisonInterval = .max
+    let counters = run().counters
+    var availability = world.availability ?? Availability()
+    availability.failovers = counters[.failovers]
+    availability.switchovers = counters[.switchovers]
+    return availability
+  }
+
   private mutating func live() -> Violation? {
     begin()
     for step in scenario.steps {
@@ -78,6 +92,10 @@ public struct ScenarioRun: Sendable {
     lastStep = origin
     atOrigin = world.counters
     load.begin(at: origin)
+    if isMeasured {
+      world.availability = Availability()
+      world.sampleAvailability()
+    }
   }
 
   private mutating func settle() {
@@ -135,6 +153,7 @@ public struct ScenarioRun: Sendable {
     }
     guard world.isGoingOn else { return world.violation }
     lastStep = world.now
+    world.availability?.steps.append(lastStep)
     for incident in step.incidents {
       if case .operate(let operation, let target) = incident {
         world.chronicle?.note(world.now, nil, .befell(incident))
@@ -300,17 +319,17 @@ extension Instant {
 
 extension Scenario {
   /// How many tasks the example's service has at the beginning.
-  var replicas: Int {
+  package var replicas: Int {
     for case .replicas(let count) in settings { return count }
     return 3
   }
 
-  var jobs: Int {
+  package var jobs: Int {
     for case .jobs(let count) in settings { return count }
     return 0
   }
 
-  var relaxAfter: Duration? {
+  package var relaxAfter: Duration? {
     for case .relaxAfter(let patience) in settings { return patience }
     return .seconds(2)
   }

@@ -8,7 +8,7 @@ extension ExampleStack {
   public static let cron = ServiceName(stack: "cron", service: "tick")
 
   /// A stack of its own, with one job that is due every five seconds.
-  static func cronStack(skipsRunning: Bool) -> Stack {
+  package static func cronStack(skipsRunning: Bool) -> Stack {
     var service = Service(
       name: cron.service, template: TaskTemplate(image: "tick:1"), restart: RestartPolicy(condition: .none))
     service.job = Job(schedule: try? Schedule("*/\(CronRule.period) * * * * *"), skipsRunning: skipsRunning)

@@ -155,6 +155,7 @@ extension World {
     counters[.longestCommit] = max(counters[.longestCommit], longest)
     counters[.rows] += UInt64(done.count)
     lastAcknowledgedRow = last.row
+    availability?.writes.append(now)
   }
 
   private mutating func checkAcknowledged(of database: String, before wal: WriteAheadLog, at index: Int) {

@@ -9,6 +9,12 @@ public struct Chronicle: Sendable {
     /// The machine's place; nil for what concerns the whole world.
     public var machine: Int?
     public var kind: Kind
+
+    package init(time: Instant, machine: Int?, kind: Kind) {
+      self.time = time
+      self.machine = machine
+      self.kind = kind
+    }
   }
 
   public enum Kind: Sendable {

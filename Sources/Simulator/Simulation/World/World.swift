@@ -41,6 +41,8 @@ public struct World: Sendable {
   public var standsStillAt = Instant.never
   /// What happened, for people; recorded only when asked for.
   public var chronicle: Chronicle?
+  /// Recorded only for a comparison with real zones.
+  var availability: Availability?
 
   /// Whether nobody wrote the scenario: what an operator's recovery loses is excused. In a file nothing is lost by it.
   var isDrawn = false
@@ -185,6 +187,7 @@ public struct World: Sendable {
       case guardLooks(String, on: Int)
       case workEnds(machine: Int, TaskID, succeeded: Bool)
       case flap(UInt64)
+      case sample
       case powerOn(machine: Int)
       indirect case secondPass(machine: Int, life: Int, CacheAction, behind: Index)
       case lateFetch(machine: Int, cache: String, instance: Int, path: String, edition: UInt64)
@@ -280,6 +283,8 @@ public struct World: Sendable {
       stepGuard(of: database, on: index)
     case .flap(let number):
       flapInTurn(number)
+    case .sample:
+      sampleAvailability()
     case .powerOn(let index):
       powerOn(index)
     case .secondPass(let index, let life, let action, let previous):
@@ -336,6 +341,7 @@ extension World.Event.Kind {
     switch self {
     case .wake(let machine, _): 1 << 8 | UInt64(machine)
     case .deliver: 2 << 8
+    case .sample: 64 << 8
     case .stored(let machine, _): 3 << 8 | UInt64(machine)
     case .finished(let machine, _, let id, _): (4 << 8 | UInt64(machine)) &+ id << 16
     case .observe(let machine): 5 << 8 | UInt64(machine)

@@ -4,6 +4,7 @@ import json
 import os
 import secrets
 import shlex
+import sys
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
@@ -101,3 +102,10 @@ def move_primary(zone: str) -> None:
     if database()["primary"] != zone:
         lab.tercet("promote", "plone")
         wait_until_healthy()
+
+
+if __name__ == "__main__":
+    try:
+        start()
+    except Failure as failure:
+        sys.exit(str(failure))

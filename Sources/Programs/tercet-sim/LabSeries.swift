@@ -1,0 +1,141 @@
+import ArgumentParser
+import Foundation
+import LabRunner
+import Raft
+import Simulation
+import StandardStreams
+import Synchronization
+
+/// Plays scenarios on real zones, some at the same time, and reports each.
+final class LabSeries: Sendable {
+  struct Entry: Sendable {
+    var scenario: Scenario
+    var text: String
+    var seed: UInt64
+  }
+
+  private struct Tally {
+    var taken = 0
+    var failed = 0
+    var setUpSeconds: [Double] = []
+    var compared: [Bool] = []
+  }
+
+  static let defaultSeeds: UInt64 = 20
+
+  private let options: LabOptions
+  /// How many simulated runs each real one is compared with; nil for none.
+  private let comparedSeeds: UInt64?
+  private let isVerbose: Bool
+  private let tally = Mutex(Tally())
+
+  init(_ options: LabOptions, comparedSeeds: UInt64?, isVerbose: Bool) {
+    self.options = options
+    self.comparedSeeds = comparedSeeds
+    self.isVerbose = isVerbose
+  }
+
+  /// - Parameter entry: gives the scenario with a number, from 0 on, or nil at the end. It is also told the seconds of
+  ///   the first set-up.
+  /// - Throws: the exit code, if a run failed or a signal came.
+  func play(jobs: Int, entry: @escaping @Sendable (Int, Double) -> Entry?) async throws {
+    Interruption.watch()
+    // Clients write to servers that have just been killed.
+    signal(SIGPIPE, SIG_IGN)
+    await withTaskGroup(of: Void.self) { group in
+      for _ in 0..<jobs {
+        group.addTask {
+          await withCheckedContinuation { continuation in
+            let thread = Thread {
+              self.work(entry)
+              continuation.resume()
+            }
+            // The simulator's values are large, and so are the frames of a debug build.
+            thread.stackSize = 16 << 20
+            thread.start()
+          }
+        }
+      }
+    }
+    let tally = tally.withLock { $0 }
+    if let longest = tally.setUpSeconds.max() {
+      let median = tally.setUpSeconds.sorted()[tally.setUpSeconds.count / 2]
+      console.line("set-up: median \(median.tenths) s, longest \(longest.tenths) s")
+    }
+    if !tally.compared.isEmpty {
+      let (seconds, share) = Comparison.tolerance
+      console.line(
+        "\(tally.compared.count { $0 }) of \(tally.compared.count) runs within the simulated range "
+          + "(counts and state exactly, times within \(Int(seconds)) s + \(Int(share * 100))%)")
+    }
+    console.line("\(tally.setUpSeconds.count - tally.failed) passed, \(tally.failed) failed")
+    try Interruption.check()
+    if tally.failed > 0 { throw ExitCode(1) }
+  }
+
+  private func work(_ entry: (Int, Double) -> Entry?) {
+    let player = LabPlayer(options)
+    func next() -> Entry? {
+      tally.withLock { tally in
+        defer { tally.taken += 1 }
+        return Interruption.number == nil ? entry(tally.taken, tally.setUpSeconds.first ?? 0) : nil
+      }
+    }
+    while let entry = next() {
+      let scenario = entry.scenario
+      console.line("\(scenario.name): starting")
+      let outcome = player.play(scenario, text: entry.text, seed: entry.seed) { [isVerbose] line in
+        if isVerbose { console.line("\(scenario.name) \(line.text(names: ["a", "b", "c"]))") }
+      }
+      if Interruption.number == nil { report(outcome, of: entry) }
+    }
+    if let failure = player.close() { console.complaint("tercet-sim: \(failure.text)") }
+  }
+
+  private func report(_ outcome: LabOutcome, of entry: Entry) {
+    let hasPassed = outcome.findings.isEmpty
+    var lines = [
+      "\(hasPassed ? "ok" : "FAILED") \(entry.scenario.name): \(outcome.seconds.tenths) s after "
+        + "\(outcome.setUpSeconds.tenths) s of set-up"
+        + (outcome.summary.isEmpty ? "" : "; " + outcome.summary)
+    ]
+    lines += outcome.findings.map { "  \($0)" }
+    if let directory = outcome.directory {
+      do {
+        try TimelinePage(outcome, of: entry.scenario).html()
+          .write(toFile: directory + "/timeline.html", atomically: true, encoding: .utf8)
+      } catch {
+        lines.append("  the timeline cannot be written: \(error.localizedDescription)")
+      }
+      lines.append("  files: \(directory)")
+    }
+    let comparison = outcome.availability.samples.isEmpty ? nil : compare(outcome, with: entry)
+    if let comparison { lines += Self.table(comparison) }
+    tally.withLock { tally in
+      tally.setUpSeconds.append(outcome.setUpSeconds)
+      if !hasPassed { tally.failed += 1 }
+      if let comparison { tally.compared.append(comparison.isWithin) }
+      console.line(lines.joined(separator: "\n"))
+    }
+  }
+
+  private func compare(_ outcome: LabOutcome, with entry: Entry) -> Comparison? {
+    guard let comparedSeeds else { return nil }
+    var simulated: [Availability] = []
+    for offset in 0..<comparedSeeds {
+      guard Interruption.number == nil else { return nil }
+      var run = ScenarioRun(entry.scenario, seed: entry.seed &+ offset)
+      simulated.append(run.measure())
+    }
+    return Comparison(real: outcome.availability, simulated: simulated, nodes: entry.scenario.nodes)
+  }
+
+  private static func table(_ comparison: Comparison) -> [String] {
+    func line(_ name: String, _ real: String, _ simulated: String) -> String {
+      "  " + name.padding(toLength: 18, withPad: " ", startingAt: 0)
+        + real.padding(toLength: max(16, real.count + 2), withPad: " ", startingAt: 0) + simulated
+    }
+    return [line("", "real", "simulated")]
+      + comparison.rows.map { line($0.name, $0.real, $0.simulated + ($0.isWithin ? "" : "  OUTSIDE")) }
+  }
+}

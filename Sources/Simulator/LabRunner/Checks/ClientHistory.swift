@@ -1,0 +1,101 @@
+/// Everything that the clients of one run asked and were told. Times are seconds since the scenario's time zero.
+package struct ClientHistory: Codable, Sendable {
+  /// One `INSERT`.
+  package struct Write: Codable, Sendable {
+    var zone: Zone
+    var rows: ClosedRange<Int>
+    var sent: Double
+    var answered = 0.0
+    /// The server's timeline; nil unless the rows were acknowledged.
+    var timeline: Int?
+    var error: String?
+  }
+
+  /// One request to a manager.
+  package struct Call: Codable, Sendable {
+    enum Result: String, Codable { case done, refused, unknown }
+
+    var zone: Zone
+    var summary: String
+    var called: Double
+    var returned = 0.0
+    var result = Result.unknown
+    var error: String?
+    /// Values by register.
+    var writes: [String: Int]?
+    var reads: [String: Int]?
+    var disruption: Disturbance.Disruption?
+  }
+
+  package struct Visit: Codable, Sendable {
+    var zone: Zone
+    var began: Double
+    var ended: Double
+    var error: String?
+  }
+
+  /// A page that was cached and then changed.
+  package struct Page: Codable, Sendable {
+    var path: String
+    /// When its purge was answered.
+    var changed: Double
+    var isPurged: Bool
+    /// The zones whose caches have served the new version.
+    var freshIn: [Zone] = []
+  }
+
+  /// A cache served the old version of a page after its purge was acknowledged.
+  package struct StaleRead: Codable, Sendable {
+    var zone: Zone
+    var path: String
+    var began: Double
+    var age: Double
+    /// The zone's `/cache` had just answered 200. It is asked only about pages that are older than the limit.
+    var claimsFresh: Bool
+  }
+
+  /// A line that a container has written: `start`, or at its end `success` or `failure`.
+  package struct TaskEvent: Codable, Sendable {
+    var time: Double
+    var event: String
+    var zone: Zone
+    var service: String
+    var slot: String
+    var task: String
+  }
+
+  var writes: [Write] = []
+  var calls: [Call] = []
+  var visits: [Visit] = []
+  var pages: [Page] = []
+  var staleReads: [StaleRead] = []
+  var tasks: [TaskEvent] = []
+  var jobRecords: [JobRecord] = []
+  var initialRegisters: [String: Int] = [:]
+  var disturbances: [Disturbance] = []
+  /// When all goals were met after the faults.
+  var converged: Double?
+
+  static func register(drained zone: Zone) -> String { "drained \(zone)" }
+  /// A register with such a write is not checked.
+  static let unknownValue = -1
+}
+
+/// A fault, or a request that may interrupt service.
+struct Disturbance: Codable, Sendable {
+  enum Disruption: String, Codable {
+    case none, database, web
+    /// The database cannot fail over.
+    case failover
+  }
+
+  /// A fault of a link belongs to either of its ends. Empty for a request.
+  var zones: Set<Zone>
+  var began: Double
+  /// Nil while it lasts.
+  var ended: Double?
+  /// Whether it can fail requests that need no database.
+  var affectsWeb: Bool
+  /// By design, the database does not fail over meanwhile.
+  var preventsFailover = false
+}

@@ -1,0 +1,211 @@
+import Cluster
+import Foundation
+import Raft
+import Simulation
+import Synchronization
+
+/// An operator's request, and the register that it sets.
+struct Request: Sendable {
+  var summary: String
+  var intent: String
+  var register: String?
+  var value = 0
+  var disruption = Disturbance.Disruption.none
+
+  init(_ kind: String, _ fields: [String: String] = [:], disruption: Disturbance.Disruption = .none) {
+    summary = ([kind] + fields.values.sorted()).joined(separator: " ")
+    intent = [kind: fields].json
+    self.disruption = disruption
+  }
+
+  static func scale(_ service: ServiceName, to replicas: Int) -> Request {
+    var request = Request("scale", disruption: replicas == 0 ? .web : .none)
+    request.summary = "scale \(service) to \(replicas)"
+    request.intent = #"{"scale":{"service":\#(service.description.json),"replicas":\#(replicas)}}"#
+    (request.register, request.value) = (service.description, replicas)
+    return request
+  }
+
+  static func deploy(_ stack: Stack, setting service: ServiceName, to replicas: Int) -> Request {
+    var request = Request("deploy")
+    request.summary = "deploy \(stack.name)"
+    request.intent = ["deploy": stack].json
+    (request.register, request.value) = (service.description, replicas)
+    return request
+  }
+
+  static func setDrained(_ isDrained: Bool, _ zone: Zone) -> Request {
+    var request = Request(isDrained ? "drain" : "activate", ["node": zone.rawValue])
+    (request.register, request.value) = (ClientHistory.register(drained: zone), isDrained ? 1 : 0)
+    request.disruption = isDrained ? .database : .none
+    return request
+  }
+
+  static func forget(_ zone: Zone) -> Request {
+    var request = Request("forget", ["node": zone.rawValue], disruption: .web)
+    // A forgotten node comes back as a new one, at any time.
+    (request.register, request.value) = (ClientHistory.register(drained: zone), ClientHistory.unknownValue)
+    return request
+  }
+
+  static let enableNetwork = {
+    var request = Request("enableNetwork")
+    request.intent = #"{"enableNetwork":{"range":"172.16.0.0/16","port":7445,"mtu":1450}}"#
+    return request
+  }()
+}
+
+extension Clients {
+  /// Real containers cannot follow several changes a second. Beyond this pace the load changes `CounterStack`.
+  private static let secondsBetweenChanges = 5.0
+
+  // MARK: Single requests
+
+  /// Returns whether it was applied.
+  @discardableResult
+  func submit(_ request: Request, at zone: Zone, with api: OperatorAPI) -> Bool {
+    var call = ClientHistory.Call(zone: zone, summary: request.summary, called: observer.now)
+    observer.count(.intents)
+    let response = api.submit(request.intent, at: zone)
+    finish(&call, response)
+    if let register = request.register { call.writes = [register: request.value] }
+    call.disruption = request.disruption
+    history.withLock { $0.calls.append(call) }
+    return call.result == .done
+  }
+
+  /// A linearizable read of all registers. Returns whether it was answered.
+  @discardableResult
+  func read(at zone: Zone, with api: OperatorAPI) -> Bool {
+    var call = ClientHistory.Call(zone: zone, summary: "read", called: observer.now)
+    let response = api.get("/v1/status?current=1", at: zone)
+    finish(&call, response)
+    if let status = try? JSONDecoder().decode(Status.self, from: response.body) {
+      call.reads = registers(in: status)
+    }
+    history.withLock { $0.calls.append(call) }
+    return call.reads != nil
+  }
+
+  func registers(in status: Status) -> [String: Int] {
+    var values: [String: Int] = [:]
+    for name in [workload.service, CounterStack.service] {
+      values[name.description] = status.service(name)?.wanted
+    }
+    for node in status.nodes {
+      values[ClientHistory.register(drained: node.name)] = node.availability == "drained" ? 1 : 0
+    }
+    return values
+  }
+
+  func purge(_ path: String, pages: Int? = nil, at zone: Zone, with api: OperatorAPI) {
+    var call = ClientHistory.Call(zone: zone, summary: "purge \(path)", called: observer.now)
+    if let pages {
+      let purges = (0..<pages).map { page in
+        ["address": ["path": "\(path)/\(page)/".padding(toLength: 1_024, withPad: "x", startingAt: 0)]]
+      }
+      finish(&call, api.submit(["purge": ["purges": purges]].json, at: zone))
+    } else {
+      finish(&call, api.purge(path, host: workload.host, at: zone))
+    }
+    if call.result == .done { observer.count(.purges) }
+    history.withLock { $0.calls.append(call) }
+  }
+
+  private func finish(_ call: inout ClientHistory.Call, _ response: HTTPClient.Response) {
+    (call.returned, call.error) = (observer.now, response.error)
+    switch response.status {
+    case 200: call.result = .done
+    case 400..<429:
+      call.result = .refused
+      observer.count(.refusals)
+    case 429, 503:
+      observer.count(response.text.contains("overloaded") || response.status == 429 ? .overloads : .timeouts)
+    default: break
+    }
+  }
+
+  /// Changes the release, and returns the request that deploys it.
+  func deployment(_ change: (inout Release) -> Void) -> Request {
+    let release = desired.withLock { desired in
+      change(&desired.release)
+      return desired.release
+    }
+    var request = Request.deploy(workload.stack(release), setting: workload.service, to: release.replicas)
+    request.disruption = release.order == .stopFirst ? .web : .none
+    return request
+  }
+
+  func scaling(to replicas: Int) -> Request {
+    desired.withLock { $0.release.replicas = replicas }
+    return .scale(workload.service, to: replicas)
+  }
+
+  // MARK: The load
+
+  /// As in the simulator, each client picks a machine at random, and waits for its answer before it asks again.
+  func startLoad(_ load: Scenario.Load, seed: UInt64) {
+    let tickets = load.mix.reduce(0) { $0 + $1.weight }
+    guard load.requestsPerSecond > 0, tickets > 0 else { return }
+    let mean = Double(load.clients) / Double(load.requestsPerSecond)
+    for client in 0..<UInt64(load.clients) {
+      crew.start { [self] in
+        let api = OperatorAPI(layout) { self.crew.isStopping }
+        var random = RandomSource(seed: Chance(seed).draw(.client, client))
+        var next = observer.now
+        while true {
+          next = max(next + mean * (0.5 + Double(random.below(1_000)) / 1_000), observer.now)
+          guard next < load.until.inSeconds, crew.sleep(next - observer.now) else { return }
+          var ticket = random.below(tickets)
+          for share in load.mix {
+            if ticket < share.weight {
+              ask(
+                share.kind, at: Zone.allCases[Int(random.below(3))], draw: Int(random.below(1 << 30)),
+                with: api)
+              break
+            }
+            ticket -= share.weight
+          }
+        }
+      }
+    }
+  }
+
+  private func ask(_ kind: Scenario.Load.Kind, at zone: Zone, draw: Int, with api: OperatorAPI) {
+    guard kind != .insert else { return waitingRows.withLock { $0[zone, default: 0] += 1 } }
+    guard observer.manager(zone).isRunning else { return }
+    let node = Zone.allCases[draw / 8 % 3]
+    switch kind {
+    case .insert: break
+    case .purge: purge("/\(draw % 40)", at: zone, with: api)
+    case .read: read(at: zone, with: api)
+    case .promote: submit(promotion, at: zone, with: api)
+    case .forget: submit(.forget(node), at: zone, with: api)
+    case .drain:
+      let drained = api.status(at: zone)?.nodes.first { $0.availability == "drained" }
+      submit(.setDrained(drained == nil, drained?.name ?? node), at: zone, with: api)
+    case .scale, .deploy:
+      guard mayChangeService() else {
+        submit(.scale(CounterStack.service, to: 1 + draw % 6), at: zone, with: api)
+        return
+      }
+      let request =
+        kind == .scale
+        ? scaling(to: 1 + draw % 6)
+        : deployment { ($0.image, $0.order) = ("shop:\(draw % 4)", draw % 8 < 4 ? .startFirst : .stopFirst) }
+      submit(request, at: zone, with: api)
+    }
+  }
+
+  var promotion: Request { Request("promote", ["database": workload.login.name], disruption: .database) }
+
+  private func mayChangeService() -> Bool {
+    desired.withLock { desired in
+      guard workload.followsLoad, uptime - desired.changedAt >= Self.secondsBetweenChanges else {
+        return false
+      }
+      desired.changedAt = uptime
+      return true
+    }
+  }
+}

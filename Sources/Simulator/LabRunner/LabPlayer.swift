@@ -1,0 +1,127 @@
+// LabRunner plays scenario files on the real zones of `deploy/lab`, and checks what clients saw.
+
+import Cluster
+import Foundation
+import Raft
+package import Simulation
+
+package struct LabOptions: Sendable {
+  /// The directory that holds `deploy`.
+  package var source: String
+  /// The directory of `tercet` and `tercetd`.
+  package var programs: String
+  /// Where the directories of failed runs go.
+  package var output: String
+  package var keepsAll = false
+  package var isPlone = false
+  /// A shell command that runs with the lab's variables before the scenario begins.
+  package var afterSetUp: String?
+  package var isInterrupted: @Sendable () -> Bool
+
+  package init(
+    source: String, programs: String, output: String, isInterrupted: @escaping @Sendable () -> Bool
+  ) {
+    self.source = source
+    self.programs = programs
+    self.output = output
+    self.isInterrupted = isInterrupted
+  }
+}
+
+package struct LabOutcome: Sendable {
+  package var findings: [Finding] = []
+  /// What the clients saw, in one line.
+  package var summary = ""
+  package var setUpSeconds = 0.0
+  package var seconds = 0.0
+  package var availability = Availability()
+  package var lines: [Chronicle.Line] = []
+  /// Where its files were kept.
+  package var directory: String?
+  var history = ClientHistory()
+}
+
+/// Plays scenarios one after the other, each on a new lab. Plone's lab is kept for as long as its runs pass.
+///
+/// It moves its thread into the lab's network, so it needs a thread of its own.
+package final class LabPlayer {
+  private let options: LabOptions
+  private var lab: Lab?
+  private var plone: PloneWorkload?
+
+  package init(_ options: LabOptions) { self.options = options }
+
+  /// - Parameters:
+  ///   - text: the scenario's file.
+  ///   - seed: draws the load's requests.
+  ///   - progress: takes each step and each change of the cluster.
+  package func play(
+    _ scenario: Scenario, text: String, seed: UInt64, progress: @escaping (Chronicle.Line) -> Void
+  )
+    -> LabOutcome
+  {
+    let began = uptime
+    var outcome = LabOutcome()
+    do {
+      let run = try setUp(scenario, seed: seed, progress: progress)
+      outcome = run.play()
+      outcome.setUpSeconds = run.origin - began
+    } catch {
+      outcome.findings = [error]
+      outcome.setUpSeconds = uptime - began
+    }
+    if let lab, !options.isInterrupted(), options.keepsAll || !outcome.findings.isEmpty {
+      do {
+        outcome.directory = try RunDirectory.write(outcome, of: scenario.name, text: text, on: lab)
+      } catch {
+        outcome.findings.append(
+          Finding(.lab, "\(options.output) cannot be written: \(error.localizedDescription)"))
+      }
+    }
+    if !options.isPlone || !outcome.findings.isEmpty, let failure = close() {
+      outcome.findings.append(failure)
+    }
+    return outcome
+  }
+
+  /// Removes the lab; returns why that failed.
+  package func close() -> Finding? {
+    defer { (lab, plone) = (nil, nil) }
+    do { try lab?.remove() } catch { return error }
+    return nil
+  }
+
+  private func setUp(_ scenario: Scenario, seed: UInt64, progress: @escaping (Chronicle.Line) -> Void)
+    throws(Finding) -> LabRun
+  {
+    let lab = if let lab { lab } else { try startLab(for: scenario) }
+    let workload: any Workload
+    if options.isPlone {
+      let site = if let plone { plone } else { try PloneWorkload(deployingOn: lab) }
+      (plone, workload) = (site, site)
+    } else {
+      let shop = ShopWorkload(layout: lab.layout, scenario: scenario)
+      if scenario.start == .settled { try shop.install(on: lab) }
+      workload = shop
+    }
+    return try LabRun(scenario, seed: seed, lab: lab, workload: workload, progress: progress)
+  }
+
+  private func startLab(for scenario: Scenario) throws(Finding) -> Lab {
+    var settings = ["TERCET_LAB_IN_MEMORY": "yes", "TERCET_LAB_SMALL_DISKS": "yes"]
+    if !options.isPlone {
+      // The simulator's default.
+      var rebalance = 5
+      for case .rebalanceAfter(let time) in scenario.settings { rebalance = Int(time.inSeconds.rounded(.up)) }
+      let inherited = ProcessInfo.processInfo.environment["TERCET_LAB_TIMINGS"] ?? ""
+      settings["TERCET_LAB_TIMINGS"] =
+        "rebalanceSeconds: \(rebalance)" + (inherited.isEmpty ? "" : ", " + inherited)
+    }
+    let lab = try Lab(options, settings: settings)
+    self.lab = lab
+    let hasNetwork = options.isPlone || scenario.settings.contains(.network)
+    try lab.run(together: [hasNetwork ? ["up"] : ["up", "--without-network"]])
+    try lab.enterNetwork()
+    return lab
+  }
+}

@@ -1,0 +1,212 @@
+import Cluster
+import Foundation
+import Raft
+import Simulation
+import Synchronization
+
+// MARK: After the last step
+
+extension LabRun {
+  private var wanted: [Scenario.Goal] { scenario.eventually?.goals ?? [] }
+
+  func converge() throws(Finding) {
+    guard let eventually = scenario.eventually else { return }
+    let began = observer.now
+    let undoesRequests = scenario.allowsMisses || scenario.load.mix.contains { $0.kind == .drain }
+    var reason: String?
+    let hasConverged = try pass(until: began + eventually.within.inSeconds, every: 0.4) {
+      reason = (undoesRequests ? undoRequests() : nil) ?? goals.shortfall(of: wanted) ?? visitorShortfall
+      return reason == nil
+    }
+    guard hasConverged else {
+      throw Finding(
+        .convergence,
+        "not healthy \(eventually.within.milliseconds / 1_000) s after the faults ended: \(reason ?? "")")
+    }
+    if wanted.contains(.desiredIsActual) { clients.history.withLock { $0.converged = observer.now } }
+    try stayHealthy()
+    if wanted.contains(.freshIntent) { try askEverywhere() }
+    if wanted.contains(.freshRow), scenario.start == .settled { try awaitRow() }
+  }
+
+  /// Ends drains and a paused database, like an operator who does not give up. Returns what was left.
+  private func undoRequests() -> String? {
+    guard let status = goals.currentStatus() else { return nil }
+    var requests = status.nodes.filter { $0.availability == "drained" }.map {
+      Request.setDrained(false, $0.name)
+    }
+    if status.database(workload.login.name)?.paused == true {
+      requests.append(Request("resumeDatabase", ["database": workload.login.name]))
+    }
+    for request in requests { clients.submit(request, at: status.leader?.name ?? .c, with: goals.api) }
+    return requests.first.map { "`\($0.summary)` is not applied" }
+  }
+
+  private var visitorShortfall: String? {
+    guard wanted.contains(.desiredIsActual), scenario.start == .settled,
+      clients.desired.withLock({ $0.release.replicas > 0 })
+    else { return nil }
+    let visits = clients.history.withLock { Array($0.visits.suffix(100)) }
+    for zone in Zone.data {
+      let own = visits.filter { $0.zone == zone }.suffix(3)
+      if let error = own.isEmpty ? "no answer" : own.compactMap(\.error).last {
+        return "visitors of \(zone): \(error)"
+      }
+    }
+    return nil
+  }
+
+  /// One election is allowed, for leadership may still move to the witness.
+  private func stayHealthy() throws(Finding) {
+    let before = observer.read { $0.counters }
+    try pass(until: observer.now + 3)
+    let since = observer.read { $0.counters } - before
+    let moves = since[.failovers] + since[.switchovers] + since[.clones]
+    guard since[.elections] > 1 || moves > 0 else { return }
+    throw Finding(
+      .convergence,
+      "after the cluster was healthy again, there were \(since[.elections]) elections, and the database moved or was "
+        + "copied \(moves) times")
+  }
+
+  private func askEverywhere() throws(Finding) {
+    for zone in goals.members {
+      guard clients.submit(CounterStack.deployment(replicas: zone.index), at: zone, with: goals.api),
+        clients.read(at: zone, with: goals.api)
+      else {
+        let error = clients.history.withLock { $0.calls.last { $0.zone == zone }?.error } ?? ""
+        throw Finding(.convergence, "after the faults ended, a request at \(zone) fails: \(error)")
+      }
+    }
+  }
+
+  private func awaitRow() throws(Finding) {
+    let since = observer.now
+    let isWritten = try pass(until: since + 3) {
+      clients.history.withLock { $0.writes.suffix(4).contains { $0.sent >= since && $0.timeline != nil } }
+    }
+    guard isWritten else {
+      throw Finding(.convergence, "after the faults ended, no server acknowledges a row")
+    }
+  }
+
+  // MARK: Checks
+
+  var checks: ClientChecks {
+    var history = clients.history.withLock { $0 }
+    (history.disturbances, history.tasks) = (faults.disturbances, taskEvents)
+    return ClientChecks(history: history, limits: workload.limits)
+  }
+
+  /// The lines of `deploy/examples/probe/run`.
+  var taskEvents: [ClientHistory.TaskEvent] {
+    let text = (try? String(contentsOfFile: lab.layout.shared + "/tasks", encoding: .utf8)) ?? ""
+    return text.split(separator: "\n").compactMap { line in
+      let words = line.split(separator: " ").map(String.init)
+      guard words.count == 6, let time = Double(words[0]), let zone = Zone(rawValue: words[2]) else {
+        return nil
+      }
+      // A task's name ends with its id.
+      let task = String(words[5].split(separator: ".").last ?? "")
+      return .init(
+        time: time - origin, event: words[1], zone: zone, service: words[3], slot: words[4], task: task)
+    }
+  }
+
+  var cronEvents: [ClientHistory.TaskEvent] { taskEvents.filter { $0.service == ExampleStack.cron.service } }
+
+  func dueTimes(that state: String) -> UInt64 {
+    UInt64(goals.jobRecords()?.filter { $0.state == state }.flatMap(\.dueTimes).count ?? 0)
+  }
+
+  func checkCronJob() -> [Finding] {
+    guard let overlap = scenario.cron, scenario.start == .settled else { return [] }
+    let (events, now) = (cronEvents, Int64(Date().timeIntervalSince1970))
+    guard let records = goals.jobRecords() else {
+      return [Finding(.jobRuns, "the job's history cannot be read")]
+    }
+    clients.history.withLock { $0.jobRecords = records }
+    let checks = JobChecks(records: records, events: events, skipsRunning: overlap == .skipRunning, now: now)
+    return checks.finding.map { [$0] } ?? []
+  }
+
+  func awaitFreshPages() -> [Finding] {
+    guard wanted.contains(.allPurged), wanted.contains(.desiredIsActual) else { return [] }
+    let now = observer.now
+    var finding: Finding?
+    do {
+      try pass(until: now + max(20, workload.limits.recovery), every: 0.2) {
+        finding = checks.pageNotSeenFresh(purgedBy: now)
+        return finding == nil
+      }
+    } catch {
+      finding = error
+    }
+    return finding.map { [$0] } ?? []
+  }
+
+  /// The primary must have every acknowledged row, and with the goal `one-primary` the secondary too.
+  func checkStoredData() -> [Finding] {
+    guard scenario.start == .settled else { return [] }
+    let checks = checks
+    var findings: [Finding] = []
+    for zone in observer.databaseMembers.prefix(wanted.contains(.onePrimary) ? 2 : 1) {
+      var finding: Finding?
+      // A secondary replays a moment after it has flushed.
+      _ = try? pass(until: observer.now + (findings.isEmpty ? 10 : 0), every: 0.5) {
+        let rows = goals.query("SELECT id FROM \(Clients.table)", at: zone, seconds: 10)
+        finding =
+          if let rows {
+            checks.lostRows(stored: Set(rows.compactMap { Int($0) }), on: zone)
+          } else {
+            Finding(.convergence, "the rows in \(zone) cannot be read")
+          }
+        return finding == nil
+      }
+      if let finding { findings.append(finding) }
+    }
+    let client = HTTPClient(isCancelled: lab.options.isInterrupted)
+    workload.prepare(client)
+    do {
+      let lost = try workload.lostChanges(of: checks.history.pages.map(\.path), with: client)
+      if let first = lost.first {
+        findings.append(
+          Finding(.noLostRow, "\(lost.count) acknowledged edits are lost, such as that of \(first)"))
+      }
+    } catch {
+      findings.append(error)
+    }
+    return findings
+  }
+
+  /// `linearizable(intents)` is checked in every run.
+  func checkExpectations() -> [Finding] {
+    var findings: [Finding] = []
+    if scenario.expect.contains(.noRestart), case let starts = value(of: .counter(.starts)), starts > 0 {
+      findings.append(Finding(.convergence, "\(starts) containers were started"))
+    }
+    if scenario.expect.contains(.noHalt), value(of: .counter(.halts)) > 0 {
+      findings.append(Finding(.noHalt, "a manager halted"))
+    }
+    for bound in scenario.reach {
+      let actual = value(of: bound.measure)
+      guard !bound.holds(for: actual) else { continue }
+      findings.append(
+        Finding(
+          .convergence,
+          "reach: \(bound.measure.text) is \(actual), not \(bound.relation.rawValue)\(bound.value)"))
+    }
+    return findings
+  }
+
+  func summary(_ checks: ClientChecks) -> String {
+    let history = checks.history
+    let outage = checks.outages.map { $0.upperBound - $0.lowerBound }.max() ?? 0
+    return [
+      "\(checks.acknowledgedRows) rows", "\(history.calls.count) API calls",
+      "\(history.pages.count(where: \.isPurged)) pages purged (stale up to \((history.staleReads.map(\.age).max() ?? 0).tenths) s)",
+      "\(history.visits.count { $0.error != nil }) of \(history.visits.count) requests failed",
+      "longest outage \(outage.tenths) s",
+    ].joined(separator: ", ")
+  }
+}
