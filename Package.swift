@@ -163,7 +163,8 @@ let package = Package(
       "VarnishCache",
       ["Cluster", "Raft", nio, nioPosix, crypto, collections, subprocess, system, logging]),
     module("LoadBalancer", ["Cluster", "Raft", "Support", nio, nioPosix, subprocess, system, logging]),
-    module("NodeNetwork", ["Cluster", nio, nioPosix, subprocess, system]),
+    module(
+      "NodeNetwork", ["Cluster", "Raft", httpClient, nio, nioHTTP1, nioPosix, subprocess, system, logging]),
     // The shell.
     module("LogStore", ["Raft", "WireFormat", "CSQLite", "PlantedBugs"]),
     module("ClusterAuthority", ["Support", x509, crypto, asn1]),

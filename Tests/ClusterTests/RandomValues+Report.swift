@@ -12,6 +12,7 @@ extension RandomValues {
     report.images = list { $0.imageReport() }
     report.lacksEngine = bool()
     report.network = optional { $0.networkReport() }
+    report.outside = optional { OutsideReport(isReachable: $0.bool(), detectionTime: $0.duration()) }
     return report
   }
 

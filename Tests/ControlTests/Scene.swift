@@ -20,6 +20,8 @@ struct Scene {
   var engineless: Set<String> = []
   /// What the wall clock showed at `Instant.origin`, in milliseconds.
   var wallClockOrigin: Int64 = 1_800_000_000_000
+  /// Whether each node with a probe reaches the outside.
+  var outside = SortedMap<String, Bool>()
   var leadingSince = Instant.origin
   var listeningSince = Instant.origin
   /// When the nodes that keep silent spoke last.
@@ -115,6 +117,7 @@ struct Scene {
       sequence: lastSequence[node.name] ?? 1, appliedIndex: state.appliedIndex)
     report.images = images[node.name] ?? []
     report.lacksEngine = engineless.contains(node.name)
+    report.outside = outside[node.name].map { OutsideReport(isReachable: $0, detectionTime: .seconds(3)) }
     for task in state.tasks(on: node.name) {
       guard let phase = phases[task.id] else { continue }
       report.tasks.append(TaskReport(task: task.id, name: task.containerName, phase: phase))

@@ -5,13 +5,14 @@ import commands
 import configuration
 import load
 import managers
+import outside
 import rejoining
 import resources
 from drill import Case
 
 CASES = {
     case.name: case
-    for module in (configuration, managers, rejoining, resources, commands, acceptance, load)
+    for module in (configuration, managers, rejoining, resources, commands, acceptance, load, outside)
     for case in vars(module).values()
     if isinstance(case, Case)
 }

@@ -33,6 +33,8 @@ class Case:
     round_trip_milliseconds: int = 0
     # Saves the syncs of initdb and of the first copy. A zone's power cut keeps unsynced writes either way.
     in_memory: bool = True
+    # Whether the managers probe a host that stands for the internet.
+    has_outside: bool = False
 
     @property
     def claim(self):
@@ -88,6 +90,8 @@ class Drill(ExitStack):
         cluster.create_zones(self.case.round_trip_milliseconds, self.case.in_memory and not self.case.disk)
         if self.case.disk:
             lab.run("disk", self.case.disk, str(DISK_MEGABYTES))
+        if self.case.has_outside:
+            lab.run("outside", "up")
         cluster.start_managers(self.version, self.case.timings)
         self.deploy()
         cluster.wait_until_replicated()

@@ -6,6 +6,7 @@ public enum Observation: Hashable, Sendable {
   case cache(CacheObservation)
   case balancer(BalancerObservation)
   case network(NetworkObservation)
+  case outside(OutsideReport)
   /// The local service does not answer: what was seen last is no longer known to be so.
   case unavailable(LocalService, reason: String)
 }

@@ -17,6 +17,7 @@ extension Report: WireCodable {
     writer.repeated(9, images)
     writer.field(10, lacksEngine)
     writer.field(11, network)
+    writer.field(58, outside)
   }
 
   public init(from reader: inout WireReader) throws(WireError) {
@@ -31,6 +32,7 @@ extension Report: WireCodable {
     var images: [ImageReport] = []
     var lacksEngine = false
     var network: NetworkReport?
+    var outside: OutsideReport?
     while let field = try reader.next() {
       switch field {
       case 1: description = try reader.record()
@@ -44,6 +46,7 @@ extension Report: WireCodable {
       case 9: images.append(try reader.record())
       case 10: lacksEngine = try reader.bool()
       case 11: network = try reader.record()
+      case 58: outside = try reader.record()
       default: try reader.skip()
       }
     }
@@ -58,6 +61,7 @@ extension Report: WireCodable {
     self.images = images
     self.lacksEngine = lacksEngine
     self.network = network
+    self.outside = outside
   }
 }
 

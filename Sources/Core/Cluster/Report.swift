@@ -21,6 +21,8 @@ public struct Report: Hashable, Sendable {
   public var lacksEngine: Bool
   /// Nil if the node has no part in the cluster network.
   public var network: NetworkReport?
+  /// Nil if the node does not probe the outside, or has no result yet.
+  public var outside: OutsideReport?
 
   public init(description: NodeDescription, process: UInt64, sequence: UInt64, appliedIndex: Index) {
     self.description = description

@@ -18,6 +18,7 @@ public struct Controllers: Hashable, Sendable {
   var setbacks = Setbacks()
   /// By database.
   var flapDampers = SortedMap<String, FlapDamper>()
+  var outsideMoves = SortedMap<String, OutsideMoves>()
 
   public init(settings: ControlSettings = ControlSettings()) {
     self.settings = settings

@@ -19,6 +19,8 @@ public struct Situation: Sendable {
   public var now: Instant
   /// The leader's wall clock at `now`, in milliseconds since 1970; 0 if it is unknown. Only schedules depend on it.
   public var wallClockMilliseconds: Int64 = 0
+  /// The leader's own node.
+  public var leader = ""
   /// Nodes whose container engine has been away for so long that their tasks count as lost.
   var engineless: [String] = []
 
@@ -84,6 +86,8 @@ public struct ControlSettings: Hashable, Sendable {
   public var databaseManagerGrace: Duration = .seconds(30)
   /// The longest that a flapping node is kept from becoming the secondary again; zero turns damping off.
   public var databaseFlapHoldLimit: Duration = .seconds(30)
+  /// A primary whose node alone has lost the outside for this long hands over to its secondary.
+  public var databaseOutsideAfter: Duration = .seconds(10)
   /// A switchover waits this long for the old primary's shutdown checkpoint, which only saves it a rewind.
   public var shutdownCheckpointWithin: Duration = .seconds(2)
   /// A primary whose server is down for so long, though its manager reports, is replaced by its secondary.

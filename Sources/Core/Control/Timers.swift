@@ -23,6 +23,8 @@ enum Condition: Hashable, Comparable, Sendable {
   case switching(database: String)
   case shuttingDown(database: String)
   case stoppedForSwitchover(database: String)
+  case outsideLost(database: String)
+  case awaitsWitness(database: String)
 
   case cachesMoved
 }

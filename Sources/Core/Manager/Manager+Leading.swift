@@ -29,6 +29,7 @@ extension Manager {
     if wallClockMilliseconds > 0 {
       situation.wallClockMilliseconds = wallClockMilliseconds + Int64((now - wallClockReadAt).milliseconds)
     }
+    situation.leader = configuration.node.name
     guard let intents = leading?.controllers.decide(situation), !intents.isEmpty else { return }
     let origin = "controller/\(configuration.node.name)"
     let commands = intents.map { propose($0, request: nil, origin: origin).encoded() }

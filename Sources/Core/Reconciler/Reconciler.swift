@@ -12,6 +12,8 @@ package struct Reconciler: Sendable {
   private var databases: DatabaseReconciler
   /// The manager reaches it directly on the purge path, which must not wake the other resources.
   package var caches: CacheReconciler
+  /// Only reported: the leader acts on it.
+  private var outside: OutsideReport?
 
   /// As the drivers were last told.
   private var driverSettings = DriverSettings()
@@ -84,8 +86,12 @@ package struct Reconciler: Sendable {
 
   /// Returns whether it is news.
   package mutating func observe(_ observation: Observation, at now: Instant) -> Bool {
+    if case .outside(let result) = observation {
+      defer { outside = result }
+      return outside != result
+    }
     // Each observation belongs to one resource; the others answer false.
-    caches.take(observation, at: now)
+    return caches.take(observation, at: now)
       || network.take(observation, at: now)
       || services.take(observation, at: now)
       || databases.take(observation, at: now)
@@ -98,6 +104,7 @@ package struct Reconciler: Sendable {
     databases.contribute(to: &report, &problems, state, facts)
     services.contribute(to: &report, &problems, state, facts)
     network.contribute(to: &report, &problems, state, facts)
+    if state.featureLevel >= .passesOverUnknownFields { report.outside = outside }
     report.problems = problems.lines(on: report.description.name)
   }
 

@@ -121,6 +121,8 @@ public struct ClusterStatus: Hashable, Codable, Sendable {
     /// What does not work there, in its own words.
     public var problems: [String]
     public var version: String
+    /// Whether its probe reaches the outside; missing without a probe or a recent report.
+    public var reachesOutside: Bool?
 
     package init(
       name: String, zone: String, address: String, availability: String, health: String,

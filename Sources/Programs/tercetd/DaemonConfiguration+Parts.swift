@@ -71,7 +71,7 @@ extension DaemonConfiguration {
   }
 
   func drivers(group: any EventLoopGroup, logger: Logger) -> Drivers {
-    Drivers(
+    var drivers = Drivers(
       containers: docker.map {
         DockerEngine(socket: $0.socket, cluster: cluster, node: name, logger: logger)
       },
@@ -81,6 +81,8 @@ extension DaemonConfiguration {
         LoadBalancer(configuration: $0.driverConfiguration, group: group, logger: logger)
       },
       network: docker != nil || haproxy != nil ? NodeNetwork(group: group) : nil)
+    drivers.outside = outside.map { OutsideProbe(configuration: $0, group: group, logger: logger) }
+    return drivers
   }
 
   private func databases(_ postgres: Postgres) -> PostgresServer.Configuration {

@@ -3,6 +3,7 @@ import ClusterAuthority
 import Control
 import Foundation
 import Logging
+import NodeNetwork
 import Raft
 import ZoneEndpoint
 
@@ -33,6 +34,7 @@ struct DaemonConfiguration: Sendable {
   var cacheSecret: String?
   var purge: Purge
   var haproxy: HAProxy?
+  var outside: OutsideProbe.Configuration?
   var raft: Settings
   var control: ControlSettings
   var logLevel: Logger.Level
@@ -113,7 +115,7 @@ extension DaemonConfiguration {
     root.expect([
       "cluster", "node", "id", "joining", "zone", "address", "dataFolder", "labels", "listen", "certificates",
       "managers",
-      "door", "purge", "docker", "postgres", "varnish", "caches", "haproxy", "timings", "log",
+      "door", "purge", "docker", "postgres", "varnish", "caches", "haproxy", "outside", "timings", "log",
     ])
     let listen = root.section("listen")
     listen?.expect(["operators", "peers", "door"])
@@ -138,6 +140,7 @@ extension DaemonConfiguration {
       credentials: credentials(files, root), certificateFiles: files, managers: managers(root),
       docker: docker(root), postgres: postgres(root, beside: files, folder: folder), varnish: varnish(root),
       cacheSecret: cacheSecret(root), purge: purge(root), haproxy: root.section("haproxy").map(HAProxy.init),
+      outside: root.section("outside").map(OutsideProbe.Configuration.init),
       raft: timings.raft, control: timings.control, logLevel: logLevel(root))
     configuration.checkMembership(root)
     configuration.checkCredentials(root)
@@ -347,6 +350,7 @@ extension DaemonConfiguration {
       "heartbeatMilliseconds", "electionMinimumMilliseconds", "electionMaximumMilliseconds",
       "nodeLostMilliseconds",
       "databaseFailoverMilliseconds", "databaseGraceSeconds", "databaseFlapHoldSeconds", "rebalanceSeconds",
+      "databaseOutsideSeconds",
     ])
     func milliseconds(_ key: String, _ fallback: Duration) -> Duration {
       .milliseconds(section.integer(key, in: 1...3_600_000, default: fallback.milliseconds))
@@ -358,6 +362,8 @@ extension DaemonConfiguration {
       section.integer("databaseGraceSeconds", in: 0...3_600, default: 30))
     control.databaseFlapHoldLimit = .seconds(
       section.integer("databaseFlapHoldSeconds", in: 0...3_600, default: 30))
+    control.databaseOutsideAfter = .seconds(
+      section.integer("databaseOutsideSeconds", in: 1...86_400, default: 10))
     control.rebalanceAfter = .seconds(section.integer("rebalanceSeconds", in: 0...86_400, default: 30))
     if control.nodeLostAfter < .seconds(1) {
       section.complain(

@@ -13,6 +13,7 @@ public struct Drivers: Sendable {
   public var caches: VarnishCaches?
   public var balancer: LoadBalancer?
   public var network: NodeNetwork?
+  public var outside: OutsideProbe?
   /// Ends when the balancer was told something new: whoever rolls out waits for what comes of it.
   private let balancerPause = Pause()
 
@@ -88,6 +89,7 @@ public struct Drivers: Sendable {
       if let databases { group.addTask { await databases.run(report) } }
       if let caches { group.addTask { await caches.run { report(.cache($0)) } } }
       if let network { group.addTask { await network.run(report) } }
+      if let outside { group.addTask { await outside.run(report) } }
       if let balancer { group.addTask { await watch(balancer, report) } }
     }
   }

@@ -61,6 +61,11 @@ final class Goals {
           ?? false
       }.map { "\($0) does not follow the leader" }
     case .onePrimary: databaseShortfall(status)
+    case .primaryReachable:
+      status.database(workload.login.name).flatMap { database in
+        database.writable && status.nodes.first { $0.name == database.primary }?.reachesOutside != false
+          ? nil : "no primary takes writes in a zone that reaches the outside"
+      }
     case .desiredIsActual: taskShortfall(status)
     case .allPurged: status.caches.first { !$0.reachable || $0.lag != 0 }.map { "the cache \($0.name) lags" }
     // The lab's managers are one program, and a leader raises the level before it registers nodes.

@@ -6,6 +6,7 @@ public struct DatabaseTransition: Hashable, Codable, Sendable {
     case requested = 1
     case primaryLost, primaryManagerLost, primaryDown, primaryHung, primaryDiskFull
     case secondaryLost, drained, slowShutdown, switchoverAbandoned
+    case outsideUnreachable = 58
 
     public var description: String {
       switch self {
@@ -19,6 +20,7 @@ public struct DatabaseTransition: Hashable, Codable, Sendable {
       case .drained: "the node is drained"
       case .slowShutdown: "the old primary is slow to shut down"
       case .switchoverAbandoned: "the switchover was abandoned"
+      case .outsideUnreachable: "the primary's zone has lost its connection to the outside"
       }
     }
   }

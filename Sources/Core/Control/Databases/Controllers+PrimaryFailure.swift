@@ -45,10 +45,11 @@ extension Controllers {
   ) -> DatabaseTransition.Reason? {
     switch (database.mode, next) {
     case (.sync(let primary, let secondary), .promoting):
-      failure(of: primary, database, secondary, situation, &look)
+      failure(of: primary, database, secondary, situation, &look) ?? .outsideUnreachable
     case (.sync(_, let secondary), .solo), (.syncing(_, let secondary), .solo):
       situation.state.nodes[secondary, \.availability] == .drained ? .drained : .secondaryLost
-    case (.sync, .switching): .drained
+    case (.sync(let primary, _), .switching):
+      situation.state.nodes[primary, \.availability] == .drained ? .drained : .outsideUnreachable
     case (.switching(let from, _), .promoting):
       situation.silence(of: from) < settings.nodeLostAfter ? .slowShutdown : .primaryLost
     case (.switching, .sync), (.stopped, .solo): .switchoverAbandoned

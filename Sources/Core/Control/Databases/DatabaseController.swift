@@ -9,11 +9,13 @@ extension Controllers {
   /// stands only when it is time.
   mutating func decideDatabases(_ situation: Situation, _ look: inout Look) {
     flapDampers.removeAll { name, _ in !situation.state.databases.has(name) }
+    outsideMoves.removeAll { name, _ in !situation.state.databases.has(name) }
     for (name, database) in situation.state.databases {
       if !flapDampers.has(name) { flapDampers[name] = FlapDamper() }
       flapDampers.update(name) { $0.observe(database, at: situation.now) }
       decideParameters(of: database, situation, &look)
       decideRequest(of: database, situation, &look)
+      noteStranded(database, situation, &look)
       guard let next = next(for: name, database, situation, &look) else { continue }
       var step = DatabaseStep(database: name, expectedEpoch: database.epoch, mode: next)
       if case (.initializing(let node), .solo) = (database.mode, next),
@@ -171,6 +173,7 @@ extension Controllers {
     let failure = failure(of: primary, database, secondary, situation, &look)
     let isLost = failure == .primaryLost || failure == .primaryManagerLost
     if isLost, hasDoubts(name, database, primary, secondary, &look) { return nil }
+    if isLost, awaitsWitness(name, toHear: primary, situation, &look) { return nil }
     if failure != nil {
       guard canTakeOver(name, on: secondary, situation, &look), isHeard(secondary, situation, &look) else {
         look.note("database \(name): \(primary) does not answer, and \(secondary) cannot take over")
@@ -190,7 +193,14 @@ extension Controllers {
     {
       return .switching(from: primary, to: secondary)
     }
-    return withoutSecondary(name, database, primary, standby, situation, &look)
+    let alone = withoutSecondary(name, database, primary, standby, situation, &look)
+    guard let isFollowed = hasFollower(standby, of: name, on: primary, situation) else { return alone }
+    let follows = isFollowed && situation.database(name, on: primary)?.standbySilence == nil
+    return switch decideOutside(of: database, primary, secondary, follows: follows, situation, &look) {
+    case .none: alone
+    case .wait: nil
+    case .move(let mode): mode
+    }
   }
 
   /// Whether a secondary must not take over by itself: the primary may have gone on alone before the recovery, and while
@@ -218,7 +228,7 @@ extension Controllers {
 
   /// Whether a node is there beyond doubt. What fell silent together with the primary must not be promoted: that
   /// cannot be taken back, and a primary that returns alone would have to wait for it.
-  private func isHeard(_ node: String, _ situation: Situation, _ look: inout Look) -> Bool {
+  func isHeard(_ node: String, _ situation: Situation, _ look: inout Look) -> Bool {
     let silence = situation.silence(of: node)
     if silence.nanoseconds < settings.databaseFailoverAfter.nanoseconds / 2 { return true }
     if silence < settings.nodeLostAfter { look.wait(until: situation.now + .milliseconds(50)) }
@@ -246,7 +256,8 @@ extension Controllers {
     }
     // One that is drained was switched off, unless it only lost its connection for a moment.
     let secondary = database.members.last.flatMap { situation.state.nodes[$0] }
-    let wait = secondary?.availability == .drained ? min(patience, .seconds(1)) : patience
+    let usual = secondary?.availability == .drained ? min(patience, .seconds(1)) : patience
+    let wait = max(usual, leastPatience(of: database, situation))
     let missing = Condition.secondaryMissing(database: name)
     guard timers.hasHeld(missing, for: wait, &look) || (silence ?? .zero) >= wait else { return nil }
     return .solo(primary: primary)
@@ -300,6 +311,7 @@ extension Controllers {
     {
       return .promoting(primary: to, from: from)
     }
+    if finishesForOutside(database, from, to, situation, &look) { return .promoting(primary: to, from: from) }
     // One that is lost takes nothing over.
     let isOver = timers.hasHeld(.stoppedForSwitchover(database: name), for: settings.switchoverWithin, &look)
     guard isOver || situation.silence(of: to) >= settings.nodeLostAfter else { return nil }

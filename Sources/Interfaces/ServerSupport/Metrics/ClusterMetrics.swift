@@ -63,6 +63,12 @@ package struct ClusterMetrics {
         node.health == .lost ? 1 : 0,
         labels: [MetricLabel("node", node.name), MetricLabel("zone", node.zone)])
     }
+    text.family("tercet_node_reaches_outside", .gauge, help: "1 if the node's probe reaches the outside.")
+    for node in reader.state.nodes.values {
+      guard let outside = reader.freshReport(of: node.name)?.outside else { continue }
+      text.sample(
+        outside.isReachable ? 1 : 0, labels: [MetricLabel("node", node.name), MetricLabel("zone", node.zone)])
+    }
     text.family(
       "tercet_node_problems", .gauge,
       help: "What does not work on the node, or was done in another way within the hour; see tercet status.")

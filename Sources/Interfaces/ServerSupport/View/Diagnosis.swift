@@ -8,7 +8,7 @@ struct Diagnosis {
 
   /// The worst first.
   var problems: [String] {
-    leadership + managers + databases + services + jobs + caches + nodes + network
+    leadership + managers + outside + databases + services + jobs + caches + nodes + network
   }
 
   private var jobs: [String] { status.jobs?.flatMap(\.problems) ?? [] }
@@ -39,6 +39,14 @@ struct Diagnosis {
       if let complaint = manager.complaint { return "\(name): \(complaint)" }
       return manager.reachable ? nil : "\(name) is not reachable from \(status.answeredBy)"
     }
+  }
+
+  private var outside: [String] {
+    let cutOff = status.nodes.filter { $0.reachesOutside == false }
+    if cutOff.count > 1, !status.nodes.contains(where: { $0.reachesOutside == true }) {
+      return ["no node reaches the outside, so no database is moved; check the uplinks and `outside.targets`"]
+    }
+    return cutOff.map { "node \($0.name) in zone \($0.zone) does not reach the outside" }
   }
 
   private var databases: [String] {

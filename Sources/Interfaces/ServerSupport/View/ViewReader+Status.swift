@@ -73,12 +73,14 @@ extension ViewReader {
 
   private func status(of node: Node) -> ClusterStatus.Node {
     let received = view.reports.first { $0.report.description.name == node.name }
-    return ClusterStatus.Node(
+    var status = ClusterStatus.Node(
       name: node.name, zone: node.zone, address: node.description.address,
       availability: node.availability == .active ? "active" : "drained",
       health: node.health == .ready ? "ready" : "lost",
       reportAgeMilliseconds: received?.age.milliseconds, problems: received?.report.problems ?? [],
       version: node.description.version)
+    status.reachesOutside = freshReport(of: node.name)?.outside?.isReachable
+    return status
   }
 
   private var serviceSummaries: [ClusterStatus.Service] {

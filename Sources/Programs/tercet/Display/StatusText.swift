@@ -19,18 +19,22 @@ struct StatusText {
   }
 
   private var managers: String {
-    var table = TextTable(["manager", "zone", "state", "applied", "tasks taken"])
+    let hasProbes = status.nodes.contains { $0.reachesOutside != nil }
+    var table = TextTable(
+      ["manager", "zone", "state", "applied", "tasks taken"] + (hasProbes ? ["outside"] : []))
     for manager in status.managers {
       let node = status.nodes.first { $0.name == manager.name }
       let state =
         manager.complaint != nil
         ? "stands aside"
         : !manager.reachable ? "unreachable" : manager.name == status.leader?.name ? "leader" : "ready"
-      table.add([
+      let outside = node?.reachesOutside.map { $0 ? "reachable" : "unreachable" } ?? "-"
+      let cells = [
         manager.name, manager.zone, state, manager.appliedIndex.map(String.init) ?? "-",
         node.map { $0.health == "lost" ? "no, lost" : $0.availability == "drained" ? "no, drained" : "yes" }
           ?? "-",
-      ])
+      ]
+      table.add(cells + (hasProbes ? [outside] : []))
     }
     return table.text + "\n"
   }

@@ -55,6 +55,8 @@ public enum Invariant: String, Hashable, CaseIterable, Sendable {
   case copyNeedsEvidence = "copy-needs-evidence"
   /// No server is given a parameter that Postgres rejects.
   case validParameters = "valid-parameters"
+  /// The outside moves a primary only from a zone that had lost it to one that had it.
+  case movesTowardVisitors = "moves-toward-visitors"
   /// A cache is told to forget in the log's order: never again what is older than what it was told before, but when
   /// nobody knows whether that was carried out.
   case purgesInOrder = "purges-in-order"

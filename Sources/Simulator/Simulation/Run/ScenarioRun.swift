@@ -28,6 +28,7 @@ public struct ScenarioRun: Sendable {
     world.jobs = scenario.jobs
     for case .cron(let overlap) in scenario.settings { world.cronSkipsRunning = overlap == .skipRunning }
     world.hasStore = scenario.settings.contains(.volume)
+    world.probesOutside = scenario.settings.contains(.probe)
     load = LoadGenerator(scenario.load, chance: Chance(seed))
   }
 
@@ -350,7 +351,7 @@ extension Manager.Configuration {
       case .uncommittedBytes(let bytes): uncommitted = bytes
       case .inFlight(let count): inFlight = count
       case .program(let program): featureLevel = program.featureLevel
-      case .relaxAfter, .replicas, .agents, .jobs, .cron, .volume, .network: break
+      case .relaxAfter, .replicas, .agents, .jobs, .cron, .volume, .network, .probe: break
       }
     }
     do throws(SettingsError) {

@@ -11,6 +11,7 @@ extension World {
     case .allApplied: hasAllApplied
     case .oneLeader: hasOneLeader
     case .onePrimary: hasOnePrimary
+    case .primaryReachable: hasReachablePrimary
     case .desiredIsActual: runsWhatIsWanted
     case .allPurged: hasPurgedAll
     case .levelRaised: newestState?.featureLevel == understoodByAll
@@ -154,6 +155,7 @@ extension World {
       "positions \(newestState?.caches.values.map(\.position) ?? []) of \(newestState?.purges.last ?? 0)"
     case .levelRaised:
       "feature level \(newestState?.featureLevel.rawValue ?? 0), understood by all \(understoodByAll?.rawValue ?? 0)"
+    case .primaryReachable: "no primary takes writes in a zone that visitors can reach"
     case .networkReady: networkShortfall ?? ""
     case .freshIntent, .freshRow: "\(goal.rawValue)"
     }

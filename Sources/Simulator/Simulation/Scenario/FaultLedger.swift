@@ -10,7 +10,7 @@ public struct FaultLedger: Sendable {
   private enum Fault: Hashable {
     case link, manager, frozen, diskStalled, diskFull, drift
     case engineDown, engineOdd, serverFrozen, serverOdd, cacheUnreachable, cacheOdd
-    case balancerDown, balancerOdd, clientsCutOff, firewall
+    case balancerDown, balancerOdd, clientsCutOff, firewall, internet
     case image(String)
   }
 
@@ -55,6 +55,8 @@ public struct FaultLedger: Sendable {
     case .heal(let target): endLinks(of: target)
     case .healLink(let from, let to):
       open.removeAll { $0.fault == .link && [[from, to], [to, from]].contains([$0.target, $0.other]) }
+    case .internet(let target, .down): begin(.internet, target, at: place)
+    case .internet(let target, .up): end([.internet], of: target)
     case .kill(let target), .stop(let target), .powerOff(let target):
       begin(.manager, target, at: place)
       lastKilled = resolved(target)

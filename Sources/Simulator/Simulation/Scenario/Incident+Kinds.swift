@@ -7,6 +7,7 @@ extension Incident {
     case .docker(_, .up), .docker(_, .well), .image(_, .well): false
     case .postgres(_, .thaw), .postgres(_, .well), .varnish(_, .reachable), .varnish(_, .well): false
     case .haproxy(_, .up), .haproxy(_, .well), .clients(_, .well), .firewall(_, .well): false
+    case .internet(_, .up): false
     case .clockDrift(_, let drift): drift != 0
     default: true
     }
@@ -26,6 +27,7 @@ extension Incident {
     case .haproxy(_, let fault): "haproxy \(fault.rawValue)"
     case .firewall(_, let fault): "firewall \(fault.rawValue)"
     case .clients(_, let fault): "clients \(fault.rawValue)"
+    case .internet(_, let fault): "internet \(fault.rawValue)"
     case .clockJump: "clock jump"
     case .clockDrift: "clock drift"
     case .wallClock: "clock wall"

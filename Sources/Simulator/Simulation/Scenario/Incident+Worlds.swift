@@ -19,6 +19,7 @@ extension Incident {
   public var worlds: Worlds {
     switch self {
     case .cut, .isolate, .healLink, .heal, .link, .flap: .both
+    case .internet: .both
     case .clog: .simulated
     case .kill, .stop, .start, .pause, .resume, .reboot, .powerOff, .wipe, .restore: .both
     case .disk(_, let fault): fault.worlds

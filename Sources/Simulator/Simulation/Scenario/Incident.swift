@@ -17,6 +17,8 @@ public enum Incident: Hashable, Sendable {
   case clog(Target, Target, Direction, Duration)
   /// `flap a<->b every 300ms for 10s`: cut and healed in turn.
   case flap(Target, Target, every: Duration, for: Duration)
+  /// `internet a down`: visitors cannot reach it, and its probe of the outside fails. Other links are as they were.
+  case internet(Target, InternetFault)
 
   // MARK: Machines
   /// `kill m1`: SIGKILL of the manager. Writes under way may be lost or not; local services run on.
@@ -91,6 +93,10 @@ public enum Program: String, Hashable, Sendable, CaseIterable {
     case .newer: .current
     }
   }
+}
+
+public enum InternetFault: String, Hashable, Sendable, CaseIterable {
+  case down, up
 }
 
 public enum DiskFault: String, Hashable, Sendable, CaseIterable {

@@ -106,6 +106,8 @@ extension Scenario {
     case volume
     /// The cluster network is active before the stack is deployed.
     case network
+    /// Every machine probes the outside.
+    case probe
     /// The version of the managers' program at the beginning.
     case program(Program)
   }
@@ -285,6 +287,8 @@ extension Scenario {
     case oneLeader = "one-leader"
     /// One server accepts writes, and a synchronous secondary follows it.
     case onePrimary = "one-primary"
+    /// The primary takes writes, in a zone that visitors can reach.
+    case primaryReachable = "primary-reachable"
     /// Every service has as many healthy tasks that receive traffic as wanted, spread over the zones, and no other
     /// container of ours runs.
     case desiredIsActual = "desired=actual"

@@ -45,6 +45,7 @@ public struct Machine: Sendable {
   public var databases: [String: DatabaseModel] = [:]
   public var balancer = BalancerModel()
   var network = NodeNetworkModel()
+  var uplink = UplinkModel()
   /// Whether its engine has created the store's volume.
   var hasVolume = false
 

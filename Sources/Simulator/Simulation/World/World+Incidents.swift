@@ -36,6 +36,8 @@ extension World {
       return eachLink(from, to, direction) { $0.network.clog(from: $1, to: $2, until: $0.now + duration) }
     case .flap(let from, let to, let period, let duration):
       return flap(from, to, every: period, for: duration)
+    case .internet(let target, let fault):
+      return each(able(target) { $0.uplink.isUp == (fault == .down) }) { $0.setInternet(fault, on: $1) }
     case .kill(let target), .stop(let target):
       return bringDown(able(target) { $0.process != nil }) { $0.kill($1) }
     case .start(let target):
@@ -124,6 +126,7 @@ extension World {
     for fault in [CacheFault.reachable, .well] { befallCache(index, fault) }
     for fault in [BalancerFault.up, .well] { befallBalancer(index, fault) }
     machines[index].network.befall(.well)
+    setInternet(.up, on: index)
     machines[index].isUnheard = false
     machines[index].isUnanswered = false
     switchOn(index)

@@ -96,6 +96,7 @@ extension World {
       if hasStore { volumes.observe(state) }
       checkCron(in: state)
       checkAddresses(in: state)
+      if probesOutside { checkMoves(in: state) }
     }
     carryOut(effects, of: index)
   }

@@ -37,6 +37,10 @@ public struct World: Sendable {
   var hasStore = false
   /// Nil without a cron job.
   var cronSkipsRunning: Bool?
+  /// Whether the machines probe the outside.
+  var probesOutside = false
+  /// The epoch of the database's last move that was checked against the uplinks.
+  var checkedMove: UInt64 = 0
   /// When the world is to stand still, for whoever wants to look at it.
   public var standsStillAt = Instant.never
   /// What happened, for people; recorded only when asked for.
@@ -261,6 +265,7 @@ public struct World: Sendable {
       step(index, .wallClock(milliseconds: wallMilliseconds(of: index)))
       observe(index)
       observeNetwork(on: index)
+      probeOutside(on: index)
       wakeGuards(on: index)
       schedule(.observe(machine: index), after: .milliseconds(500))
     case .notice(let index):

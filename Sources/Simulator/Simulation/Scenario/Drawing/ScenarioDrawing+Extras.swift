@@ -1,7 +1,7 @@
 import Cluster
 import Raft
 
-// MARK: Volumes and the cluster network
+// MARK: Volumes, the cluster network and the outside
 
 extension ScenarioDrawing {
   private enum NetworkUse { case none, fromTheStart, enabledLater }
@@ -16,12 +16,26 @@ extension ScenarioDrawing {
 
   private var hasCron: Bool { hasExtras && !beginsOlder && dice.isOne(in: 4, "cron") }
 
+  private var hasProbe: Bool { hasExtras && dice.isOne(in: 4, "probe") }
+
   var extraSettings: [Scenario.ScenarioSetting] {
     (hasVolume ? [.volume] : []) + (networkUse == .fromTheStart ? [.network] : [])
       + (hasCron ? [.cron(dice.pick(CronOverlap.allCases, "cron overlap"))] : [])
+      + (hasProbe ? [.probe] : [])
   }
 
-  var extraEpisodes: [[Scenario.Step]] { [releases, migration, firewallFault] }
+  var extraEpisodes: [[Scenario.Step]] {
+    [releases, migration, firewallFault] + ["a", "b"].map(internetLoss)
+  }
+
+  private func internetLoss(in zone: String) -> [Scenario.Step] {
+    guard hasProbe, !dice.isOne(in: 3, "internet stays in \(zone)") else { return [] }
+    let start = Duration.milliseconds(dice.below(40_000, "internet's moment in \(zone)"))
+    let end = start + .milliseconds(dice.below(30_000, "internet's length in \(zone)"))
+    return [
+      .init(.at(start), [.internet(.named(zone), .down)]), .init(.at(end), [.internet(.named(zone), .up)]),
+    ]
+  }
 
   private var releases: [Scenario.Step] {
     guard hasVolume else { return [] }

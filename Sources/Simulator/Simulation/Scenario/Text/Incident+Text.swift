@@ -15,6 +15,7 @@ extension Incident {
       "clog \(direction.text(from, to)) \(Quantity.text(duration))"
     case .flap(let from, let to, let every, let duration):
       "flap \(Direction.bothWays.text(from, to)) every \(Quantity.text(every)) for \(Quantity.text(duration))"
+    case .internet(let target, let fault): "internet \(target.text) \(fault.rawValue)"
     case .kill(let target): "kill \(target.text)"
     case .stop(let target): "stop \(target.text)"
     case .start(let target): "start \(target.text)"

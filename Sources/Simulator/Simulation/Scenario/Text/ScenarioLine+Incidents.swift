@@ -3,7 +3,7 @@ import Raft
 
 /// The first word of an incident.
 private enum Verb: String, CaseIterable {
-  case cut, isolate, heal, link, clog, flap
+  case cut, isolate, heal, link, clog, flap, internet
   case kill, stop, start, pause, resume, reboot, poweroff, wipe, recover, install
   case disk, clock, docker, container, image, postgres, varnish, haproxy, firewall, clients
   case restore
@@ -29,6 +29,7 @@ extension ScenarioLine {
     case .cut, .link, .clog, .flap: return try networkIncident(verb)
     case .isolate: return .isolate(try target())
     case .heal: return try healing()
+    case .internet: return .internet(try target(), try choice("a state of the internet connection"))
     case .kill: return .kill(try target())
     case .stop: return .stop(try target())
     case .start: return .start(try target())

@@ -75,6 +75,7 @@ extension ScenarioLine {
       case .cron: .cron(try choice("what a job does that is due while it runs"))
       case .volume: try flag(.volume, "local")
       case .network: try flag(.network, "enabled")
+      case .probe: try flag(.probe, "outside")
       case .jobs: .jobs(try count("a number of tasks", in: 0...100))
       case .program: .program(try choice("a version of the program"))
       }
@@ -190,6 +191,7 @@ extension Scenario.ScenarioSetting {
     case cron
     case volume
     case network
+    case probe
   }
 
   var key: Key {
@@ -208,6 +210,7 @@ extension Scenario.ScenarioSetting {
     case .cron: .cron
     case .volume: .volume
     case .network: .network
+    case .probe: .probe
     case .program: .program
     }
   }
@@ -225,6 +228,7 @@ extension Scenario.ScenarioSetting {
       case .cron(let overlap): overlap.rawValue
       case .volume: "local"
       case .network: "enabled"
+      case .probe: "outside"
       case .program(let program): program.rawValue
       }
     return "\(key.rawValue) \(value)"

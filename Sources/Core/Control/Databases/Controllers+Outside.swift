@@ -1,0 +1,146 @@
+import Cluster
+import Raft
+
+// Keeps a database's primary in a zone that visitors can reach. These rules only choose among the moves that
+// `Database.Mode.maySucceed` allows from `sync` and `stopped`, so a wrong probe or a wrong clock can cause a needless
+// move, but never a lost commit.
+
+/// How often a database has lately been moved because of the outside. A new leader starts without this memory.
+struct OutsideMoves: Hashable, Sendable {
+  private static let longestDelay = Duration.seconds(600)
+  /// This long after the last move, the count starts anew.
+  private static let forgottenAfter = Duration.seconds(1_800)
+
+  private var count = 0
+  private var last = Instant.origin
+  private var epoch: UInt64 = 0
+
+  /// A move that is proposed again from the same epoch counts once.
+  mutating func record(from epoch: UInt64, at now: Instant) {
+    if epoch != self.epoch { count = recent(at: now) + 1 }
+    (self.epoch, last) = (epoch, now)
+  }
+
+  /// The configured delay, doubled for each recent move.
+  func delay(_ first: Duration, at now: Instant) -> Duration {
+    max(first, min(first * (1 << min(recent(at: now), 10)), Self.longestDelay))
+  }
+
+  private func recent(at now: Instant) -> Int { now - last < Self.forgottenAfter ? count : 0 }
+}
+
+extension Controllers {
+  enum OutsideDecision {
+    /// The usual rules apply.
+    case none
+    case wait
+    case move(Database.Mode)
+  }
+
+  /// Time for a probe's result to reach the leader.
+  private static let reportTime = Duration.milliseconds(500)
+
+  /// Decides for a database in `sync` whose primary serves.
+  ///
+  /// - Parameter follows: whether the secondary streams from the primary and replies.
+  mutating func decideOutside(
+    of database: Database, _ primary: String, _ secondary: String, follows: Bool, _ situation: Situation,
+    _ look: inout Look
+  ) -> OutsideDecision {
+    let name = database.specification.name
+    guard situation.onlyOutsideReaches(secondary, not: primary), !database.isInDoubt else { return .none }
+    let lasted = timers.duration(of: .outsideLost(database: name))
+    if !follows, awaitsWitness(name, toHear: secondary, situation, &look) { return .wait }
+    guard canReplacePrimary(of: name, secondary, situation) else { return .none }
+    // Without its secondary the primary would soon go on alone, and could then not be replaced without loss. The wait
+    // only gives the secondary's probe time to fail too.
+    var delay = outsideDetectionTime(of: secondary, situation)
+    if follows {
+      delay = max(
+        delay, (outsideMoves[name] ?? OutsideMoves()).delay(settings.databaseOutsideAfter, at: situation.now))
+    }
+    guard lasted >= delay else {
+      look.wait(until: situation.now + Duration(nanoseconds: delay.nanoseconds - lasted.nanoseconds))
+      look.note(
+        "database \(name): moves to \(secondary) when \(primary) has been without the outside for "
+          + "\(delay.milliseconds / 1_000) s")
+      return follows ? .none : .wait
+    }
+    guard isHeard(secondary, situation, &look) else { return follows ? .none : .wait }
+    var moves = outsideMoves[name] ?? OutsideMoves()
+    moves.record(from: database.epoch, at: situation.now)
+    outsideMoves[name] = moves
+    return .move(
+      follows ? .switching(from: primary, to: secondary) : .promoting(primary: secondary, from: primary))
+  }
+
+  /// Whether a switchover whose last WAL does not arrive must go forward all the same: back on the old primary the
+  /// database would run alone, out of the visitors' reach. The secondary has every acknowledged commit.
+  mutating func finishesForOutside(
+    _ database: Database, _ from: String, _ to: String, _ situation: Situation, _ look: inout Look
+  ) -> Bool {
+    let name = database.specification.name
+    return situation.onlyOutsideReaches(to, not: from) && !database.isInDoubt
+      && canReplacePrimary(of: name, to, situation)
+      && timers.hasHeld(.outsideLost(database: name), for: settings.shutdownCheckpointWithin, &look)
+      && isHeard(to, situation, &look)
+  }
+
+  /// Whether a leader in a data zone should leave a decision to its successor on the witness. It cannot hear the zone
+  /// that visitors reach, and the witness may.
+  mutating func awaitsWitness(
+    _ name: String, toHear node: String, _ situation: Situation, _ look: inout Look
+  ) -> Bool {
+    guard situation.onlyOutsideReaches(node, not: situation.leader),
+      situation.silence(of: node) * 2 >= settings.databaseFailoverAfter,
+      situation.state.nodes[situation.leader, \.description.onlyDecides] == false,
+      situation.state.nodes.values.contains(where: { $0.description.onlyDecides && $0.health == .ready })
+    else { return false }
+    return !timers.hasHeld(.awaitsWitness(database: name), for: settings.switchoverWithin, &look)
+  }
+
+  /// How long a primary must at least wait for its secondary: one fault may have taken both the secondary and the
+  /// outside from it, and its probe needs time to tell.
+  func leastPatience(of database: Database, _ situation: Situation) -> Duration {
+    guard case .sync(let primary, let secondary) = database.mode, situation.outsideReaches(secondary) == true,
+      situation.state.nodes[secondary, \.availability] == .active
+    else { return .zero }
+    return outsideDetectionTime(of: primary, situation)
+  }
+
+  /// Says why a database stays where visitors cannot reach it.
+  func noteStranded(_ database: Database, _ situation: Situation, _ look: inout Look) {
+    guard let primary = database.primary, situation.outsideReaches(primary) == false else { return }
+    if case .sync = database.mode { return }
+    let other = situation.state.nodes.values.first {
+      database.specification.zones.contains($0.zone) && $0.health == .ready
+        && situation.onlyOutsideReaches($0.name, not: primary)
+    }
+    guard let other else { return }
+    look.note(
+      "database \(database.specification.name): cannot move to \(other.name), which reaches the outside, until that "
+        + "has every commit")
+  }
+
+  private func canReplacePrimary(of name: String, _ node: String, _ situation: Situation) -> Bool {
+    guard let seen = situation.database(name, on: node), case .standby = seen.server else { return false }
+    return [.healthy, .overloaded].contains(seen.health)
+      && situation.silence(of: node) < settings.nodeLostAfter
+  }
+
+  private func outsideDetectionTime(of node: String, _ situation: Situation) -> Duration {
+    // A report may hold any number.
+    situation.reports[node]?.outside.map { min($0.detectionTime, .seconds(120)) + Self.reportTime } ?? .zero
+  }
+}
+
+extension Situation {
+  /// Nil if the node has no probe.
+  func outsideReaches(_ node: String) -> Bool? { reports[node, \.outside]??.isReachable }
+
+  /// Whether, by their last reports, visitors reach the one node and not the other, and the one may take a primary.
+  func onlyOutsideReaches(_ node: String, not other: String) -> Bool {
+    outsideReaches(other) == false && outsideReaches(node) == true
+      && state.nodes[node, \.availability] == .active
+  }
+}
