@@ -225,7 +225,7 @@ let package = Package(
       [
         "APIDocuments", "APIClient", "StackFile", "ClusterAuthority", "Cluster", "Raft", "StandardStreams",
         "Support",
-        "YAMLReader", arguments, logging, nio, nioSSL,
+        "YAMLReader", arguments, logging, nio, nioSSL, subprocess, system,
       ],
       // Its tests look inside, and are built in release too.
       settings: strict + [.unsafeFlags(["-enable-testing"])]),

@@ -42,6 +42,7 @@ struct CodedType: Sendable, CustomTestStringConvertible {
     CodedType(name: "Database") { $0.database() },
     CodedType(name: "Database.Mode") { $0.databaseMode() },
     CodedType(name: "DatabaseStep") { $0.databaseStep() },
+    CodedType(name: "MaintenanceChange") { $0.maintenanceChange() },
     CodedType(name: "NodeDescription") { $0.nodeDescription() },
     CodedType(name: "Node") { $0.node() },
     CodedType(name: "Task") { $0.task() },

@@ -88,7 +88,8 @@ extension RandomValues {
   }
 
   mutating func databaseChange() -> DatabaseChange {
-    switch below(7) {
+    switch below(8) {
+    case 7: .maintenance(maintenanceChange())
     case 0: .restart(nodes: texts())
     case 1: .reinit(node: text())
     case 2: .pause

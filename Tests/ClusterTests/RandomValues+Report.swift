@@ -39,6 +39,7 @@ extension RandomValues {
     (seen.awaitsStandby, seen.hasLostSlot) = (bool(), bool())
     seen.standbySilence = optional { .milliseconds($0.below(10_000)) }
     (seen.pendingRestart, seen.warnings) = (texts(), texts())
+    seen.maintenance = maintenanceObservation()
     seen.completedRequest = uint()
     seen.verdict = optional { $0.verdict() }
     return seen

@@ -143,6 +143,8 @@ extension RandomValues {
     var database = DatabaseSpecification(
       name: text(), zones: texts(), port: int(), owner: text(), password: text(), parameters: settings(),
       clientNetworks: texts(), relaxAfter: optional { $0.duration() })
+    database.profile = optional { _ in .relstorage }
+    database.vacuumSchedule = optional { try! Schedule("\($0.below(60)) 3 * * *") }
     database.service = optional { $0.providedService() }
     database.passwordSecret = optional { $0.text() }
     return database

@@ -65,6 +65,8 @@ extension RandomValues {
     database.lacksCommits = bool()
     database.formerCopies = list { $0.name() }
     database.isPaused = bool()
+    database.majorVersion = optional { $0.int() }
+    (database.upgrade, database.vacuum) = (optional { $0.upgrade() }, optional { $0.vacuumRun() })
     database.parameterChange = optional {
       ParameterChange(
         id: $0.uint(), parameters: [Setting($0.name(), $0.text())], rejection: $0.optional { $0.text() })

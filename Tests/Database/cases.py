@@ -8,11 +8,14 @@ import managers
 import outside
 import rejoining
 import resources
+import transfer
+import upgrades
 from drill import Case
 
 CASES = {
     case.name: case
     for module in (configuration, managers, rejoining, resources, commands, acceptance, load, outside)
+    + (transfer, upgrades)
     for case in vars(module).values()
     if isinstance(case, Case)
 }

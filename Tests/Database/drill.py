@@ -35,6 +35,8 @@ class Case:
     in_memory: bool = True
     # Whether the managers probe a host that stands for the internet.
     has_outside: bool = False
+    # It begins on Postgres 15 whatever is asked for, and needs 18 too.
+    upgrades: bool = False
 
     @property
     def claim(self):

@@ -35,10 +35,11 @@ def parse():
     if unknown := [name for name in arguments.cases if name not in CASES]:
         parser.error(f"there is no case '{unknown[0]}'; --help lists them")
     names = arguments.cases or (CASES if arguments.full else SHORT)
-    runs = [(name, arguments.postgres or 15) for name in names]
+    runs = [(name, 15 if CASES[name].upgrades else arguments.postgres or 15) for name in names]
     if arguments.full and not arguments.postgres:
         runs += [(name, 18) for name in names if name in ALSO_ON_18]
-    if any(version == 18 for _, version in runs) and not Path(cluster.BINARIES[18]).exists():
+    needs_18 = any(version == 18 or CASES[name].upgrades for name, version in runs)
+    if needs_18 and not Path(cluster.BINARIES[18]).exists():
         parser.error("Postgres 18 is missing; run: deploy/install postgres18")
     return runs, arguments.keep
 

@@ -54,6 +54,8 @@ public struct FeatureLevel: RawRepresentable, Hashable, Comparable, Codable, Sen
   public static let fullStackFormat = FeatureLevel(rawValue: 7)
   /// Services may be jobs: `Service.job`, `Intent.job`.
   public static let runsJobs = FeatureLevel(rawValue: 7)
+  /// Upgrades, profiles and scheduled vacuums of databases: `MaintenanceChange`.
+  public static let maintainsDatabases = FeatureLevel(rawValue: 7)
   /// The highest that this program understands.
   public static let current = FeatureLevel(rawValue: 7)
 
@@ -74,6 +76,8 @@ extension Intent {
     case .network: .clusterNetwork
     case .job: .runsJobs
     case .deploy(let stack) where stack.hasJobs: .runsJobs
+    case .databaseChange(_, .maintenance): .maintainsDatabases
+    case .deploy(let stack) where stack.hasMaintenance: .maintainsDatabases
     case .databaseChange: .operatesDatabases
     case .database(let step): step.reason != nil ? .operatesDatabases : .first
     case .secret: .storesSecrets

@@ -3,6 +3,8 @@ extension PostgresServer {
   public struct Configuration: Sendable {
     /// The folder of `postgres`, `initdb`, `pg_ctl` and the like, such as `/usr/lib/postgresql/15/bin`.
     public var binaries: String
+    /// Directories of other major versions' programs; they may have wildcards.
+    public var otherBinaries: [String] = []
     /// Absolute. Each database has a folder of its name in it: `data`, `run` (its socket), `log`, `tls`,
     /// `epoch`, and at most one `kept-EPOCH-TIME` of what a former primary had.
     public var dataFolder: String

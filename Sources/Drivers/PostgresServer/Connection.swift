@@ -18,10 +18,12 @@ package final class Connection {
   ]
 
   /// Connects as the superuser through the server's socket.
-  package convenience init(to server: ServerProcess, within limit: Duration = .seconds(1)) throws {
+  package convenience init(
+    to server: ServerProcess, database: String = "postgres", within limit: Duration = .seconds(1)
+  ) throws {
     try self.init(
       [
-        ("host", server.socketFolder), ("port", server.port), ("user", "postgres"), ("dbname", "postgres"),
+        ("host", server.socketFolder), ("port", server.port), ("user", "postgres"), ("dbname", database),
         ("application_name", "tercetd"),
         ("options", Self.ownSettings.map { "-c " + $0 }.joined(separator: " ")),
       ], within: limit)

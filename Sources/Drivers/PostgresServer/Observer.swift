@@ -92,6 +92,7 @@ actor Observer {
 
   /// The database as it is now. Throws when it cannot be told, as with a damaged data folder.
   func look() async throws -> DatabaseObservation {
+    let installed = await configuration.installations().keys.sorted()
     signAtLook = sign()
     try tidy()
     let epoch = try folder.epoch()
@@ -100,6 +101,8 @@ actor Observer {
     ) -> DatabaseObservation {
       var seen = DatabaseObservation(database: database, data: data, server: server, epoch: epoch)
       seen.completedRequest = folder.completedRequest
+      seen.maintenance = folder.maintenance
+      seen.maintenance.installed = installed
       if data != .absent { seen.warnings = warnings }
       return seen
     }
@@ -214,8 +217,8 @@ actor Observer {
       throw PostgresError.unreadableData(
         folder: folder.data, reason: "it has no control file (global/pg_control)")
     }
-    let tools = Tools(binaries: configuration.binaries, owner: try Tools.owner(user: configuration.user))
     if control?.state != state {
+      let tools = try await configuration.tools(for: folder.data)
       let data = try await tools.controlData(of: folder.data)
       let shutdown = data.isCleanlyShutDown ? try await tools.endOfShutdown(data, in: folder.data) : nil
       control = (state, shutdown, data)

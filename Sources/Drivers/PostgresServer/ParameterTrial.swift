@@ -64,7 +64,7 @@ actor ParameterTrial {
   }
 
   private func run(_ parameters: [Setting]) async throws -> Rejection? {
-    let tools = Tools(binaries: configuration.binaries, owner: try Tools.owner(user: configuration.user))
+    let tools = try await configuration.tools(for: folder.data)
     try Folder.make(folder.path, mode: 0o755, owner: nil)
     try clear()
     defer { try? clear() }

@@ -16,6 +16,8 @@ public enum PostgresError: Error, Hashable, CustomStringConvertible {
   case parametersKept(reason: String)
   /// Evidence that the data cannot stream from the primary.
   case cannotFollow(database: String, reason: String)
+  /// A check or a conversion has failed for good.
+  case upgradeFailed(reason: String)
   case noData(folder: String)
   /// Something lies in the data folder that was not made for this database.
   case dataInTheWay(folder: String, reason: String)
@@ -60,6 +62,8 @@ public enum PostgresError: Error, Hashable, CustomStringConvertible {
       "its last valid parameters stay in force: \(reason). Correct the stack file and deploy it"
     case .cannotFollow(let database, let reason):
       "database \(database): \(reason); it will be rewound or copied anew"
+    case .upgradeFailed(let reason):
+      reason
     case .noData(let folder):
       "\(folder) holds no database: it must be initialized or cloned first"
     case .dataInTheWay(let folder, let reason):

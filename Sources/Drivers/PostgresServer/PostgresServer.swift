@@ -98,6 +98,14 @@ public final class PostgresServer: Sendable {
     guard isValidName(action.specification.name) else {
       return .failed("“\(action.specification.name)” is not a valid name for a database")
     }
+    if let step = action.step.background {
+      let result = await Housekeeper.perform(step, action, watched(action.specification.name).steps)
+      if case .discard = step {
+        note(action.specification.name) { $0.actedAt = .now }
+        await look(at: action.specification.name)
+      }
+      return result
+    }
     let task = enqueue(action)
     return await withTaskCancellationHandler {
       await task.value
@@ -171,6 +179,8 @@ public final class PostgresServer: Sendable {
       result = .done
     } catch is CancellationError {
       result = .failed("\(PostgresError.overtaken(database: name))")
+    } catch PostgresError.upgradeFailed(let reason) {
+      result = .refused(reason)
     } catch PostgresError.cannotFollow(let name, let reason) {
       result = .refused("\(PostgresError.cannotFollow(database: name, reason: reason))")
     } catch {

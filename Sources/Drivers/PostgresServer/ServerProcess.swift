@@ -8,6 +8,7 @@ package struct ServerProcess: Hashable, Sendable {
   var port: String
   var socketFolder: String
   /// `starting`, `stopping`, `ready`, `standby` (recovering, no connections yet); empty while it comes up.
+  /// `converting` is this driver's word for a server that is ready, but only for `pg_upgrade`.
   package var status: String
 
   /// The postmaster of a data folder; nil when none runs. The pid in the file may long belong to another
@@ -22,8 +23,10 @@ package struct ServerProcess: Hashable, Sendable {
     func line(_ index: Int) -> String {
       index < lines.count ? String(lines[index].trimmingSuffix(while: { $0 == " " })) : ""
     }
+    let isConverting = line(7) == "ready" && line(4).hasSuffix("/" + DatabaseFolder.conversionName)
     return ServerProcess(
-      pid: pid, started: line(2), port: line(3), socketFolder: line(4), status: line(7))
+      pid: pid, started: line(2), port: line(3), socketFolder: line(4),
+      status: isConverting ? "converting" : line(7))
   }
 
   /// All processes of PostgreSQL whose working folder is this one: a postmaster, its children, or those that outlived
@@ -35,7 +38,7 @@ package struct ServerProcess: Hashable, Sendable {
   /// By the name of its program: `postgres`, `initdb`, `pg_basebackup`, `pg_ctl` and their like.
   private static func isPostgres(_ pid: pid_t) -> Bool {
     guard let name = DurableFile.text("/proc/\(pid)/comm") else { return false }
-    return ["postgres", "initdb", "pg_"].contains { name.hasPrefix($0) }
+    return ["postgres", "initdb", "pg_", "vacuumdb"].contains { name.hasPrefix($0) }
   }
 
   /// Ends all processes of a folder at once and waits until the kernel has removed them: a matter of

@@ -98,7 +98,7 @@ extension Steps {
   func finish(
     _ target: String, _ action: DatabaseAction, following upstream: DatabaseAction.Upstream, _ tools: Tools
   ) async throws {
-    let found = try await tools.controlData(of: target).systemIdentifier
+    let found = try await configuration.tools(for: target).controlData(of: target).systemIdentifier
     if let expected = action.systemIdentifier, expected != found {
       throw PostgresError.foreignData(folder: target, expected: expected, found: found)
     }

@@ -17,7 +17,7 @@ extension Steps {
     if let rejected, rejected.parameters == desired, let accepted { return accepted }
     switch action.step {
     // Commits may wait for these; a `configure` step follows.
-    case .promote, .synchronize, .admit: return accepted ?? desired
+    case .promote, .synchronize, .admit, .maintain: return accepted ?? desired
     case .startPrimary: if let accepted { return accepted }
     case .initialize, .clone, .follow, .configure, .stop, .retire: break
     }

@@ -45,7 +45,7 @@ actor Steps {
     try prepareFolder(owner: owner)
     try folder.admit(epoch: action.epoch, of: database)
     unsavedEpoch = 0
-    let tools = Tools(binaries: configuration.binaries, owner: owner)
+    let tools = try await configuration.tools(for: action, in: folder)
     var action = action
     action.specification.parameters = try await usableParameters(for: action)
     switch action.step {
@@ -57,6 +57,7 @@ actor Steps {
     case .synchronize(let standby): try await synchronize(action, standby: standby, tools)
     case .configure(let upstream): try await configure(action, following: upstream, tools)
     case .promote: try await promote(action, tools)
+    case .maintain(let step): try await maintain(step, action, tools)
     case .stop, .retire: preconditionFailure("handled above")
     }
   }

@@ -23,6 +23,11 @@ public struct DatabaseStatus: Hashable, Codable, Sendable {
   public var servers: [Server]
   /// Whether failover and automatic starts, stops and copies are suspended. Older managers omit it.
   public var paused: Bool?
+  /// The last upgrade to a new major version; missing when there was none.
+  public var upgrade: DatabaseUpgradeStatus?
+  /// When the last scheduled vacuum began and ended, since 1970; each is missing until it has happened.
+  public var vacuumStartedMilliseconds: Int64?
+  public var vacuumFinishedMilliseconds: Int64?
   /// Deployed parameters that are not in force; missing when there are none.
   public var parameterChange: ParameterChange?
   /// The restart or reinitialization in progress; missing when there is none.
@@ -99,6 +104,12 @@ public struct DatabaseStatus: Hashable, Codable, Sendable {
     public var pendingRestart: [String]?
     /// The node's messages about this server, a line each.
     public var warnings: [String]?
+    /// The major version of its data; missing without data.
+    public var version: Int?
+    /// The major versions whose programs its node has.
+    public var installedVersions: [Int]?
+    /// The major versions of the data that an upgrade keeps on its node.
+    public var keptVersions: [Int]?
 
     package init(
       node: String, role: String, timeline: UInt64? = nil, position: String? = nil, lagBytes: UInt64? = nil,

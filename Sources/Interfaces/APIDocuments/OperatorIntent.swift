@@ -12,6 +12,7 @@ internal import Raft
 ///     {"reinitDatabase": {"database": "plone", "node": "b"}}
 ///     {"pauseDatabase": {"database": "plone"}}
 ///     {"resumeDatabase": {"database": "plone"}}
+///     {"upgradeDatabase": {"database": "plone", "action": "start", "version": 18}}
 ///     {"removeDatabase": {"database": "plone"}}
 ///     {"purge": {"purges": [{"address": {"host": "www.example.org", "path": "/news"}},
 ///                           {"ban": {"expression": "obj.http.x-url ~ ^/news/"}},
@@ -44,6 +45,7 @@ public enum OperatorIntent: Hashable, Sendable {
   case reinitDatabase(String, node: String)
   case pauseDatabase(String)
   case resumeDatabase(String)
+  case upgradeDatabase(DatabaseUpgradeOrder)
   case removeDatabase(String)
   case purge([Purge])
   case drain(node: String)
@@ -74,6 +76,7 @@ public enum OperatorIntent: Hashable, Sendable {
     case .reinitDatabase(let database, let node): .databaseChange(database, .reinit(node: node))
     case .pauseDatabase(let database): .databaseChange(database, .pause)
     case .resumeDatabase(let database): .databaseChange(database, .resume)
+    case .upgradeDatabase(let order): .databaseChange(order.database, .maintenance(order.change))
     case .removeDatabase(let database): .databaseChange(database, .remove)
     case .purge(let purges): .purge(purges)
     case .drain(let node): .drain(node: node)
@@ -102,6 +105,7 @@ extension OperatorIntent: Codable {
     case runJob, stopJob
     case enableNetwork, joinNetwork, disableNetwork
     case createSecret, replaceSecret, stageSecret, removeSecret
+    case upgradeDatabase
     case restartDatabase, reinitDatabase, pauseDatabase, resumeDatabase, removeDatabase
   }
 
@@ -158,6 +162,8 @@ extension OperatorIntent: Codable {
       self = .pauseDatabase(try container.decode(NamedDatabase.self, forKey: kind).database)
     case .resumeDatabase:
       self = .resumeDatabase(try container.decode(NamedDatabase.self, forKey: kind).database)
+    case .upgradeDatabase:
+      self = .upgradeDatabase(try container.decode(DatabaseUpgradeOrder.self, forKey: kind))
     case .removeDatabase:
       self = .removeDatabase(try container.decode(NamedDatabase.self, forKey: kind).database)
     case .purge: self = .purge(try container.decode(Purging.self, forKey: kind).purges)
@@ -221,6 +227,7 @@ extension OperatorIntent: Codable {
       try container.encode(NamedDatabase(database: database), forKey: .pauseDatabase)
     case .resumeDatabase(let database):
       try container.encode(NamedDatabase(database: database), forKey: .resumeDatabase)
+    case .upgradeDatabase(let order): try container.encode(order, forKey: .upgradeDatabase)
     case .removeDatabase(let database):
       try container.encode(NamedDatabase(database: database), forKey: .removeDatabase)
     case .purge(let purges): try container.encode(Purging(purges: purges), forKey: .purge)

@@ -94,6 +94,7 @@ extension DaemonConfiguration {
     var configuration = PostgresServer.Configuration(
       binaries: postgres.binaries, dataFolder: postgres.dataFolder, user: postgres.user, address: address,
       node: name, tls: tls)
+    configuration.otherBinaries = postgres.otherBinaries
     configuration.upstreamPatience = .milliseconds(control.databaseFailoverAfter.milliseconds / 2)
     // Resolved at the start: once an upgrade has replaced the file, the link names a deleted one.
     configuration.guardProgram = try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")

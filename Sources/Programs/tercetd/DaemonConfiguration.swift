@@ -68,6 +68,7 @@ struct DaemonConfiguration: Sendable {
 
   struct Postgres: Sendable {
     var binaries: String
+    var otherBinaries: [String]
     var dataFolder: String
     var user: String
     /// Nil when the servers use the manager's.
@@ -292,9 +293,13 @@ extension DaemonConfiguration {
 
   private static func postgres(_ root: Section, beside files: CertificateFiles, folder: String) -> Postgres? {
     guard let section = root.section("postgres") else { return nil }
-    section.expect(["binaries", "dataFolder", "user", "certificate", "key"])
+    section.expect(["binaries", "otherBinaries", "dataFolder", "user", "certificate", "key"])
+    let others = section.has("otherBinaries") ? section.texts("otherBinaries") : ["/usr/lib/postgresql/*/bin"]
+    if let relative = others.first(where: { !$0.hasPrefix("/") }) {
+      section.complain("otherBinaries", "postgres.otherBinaries must be absolute paths, not \(relative)")
+    }
     return Postgres(
-      binaries: section.text("binaries", default: "/usr/lib/postgresql/15/bin"),
+      binaries: section.text("binaries", default: "/usr/lib/postgresql/15/bin"), otherBinaries: others,
       dataFolder: section.text("dataFolder"), user: section.text("user", default: "postgres"),
       certificate: PostgresCertificate(section, beside: files, folder: folder))
   }

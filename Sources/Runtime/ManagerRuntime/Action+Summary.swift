@@ -22,7 +22,11 @@ extension Action {
 
   /// Whether a line for each in the log would drown the others.
   var isFrequent: Bool {
-    if case .cache = self { true } else { false }
+    switch self {
+    case .cache: true
+    case .database(let action): action.step == .maintain(.tuneTables)
+    default: false
+    }
   }
 }
 
@@ -40,6 +44,7 @@ extension DatabaseAction.Step {
     case .synchronize(nil): "let commits wait for nobody in"
     case .stop: "stop"
     case .promote: "promote"
+    case .maintain(let step): step.description
     case .retire: "set aside"
     }
   }

@@ -189,6 +189,7 @@ x-databases:
     zones: [a, b]
     service: db
     password_secret: db-password
+    profile: relstorage
     # Saves wait this long for a lost secondary. The default is 5s.
     relax_after: 1s
     # A backend that vanishes in the middle of a commit holds RelStorage's commit lock until its session ends.

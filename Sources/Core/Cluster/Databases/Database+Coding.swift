@@ -13,6 +13,8 @@ extension DatabaseSpecification: WireCodable {
     writer.optional(8, relaxAfter?.nanoseconds)
     writer.field(9, service)
     writer.optional(30, passwordSecret)
+    writer.optional(58, profile?.rawValue)
+    writer.field(59, vacuumSchedule)
   }
 
   public init(from reader: inout WireReader) throws(WireError) {
@@ -29,6 +31,8 @@ extension DatabaseSpecification: WireCodable {
       case 8: relaxAfter = try reader.duration()
       case 9: service = try reader.record()
       case 30: passwordSecret = try reader.string()
+      case 58: profile = try reader.profile()
+      case 59: vacuumSchedule = try reader.record()
       default: throw reader.unknown(field)
       }
     }
@@ -50,6 +54,9 @@ extension Database: WireCodable {
     writer.field(10, parameterChange)
     writer.field(11, request)
     writer.repeated(12, transitions)
+    writer.optional(58, majorVersion.map(Int64.init))
+    writer.field(59, upgrade)
+    writer.field(60, vacuum)
   }
 
   public init(from reader: inout WireReader) throws(WireError) {
@@ -62,6 +69,9 @@ extension Database: WireCodable {
     var lacksCommits = false
     var formerCopies: [String] = []
     var isPaused = false
+    var majorVersion: Int?
+    var upgrade: DatabaseUpgrade?
+    var vacuum: VacuumRun?
     var parameterChange: ParameterChange?
     var request: DatabaseRequest?
     var transitions: [DatabaseTransition] = []
@@ -79,6 +89,9 @@ extension Database: WireCodable {
       case 10: parameterChange = try reader.record()
       case 11: request = try reader.record()
       case 12: transitions.append(try reader.record())
+      case 58: majorVersion = try reader.int()
+      case 59: upgrade = try reader.record()
+      case 60: vacuum = try reader.record()
       default: throw reader.unknown(field)
       }
     }
@@ -91,6 +104,7 @@ extension Database: WireCodable {
     self.lacksCommits = lacksCommits
     self.formerCopies = formerCopies
     self.isPaused = isPaused
+    (self.majorVersion, self.upgrade, self.vacuum) = (majorVersion, upgrade, vacuum)
     self.parameterChange = parameterChange
     self.request = request
     self.transitions = transitions

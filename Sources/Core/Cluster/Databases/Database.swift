@@ -20,6 +20,9 @@ public struct DatabaseSpecification: Hashable, Codable, Sendable {
   public var clientNetworks: [String]
   /// After how long without its secondary a primary goes on alone; nil blocks writes until it is back.
   public var relaxAfter: Duration?
+  public var profile: DatabaseProfile?
+  /// When the large objects are vacuumed; nil leaves that to autovacuum.
+  public var vacuumSchedule: Schedule?
   /// The name by which services reach its primary; nil if it has none.
   public var service: ProvidedService?
 
@@ -77,6 +80,10 @@ public struct Database: Hashable, Codable, Sendable {
   public var formerCopies: [String] = []
   /// No failover, and no automatic start, stop or copy.
   public var isPaused = false
+  /// The major version of Postgres; nil until the first upgrade.
+  public var majorVersion: Int?
+  public var upgrade: DatabaseUpgrade?
+  public var vacuum: VacuumRun?
   public var parameterChange: ParameterChange?
   public var request: DatabaseRequest?
   /// The latest changes of mode, oldest first.

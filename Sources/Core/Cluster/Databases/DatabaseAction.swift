@@ -28,6 +28,7 @@ public struct DatabaseAction: Hashable, Sendable {
     case stop
     /// Ends WAL reception for good, replays what was received, becomes a primary without a synchronous name.
     case promote
+    case maintain(MaintenanceStep)
     /// Stops the server of a removed database and sets its directory aside.
     case retire
   }
@@ -36,6 +37,8 @@ public struct DatabaseAction: Hashable, Sendable {
   public var epoch: UInt64
   /// The data's identity, once known: a folder with another one is never started.
   public var systemIdentifier: UInt64?
+  /// The major version of Postgres, if the log or the primary's report tells it.
+  public var majorVersion: Int?
   public var step: Step
 
   /// Whether a server may take a step of an epoch when it has taken one of another: a late step of a leader that was

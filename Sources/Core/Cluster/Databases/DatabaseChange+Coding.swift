@@ -8,6 +8,7 @@ extension DatabaseChange: WireCodable {
     case .pause: writer.bare(3)
     case .resume: writer.bare(4)
     case .remove: writer.bare(5)
+    case .maintenance(let change): writer.field(58, change)
     case .validated(let verdict): writer.field(6, verdict)
     case .completed(let request, let node):
       writer.field(7, DatabaseRequest(id: request, kind: .restart, nodes: [node]))
@@ -21,6 +22,7 @@ extension DatabaseChange: WireCodable {
     case 3: self = try reader.bare(.pause)
     case 4: self = try reader.bare(.resume)
     case 5: self = try reader.bare(.remove)
+    case 58: self = .maintenance(try reader.record())
     case 6: self = .validated(try reader.record())
     case 7:
       let part = try reader.record(DatabaseRequest.self)

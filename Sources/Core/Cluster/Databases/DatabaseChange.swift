@@ -12,6 +12,8 @@ public enum DatabaseChange: Hashable, Sendable {
   case resume
   /// Removes the database from the cluster. Each node sets its data aside.
   case remove
+  /// A step of an upgrade or a vacuum; some are the leader's.
+  case maintenance(MaintenanceChange)
   // MARK: Decisions of the leader
   /// The result of validating `Database.parameterChange`.
   case validated(ParameterVerdict)
@@ -92,6 +94,7 @@ extension DatabaseChange {
     case .pause: "pause"
     case .resume: "resume"
     case .remove: "remove"
+    case .maintenance(let change): change.summary
     case .validated(let verdict):
       verdict.rejection.map { "parameters rejected: \($0)" } ?? "parameters accepted"
     case .completed(let request, let node): "request \(request) has ended on \(node)"

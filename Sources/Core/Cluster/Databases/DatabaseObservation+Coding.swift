@@ -19,6 +19,7 @@ extension DatabaseObservation: WireCodable {
     writer.field(14, completedRequest)
     writer.field(15, verdict)
     writer.repeated(16, warnings)
+    if maintenance != MaintenanceObservation() { writer.field(58, maintenance) }
   }
 
   public init(from reader: inout WireReader) throws(WireError) {
@@ -44,6 +45,7 @@ extension DatabaseObservation: WireCodable {
       case 14: completedRequest = try reader.uint()
       case 15: verdict = try reader.record()
       case 16: warnings.append(try reader.string())
+      case 58: maintenance = try reader.record()
       default: try reader.skip()
       }
     }

@@ -56,6 +56,7 @@ public struct DatabaseObservation: Hashable, Codable, Sendable {
   public var awaitsStandby = false
   /// Postgres has invalidated a standby's replication slot.
   public var hasLostSlot = false
+  public var maintenance = MaintenanceObservation()
   /// Parameters whose new values need a restart, sorted.
   public var pendingRestart: [String] = []
   /// The last `DatabaseRequest` that the node has carried out; 0 if none.

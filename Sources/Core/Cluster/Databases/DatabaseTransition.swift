@@ -7,6 +7,7 @@ public struct DatabaseTransition: Hashable, Codable, Sendable {
     case primaryLost, primaryManagerLost, primaryDown, primaryHung, primaryDiskFull
     case secondaryLost, drained, slowShutdown, switchoverAbandoned
     case outsideUnreachable = 58
+    case upgraded, upgradeRolledBack
 
     public var description: String {
       switch self {
@@ -21,6 +22,8 @@ public struct DatabaseTransition: Hashable, Codable, Sendable {
       case .slowShutdown: "the old primary is slow to shut down"
       case .switchoverAbandoned: "the switchover was abandoned"
       case .outsideUnreachable: "the primary's zone has lost its connection to the outside"
+      case .upgraded: "upgraded to a new major version"
+      case .upgradeRolledBack: "the upgrade was rolled back"
       }
     }
   }
@@ -55,6 +58,8 @@ extension State {
     case .database(let step): (name, reason) = (step.database, step.reason)
     case .promote(let database), .takeOver(let database, _), .databaseChange(let database, .reinit):
       name = database
+    case .databaseChange(let database, .maintenance(let change)) where change.transitionReason != nil:
+      (name, reason) = (database, change.transitionReason)
     default: return
     }
     databases.update(name) { database in

@@ -31,8 +31,9 @@ extension State {
     switch change {
     case .restart(let nodes): refusal = database.restart(nodes, at: index)
     case .reinit(let node): refusal = refusalToReinit(database) ?? database.reinit(node, at: index)
-    case .pause: refusal = database.pause()
+    case .pause: refusal = database.refusalWhileUpgrading ?? database.pause()
     case .resume: (database.isPaused, refusal) = (false, nil)
+    case .maintenance(let change): refusal = database.take(change, at: index)
     case .validated(let verdict): refusal = database.take(verdict)
     case .completed(let request, let node): refusal = database.complete(request, on: node)
     case .remove:

@@ -16,6 +16,8 @@ extension Controllers {
       decideParameters(of: database, situation, &look)
       decideRequest(of: database, situation, &look)
       noteStranded(database, situation, &look)
+      decideVacuum(of: database, situation, &look)
+      if decideUpgrade(of: database, situation, &look) { continue }
       guard let next = next(for: name, database, situation, &look) else { continue }
       var step = DatabaseStep(database: name, expectedEpoch: database.epoch, mode: next)
       if case (.initializing(let node), .solo) = (database.mode, next),

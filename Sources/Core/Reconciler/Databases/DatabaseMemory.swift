@@ -25,6 +25,7 @@ struct DatabaseMemory: Hashable, Sendable {
   /// What the running server was last brought to, and as what: a new primary is looked at anew.
   var configured: Configured?
   var verdict: ParameterVerdict?
+  var maintenance = MaintenanceMemory()
 
   struct Configured: Hashable, Sendable {
     var specification: DatabaseSpecification

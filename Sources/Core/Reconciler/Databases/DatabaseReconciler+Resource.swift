@@ -31,12 +31,13 @@ extension DatabaseReconciler: ResourceReconciler {
   /// A database's step of a later epoch ends an earlier one.
   static func supersedes(_ action: Action, _ underWay: Action) -> Bool {
     guard case .database(let new) = action, case .database(let old) = underWay else { return false }
-    return new.epoch > old.epoch
+    return new.epoch > old.epoch && new.step.background == nil
   }
 
   mutating func didEnd(_ action: Action, _ result: ActionResult, at now: Instant) {
     switch action {
     case .database(let action):
+      if case .maintain(let step) = action.step { return didEnd(step, action, result, at: now) }
       switch result {
       case .done, .partial, .replaced: didFinish(action)
       case .failed(let message): didFail(action, message, isRefused: false, at: now)
@@ -66,7 +67,10 @@ extension Action {
 }
 
 extension DatabaseAction {
-  var purpose: Action.Purpose { Action.Purpose(thing: .database(specification.name), word: step.word) }
+  var purpose: Action.Purpose {
+    let name = specification.name
+    return Action.Purpose(thing: step.background?.thing(of: name) ?? .database(name), word: step.word)
+  }
 }
 
 extension DatabaseAction.Step {
@@ -81,6 +85,7 @@ extension DatabaseAction.Step {
     case .configure: "configure"
     case .stop: "stop"
     case .promote: "promote"
+    case .maintain(let step): step.description
     case .retire: "retire"
     }
   }

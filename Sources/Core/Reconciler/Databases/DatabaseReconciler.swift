@@ -42,6 +42,7 @@ struct DatabaseReconciler: Sendable {
         continue
       }
       if database.isValidated(on: own) { validateParameters(of: database, &wanted) }
+      if maintain(database, seen, state, at: now, &wanted) { continue }
       reconcile(database, seen, state, others: others, at: now, &wanted)
     }
   }
@@ -73,8 +74,10 @@ struct DatabaseReconciler: Sendable {
       memory.begin(epoch: database.epoch)
       attempts.forgetFailures(of: .database(name))
     }
+    var primaryVersion: Int?
     if let primary = database.primary, primary != node {
       let report = others.first { $0.description.name == primary }
+      primaryVersion = report?.databases.first { $0.database == name }?.maintenance.version
       memory.progress.judge(
         seen, as: Database.standbyName(node: node, epoch: database.incarnation),
         of: report?.databases.first { $0.database == name }, at: now)
@@ -90,6 +93,7 @@ struct DatabaseReconciler: Sendable {
     }
     if case .clone = step, let failed = memory.failedCopies, now < failed.at + failed.delay { return }
     var action = action(step, of: database, state)
+    if action.majorVersion == nil, primaryVersion != 0 { action.majorVersion = primaryVersion }
     switch (step, request?.kind) {
     case (.stop, .restart?), (.clone, .reinit?): action.request = request?.id
     default: break
@@ -98,14 +102,16 @@ struct DatabaseReconciler: Sendable {
     wanted.append(.database(action))
   }
 
-  private func action(_ step: DatabaseAction.Step, of database: Database, _ state: State) -> DatabaseAction {
+  func action(_ step: DatabaseAction.Step, of database: Database, _ state: State) -> DatabaseAction {
     let members = database.members.compactMap { member in
       state.nodes[member].map { DatabaseAction.Member(node: member, address: $0.description.address) }
     }
-    return DatabaseAction(
+    var action = DatabaseAction(
       specification: database.specification, epoch: database.epoch,
       systemIdentifier: database.systemIdentifier, step: step, members: members,
       keepsFormerData: database.mayHoldLostCommits(on: node))
+    action.majorVersion = database.majorVersion
+    return action
   }
 
   /// Whether a server runs here on a primary's data while another node has that role. It may be too hung or too busy to
@@ -305,7 +311,7 @@ struct DatabaseReconciler: Sendable {
       memory = DatabaseMemory()
     case .configure(let upstream):
       memory.configured = .init(specification: action.specification, isPrimary: upstream == nil)
-    case .initialize, .stop, .promote: break
+    case .initialize, .stop, .promote, .maintain: break
     }
     databaseMemories[action.specification.name] = memory
   }
@@ -358,6 +364,8 @@ struct DatabaseReconciler: Sendable {
     let memory = databaseMemories[seen.database]
     var reported = seen
     reported.verdict = memory?.verdict
+    reported.maintenance.verdict = memory?.maintenance.verdict
+    reported.maintenance.vacuumed = memory?.maintenance.vacuumed ?? 0
     guard case .primary(let position, let synchronous?, let standbys) = seen.server else { return reported }
     let isCertain = planted(.standbyCountedEarly) || memory?.isCertain(of: seen) == true
     reported.server = .primary(
@@ -394,7 +402,7 @@ extension DatabaseAction.Step {
   fileprivate var isAllowedWhilePaused: Bool {
     switch self {
     case .admit, .synchronize: true
-    case .initialize, .startPrimary, .clone, .follow, .configure, .stop, .promote, .retire: false
+    case .initialize, .startPrimary, .clone, .follow, .configure, .stop, .promote, .retire, .maintain: false
     }
   }
 }

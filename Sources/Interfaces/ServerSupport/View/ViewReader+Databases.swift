@@ -16,7 +16,7 @@ extension ViewReader {
   private func status(of database: Database) -> DatabaseStatus {
     let name = database.specification.name
     let parts = database.mode.parts
-    return DatabaseStatus(
+    var status = DatabaseStatus(
       name: name, stack: database.stack, zones: database.specification.zones, mode: parts.name,
       summary: database.mode.summary,
       primary: database.primary, secondary: parts.secondary, epoch: database.epoch,
@@ -26,6 +26,10 @@ extension ViewReader {
         .init(id: $0.id, state: $0.rejection == nil ? "validating" : "rejected", reason: $0.rejection)
       },
       request: database.request.map { .init(id: $0.id, kind: $0.kind.name, nodes: $0.nodes) })
+    status.upgrade = database.upgrade.map(DatabaseUpgradeStatus.init)
+    status.vacuumStartedMilliseconds = database.vacuum.map { $0.startedAt &* 1_000 }
+    status.vacuumFinishedMilliseconds = database.vacuum?.finishedAt.map { $0 &* 1_000 }
+    return status
   }
 
   private func isWritable(_ database: Database) -> Bool {
@@ -89,6 +93,11 @@ extension ViewReader {
     server.fenced = observation.isFenced
     server.pendingRestart = observation.pendingRestart
     server.warnings = observation.warnings
+    if !observation.maintenance.installed.isEmpty {
+      server.version = observation.maintenance.version == 0 ? nil : observation.maintenance.version
+      server.installedVersions = observation.maintenance.installed
+      server.keptVersions = observation.maintenance.kept.map(\.version)
+    }
     switch observation.server {
     case .stopped: break
     case .busy: server.role = "busy"

@@ -6,6 +6,7 @@ extension DatabaseStatus {
     var parts = [summary]
     if !writable { parts.append("not writable") }
     if paused == true { parts.append("paused") }
+    if let upgradeProgress { parts.append(upgradeProgress) }
     if let parameterChange { parts.append("parameters \(parameterChange.state)") }
     if let request { parts.append("\(request.kind) of \(request.nodes.joined(separator: ", then "))") }
     return parts.joined(separator: ", ")

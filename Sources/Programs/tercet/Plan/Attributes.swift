@@ -146,6 +146,8 @@ extension DatabaseSpecification {
         ?? Attribute("password", password, isSecret: true),
       Attribute("relax_after", relaxAfter?.text ?? "never"),
     ] + Attribute.list("clients", clientNetworks) + Attribute.settings("parameters", parameters)
+      + Attribute.optional("profile", profile?.rawValue)
+      + Attribute.optional("vacuum_schedule", vacuumSchedule?.description)
       + (service?.attributes ?? [])
   }
 }

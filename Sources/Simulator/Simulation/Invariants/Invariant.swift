@@ -57,6 +57,8 @@ public enum Invariant: String, Hashable, CaseIterable, Sendable {
   case validParameters = "valid-parameters"
   /// The outside moves a primary only from a zone that had lost it to one that had it.
   case movesTowardVisitors = "moves-toward-visitors"
+  /// Upgraded data has every acknowledged row, and the old data stays until an operator finishes the upgrade.
+  case upgradeKeepsData = "upgrade-keeps-data"
   /// A cache is told to forget in the log's order: never again what is older than what it was told before, but when
   /// nobody knows whether that was carried out.
   case purgesInOrder = "purges-in-order"

@@ -29,6 +29,9 @@ public struct ScenarioRun: Sendable {
     for case .cron(let overlap) in scenario.settings { world.cronSkipsRunning = overlap == .skipRunning }
     world.hasStore = scenario.settings.contains(.volume)
     world.probesOutside = scenario.settings.contains(.probe)
+    world.hasUpgrades = scenario.steps.flatMap(\.incidents).contains {
+      if case .operate(.database(.upgrade), _) = $0 { true } else { false }
+    }
     load = LoadGenerator(scenario.load, chance: Chance(seed))
   }
 

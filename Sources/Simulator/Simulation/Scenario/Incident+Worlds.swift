@@ -33,6 +33,7 @@ extension Incident {
     case .haproxy(_, let fault): [.down, .up, .well].contains(fault) ? .both : .simulated
     case .clients, .firewall: .simulated
     case .operate(.replace, _), .operate(.add, _), .operate(.remove, _): .simulated
+    case .operate(.database(let operation), _) where operation.rawValue.hasSuffix("upgrade"): .simulated
     case .operate: .both
     }
   }

@@ -220,6 +220,11 @@ public enum FirewallFault: String, Hashable, Sendable, CaseIterable {
 
 public enum DatabaseOperation: String, Hashable, Sendable, CaseIterable {
   case restart, reinit, pause, resume
+  /// From Postgres 15 to 18.
+  case upgrade
+  case cancelUpgrade = "cancel-upgrade"
+  case rollBackUpgrade = "roll-back-upgrade"
+  case finishUpgrade = "finish-upgrade"
   /// Deploys the stack with a parameter that Postgres does not know.
   case misconfigure
 }

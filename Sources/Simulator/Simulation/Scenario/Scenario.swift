@@ -256,6 +256,9 @@ extension Scenario {
       /// Of servers' logs, that a crash took because they were not flushed.
       case lostRecords = "lost-records"
       case lostMessages = "lost-messages"
+      /// Upgrades of the database that were committed, and those that were rolled back.
+      case upgrades
+      case rollbacks = "upgrade-rollbacks"
       /// How often a primary's guard began to reject clients.
       case fences
       /// The longest that an acknowledged commit waited, in milliseconds.

@@ -32,6 +32,7 @@ public struct DatabaseModel: Sendable {
   var entitledAt = Instant.origin
   private(set) var leaseRenewedAt = Instant.origin
   var completedRequest: Index = 0
+  var upgrade = UpgradeModel()
   /// No server has run on the data since it was copied.
   private(set) var isFreshCopy = false
   var identifier: UInt64?
@@ -133,6 +134,7 @@ public struct DatabaseModel: Sendable {
   /// A copy of what another server has flushed, in place of whatever was here.
   mutating func copy(_ source: DatabaseModel) {
     identifier = source.identifier
+    upgrade.version = source.upgrade.version
     timeline = source.timeline
     wal = source.wal
     wal.truncate(to: source.flushed)
@@ -141,6 +143,14 @@ public struct DatabaseModel: Sendable {
     enter(.stopped)
     isFreshCopy = true
     waiting = []
+  }
+
+  /// Another data directory takes the place of this one. The server must be stopped.
+  mutating func replaceData(by other: DatabaseModel) {
+    (identifier, timeline, wal, shutdown) = (other.identifier, other.timeline, other.wal, other.shutdown)
+    (isMarkedStandby, upgrade.version, configuration) = (other.isMarkedStandby, other.upgrade.version, nil)
+    (received, replayed, isFreshCopy) = (0, 0, false)
+    flushAll()
   }
 
   private mutating func enter(_ server: Server) {

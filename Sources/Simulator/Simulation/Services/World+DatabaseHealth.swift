@@ -54,6 +54,11 @@ extension World {
     case .reinit: intent = .databaseChange(name, .reinit(node: database.members.last ?? ""))
     case .pause: intent = .databaseChange(name, .pause)
     case .resume: intent = .databaseChange(name, .resume)
+    case .upgrade:
+      intent = .databaseChange(name, .maintenance(.upgrade(to: UpgradeModel.newVersion, onlyChecks: false)))
+    case .cancelUpgrade: intent = .databaseChange(name, .maintenance(.cancelUpgrade))
+    case .rollBackUpgrade: intent = .databaseChange(name, .maintenance(.rollBackUpgrade))
+    case .finishUpgrade: intent = .databaseChange(name, .maintenance(.finishUpgrade))
     case .misconfigure:
       var specification = database.specification
       specification.parameters.append(Self.invalidParameter)

@@ -33,6 +33,7 @@ extension World {
       }
     var seen = DatabaseObservation(database: database, data: data, server: server, epoch: model.epoch)
     addProbes(to: &seen, of: model, on: index)
+    addMaintenance(to: &seen, of: model)
     return seen
   }
 
@@ -162,15 +163,8 @@ extension World {
       model.completedRequest = action.request ?? model.completedRequest
     case .stop:
       model.completedRequest = action.request ?? model.completedRequest
-      // The shutdown checkpoint is a record of its own, and standbys get it before the server ends.
-      let connected = machines.indices.filter {
-        source(of: name, standby: $0) == index && network.connects(index, $0)
-      }
-      model.stop(shutdownCheckpoint: chance.draw(.action, UInt64(index), UInt64(now.nanoseconds)))
-      for standby in connected {
-        machines[standby].databases[name]?.receiveAll(of: model.wal)
-        beginReplay(of: name, on: standby)
-      }
+      stop(&model, name, on: index)
+    case .maintain(let step): return maintain(step, &model, action, on: index, life: life)
     case .promote:
       promote(&model, name, on: index)
     }
@@ -179,6 +173,18 @@ extension World {
       (model.configuration, model.configuredInLife) = (action.specification, life)
     }
     return .done
+  }
+
+  mutating func stop(_ model: inout DatabaseModel, _ name: String, on index: Int) {
+    // The shutdown checkpoint is a record of its own, and standbys get it before the server ends.
+    let connected = machines.indices.filter {
+      source(of: name, standby: $0) == index && network.connects(index, $0)
+    }
+    model.stop(shutdownCheckpoint: chance.draw(.action, UInt64(index), UInt64(now.nanoseconds)))
+    for standby in connected {
+      machines[standby].databases[name]?.receiveAll(of: model.wal)
+      beginReplay(of: name, on: standby)
+    }
   }
 
   private func canFollow(_ model: DatabaseModel, _ primary: DatabaseModel) -> Bool {

@@ -149,6 +149,7 @@ extension World {
     let done = model.waiting.prefix { $0.count <= count }
     guard let last = done.last else { return }
     machines[index].databases[database]?.waiting.removeFirst(done.count)
+    guard !abandonedIdentifiers.contains(model.identifier ?? 0) else { return }
     checkAcknowledged(of: database, before: model.wal, at: index)
     acknowledgedRows[database] = Acknowledged(mark: model.wal.mark(at: last.count), machine: index)
     let longest = UInt64((now - done[done.startIndex].since).milliseconds)

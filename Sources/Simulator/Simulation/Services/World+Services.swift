@@ -27,6 +27,7 @@ extension World {
   private func duration(of step: DatabaseAction.Step) -> Duration {
     switch step {
     case .initialize, .clone: .milliseconds(1_500)
+    case .maintain(.convert): .seconds(8)
     case .promote: .milliseconds(70)
     default: .milliseconds(200)
     }
@@ -43,7 +44,7 @@ extension World {
       checkInterface(of: launch, on: index)
       checkSecrets(of: launch)
     }
-    if case .database(let action) = action {
+    if case .database(let action) = action, action.step.background == nil {
       let begun = begunEpochs[action.specification.name]?[index] ?? 0
       begunEpochs[action.specification.name, default: [:]][index] = max(begun, action.epoch)
     }
@@ -79,6 +80,8 @@ extension World {
       case .validateParameters(let specification, _): validate(specification, on: index)
       case .cache(let action): forget(action, on: index, life: life)
       case .balance(let balancing): balance(balancing, on: index)
+      case .database(let action) where action.step.background != nil:
+        action.step.background.map { inBackground($0, of: action.specification.name, on: index) } ?? .done
       case .database(let action) where isOvertaken(action, id, on: index): overtake(action, on: index)
       case .database(let action): inServer(action, on: index, life: life)
       }

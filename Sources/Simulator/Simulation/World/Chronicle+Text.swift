@@ -92,6 +92,7 @@ extension DatabaseAction.Step {
     case .synchronize(let standby): "commits wait for \(standby ?? "nobody")"
     case .stop: "stop"
     case .promote: "promote"
+    case .maintain(let step): "\(step) it"
     case .retire: "set aside"
     }
   }

@@ -55,6 +55,8 @@ extension Scenario.Measure.Counter {
     case .cronStarts: 26
     case .cronMissed: 27
     case .cronSkipped: 28
+    case .upgrades: 29
+    case .rollbacks: 30
     }
   }
 }

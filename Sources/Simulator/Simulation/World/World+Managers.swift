@@ -97,6 +97,7 @@ extension World {
       checkCron(in: state)
       checkAddresses(in: state)
       if probesOutside { checkMoves(in: state) }
+      if hasUpgrades { noteUpgrade(in: state) }
     }
     carryOut(effects, of: index)
   }

@@ -41,6 +41,8 @@ public struct World: Sendable {
   var probesOutside = false
   /// The epoch of the database's last move that was checked against the uplinks.
   var checkedMove: UInt64 = 0
+  /// Whether the scenario upgrades its database.
+  var hasUpgrades = false
   /// When the world is to stand still, for whoever wants to look at it.
   public var standsStillAt = Instant.never
   /// What happened, for people; recorded only when asked for.
@@ -65,6 +67,11 @@ public struct World: Sendable {
   var acknowledgedRows: [String: Acknowledged] = [:]
   var promotions: [String: UInt64] = [:]
   var lastPromotions: [String: Instant] = [:]
+  /// The system identifiers that upgrades have committed, and those of them that were rolled back.
+  var upgradedIdentifiers: [UInt64] = []
+  var abandonedIdentifiers: [UInt64] = []
+  var rowsBeforeUpgrade: Acknowledged?
+  var promotionsBeforeUpgrade: UInt64?
   var fences: [String: [Int: UInt64]] = [:]
   /// The highest epoch of the steps that were begun, by database and machine.
   var begunEpochs: [String: [Int: UInt64]] = [:]

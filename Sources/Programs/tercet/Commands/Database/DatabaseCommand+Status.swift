@@ -48,7 +48,8 @@ extension DatabaseCommand {
         let title =
           "\(database.name) (stack \(database.stack), epoch \(database.epoch)): \(database.condition)"
         let lines = problems(database).map { terminal.paint("! \($0)", .red) }
-        return ([title] + database.memberTable.lines + lines).joined(separator: "\n")
+        return ([title] + database.memberTable.lines + database.maintenanceLines + lines).joined(
+          separator: "\n")
       }
       terminal.line(sections.isEmpty ? "There are no databases." : sections.joined(separator: "\n\n"))
     }

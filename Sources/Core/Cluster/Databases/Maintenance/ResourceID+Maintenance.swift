@@ -1,0 +1,11 @@
+extension ResourceID.Kind {
+  public static var databaseUpgrade: Self { Self("databaseUpgrade", label: "upgrade of database") }
+  public static var databaseTables: Self { Self("databaseTables", label: "tables of database") }
+  public static var databaseVacuum: Self { Self("databaseVacuum", label: "vacuum of database") }
+}
+
+extension ResourceID {
+  public static func maintenance(_ kind: Kind, of database: String) -> Self {
+    Self(kind: kind, name: database)
+  }
+}

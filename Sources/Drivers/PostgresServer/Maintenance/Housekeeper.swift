@@ -1,0 +1,85 @@
+internal import Cluster
+
+/// Carries out one background step on a thread of its own, because a vacuum or a deletion blocks for long.
+actor Housekeeper {
+  /// RelStorage's large tables change little for their size, so Postgres' default of 20 % waits far too long.
+  private static let tables = ["object_state", "blob_chunk", "current_object"]
+  private static let options = [
+    ("autovacuum_vacuum_scale_factor", "0.02"), ("autovacuum_vacuum_insert_scale_factor", "0.02"),
+    ("autovacuum_analyze_scale_factor", "0.01"),
+  ]
+
+  private let database: String
+  private let folder: DatabaseFolder
+  private nonisolated let executor: QueueExecutor
+
+  nonisolated var unownedExecutor: UnownedSerialExecutor { executor.asUnownedSerialExecutor() }
+
+  init(database: String, folder: DatabaseFolder) {
+    self.database = database
+    self.folder = folder
+    executor = QueueExecutor(label: "postgres.housekeeper.\(database)")
+  }
+
+  static func perform(_ step: MaintenanceStep, _ action: DatabaseAction, _ steps: Steps) async -> ActionResult
+  {
+    let housekeeper = Housekeeper(database: steps.database, folder: steps.folder)
+    do {
+      switch step {
+      case .check(_, let version): try await steps.checkUpgrade(to: version, action)
+      case .discard(let identifier): try await housekeeper.discard(identifier)
+      case .tuneTables: try await housekeeper.tuneTables()
+      case .vacuum: try await housekeeper.vacuum()
+      case .convert, .cleanUp, .exchange: preconditionFailure("these steps are queued")
+      }
+      return .done
+    } catch PostgresError.upgradeFailed(let reason) {
+      return .refused(reason)
+    } catch {
+      return .failed("\(error)")
+    }
+  }
+
+  private func discard(_ identifier: UInt64) throws {
+    for copy in folder.maintenance.kept where copy.systemIdentifier == identifier {
+      try Folder.remove(folder.directory(of: copy))
+    }
+  }
+
+  /// Sets each option that a table does not have yet, so an operator's own values stay.
+  private func tuneTables() throws {
+    let connection = try connect()
+    _ = try connection.query("SET lock_timeout = '500ms'")
+    for (option, value) in Self.options {
+      let tables = try connection.query(
+        """
+        SELECT oid::regclass FROM pg_class
+        WHERE relkind = 'r' AND relpersistence <> 't' AND relname = ANY (string_to_array($1, ','))
+          AND NOT EXISTS (SELECT FROM pg_options_to_table(reloptions) WHERE option_name = $2)
+        """, [Self.tables.joined(separator: ","), option], within: .seconds(30))
+      // Postgres has quoted the names.
+      for case let table? in tables.map({ $0[0] }) {
+        do {
+          _ = try connection.query("ALTER TABLE \(table) SET (\(option) = \(value))", within: .seconds(30))
+        } catch PostgresError.queryFailed(code: "55P03", _) {
+          // A vacuum or a pack has the table; the next round tries again.
+        }
+      }
+    }
+  }
+
+  /// Per-table settings do not reach the catalogs. The delay is autovacuum's own.
+  private func vacuum() throws {
+    let connection = try connect()
+    _ = try connection.query("SET vacuum_cost_delay = '2ms'")
+    _ = try connection.query(
+      "VACUUM (ANALYZE) pg_largeobject, pg_largeobject_metadata", within: .seconds(7 * 86_400))
+  }
+
+  private func connect() throws -> Connection {
+    guard let server = ServerProcess.running(in: folder.data) else {
+      throw PostgresError.notRunning(database: database)
+    }
+    return try Connection(to: server, database: database, within: .seconds(10))
+  }
+}

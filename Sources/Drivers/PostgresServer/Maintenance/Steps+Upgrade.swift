@@ -1,0 +1,142 @@
+internal import Cluster
+internal import Glibc
+internal import Logging
+
+extension Steps {
+  /// Carries out the maintenance steps that have the server to themselves.
+  func maintain(_ step: MaintenanceStep, _ action: DatabaseAction, _ tools: Tools) async throws {
+    switch step {
+    case .convert(let upgrade, let version):
+      guard folder.maintenance.convertedFor != upgrade else { return }
+      try await refusingOnFailure { try await convert(upgrade, to: version, action, tools) }
+    case .cleanUp: try await endConversion()
+    case .exchange(let aside): try await exchange(aside, action, tools)
+    case .check, .discard, .tuneTables, .vacuum: preconditionFailure("background steps are not queued")
+    }
+  }
+
+  /// Tests all that can be tested while the old server runs.
+  func checkUpgrade(to version: Int, _ action: DatabaseAction) async throws {
+    try await refusingOnFailure {
+      let (old, new) = (
+        try await configuration.tools(for: folder.data), try await configuration.tools(version: version)
+      )
+      try checkRoomForCopy()
+      let scratch = UpgradeDirectory(path: folder.upgradeCheck, old: old, new: new)
+      defer { try? scratch.remove() }
+      try await prepare(scratch, action)
+      try await scratch.withServer(on: scratch.data, new) { _ in }
+      guard !folder.isMarkedAsStandby else { return }
+      try await scratch.upgrade(from: folder, port: action.specification.port, ["--check"])
+    }
+  }
+
+  private func convert(_ upgrade: UInt64, to version: Int, _ action: DatabaseAction, _ old: Tools)
+    async throws
+  {
+    let began = ContinuousClock.now
+    let work = UpgradeDirectory(
+      path: folder.conversion, old: old, new: try await configuration.tools(version: version))
+    _ = try await identifiedData(action, old)
+    try await endConversion()
+    try checkRoomForCopy()
+    try await prepare(work, action)
+    do { try await stop() } catch PostgresError.stoppedHard {
+      // The recovery below makes up for it.
+    }
+    try removeStaleLocks(folder.data)
+    if try await !old.controlData(of: folder.data).isCleanlyShutDown {
+      try await work.withServer(on: folder.data, old) { _ in }
+    }
+    logger.notice("database \(database): converting to Postgres \(version)")
+    let jobs = ["--jobs", "\(min(8, sysconf(Int32(_SC_NPROCESSORS_ONLN))))"]
+    try await work.upgrade(from: folder, port: action.specification.port, ["--copy"] + jobs)
+    // This also proves that the new server starts. From 18 on, `pg_upgrade` carries most statistics over.
+    try await work.withServer(on: work.data, work.new) { server in
+      try await work.new.run(
+        "vacuumdb",
+        [
+          "--host", work.path, "--port", server.port, "--username", "postgres", "--all", "--analyze-only",
+          "--quiet",
+        ]
+          + jobs + (version >= 18 ? ["--missing-stats-only"] : []), in: work.path)
+    }
+    let identifier = try await work.new.controlData(of: work.data).systemIdentifier
+    try folder.record(conversion: upgrade, systemIdentifier: identifier)
+    logger.notice("database \(database): converted to Postgres \(version) in \(ContinuousClock.now - began)")
+  }
+
+  /// Makes an empty cluster of the new version, with the database's own configuration.
+  private func prepare(_ work: UpgradeDirectory, _ action: DatabaseAction) async throws {
+    let owner = work.new.owner
+    try work.remove()
+    try Folder.make(work.path, mode: 0o700, owner: owner)
+    try await work.new.run(
+      "initdb",
+      [
+        "--pgdata", work.data, "--username", "postgres", "--encoding", "UTF8", "--locale", "C.UTF-8",
+        "--data-checksums", "--auth", "reject", "--no-sync", "--no-instructions",
+      ], in: work.path)
+    // `pg_upgrade` leaves the settings of `ALTER SYSTEM` behind.
+    if let text = DurableFile.text(folder.data + "/postgresql.auto.conf") {
+      try DurableFile.write(text, to: work.data + "/postgresql.auto.conf", mode: 0o600, owner: owner)
+    }
+    try configure(work.data, for: action, role: .primary(synchronousStandby: nil), owner: owner)
+  }
+
+  private func checkRoomForCopy() throws {
+    let size = folder.dataBytes
+    // Beside the tables: the new catalogs and WAL.
+    let needed = size + size / 20 + (100 << 20)
+    guard let free = Folder.freeBytes(of: folder.path), needed > free else { return }
+    throw PostgresError.upgradeFailed(
+      reason: "a second copy of the data needs \(needed >> 20) MB on the disk of \(folder.path), and "
+        + "\(free >> 20) MB are free")
+  }
+
+  /// Ends what a conversion has left running, even that of a manager that was killed, and deletes its files.
+  private func endConversion() async throws {
+    guard Folder.exists(folder.conversion) else { return }
+    for directory in [folder.conversion, folder.conversion + "/data"] {
+      try ServerProcess.kill(allIn: directory)
+    }
+    if DurableFile.text(folder.data + "/postmaster.opts")?.contains(folder.conversion) == true {
+      try await stop(isUrgent: true)
+    }
+    try folder.removeConversion()
+  }
+
+  /// A crash between the two renames leaves no data in use, and the step is taken again.
+  private func exchange(_ aside: UInt64, _ action: DatabaseAction, _ tools: Tools) async throws {
+    if !folder.isEmpty {
+      let found = try await tools.controlData(of: folder.data).systemIdentifier
+      if found == action.systemIdentifier { return }
+      guard found == aside, let version = DatabaseFolder.version(of: folder.data) else {
+        throw PostgresError.foreignData(folder: folder.data, expected: aside, found: found)
+      }
+      try await stop(isUrgent: true)
+      let target = folder.directory(of: .init(version: version, systemIdentifier: found))
+      try Folder.move(folder.data, to: target)
+      logger.notice("database \(database): the data of Postgres \(version) is kept in \(target)")
+    }
+    (passwordInForce, rejected) = (nil, nil)
+    await trial.reset()
+    let seen = folder.maintenance
+    if let copy = seen.kept.first(where: { $0.systemIdentifier == action.systemIdentifier }) {
+      try Folder.move(folder.directory(of: copy), to: folder.data)
+    } else if let converted = seen.converted, converted.systemIdentifier == action.systemIdentifier {
+      try Folder.move(folder.conversion + "/data", to: folder.data)
+    }
+    try folder.removeConversion()
+  }
+
+  /// Another attempt would only prolong the outage, so every failure but a cancellation is final.
+  private func refusingOnFailure(_ body: () async throws -> Void) async throws {
+    do {
+      try await body()
+    } catch {
+      try Task.checkCancellation()
+      throw PostgresError.upgradeFailed(reason: "\(error)")
+    }
+  }
+}
