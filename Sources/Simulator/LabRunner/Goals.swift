@@ -61,11 +61,7 @@ final class Goals {
           ?? false
       }.map { "\($0) does not follow the leader" }
     case .onePrimary: databaseShortfall(status)
-    case .primaryReachable:
-      status.database(workload.login.name).flatMap { database in
-        database.writable && status.nodes.first { $0.name == database.primary }?.reachesOutside != false
-          ? nil : "no primary takes writes in a zone that reaches the outside"
-      }
+    case .primaryReachable: reachShortfall(status)
     case .desiredIsActual: taskShortfall(status)
     case .allPurged: status.caches.first { !$0.reachable || $0.lag != 0 }.map { "the cache \($0.name) lags" }
     // The lab's managers are one program, and a leader raises the level before it registers nodes.
@@ -114,6 +110,15 @@ final class Goals {
       }
     }
     return nil
+  }
+
+  /// By the lab's cuts, not by the managers' probes, which notice them later.
+  private func reachShortfall(_ status: Status) -> String? {
+    guard let database = status.database(workload.login.name) else { return nil }
+    guard database.writable, let primary = database.primary,
+      query("SELECT pg_is_in_recovery()", at: primary) == ["f"]
+    else { return "no primary takes writes" }
+    return faults?.has(.internet, primary) == true ? "visitors cannot reach the primary in \(primary)" : nil
   }
 
   // MARK: Containers

@@ -117,8 +117,13 @@ package final class LabPlayer {
       settings["TERCET_LAB_TIMINGS"] =
         "rebalanceSeconds: \(rebalance)" + (inherited.isEmpty ? "" : ", " + inherited)
     }
-    let lab = try Lab(options, settings: settings)
+    let lab = try Lab(
+      options, settings: settings, hasOutside: options.isPlone || scenario.settings.contains(.probe))
     self.lab = lab
+    if lab.layout.hasOutside {
+      try lab.run("up", "--without-managers")
+      try lab.run("outside", "up")
+    }
     let hasNetwork = options.isPlone || scenario.settings.contains(.network)
     try lab.run(together: [hasNetwork ? ["up"] : ["up", "--without-network"]])
     try lab.enterNetwork()

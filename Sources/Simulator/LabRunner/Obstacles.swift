@@ -39,6 +39,10 @@ extension Scenario {
       refuse("load", "the lab takes at most \(Self.mostClientsOnLab) clients")
     }
     for step in steps {
+      if !settings.contains(.probe), step.incidents.contains(where: \.isOfInternet) {
+        obstacles.append(
+          Obstacle(line: step.line, reason: "on the lab, `internet` needs `set probe outside`"))
+      }
       obstacles += step.obstaclesOnLab(isPlone: isPlone).map { Obstacle(line: step.line, reason: $0) }
     }
     for bound in reach where !bound.measure.isVisibleOnLab {
@@ -59,6 +63,8 @@ extension Scenario.Step {
 }
 
 extension Incident {
+  var isOfInternet: Bool { if case .internet = self { true } else { false } }
+
   func obstacleOnLab(isPlone: Bool) -> String? {
     guard worlds.contains(.real) else { return "real zones cannot do `\(text)`" }
     if case .link(_, _, _, let quality) = self, !quality.isPossibleOnLab { return LinkQuality.limitsOnLab }
@@ -76,7 +82,7 @@ extension LinkQuality {
 extension Scenario.ScenarioSetting {
   func isPossibleOnLab(isPlone: Bool) -> Bool {
     switch self {
-    case .network, .program(.newer): true
+    case .network, .probe, .program(.newer): true
     case .relaxAfter, .replicas, .agents, .jobs, .cron, .volume, .rebalanceAfter: !isPlone
     default: false
     }

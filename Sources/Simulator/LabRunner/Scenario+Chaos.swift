@@ -16,14 +16,7 @@ extension Scenario {
       // Plone and Solr take long to start.
       scenario.eventually?.within = .seconds(300)
     }
-    scenario.steps = scenario.steps.compactMap { step in
-      var step = step
-      step.incidents.removeAll { !$0.isDrawnOnLab(isPlone: isPlone) }
-      if case .when(.bound(let bound), _) = step.trigger, !bound.measure.isVisibleOnLab {
-        step.trigger = .then(.milliseconds(100))
-      }
-      return step.incidents.isEmpty ? nil : step
-    }
+    scenario.steps = scenario.stepsForLab(isPlone: isPlone)
     // The simulator leaves time for the faults that were left out here.
     for place in scenario.steps.indices.dropFirst() where scenario.steps[place].incidents == [.restore(.all)]
     {
@@ -35,6 +28,29 @@ extension Scenario {
     }
     return scenario.steps.flatMap(\.incidents).contains(where: \.isFault) ? scenario : nil
   }
+
+  private func stepsForLab(isPlone: Bool) -> [Step] {
+    var kept: [Step] = []
+    // The time of a step that was left out, which those that follow from it still wait for.
+    var skipped: Duration?
+    for var step in steps {
+      step.incidents.removeAll {
+        !$0.isDrawnOnLab(isPlone: isPlone) || $0.isOfInternet && !settings.contains(.probe)
+      }
+      if case .when(.bound(let bound), _) = step.trigger, !bound.measure.isVisibleOnLab {
+        step.trigger = .then(.milliseconds(100))
+      }
+      if case .at(let time) = step.trigger {
+        skipped = time
+      } else if let skipped {
+        step.trigger = .at(skipped)
+      }
+      guard !step.incidents.isEmpty else { continue }
+      kept.append(step)
+      skipped = nil
+    }
+    return kept
+  }
 }
 
 extension Incident {
@@ -42,6 +58,8 @@ extension Incident {
     switch self {
     // A wiped manager has to be replaced, which the lab cannot do.
     case .wipe: false
+    // They end driver faults.
+    case .docker(_, .well), .varnish(_, .well), .haproxy(_, .well): false
     // Six backends do not fit on a small machine, and Solr's data cannot leave its node.
     case .operate(.scale, _) where isPlone, .operate(.forget, _) where isPlone: false
     default: obstacleOnLab(isPlone: isPlone) == nil

@@ -83,6 +83,7 @@ final class Clients: Sendable {
 
   private func visit(_ zone: Zone) {
     let client = newClient()
+    if layout.hasOutside { client.connect(from: layout.outsideAddress) }
     while crew.sleep(workload.pace.visit) {
       let began = observer.now
       let error = workload.visit(zone, with: client)

@@ -63,6 +63,8 @@ final class HTTPClient {
     set(CURLOPT_SSLKEY, key)
   }
 
+  func connect(from address: String) { set(CURLOPT_INTERFACE, "host!" + address) }
+
   func connect(toSocket path: String) { set(CURLOPT_UNIX_SOCKET_PATH, path) }
 
   /// A header of the last response.

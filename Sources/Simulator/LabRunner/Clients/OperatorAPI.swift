@@ -9,7 +9,6 @@ struct Status: Decodable {
     var name: Zone
     var availability: String
     var health: String
-    var reachesOutside: Bool?
   }
 
   struct Service: Decodable {

@@ -6,7 +6,7 @@ import Simulation
 final class Faults {
   /// A fault that lasts until something ends it.
   enum Kind: Hashable {
-    case power, manager, paused, managerDisk, docker, haproxy, varnish
+    case power, manager, paused, managerDisk, docker, haproxy, varnish, internet
     case postgresFrozen, postgresOverloaded, postgresDisk
     case cut(to: Zone)
     case quality(to: Zone)
@@ -14,7 +14,7 @@ final class Faults {
     /// Whether requests to the web service may fail. The others concern only managers, databases and purges.
     var affectsWeb: Bool {
       switch self {
-      case .power, .docker, .haproxy, .cut, .quality: true
+      case .power, .docker, .haproxy, .internet, .cut, .quality: true
       default: false
       }
     }
@@ -118,6 +118,12 @@ final class Faults {
   func carryOut(_ incident: Incident) throws(Finding) -> Bool {
     switch incident {
     case .cut, .isolate, .healLink, .heal, .link, .flap: return try carryOutOnLinks(incident)
+    case .internet(let target, .down):
+      try begin(.internet, in: zones(target)) { ["outside", "cut", $0] }
+      return !zones(target).isEmpty
+    case .internet(let target, .up):
+      try end(.internet, in: zones(target)) { ["outside", "heal", $0] }
+      return !zones(target).isEmpty
     case .kill(let target): return try endManagers(target, verb: "kill")
     case .stop(let target): return try endManagers(target, verb: "stop")
     case .start(let target): return try each(zones(target).filter { !runsManager($0) }, start)
@@ -166,6 +172,7 @@ final class Faults {
 
   private func restore(_ zones: [Zone]) throws(Finding) -> Bool {
     try heal(links(zones, Zone.allCases, .bothWays))
+    try end(.internet, in: zones) { ["outside", "heal", $0] }
     try end(.managerDisk, in: zones) { ["free", $0, "manager"] }
     let ends: [Incident] = [
       .docker(.all, .up), .postgres(.all, .thaw), .postgres(.all, .well), .varnish(.all, .reachable),

@@ -15,8 +15,11 @@ package enum Zone: String, CaseIterable, Codable, Sendable {
 struct LabLayout: Sendable {
   let directory: String
   let network: String
+  /// Whether the lab has a host that stands for the internet. The managers probe it, and visitors come from it.
+  let hasOutside: Bool
 
   func address(_ zone: Zone) -> String { "\(network).0.\(11 + zone.index)" }
+  var outsideAddress: String { "\(network).0.100" }
   func path(_ zone: Zone, _ rest: String) -> String { "\(directory)/\(zone)/\(rest)" }
   /// Mounted into the example's containers.
   var shared: String { directory + "/shared" }
@@ -33,13 +36,14 @@ final class Lab {
   private let lifeline: CInt
 
   /// - Parameter settings: variables of `deploy/lab` that a new lab takes.
-  init(_ options: LabOptions, settings: [String: String]) throws(Finding) {
+  init(_ options: LabOptions, settings: [String: String], hasOutside: Bool) throws(Finding) {
     let inherited = ProcessInfo.processInfo.environment
     let name = "tercet-sim-" + String(UInt32.random(in: 0x1000_0000 ... .max), radix: 16)
     let parent = inherited["TERCET_LAB"].map { URL(filePath: $0).deletingLastPathComponent() }
     let directory = (parent ?? URL(filePath: "/var/tmp")).appending(path: name).path
     self.options = options
-    layout = LabLayout(directory: directory, network: inherited["TERCET_LAB_NET"] ?? "10.201")
+    layout = LabLayout(
+      directory: directory, network: inherited["TERCET_LAB_NET"] ?? "10.201", hasOutside: hasOutside)
     script = options.source + "/deploy/lab"
     let own = ["TERCET_LAB": directory, "TERCET_LAB_NAME": name, "TERCET_BIN": options.programs]
     environment = inherited.merging(settings) { $1 }.merging(own) { $1 }
