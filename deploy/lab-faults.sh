@@ -177,7 +177,7 @@ END
       inside "$1" pkill -KILL --ns 1 --nslist net -x 'varnishd|cache-main' || [[ -n $(init_of "$1") ]]
       wait_for "the end of Varnish in zone $1" 10 /dev/null has_ended "$1" varnishd
       start_varnish "$1"
-      wait_for "Varnish in zone $1" 20 "$root/$1/log/varnish.log" listens "$1" "$(address "$1")" 6081
+      wait_for "Varnish in zone $1" 60 "$root/$1/log/varnish.log" listens "$1" "$(address "$1")" 6081
       ;;
   esac
 }

@@ -12,7 +12,10 @@ final class HTTPClient {
     var text: String { String(decoding: body, as: UTF8.self) }
     /// Nil for a success.
     var error: String? {
-      (200..<300).contains(status) ? nil : transportError ?? "\(status) \(text.prefix(200))"
+      (200..<300).contains(status)
+        ? nil
+        : transportError
+          ?? "\(status) \(text.prefix(200).split(whereSeparator: \.isWhitespace).joined(separator: " "))"
     }
   }
 

@@ -7,6 +7,8 @@ final class Faults {
   /// A fault that lasts until something ends it.
   enum Kind: Hashable {
     case power, manager, paused, managerDisk, docker, haproxy, varnish, internet
+    /// The power is back, and the servers are not ready yet.
+    case booting
     case postgresFrozen, postgresOverloaded, postgresDisk
     case cut(to: Zone)
     case quality(to: Zone)
@@ -14,7 +16,7 @@ final class Faults {
     /// Whether requests to the web service may fail. The others concern only managers, databases and purges.
     var affectsWeb: Bool {
       switch self {
-      case .power, .docker, .haproxy, .internet, .cut, .quality: true
+      case .power, .booting, .docker, .haproxy, .internet, .cut, .quality: true
       default: false
       }
     }
@@ -109,7 +111,8 @@ final class Faults {
   }
 
   private func finishTransition(_ zone: Zone) throws(Finding) {
-    try transitions.removeValue(forKey: zone)?.wait()
+    try transitions.removeValue(forKey: zone)?.wait(seconds: 180)
+    end(.booting, zone)
   }
 
   // MARK: Incidents
@@ -254,6 +257,7 @@ final class Faults {
     observer.note(.started, in: zone)
     observer.setPower(true, of: zone)
     transitions[zone] = try lab.start(["boot", zone.rawValue])
+    begin(.booting, zone)
     end(.power, zone)
   }
 
