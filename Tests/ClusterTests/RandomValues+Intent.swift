@@ -35,7 +35,7 @@ extension RandomValues {
     case 20: .release(serviceName(), from: text())
     case 21: .network(networkChange())
     case 23: .job(serviceName(), jobChange())
-    case 22: .databaseChange(text(), databaseChange())
+    case 22: below(2) == 0 ? .databaseChange(text(), databaseChange()) : .backup(text(), backupChange())
     default: .cachePositions(list { CachePosition(cache: $0.text(), position: $0.uint()) })
     }
   }

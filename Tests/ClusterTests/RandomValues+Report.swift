@@ -35,6 +35,7 @@ extension RandomValues {
     var seen = DatabaseObservation(
       database: name(), data: databaseData(), server: databaseServer(), epoch: uint(), isRecovering: bool())
     seen.health = raw(4)
+    seen.backup = optional { $0.backupObservation() }
     (seen.isStopping, seen.isFenced, seen.reachesPrimary) = (bool(), bool(), bool())
     (seen.awaitsStandby, seen.hasLostSlot) = (bool(), bool())
     seen.standbySilence = optional { .milliseconds($0.below(10_000)) }

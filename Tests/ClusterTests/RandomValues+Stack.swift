@@ -146,6 +146,7 @@ extension RandomValues {
     database.profile = optional { _ in .relstorage }
     database.vacuumSchedule = optional { try! Schedule("\($0.below(60)) 3 * * *") }
     database.service = optional { $0.providedService() }
+    database.backup = backupSettings()
     database.passwordSecret = optional { $0.text() }
     return database
   }

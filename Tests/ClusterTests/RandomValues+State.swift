@@ -61,6 +61,7 @@ extension RandomValues {
     var database = Database(
       specification: databaseSpecification(), stack: name(), epoch: uint(), mode: databaseMode())
     database.incarnation = uint()
+    database.backups = backups()
     database.systemIdentifier = optional { $0.uint() }
     database.lacksCommits = bool()
     database.formerCopies = list { $0.name() }

@@ -13,6 +13,7 @@ public enum Action: Hashable, Sendable {
   case database(DatabaseAction)
   /// Has Postgres try a specification's parameters, without touching the database. The index is the `ParameterChange`'s.
   case validateParameters(DatabaseSpecification, change: Index)
+  case backups(BackupPlan)
   case cache(CacheAction)
   case balance(Balancing)
   /// Sets up the node's part of the cluster network; nil removes it.

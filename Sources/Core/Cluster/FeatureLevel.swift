@@ -44,6 +44,8 @@ public struct FeatureLevel: RawRepresentable, Hashable, Comparable, Codable, Sen
   public static let countsRecoveries = FeatureLevel(rawValue: 6)
   /// The cluster network, and the stack fields that rely on it: `Intent.network`.
   public static let clusterNetwork = FeatureLevel(rawValue: 7)
+  /// Databases are backed up and restored: `Intent.backup`, `DatabaseSpecification.backup`.
+  public static let backsUpDatabases = FeatureLevel(rawValue: 7)
   /// The state records which node holds a service's local volumes: `VolumeRecord`, `Intent.release`.
   public static let pinsVolumes = FeatureLevel(rawValue: 7)
   /// Parameters are validated before they are in force, and databases keep a history: `Intent.databaseChange`.
@@ -69,6 +71,8 @@ extension Intent {
     switch self {
     case .forget: .forgetsNodes
     case .release: .pinsVolumes
+    case .backup: .backsUpDatabases
+    case .deploy(let stack) where stack.databases.contains { $0.backup != nil }: .backsUpDatabases
     case .done: .remembersWork
     case .failed: .remembersFailures
     case .takeOver: .takesOverIncomplete

@@ -97,6 +97,11 @@ extension Intent: WireCodable {
         $0.field(1, database)
         $0.field(2, change)
       }
+    case .backup(let database, let change):
+      writer.record(52) {
+        $0.field(1, database)
+        $0.field(2, change)
+      }
     case .release(let service, let node):
       writer.record(23) {
         $0.field(1, service)
@@ -131,6 +136,7 @@ extension Intent: WireCodable {
     case 22: self = .network(try reader.record())
     case 30: self = .secret(try reader.record())
     case 34: self = try Self.job(reading: reader.nested())
+    case 52: self = try Self.backup(reader.nested())
     case 23: self = try Self.release(reader.nested())
     case 24: self = try Self.databaseChange(reader.nested())
     case let other: throw reader.unknownKind(other)

@@ -16,6 +16,7 @@ extension Intent {
     case .promote(let database): "promote database \(database)"
     case .takeOver(let database, let node): "database \(database): \(node) takes over with what it holds"
     case .databaseChange(let database, let change): "database \(database): \(change.summary)"
+    case .backup(let database, let change): "database \(database): \(change.summary)"
     case .purge(let purges): "purge \(Self.summary(of: purges))"
     case .drain(let node): "drain \(node)"
     case .activate(let node): "activate \(node)"

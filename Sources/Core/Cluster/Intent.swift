@@ -8,6 +8,7 @@ public enum Intent: Hashable, Sendable {
   /// The node's copy becomes the primary with what it holds: the node that holds every commit is gone for good.
   case takeOver(database: String, on: String)
   case databaseChange(String, DatabaseChange)
+  case backup(String, BackupChange)
   case purge([Purge])
   case drain(node: String)
   case activate(node: String)

@@ -32,6 +32,7 @@ extension State {
     let outcome = perform(proposal, at: index)
     recordJobs(after: proposal)
     recordVolumes(after: proposal.intent, at: index)
+    if case .accepted = outcome { recordBackups(after: proposal) }
     if case .accepted = outcome { recordTransition(after: proposal, at: index) }
     if proposal.intent.movesTasks { setServiceCaches(at: index) }
     if !proposal.intent.isPurge { forgetUnusedSecrets(time: proposal.wallClockMilliseconds) }
@@ -51,6 +52,8 @@ extension State {
     case .promote(let database): promote(database)
     case .takeOver(let database, let node): takeOver(database, on: node)
     case .databaseChange(let database, let change): self.change(database: database, change, at: index)
+    case .backup(let database, let change):
+      self.change(backupsOf: database, change, time: proposal.wallClockMilliseconds, at: index)
     case .purge(let purges): purge(purges, proposedAt: proposal.wallClockMilliseconds, at: index)
     case .drain(let node): setAvailability(node, .drained)
     case .activate(let node): setAvailability(node, .active)

@@ -38,6 +38,7 @@ public struct Controllers: Hashable, Sendable {
     // The rest is decided on a state that knows its nodes.
     if look.intents.isEmpty {
       decideDatabases(situation, &look)
+      decideBackups(situation, &look)
       decideNetwork(situation, &look)
       decideServices(situation, &look)
       decideCaches(situation, &look)

@@ -25,6 +25,7 @@ enum Condition: Hashable, Comparable, Sendable {
   case stoppedForSwitchover(database: String)
   case outsideLost(database: String)
   case awaitsWitness(database: String)
+  case databaseSteady(database: String, epoch: UInt64)
 
   case cachesMoved
 }

@@ -32,6 +32,8 @@ extension PlantedBug {
     case .noManagerGrace: "database-manager-restart"
     case .relaxCountedLate: "database-relax-from-silence"
     case .copiedAfterTimeout: "database-long-cut-no-copy"
+    case .restoredBesidePrimary: "restore-loses-its-primary"
+    case .restoredUnderTasks: "restore-in-place"
     case .leaseWithoutLeader: "database-cut-primary-fenced"
     default: nil
     }

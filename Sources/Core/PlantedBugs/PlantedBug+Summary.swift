@@ -19,7 +19,7 @@ extension PlantedBug {
       .cluster
     case .switchoverLosesTail, .rolloutAllAtOnce, .imageNotAwaited, .stoppedBeforeServing,
       .placeBeforeSecondPass, .silentNodeServes, .doneWorkLost, .hungPrimaryKept, .overloadedPrimaryReplaced,
-      .noManagerGrace, .relaxCountedLate:
+      .noManagerGrace, .relaxCountedLate, .restoredBesidePrimary, .restoredUnderTasks:
       .control
     case .decidesOnOldState, .pauseForgotten, .oldReportsBelieved, .actsBeforeCurrent, .barrierWithoutRead,
       .purgeAcknowledgedEarly, .positionBeforeAnswer, .purgesGoBack, .standbyCountedEarly,
@@ -207,6 +207,8 @@ extension PlantedBug {
     case .relaxCountedLate:
       "relax_after is counted from the replication timeout, not from the standby's last reply"
     case .copiedAfterTimeout: "a standby that cannot reach its primary is copied anew"
+    case .restoredBesidePrimary: "restored data is started although another node is the primary"
+    case .restoredUnderTasks: "restored data is started while the stack's tasks run"
     case .leaseWithoutLeader: "a manager that is cut off keeps renewing its primary's lease"
     case .readersWithoutBound: "readers that wait for a leader are taken without end"
     case .leftoversDropped:

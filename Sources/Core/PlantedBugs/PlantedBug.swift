@@ -113,6 +113,8 @@ public enum PlantedBug: String, CaseIterable, Hashable, Sendable {
   case noManagerGrace = "no-manager-grace"
   case relaxCountedLate = "relax-counted-late"
   case copiedAfterTimeout = "copied-after-timeout"
+  case restoredBesidePrimary = "restored-beside-primary"
+  case restoredUnderTasks = "restored-under-tasks"
   case leaseWithoutLeader = "lease-without-leader"
 }
 

@@ -132,6 +132,7 @@ extension Action {
     case .balance: Self.balancerPurpose
     case .database(let action): action.purpose
     case .validateParameters(let specification, let change): Self.purpose(ofValidating: specification, change)
+    case .backups: Purpose(thing: .backups, word: "plan")
     case .cache(let action): Self.purpose(ofCache: action.cache)
     case .network(let plan): Self.purpose(ofNetwork: plan)
     }

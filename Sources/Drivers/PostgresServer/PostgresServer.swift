@@ -11,6 +11,7 @@ internal import Synchronization
 public final class PostgresServer: Sendable {
   private let configuration: Configuration
   private let logger: Logger
+  private let backups: BackupRunner
   private let shared = Mutex(Shared())
 
   private struct Shared {
@@ -49,6 +50,7 @@ public final class PostgresServer: Sendable {
     }
     self.configuration = configuration
     self.logger = logger
+    backups = BackupRunner(configuration: configuration, logger: logger)
   }
 
   /// Makes these databases observed, in addition to those that have a folder or were acted on.
@@ -128,6 +130,16 @@ public final class PostgresServer: Sendable {
     }
   }
 
+  /// Starts and ends this node's backups, drills and restores. It does not wait: observations tell how they go.
+  public func apply(_ plan: BackupPlan) {
+    backups.apply(plan) { self.publish(nil, of: $0) }
+  }
+
+  /// Lists the backups in a database's repository. It gives up after 6 s.
+  package func catalog(of specification: DatabaseSpecification) async throws -> BackupCatalog {
+    try await backups.catalog(of: specification)
+  }
+
   /// Tells the primary's guard that the cluster has just confirmed this node's role.
   public func renewLease(of database: String) {
     guard configuration.guardProgram != nil else { return }
@@ -137,6 +149,7 @@ public final class PostgresServer: Sendable {
   /// Ends what is under way and closes all connections. The servers run on: an upgrade of the manager must not
   /// stop the databases.
   public func shutdown() async {
+    backups.shutdown()
     let databases = shared.withLock { shared in
       shared.hasShutDown = true
       return Array(shared.databases.values)
@@ -300,6 +313,7 @@ public final class PostgresServer: Sendable {
       else { return }
       watched.seen = observation
       observation.health = watched.health.health
+      observation.backup = backups.observation(of: database)
       // The probe's finding may be that of a server that has ended since.
       if observation.server == .stopped, observation.health != .diskFull { observation.health = .healthy }
       if case .standby(_, _, streaming: true, _, _) = observation.server {

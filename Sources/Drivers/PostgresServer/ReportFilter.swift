@@ -41,6 +41,7 @@ extension DatabaseObservation {
   /// Equal for two looks between which only log positions moved.
   fileprivate var withoutPositions: DatabaseObservation {
     var copy = self
+    copy.backup?.progress = ""
     copy.standbySilence = standbySilence.map { _ in .zero }
     switch server {
     case .primary(_, let synchronousStandby, let standbys):

@@ -16,7 +16,7 @@ extension Steps {
     }
     return ServerSettings(
       role: role, address: configuration.address, port: action.specification.port, folder: folder,
-      usesTLS: configuration.tls != nil, parameters: parameters)
+      usesTLS: configuration.tls != nil, parameters: withArchiving(parameters, action.specification))
   }
 
   /// Writes all of a server's configuration into a data folder; true when anything has changed.
@@ -32,6 +32,7 @@ extension Steps {
       ("postgresql.conf", "# All settings are in the file that tercetd writes.\ninclude 'tercet.conf'\n"),
       ("pg_hba.conf", try rules.hostRules()), ("pg_ident.conf", try rules.identities()),
     ]
+    writeArchiver(action.specification, owner: owner)
     var hasChanged = try copyCertificates(owner: owner)
     if FileState(target + "/" + FenceFile.name) == nil { try FenceFile.reset(in: target, owner: owner) }
     for (name, text) in files {

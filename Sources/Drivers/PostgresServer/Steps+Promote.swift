@@ -7,6 +7,7 @@ extension Steps {
   /// the old primary can be acknowledged any more: this is what keeps two primaries apart, not a clock.
   func promote(_ action: DatabaseAction, _ tools: Tools) async throws {
     let control = try await identifiedData(action, tools)
+    requeueWAL(action.specification)
     let deaf = ServerSettings.Role.standby(upstream: nil)
     if ServerProcess.running(in: folder.data) == nil {
       if !folder.isMarkedAsStandby {

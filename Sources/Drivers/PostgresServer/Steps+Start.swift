@@ -6,7 +6,11 @@ extension Steps {
   /// Makes an empty database. All of it — roles included — is made under another name first, so that a data
   /// folder is never half initialized.
   func initialize(_ action: DatabaseAction, _ tools: Tools) async throws {
-    if folder.isEmpty {
+    if folder.isEmpty, let seed = action.seed {
+      try adoptRestoredData(seed, action, tools)
+      // It may be of another major version.
+      return try await startPrimary(action, synchronousStandby: nil, configuration.tools(for: folder.data))
+    } else if folder.isEmpty {
       guard action.systemIdentifier == nil else { throw PostgresError.noData(folder: folder.data) }
       try await makeData(action, tools)
     } else if let expected = action.systemIdentifier {

@@ -33,6 +33,7 @@ extension Steps {
     let began = ContinuousClock.now
     while let server = ServerProcess.running(in: data) {
       let waited = ContinuousClock.now - began
+      if waited > .milliseconds(1_500) { interruptArchiving() }
       // One that has not even taken note is frozen: its clients must not wait for the longer limit. A replaced one may
       // wait for its archiver, while the database has no second copy.
       let patience: Duration =

@@ -62,6 +62,11 @@ extension OperatorClient {
     try await view(HistoryPage.self, at: "/v1/history?after=\(index)")
   }
 
+  /// The backups in a database's repository, as one of its nodes reads it now.
+  public func backups(ofDatabase name: String) async throws(ClientError) -> BackupList {
+    try await document(BackupList.self, Question("/v1/databases/\(Self.escaped(name))/backups"))
+  }
+
   /// The latest changes of a database's mode.
   ///
   /// - Throws: `ClientError.rejected` with `notFound` if there is no such database, or the manager is too old.

@@ -12,6 +12,7 @@ package struct DatabaseDiagnosis {
   /// The worst first.
   package var problems: [String] {
     [availability, database.servers.flatMap(problems(of:)), pause, parameters, pendingRestart].flatMap(\.self)
+      + (database.backup?.problems ?? []).map { "\(subject): \($0)" }
   }
 
   /// The database controller's notes that say no more than `problems` does.

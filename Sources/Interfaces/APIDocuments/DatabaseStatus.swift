@@ -32,6 +32,8 @@ public struct DatabaseStatus: Hashable, Codable, Sendable {
   public var parameterChange: ParameterChange?
   /// The restart or reinitialization in progress; missing when there is none.
   public var request: Request?
+  /// Missing for a database without `backup:`.
+  public var backup: BackupStatus?
 
   package init(
     name: String, stack: String, zones: [String], mode: String, summary: String, primary: String? = nil,

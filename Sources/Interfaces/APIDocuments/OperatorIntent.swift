@@ -14,6 +14,7 @@ internal import Raft
 ///     {"resumeDatabase": {"database": "plone"}}
 ///     {"upgradeDatabase": {"database": "plone", "action": "start", "version": 18}}
 ///     {"removeDatabase": {"database": "plone"}}
+///     {"backup": {"database": "plone", "action": "create"}}           (see `BackupOrder`)
 ///     {"purge": {"purges": [{"address": {"host": "www.example.org", "path": "/news"}},
 ///                           {"ban": {"expression": "obj.http.x-url ~ ^/news/"}},
 ///                           {"key": {"name": "front-page", "soft": true}}]}}
@@ -47,6 +48,7 @@ public enum OperatorIntent: Hashable, Sendable {
   case resumeDatabase(String)
   case upgradeDatabase(DatabaseUpgradeOrder)
   case removeDatabase(String)
+  case backup(BackupOrder)
   case purge([Purge])
   case drain(node: String)
   case activate(node: String)
@@ -78,6 +80,7 @@ public enum OperatorIntent: Hashable, Sendable {
     case .resumeDatabase(let database): .databaseChange(database, .resume)
     case .upgradeDatabase(let order): .databaseChange(order.database, .maintenance(order.change))
     case .removeDatabase(let database): .databaseChange(database, .remove)
+    case .backup(let order): .backup(order.database, order.change)
     case .purge(let purges): .purge(purges)
     case .drain(let node): .drain(node: node)
     case .activate(let node): .activate(node: node)
@@ -101,6 +104,7 @@ public enum OperatorIntent: Hashable, Sendable {
 extension OperatorIntent: Codable {
   private enum Kind: String, CodingKey, CaseIterable {
     case deploy, remove, scale, promote, takeOver, purge, drain, activate, forget, release
+    case backup
     case addManager, replaceManager, removeManager
     case runJob, stopJob
     case enableNetwork, joinNetwork, disableNetwork
@@ -166,6 +170,7 @@ extension OperatorIntent: Codable {
       self = .upgradeDatabase(try container.decode(DatabaseUpgradeOrder.self, forKey: kind))
     case .removeDatabase:
       self = .removeDatabase(try container.decode(NamedDatabase.self, forKey: kind).database)
+    case .backup: self = .backup(try container.decode(BackupOrder.self, forKey: kind))
     case .purge: self = .purge(try container.decode(Purging.self, forKey: kind).purges)
     case .drain: self = .drain(node: try container.decode(NodeChange.self, forKey: kind).node)
     case .activate: self = .activate(node: try container.decode(NodeChange.self, forKey: kind).node)
@@ -230,6 +235,7 @@ extension OperatorIntent: Codable {
     case .upgradeDatabase(let order): try container.encode(order, forKey: .upgradeDatabase)
     case .removeDatabase(let database):
       try container.encode(NamedDatabase(database: database), forKey: .removeDatabase)
+    case .backup(let order): try container.encode(order, forKey: .backup)
     case .purge(let purges): try container.encode(Purging(purges: purges), forKey: .purge)
     case .drain(let node): try container.encode(NodeChange(node: node), forKey: .drain)
     case .activate(let node): try container.encode(NodeChange(node: node), forKey: .activate)

@@ -24,6 +24,7 @@ struct OperatorRoutes {
     router.get("/v1/secrets", use: getSecrets)
     router.get("/v1/export", use: getExport)
     router.get("/v1/history", use: getHistory)
+    router.get("/v1/databases/{name}/backups", use: getBackups)
     router.get("/v1/databases/{name}/history", use: getDatabaseHistory)
     router.get("/v1/jobs/{stack}/{service}/history", use: getJobHistory)
     router.get("/v1/watch", use: watch)

@@ -32,6 +32,9 @@ public protocol ManagerGateway: Sendable {
   /// A tick whenever the view may have changed; ticks that nobody fetched in time are merged.
   func changes() async -> AsyncStream<Void>
 
+  /// Reads a database's backup repository from this node.
+  func backups(of database: DatabaseSpecification) async throws(GatewayError) -> BackupList
+
   /// The output of this node's containers of a service, as it is and, if asked, as it comes.
   func logs(
     of service: ServiceName, tail: Int?, sinceMilliseconds: Int64?, follows: Bool
@@ -39,6 +42,10 @@ public protocol ManagerGateway: Sendable {
 }
 
 extension ManagerGateway {
+  public func backups(of database: DatabaseSpecification) async throws(GatewayError) -> BackupList {
+    throw .unavailable(reason: "this node does not manage databases")
+  }
+
   public func purge(
     _ purges: [Purge], for clients: Int, origin: String,
     done: @escaping @Sendable (Result<Void, GatewayError>) -> Void

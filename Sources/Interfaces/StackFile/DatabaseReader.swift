@@ -6,7 +6,7 @@ enum DatabaseReader {
   private static let keys = Keys(
     known: [
       "zones", "port", "owner", "password", "password_secret", "parameters", "clients", "relax_after",
-      "service",
+      "service", "backup",
     ] + DatabaseTuning.keys)
 
   /// The networks for private use: RFC 1918 and RFC 4193.
@@ -36,6 +36,9 @@ enum DatabaseReader {
     } else if database.service != nil, database.password.isEmpty {
       record.keyElement("service")?.warning(
         "no client can log in to this database", remedy: "give it a `password`")
+    }
+    database.backup = record["backup"].flatMap {
+      BackupReader.read($0, parameters: database.parameters, secrets: secrets)
     }
     return database
   }

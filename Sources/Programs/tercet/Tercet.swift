@@ -19,7 +19,7 @@ struct Tercet: AsyncParsableCommand {
     subcommands: [
       Bootstrap.self, PlanCommand.self, Deploy.self, Remove.self, Scale.self, Promote.self,
       JobCommand.self,
-      DatabaseCommand.self, PurgeCommand.self,
+      DatabaseCommand.self, BackupCommand.self, PurgeCommand.self,
       CacheCommand.self, Drain.self, Activate.self, Forget.self, ReleaseCommand.self, ManagerCommand.self,
       OperatorCommand.self,
       NetworkCommand.self, SecretCommand.self, ConfigCommand.self, ClusterStateCommand.self,

@@ -12,6 +12,9 @@ extension Action {
       "\(action.step.summary) database \(action.specification.name) (epoch \(action.epoch))"
     case .validateParameters(let specification, _):
       "validate the parameters of database \(specification.name)"
+    case .backups(let plan):
+      "backups: "
+        + (plan.work.first.map { "run the \($0.request.kind) of \($0.specification.name)" } ?? "none to run")
     case .cache(let action): action.summary
     case .network(let plan?): "configure the cluster network for \(plan.tasks.count) tasks"
     case .network(nil): "remove the cluster network"

@@ -49,6 +49,9 @@ public struct Drivers: Sendable {
     case .validateParameters(let specification, _):
       guard let databases else { return .notManaged("databases") }
       return await databases.validateParameters(of: specification)
+    case .backups(let plan):
+      databases?.apply(plan)
+      return databases == nil ? .notManaged("databases") : .done
     case .cache(let action):
       guard let caches else { return .notManaged("caches") }
       do throws(VarnishError) {

@@ -183,6 +183,10 @@ extension ManagerRuntime: ManagerGateway {
       of: service, node: node, tail: tail, sinceMilliseconds: sinceMilliseconds, follows: follows)
   }
 
+  public func backups(of database: DatabaseSpecification) async throws(GatewayError) -> BackupList {
+    try await drivers.backups(of: database)
+  }
+
   private func ask(
     _ put: (@escaping @Sendable (Manager.Answer) -> Void) -> Bool
   ) async -> Manager.Answer {

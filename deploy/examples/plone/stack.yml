@@ -131,6 +131,8 @@ services:
         - swarm.cronjob.enable=true
         - swarm.cronjob.schedule=0 4 * * SUN
         - swarm.cronjob.skip-running=true
+        # An interrupted pack can destroy blobs.
+        - tercet.backup-first=plone
 
   # Replaced by the managed database (x-databases), which keeps its networks.
   db:
@@ -178,6 +180,7 @@ secrets:
   db-password: {environment: PLONE_DB_PASSWORD}
   # The same password in the format of libpq's password file.
   pgpass: {content: "db:5432:plone:plone:${PLONE_DB_PASSWORD:?}"}
+  backup-passphrase: {environment: PLONE_BACKUP_PASSPHRASE}
 
 configs:
   zodbpack: {file: ./zodbpack.conf}
@@ -194,3 +197,7 @@ x-databases:
     relax_after: 1s
     # A backend that vanishes in the middle of a commit holds RelStorage's commit lock until its session ends.
     parameters: {tcp_keepalives_idle: 1, tcp_keepalives_count: 1, tcp_user_timeout: 2s}
+    # Nightly backups and a weekly restore drill. Both nodes mount this directory from a third machine.
+    backup:
+      repository: ${PLONE_BACKUPS:-/var/backups/tercet}
+      passphrase_secret: backup-passphrase

@@ -38,3 +38,6 @@ x-databases:
     port: 5433
     owner: shop
     password: ${SHOP_PASSWORD:-shop}
+    # Nightly backups and a weekly restore drill. Both nodes mount this directory from a third machine.
+    backup:
+      repository: ${SHOP_BACKUPS:-/var/backups/tercet}

@@ -15,6 +15,7 @@ extension DatabaseSpecification: WireCodable {
     writer.optional(30, passwordSecret)
     writer.optional(58, profile?.rawValue)
     writer.field(59, vacuumSchedule)
+    writer.field(52, backup)
   }
 
   public init(from reader: inout WireReader) throws(WireError) {
@@ -33,6 +34,7 @@ extension DatabaseSpecification: WireCodable {
       case 30: passwordSecret = try reader.string()
       case 58: profile = try reader.profile()
       case 59: vacuumSchedule = try reader.record()
+      case 52: backup = try reader.record()
       default: throw reader.unknown(field)
       }
     }
@@ -57,6 +59,7 @@ extension Database: WireCodable {
     writer.optional(58, majorVersion.map(Int64.init))
     writer.field(59, upgrade)
     writer.field(60, vacuum)
+    if backups != Backups() { writer.field(52, backups) }
   }
 
   public init(from reader: inout WireReader) throws(WireError) {
@@ -75,6 +78,7 @@ extension Database: WireCodable {
     var parameterChange: ParameterChange?
     var request: DatabaseRequest?
     var transitions: [DatabaseTransition] = []
+    var backups = Backups()
     while let field = try reader.next() {
       switch field {
       case 1: specification = try reader.record()
@@ -92,6 +96,7 @@ extension Database: WireCodable {
       case 58: majorVersion = try reader.int()
       case 59: upgrade = try reader.record()
       case 60: vacuum = try reader.record()
+      case 52: backups = try reader.record()
       default: throw reader.unknown(field)
       }
     }
@@ -108,6 +113,7 @@ extension Database: WireCodable {
     self.parameterChange = parameterChange
     self.request = request
     self.transitions = transitions
+    self.backups = backups
   }
 }
 

@@ -25,6 +25,8 @@ public struct DatabaseSpecification: Hashable, Codable, Sendable {
   public var vacuumSchedule: Schedule?
   /// The name by which services reach its primary; nil if it has none.
   public var service: ProvidedService?
+  /// Nil if Tercet makes no backups of it.
+  public var backup: BackupSettings?
 
   public init(
     name: String, zones: [String], port: Int = 5432, owner: String, password: String = "",
@@ -88,6 +90,7 @@ public struct Database: Hashable, Codable, Sendable {
   public var request: DatabaseRequest?
   /// The latest changes of mode, oldest first.
   public var transitions: [DatabaseTransition] = []
+  public var backups = Backups()
 
   public init(specification: DatabaseSpecification, stack: String, epoch: UInt64, mode: Mode) {
     self.specification = specification

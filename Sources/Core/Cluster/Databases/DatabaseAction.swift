@@ -79,6 +79,8 @@ public struct DatabaseAction: Hashable, Sendable {
   public var request: Index?
   /// A `stop` of a server that is replaced or hung: it does not begin with a checkpoint.
   public var isUrgent = false
+  /// The token of the restored data that `initialize` starts from, instead of an empty database.
+  public var seed: String?
 
   public init(
     specification: DatabaseSpecification, epoch: UInt64, systemIdentifier: UInt64?, step: Step,

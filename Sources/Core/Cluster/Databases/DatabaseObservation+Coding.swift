@@ -20,6 +20,7 @@ extension DatabaseObservation: WireCodable {
     writer.field(15, verdict)
     writer.repeated(16, warnings)
     if maintenance != MaintenanceObservation() { writer.field(58, maintenance) }
+    writer.field(52, backup)
   }
 
   public init(from reader: inout WireReader) throws(WireError) {
@@ -46,6 +47,7 @@ extension DatabaseObservation: WireCodable {
       case 15: verdict = try reader.record()
       case 16: warnings.append(try reader.string())
       case 58: maintenance = try reader.record()
+      case 52: backup = try reader.record()
       default: try reader.skip()
       }
     }

@@ -65,6 +65,8 @@ public struct DatabaseObservation: Hashable, Codable, Sendable {
   public var verdict: ParameterVerdict?
   /// Messages for operators, a line each.
   public var warnings: [String] = []
+  /// Nil for a database without backups.
+  public var backup: BackupObservation?
 
   /// The result of the health probe, which commits on a new connection.
   public enum Health: UInt64, Hashable, Codable, Sendable {

@@ -12,6 +12,7 @@ extension DatabaseSpecification {
     if let reason = Self.complaint(aboutOwner: owner) { return reason }
     if password.utf8.contains(0) { return "its password holds a null character" }
     if let reason = parameters.lazy.compactMap(DatabaseParameters.complaint).first { return reason }
+    if let backupComplaint { return backupComplaint }
     if let network = clientNetworks.first(where: { !isNetwork($0) }) {
       return "`\(network)` is no network in CIDR form, such as 10.0.0.0/8 or fd00::/8"
     }

@@ -10,9 +10,10 @@ public struct SecretSetting {
 extension DatabaseSpecification {
   /// The state fills these in at each deploy, and again when an operator replaces the secret.
   public var secretSettings: [SecretSetting] {
-    passwordSecret.map {
+    let password = passwordSecret.map {
       [SecretSetting(id: SecretID(.secret, $0), value: \.password, name: \.passwordSecret)]
-    } ?? []
+    }
+    return (password ?? []) + backupSecretSettings
   }
 
   /// As its stack file has it: without the values that came from secrets.

@@ -88,6 +88,7 @@ extension State {
       }
       result[keyPath: setting.value] = text
     }
+    if let reason = result.backupComplaint { throw SecretRefusal("database \(database.name): \(reason)") }
     return result
   }
 

@@ -37,6 +37,9 @@ extension Controllers {
   ) -> Database.Mode? {
     switch database.mode {
     case .waiting:
+      if let node = database.backups.seed?.node {
+        return isFree(name, on: node, situation) ? .initializing(primary: node) : nil
+      }
       guard database.parameterChange == nil else { return nil }
       return firstPrimary(of: name, database, situation, &look).map { .initializing(primary: $0) }
     case .initializing(let primary):

@@ -27,7 +27,7 @@ extension Controllers {
   ///
   /// - Returns: why the run must wait, or nil. Each new text is committed, so it must not contain the present time.
   private mutating func hold(_ run: JobRun, of plan: JobPlan, _ look: inout Look) -> String? {
-    nil
+    backupHold(of: run, plan, &look)
   }
 }
 

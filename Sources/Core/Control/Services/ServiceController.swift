@@ -8,6 +8,7 @@ extension Controllers {
     // One for all services: what one of them takes of a node in this look, the next does not have.
     var scheduler = Scheduler(situation, settings: settings, setbacks: setbacks)
     for (name, service) in situation.state.services where service.specification.job == nil {
+      if situation.state.isStoppedForRestore(stack: name.stack), !planted(.restoredUnderTasks) { continue }
       var plan = ServicePlan(
         name: name, service: service, situation: situation, settings: settings, scheduler: scheduler)
       plan.assess(&timers, &look)

@@ -26,6 +26,7 @@ extension DatabaseReconciler: ResourceReconciler {
 
   mutating func plan(_ pass: Pass, _ state: State, _ wanted: inout [Action]) {
     reconcileDatabases(state, others: pass.others, at: pass.now, &wanted)
+    reconcileBackups(state, &wanted)
   }
 
   /// A database's step of a later epoch ends an earlier one.
@@ -46,6 +47,8 @@ extension DatabaseReconciler: ResourceReconciler {
     case .validateParameters(let specification, let change):
       if case .failed = result { return }
       didValidate(specification, ParameterVerdict(change: change, rejection: result.failure))
+    case .backups(let plan):
+      if result == .done { backupPlan = plan }
     default:
       preconditionFailure("the database reconciler started another resource's action")
     }

@@ -8,6 +8,8 @@ struct DatabaseReconciler: Sendable {
   /// The driver's last observations; empty while it cannot see the servers.
   var databases = SortedMap<String, DatabaseObservation>()
   var databaseMemories = SortedMap<String, DatabaseMemory>()
+  /// What the backup driver was last told.
+  var backupPlan = BackupPlan()
   var attempts = Attempts()
   var outages = Outages()
   private let anchor = Anchor()
@@ -94,6 +96,7 @@ struct DatabaseReconciler: Sendable {
     if case .clone = step, let failed = memory.failedCopies, now < failed.at + failed.delay { return }
     var action = action(step, of: database, state)
     if action.majorVersion == nil, primaryVersion != 0 { action.majorVersion = primaryVersion }
+    action.seed = database.backups.seed?.token
     switch (step, request?.kind) {
     case (.stop, .restart?), (.clone, .reinit?): action.request = request?.id
     default: break
@@ -107,7 +110,7 @@ struct DatabaseReconciler: Sendable {
       state.nodes[member].map { DatabaseAction.Member(node: member, address: $0.description.address) }
     }
     var action = DatabaseAction(
-      specification: database.specification, epoch: database.epoch,
+      specification: database.effectiveSpecification, epoch: database.epoch,
       systemIdentifier: database.systemIdentifier, step: step, members: members,
       keepsFormerData: database.mayHoldLostCommits(on: node))
     action.majorVersion = database.majorVersion
@@ -189,7 +192,8 @@ struct DatabaseReconciler: Sendable {
     _ database: Database, _ seen: DatabaseObservation, _ memory: DatabaseMemory, _ state: State
   ) -> DatabaseAction.Step? {
     let isPrimary = database.primary == node
-    guard memory.configured != .init(specification: database.specification, isPrimary: isPrimary) else {
+    guard memory.configured != .init(specification: database.effectiveSpecification, isPrimary: isPrimary)
+    else {
       return nil
     }
     switch (database.mode, seen.server) {

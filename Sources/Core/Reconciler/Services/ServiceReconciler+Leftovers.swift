@@ -138,7 +138,8 @@ extension ServiceReconciler {
       let description = state.nodes[node]?.description,
       let (name, service) = state.services.first(where: { name, _ in name.named(container.name) }),
       // A cache that the log does not know gets no purges, and a port of the node has one owner.
-      !state.isCache(name), !isDetached(container, state)
+      !state.isCache(name), !isDetached(container, state),
+      !state.predatesRestore(container.task, ofStack: name.stack)
     else { return false }
     let ports = service.specification.template.ports
     guard !ports.contains(where: { $0.mode == .host }) else { return false }

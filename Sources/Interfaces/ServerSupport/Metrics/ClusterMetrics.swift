@@ -21,6 +21,7 @@ package struct ClusterMetrics {
     writeServices(to: &text)
     writeJobs(to: &text)
     writeDatabases(to: &text)
+    writeBackups(to: &text)
     writeCaches(to: &text)
   }
 

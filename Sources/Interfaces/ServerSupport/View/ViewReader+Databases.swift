@@ -29,6 +29,7 @@ extension ViewReader {
     status.upgrade = database.upgrade.map(DatabaseUpgradeStatus.init)
     status.vacuumStartedMilliseconds = database.vacuum.map { $0.startedAt &* 1_000 }
     status.vacuumFinishedMilliseconds = database.vacuum?.finishedAt.map { $0 &* 1_000 }
+    status.backup = backupStatus(of: database)
     return status
   }
 

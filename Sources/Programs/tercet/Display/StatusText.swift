@@ -7,7 +7,10 @@ struct StatusText {
 
   var text: String {
     ([head]
-      + [managers, services, JobText.overview(status.jobs ?? []), databases, caches].filter { !$0.isEmpty })
+      + [
+        managers, services, JobText.overview(status.jobs ?? []), databases, status.databases.backupTable(),
+        caches,
+      ].filter { !$0.isEmpty })
       .joined(separator: "\n")
   }
 

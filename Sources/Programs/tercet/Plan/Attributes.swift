@@ -148,8 +148,10 @@ extension DatabaseSpecification {
     ] + Attribute.list("clients", clientNetworks) + Attribute.settings("parameters", parameters)
       + Attribute.optional("profile", profile?.rawValue)
       + Attribute.optional("vacuum_schedule", vacuumSchedule?.description)
-      + (service?.attributes ?? [])
+      + partAttributes
   }
+
+  private var partAttributes: [Attribute] { (service?.attributes ?? []) + (backup?.attributes ?? []) }
 }
 
 extension ServiceEndpoint {

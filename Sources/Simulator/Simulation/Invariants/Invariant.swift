@@ -53,6 +53,10 @@ public enum Invariant: String, Hashable, CaseIterable, Sendable {
   case replacedPrimaryFenced = "replaced-primary-fenced"
   /// Data that could follow its primary is not rewound or copied, unless an operator asks for it.
   case copyNeedsEvidence = "copy-needs-evidence"
+  /// Restored data overwrites nothing, starts after the stack's tasks have stopped, and archives into a new stanza.
+  case restoreIsClean = "restore-is-clean"
+  /// A job with `tercet.backup-first` starts only after a backup that was made since its run was due.
+  case backupBeforeJob = "backup-before-job"
   /// No server is given a parameter that Postgres rejects.
   case validParameters = "valid-parameters"
   /// The outside moves a primary only from a zone that had lost it to one that had it.

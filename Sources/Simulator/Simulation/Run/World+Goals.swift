@@ -81,7 +81,7 @@ extension World {
     for (name, database) in newestState?.databases ?? SortedMap() {
       let machine = machines.first { machine in
         machine.name == database.primary
-          && machine.databases[name]?.configuration != database.specification
+          && machine.databases[name]?.configuration != database.effectiveSpecification
       }
       if let machine { return machine.name }
     }

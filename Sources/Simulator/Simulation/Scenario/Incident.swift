@@ -225,6 +225,12 @@ public enum DatabaseOperation: String, Hashable, Sendable, CaseIterable {
   case cancelUpgrade = "cancel-upgrade"
   case rollBackUpgrade = "roll-back-upgrade"
   case finishUpgrade = "finish-upgrade"
+  /// Deploys the stack with `backup:`.
+  case protect
+  /// A backup, and a restore in place to the newest one.
+  case backup, restore
+  /// Deploys the cron job so that each run needs a fresh backup.
+  case backupFirst = "backup-first"
   /// Deploys the stack with a parameter that Postgres does not know.
   case misconfigure
 }

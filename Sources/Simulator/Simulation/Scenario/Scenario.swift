@@ -250,6 +250,8 @@ extension Scenario {
       case elections, terms, truncations, snapshots, installations, restarts, halts, failovers, switchovers,
         clones
       case rows, purges, replays, flushes, intents, refusals, timeouts, starts, crashes, faults
+      /// Backups that were made, and restored data that was started.
+      case backups, restores
       /// Requests that were refused because too much waited.
       case overloads
       case lostWrites = "lost-writes"

@@ -36,6 +36,8 @@ public struct DatabaseModel: Sendable {
   /// No server has run on the data since it was copied.
   private(set) var isFreshCopy = false
   var identifier: UInt64?
+  /// Names the restore that the data descends from; 0 if none.
+  var history: UInt64 = 0
   var timeline: UInt64 = 1
   /// What was written here, or received from a primary. Its end is only in memory until it is flushed.
   private(set) var wal = WriteAheadLog()
@@ -135,6 +137,7 @@ public struct DatabaseModel: Sendable {
   mutating func copy(_ source: DatabaseModel) {
     identifier = source.identifier
     upgrade.version = source.upgrade.version
+    history = source.history
     timeline = source.timeline
     wal = source.wal
     wal.truncate(to: source.flushed)

@@ -22,6 +22,7 @@ extension World {
     guard !machines[index].containers.running.contains(where: { $0.task == task.id }) else { return }
     if let text = cron.start(task.id) { violate(.dueTimeStartsOnce, text) }
     counters[.cronStarts] += 1
+    checkFreshBackup(before: task)
     if cronSkipsRunning == true, let state = newestState,
       let other = machines.lazy.flatMap(\.containers.running).first(where: {
         $0.isOfCron && $0.condition == .running && state.tasks[$0.task, \.isDone] == false

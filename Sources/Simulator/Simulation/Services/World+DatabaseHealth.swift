@@ -59,6 +59,13 @@ extension World {
     case .cancelUpgrade: intent = .databaseChange(name, .maintenance(.cancelUpgrade))
     case .rollBackUpgrade: intent = .databaseChange(name, .maintenance(.rollBackUpgrade))
     case .finishUpgrade: intent = .databaseChange(name, .maintenance(.finishUpgrade))
+    case .protect: intent = .deploy(stackWithBackups(database, in: state))
+    case .backup: intent = .backup(name, .begin(BackupRequest(.backup)))
+    case .restore: intent = .backup(name, .begin(BackupRequest(.restore)))
+    case .backupFirst:
+      var stack = ExampleStack.cronStack(skipsRunning: cronSkipsRunning == true)
+      stack.services[0].labels = [Setting(Service.backupFirstLabel, name)]
+      intent = .deploy(stack)
     case .misconfigure:
       var specification = database.specification
       specification.parameters.append(Self.invalidParameter)

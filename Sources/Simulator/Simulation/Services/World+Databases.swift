@@ -34,6 +34,7 @@ extension World {
     var seen = DatabaseObservation(database: database, data: data, server: server, epoch: model.epoch)
     addProbes(to: &seen, of: model, on: index)
     addMaintenance(to: &seen, of: model)
+    seen.backup = backupObservation(on: index)
     return seen
   }
 
@@ -92,6 +93,8 @@ extension World {
     }
     if action.step.setsStandby { model.isSynchronousProven = true }
     switch action.step {
+    case .initialize where action.seed != nil:
+      if let failure = startRestored(action.seed ?? "", &model, of: name, on: index) { return failure }
     case .initialize:
       model.identifier = chance.draw(.action, UInt64(index), UInt64(now.nanoseconds)) | 1
       model.startPrimary()
@@ -168,6 +171,7 @@ extension World {
     case .promote:
       promote(&model, name, on: index)
     }
+    checkStanza(of: action.specification, model, on: index)
     // A tool may outlive its manager. But the manager writes the files itself: before its successor does, or never.
     if action.step != .stop, life >= model.configuredInLife {
       (model.configuration, model.configuredInLife) = (action.specification, life)

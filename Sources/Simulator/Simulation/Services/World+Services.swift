@@ -16,6 +16,7 @@ extension World {
       case .fetchImage: .milliseconds(400) + machine.containers.extraTime
       case .database(let action): duration(of: action.step) + slowness(of: action, on: index)
       case .validateParameters: .milliseconds(300)
+      case .backups: .milliseconds(1)
       case .cache: .milliseconds(machine.cache.isSlow ? 3_000 : 2)
       case .balance: .milliseconds(50)
       case .network: .milliseconds(50) + machine.network.extraTime
@@ -78,6 +79,7 @@ extension World {
           world.machines[index].contained[name] = nil
         }
       case .validateParameters(let specification, _): validate(specification, on: index)
+      case .backups(let plan): apply(plan, on: index, life: life)
       case .cache(let action): forget(action, on: index, life: life)
       case .balance(let balancing): balance(balancing, on: index)
       case .database(let action) where action.step.background != nil:

@@ -61,6 +61,7 @@ extension Action {
     case .removeTask(_, let name, _): "remove \(name)"
     case .network: "configure the cluster network"
     case .fetchImage(let image): "get the image \(image)"
+    case .backups(let plan): "backups: runs \(plan.work.map(\.token)), restored data \(plan.seeds)"
     case .database(let action):
       "database \(action.specification.name) at epoch \(action.epoch): \(action.step.words)"
     case .validateParameters(let specification, _): "validate the parameters of \(specification.name)"

@@ -57,6 +57,8 @@ extension Scenario.Measure.Counter {
     case .cronSkipped: 28
     case .upgrades: 29
     case .rollbacks: 30
+    case .backups: 31
+    case .restores: 32
     }
   }
 }

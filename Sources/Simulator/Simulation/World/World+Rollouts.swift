@@ -23,9 +23,11 @@ extension World {
       guard container.isWell, container.isOfWeb, machine.balancer.had(container.task, before: recently) else {
         return false
       }
+      if state.predatesRestore(container.task, ofStack: ExampleStack.web.stack) { return false }
       return switch action {
       case .balance(let wanted): !machine.balancer.isFailing && !wanted.has(container.task)
       case .removeTask(let task, _, _): task == container.task
+      case .backups: false
       case .runTask, .drainTask, .fetchImage, .database, .validateParameters, .cache, .network: false
       }
     }
@@ -62,6 +64,7 @@ extension World {
 extension Action {
   fileprivate var mayTakeTraffic: Bool {
     switch self {
+    case .backups: false
     case .balance, .removeTask: true
     case .runTask, .drainTask, .fetchImage, .database, .validateParameters, .cache, .network: false
     }

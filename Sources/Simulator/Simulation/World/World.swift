@@ -73,6 +73,7 @@ public struct World: Sendable {
   var rowsBeforeUpgrade: Acknowledged?
   var promotionsBeforeUpgrade: UInt64?
   var fences: [String: [Int: UInt64]] = [:]
+  var backups = BackupModel()
   /// The highest epoch of the steps that were begun, by database and machine.
   var begunEpochs: [String: [Int: UInt64]] = [:]
   public internal(set) var lastAcknowledgedRow: UInt64 = 0

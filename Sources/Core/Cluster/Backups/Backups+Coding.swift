@@ -1,0 +1,312 @@
+import Raft
+public import WireFormat
+
+extension BackupSettings: WireCodable {
+  public func encode(into writer: inout WireWriter) {
+    writer.field(1, repository)
+    writer.field(2, endpoint)
+    writer.field(3, region)
+    writer.field(4, usesPathStyle)
+    writer.field(5, authorityFile)
+    writer.field(6, accessKey)
+    writer.field(7, secretKey)
+    writer.field(8, passphrase)
+    writer.optional(9, accessKeySecret)
+    writer.optional(10, secretKeySecret)
+    writer.optional(11, passphraseSecret)
+    writer.field(12, schedule)
+    writer.field(13, drill)
+    writer.field(14, fullEveryDays)
+    writer.field(15, retention)
+    writer.field(16, isRetentionInDays)
+    writer.field(17, queueLimitBytes)
+    writer.field(18, processes)
+  }
+
+  public init(from reader: inout WireReader) throws(WireError) {
+    do { self.init(repository: "", schedule: try Schedule("@daily")) } catch {
+      throw .malformed(error.message)
+    }
+    // A field that is zero is not written.
+    (fullEveryDays, retention, isRetentionInDays, queueLimitBytes, processes) = (0, 0, false, 0, 0)
+    while let field = try reader.next() {
+      switch field {
+      case 1: repository = try reader.string()
+      case 2: endpoint = try reader.string()
+      case 3: region = try reader.string()
+      case 4: usesPathStyle = try reader.bool()
+      case 5: authorityFile = try reader.string()
+      case 6: accessKey = try reader.string()
+      case 7: secretKey = try reader.string()
+      case 8: passphrase = try reader.string()
+      case 9: accessKeySecret = try reader.string()
+      case 10: secretKeySecret = try reader.string()
+      case 11: passphraseSecret = try reader.string()
+      case 12: schedule = try reader.record()
+      case 13: drill = try reader.record()
+      case 14: fullEveryDays = try reader.int()
+      case 15: retention = try reader.int()
+      case 16: isRetentionInDays = try reader.bool()
+      case 17: queueLimitBytes = try reader.int64()
+      case 18: processes = try reader.int()
+      default: throw reader.unknown(field)
+      }
+    }
+  }
+}
+
+extension Backups: WireCodable {
+  public func encode(into writer: inout WireWriter) {
+    writer.field(1, generation)
+    writer.repeated(2, formerStanzas)
+    writer.field(3, location)
+    writer.field(4, ownsRepository)
+    writer.field(5, needsBackup)
+    writer.field(6, needsFull)
+    writer.field(7, failures)
+    writer.field(8, firstBackupMilliseconds)
+    writer.field(9, run)
+    writer.field(10, lastBackup)
+    writer.field(11, lastGoodBackup)
+    writer.field(12, lastDrill)
+    writer.field(13, lastGoodDrill)
+    writer.field(14, lastRestore)
+    writer.field(15, seed)
+    writer.field(16, stoppedAt)
+  }
+
+  public init(from reader: inout WireReader) throws(WireError) {
+    self.init()
+    while let field = try reader.next() {
+      switch field {
+      case 1: generation = try reader.record()
+      case 2: formerStanzas.append(try reader.string())
+      case 3: location = try reader.string()
+      case 4: ownsRepository = try reader.bool()
+      case 5: needsBackup = try reader.bool()
+      case 6: needsFull = try reader.bool()
+      case 7: failures = try reader.int()
+      case 8: firstBackupMilliseconds = try reader.int64()
+      case 9: run = try reader.record()
+      case 10: lastBackup = try reader.record()
+      case 11: lastGoodBackup = try reader.record()
+      case 12: lastDrill = try reader.record()
+      case 13: lastGoodDrill = try reader.record()
+      case 14: lastRestore = try reader.record()
+      case 15: seed = try reader.record()
+      case 16: stoppedAt = try reader.uint()
+      default: throw reader.unknown(field)
+      }
+    }
+  }
+}
+
+extension BackupGeneration: WireCodable {
+  public func encode(into writer: inout WireWriter) {
+    writer.field(1, stanza)
+    writer.field(2, systemIdentifier)
+    writer.field(3, cipher)
+  }
+
+  public init(from reader: inout WireReader) throws(WireError) {
+    self.init(stanza: "", systemIdentifier: 0, cipher: 0)
+    while let field = try reader.next() {
+      switch field {
+      case 1: stanza = try reader.string()
+      case 2: systemIdentifier = try reader.uint()
+      case 3: cipher = try reader.uint()
+      default: throw reader.unknown(field)
+      }
+    }
+  }
+}
+
+extension BackupRequest: WireCodable {
+  public func encode(into writer: inout WireWriter) {
+    writer.field(1, kind)
+    writer.field(2, isFull)
+    writer.field(3, startsOver)
+    writer.optional(4, label)
+    writer.optional(5, targetMilliseconds)
+    writer.field(6, stopsAtBackup)
+    writer.optional(7, copy)
+    writer.optional(8, port.map(Int64.init))
+    writer.optional(9, node)
+  }
+
+  public init(from reader: inout WireReader) throws(WireError) {
+    self.init(.backup)
+    while let field = try reader.next() {
+      switch field {
+      case 1: kind = try reader.enumeration()
+      case 2: isFull = try reader.bool()
+      case 3: startsOver = try reader.bool()
+      case 4: label = try reader.string()
+      case 5: targetMilliseconds = try reader.int64()
+      case 6: stopsAtBackup = try reader.bool()
+      case 7: copy = try reader.string()
+      case 8: port = try reader.int()
+      case 9: node = try reader.string()
+      default: throw reader.unknown(field)
+      }
+    }
+  }
+}
+
+extension BackupRun: WireCodable {
+  public func encode(into writer: inout WireWriter) {
+    writer.field(1, id)
+    writer.field(2, token)
+    writer.field(3, request)
+    writer.field(4, node)
+    writer.field(5, startedMilliseconds)
+    writer.field(6, phase)
+    writer.field(7, message)
+  }
+
+  public init(from reader: inout WireReader) throws(WireError) {
+    self.init(id: 0, token: "", request: BackupRequest(.backup), node: "", startedMilliseconds: 0)
+    while let field = try reader.next() {
+      switch field {
+      case 1: id = try reader.uint()
+      case 2: token = try reader.string()
+      case 3: request = try reader.record()
+      case 4: node = try reader.string()
+      case 5: startedMilliseconds = try reader.int64()
+      case 6: phase = try reader.enumeration()
+      case 7: message = try reader.string()
+      default: throw reader.unknown(field)
+      }
+    }
+  }
+}
+
+extension BackupOutcome: WireCodable {
+  public func encode(into writer: inout WireWriter) {
+    writer.field(1, verdict)
+    writer.field(2, message)
+    writer.field(3, hasExpiredFormer)
+  }
+
+  public init(from reader: inout WireReader) throws(WireError) {
+    self.init(.failed, "")
+    while let field = try reader.next() {
+      switch field {
+      case 1: verdict = try reader.enumeration()
+      case 2: message = try reader.string()
+      case 3: hasExpiredFormer = try reader.bool()
+      default: throw reader.unknown(field)
+      }
+    }
+  }
+}
+
+extension BackupResult: WireCodable {
+  public func encode(into writer: inout WireWriter) {
+    writer.field(1, id)
+    writer.field(2, node)
+    writer.field(3, startedMilliseconds)
+    writer.field(4, endedMilliseconds)
+    writer.field(5, outcome)
+  }
+
+  public init(from reader: inout WireReader) throws(WireError) {
+    self.init(
+      id: 0, node: "", startedMilliseconds: 0, endedMilliseconds: 0, outcome: BackupOutcome(.failed, ""))
+    while let field = try reader.next() {
+      switch field {
+      case 1: id = try reader.uint()
+      case 2: node = try reader.string()
+      case 3: startedMilliseconds = try reader.int64()
+      case 4: endedMilliseconds = try reader.int64()
+      case 5: outcome = try reader.record()
+      default: throw reader.unknown(field)
+      }
+    }
+  }
+}
+
+extension RestoreSeed: WireCodable {
+  public func encode(into writer: inout WireWriter) {
+    writer.field(1, node)
+    writer.field(2, token)
+    writer.field(3, isInPlace)
+  }
+
+  public init(from reader: inout WireReader) throws(WireError) {
+    self.init(node: "", token: "", isInPlace: false)
+    while let field = try reader.next() {
+      switch field {
+      case 1: node = try reader.string()
+      case 2: token = try reader.string()
+      case 3: isInPlace = try reader.bool()
+      default: throw reader.unknown(field)
+      }
+    }
+  }
+}
+
+extension BackupObservation: WireCodable {
+  public func encode(into writer: inout WireWriter) {
+    writer.field(1, token)
+    writer.field(2, progress)
+    writer.field(3, outcome)
+    writer.optional(4, archiveFailure)
+    writer.field(5, hasGap)
+  }
+
+  public init(from reader: inout WireReader) throws(WireError) {
+    self.init()
+    while let field = try reader.next() {
+      switch field {
+      case 1: token = try reader.string()
+      case 2: progress = try reader.string()
+      case 3: outcome = try reader.record()
+      case 4: archiveFailure = try reader.string()
+      case 5: hasGap = try reader.bool()
+      default: try reader.skip()
+      }
+    }
+  }
+}
+
+extension BackupChange: WireCodable {
+  public func encode(into writer: inout WireWriter) {
+    switch self {
+    case .begin(let request): writer.field(1, request)
+    case .cancel: writer.bare(2)
+    case .finish(let run, let outcome):
+      writer.field(
+        3, BackupResult(id: run, node: "", startedMilliseconds: 0, endedMilliseconds: 0, outcome: outcome))
+    case .replace(let run): writer.present(4, run)
+    }
+  }
+
+  public init(from reader: inout WireReader) throws(WireError) {
+    switch try reader.kind(of: "a backup change") {
+    case 1: self = .begin(try reader.record())
+    case 2: self = try reader.bare(.cancel)
+    case 3:
+      let result = try reader.record(BackupResult.self)
+      self = .finish(run: result.id, result.outcome)
+    case 4: self = .replace(run: try reader.uint())
+    case let other: throw reader.unknownKind(other)
+    }
+    try reader.end()
+  }
+}
+
+extension Intent {
+  static func backup(_ reader: consuming WireReader) throws(WireError) -> Intent {
+    var database = ""
+    var change: BackupChange?
+    while let field = try reader.next() {
+      switch field {
+      case 1: database = try reader.string()
+      case 2: change = try reader.record()
+      default: throw reader.unknown(field)
+      }
+    }
+    return .backup(database, try change.required("a backup change"))
+  }
+}

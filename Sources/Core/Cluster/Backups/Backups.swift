@@ -1,0 +1,212 @@
+public import Raft
+
+/// The replicated state of one database's backups, drills and restores.
+///
+/// Each unbroken history of the data has a pgBackRest stanza of its own, a *generation*. A restore, a forced takeover, a
+/// recovery of the cluster and a major upgrade each begin a new one. So two histories never share an archive, and their
+/// timeline numbers cannot collide.
+public struct Backups: Hashable, Codable, Sendable {
+  /// Nil until a backup begins. No WAL is archived before that, because nothing could use it.
+  public var generation: BackupGeneration?
+  /// The stanzas of this database's earlier generations, oldest first. They expire after the current one's first backup.
+  public var formerStanzas: [String] = []
+  /// The `BackupSettings.location` that this state describes.
+  public var location = ""
+  /// Whether backups may be written beside those of other histories. A new, empty database must not become the latest
+  /// state of a repository from which it was meant to be restored.
+  public var ownsRepository = false
+  /// The archive may have a gap, so a backup is due whatever the schedule says.
+  public var needsBackup = false
+  /// A drill has found damage, so the next backup must not build on earlier ones.
+  public var needsFull = false
+  /// Backups that failed since the last good one.
+  public var failures = 0
+  /// The drill schedule counts from here until the first drill; milliseconds since 1970.
+  public var firstBackupMilliseconds: Int64 = 0
+  public var run: BackupRun?
+  public var lastBackup: BackupResult?
+  public var lastGoodBackup: BackupResult?
+  public var lastDrill: BackupResult?
+  public var lastGoodDrill: BackupResult?
+  public var lastRestore: BackupResult?
+  /// Restored data that the database starts from, instead of an empty one.
+  public var seed: RestoreSeed?
+  /// The entry that stopped the stack's tasks for the last in-place restore; 0 if there was none.
+  public var stoppedAt: Index = 0
+
+  public init() {}
+}
+
+public struct BackupGeneration: Hashable, Codable, Sendable {
+  public var stanza: String
+  public var systemIdentifier: UInt64
+  /// A hash of the passphrase: a stanza cannot change its encryption.
+  public var cipher: UInt64
+
+  public init(stanza: String, systemIdentifier: UInt64, cipher: UInt64) {
+    self.stanza = stanza
+    self.systemIdentifier = systemIdentifier
+    self.cipher = cipher
+  }
+}
+
+/// What a run is to do.
+public struct BackupRequest: Hashable, Codable, Sendable {
+  public enum Kind: UInt64, Hashable, Codable, Sendable, CustomStringConvertible {
+    case backup = 0
+    /// Restores into a scratch server, checks it and deletes it.
+    case drill = 1
+    case restore = 2
+
+    public var description: String {
+      switch self {
+      case .backup: "backup"
+      case .drill: "drill"
+      case .restore: "restore"
+      }
+    }
+  }
+
+  public var kind: Kind
+  /// A backup that does not build on an earlier one.
+  public var isFull = false
+  /// A backup that begins a new history beside the repository's others.
+  public var startsOver = false
+  /// The backup that a drill or a restore begins with; nil for the newest that fits.
+  public var label: String?
+  /// A restore replays the commits up to this time, in milliseconds since 1970; nil for all.
+  public var targetMilliseconds: Int64?
+  /// A restore replays only what the backup needs to be consistent.
+  public var stopsAtBackup = false
+  /// The new database that a restore creates; nil replaces the database's own data.
+  public var copy: String?
+  /// The new database's port; nil for the next free one.
+  public var port: Int?
+  /// The node that restores; nil for the primary's.
+  public var node: String?
+
+  public init(_ kind: Kind) { self.kind = kind }
+
+  public var isInPlace: Bool { kind == .restore && copy == nil }
+}
+
+/// The one backup, drill or restore that a database has at a time.
+public struct BackupRun: Hashable, Codable, Sendable {
+  public enum Phase: UInt64, Hashable, Codable, Sendable {
+    /// The node works. A restore builds its data beside the live database, which stays as it is.
+    case working = 0
+    /// The restored data is ready, and the stack's tasks are being stopped.
+    case stopping = 1
+    /// The old data is being set aside and the restored data started. This cannot be cancelled.
+    case opening = 2
+  }
+
+  /// The index of the entry that began it.
+  public var id: Index
+  /// Unlike the index, it is unique across clusters and recoveries. It names the run's files.
+  public var token: String
+  public var request: BackupRequest
+  public var node: String
+  public var startedMilliseconds: Int64
+  public var phase = Phase.working
+  /// The node's description of the restored data, after `working`.
+  public var message = ""
+
+  public init(id: Index, token: String, request: BackupRequest, node: String, startedMilliseconds: Int64) {
+    self.id = id
+    self.token = token
+    self.request = request
+    self.node = node
+    self.startedMilliseconds = startedMilliseconds
+  }
+}
+
+/// How a node's work on a run has ended.
+public struct BackupOutcome: Hashable, Codable, Sendable {
+  public enum Verdict: UInt64, Hashable, Codable, Sendable {
+    case failed = 0
+    case succeeded = 1
+    /// The repository's content cannot be restored.
+    case damaged = 2
+    /// The repository holds another history, and `Backups.ownsRepository` is false.
+    case foreignRepository = 3
+    case cancelled = 4
+  }
+
+  public var verdict: Verdict
+  /// For operators; it holds no secret.
+  public var message: String
+  /// The stanzas of earlier generations have been deleted.
+  public var hasExpiredFormer = false
+
+  public init(_ verdict: Verdict, _ message: String) {
+    self.verdict = verdict
+    self.message = String(message.prefix(800))
+  }
+}
+
+/// A run that has ended.
+public struct BackupResult: Hashable, Codable, Sendable {
+  public var id: Index
+  public var node: String
+  public var startedMilliseconds: Int64
+  public var endedMilliseconds: Int64
+  public var outcome: BackupOutcome
+
+  public init(
+    id: Index, node: String, startedMilliseconds: Int64, endedMilliseconds: Int64, outcome: BackupOutcome
+  ) {
+    self.id = id
+    self.node = node
+    self.startedMilliseconds = startedMilliseconds
+    self.endedMilliseconds = endedMilliseconds
+    self.outcome = outcome
+  }
+}
+
+/// Restored data that waits on a node.
+public struct RestoreSeed: Hashable, Codable, Sendable {
+  public var node: String
+  /// `BackupRun.token`.
+  public var token: String
+  public var isInPlace: Bool
+
+  public init(node: String, token: String, isInPlace: Bool) {
+    self.node = node
+    self.token = token
+    self.isInPlace = isInPlace
+  }
+}
+
+/// An intent about one database's backups.
+public enum BackupChange: Hashable, Sendable {
+  /// From an operator, or from the leader when one is due.
+  case begin(BackupRequest)
+  case cancel
+  // MARK: Decisions of the leader
+  /// The node's work has ended, or the run is given up.
+  case finish(run: Index, BackupOutcome)
+  /// The stack's tasks have stopped: the restored data replaces the database's.
+  case replace(run: Index)
+
+  var summary: String {
+    switch self {
+    case .begin(let request) where request.kind == .restore:
+      request.copy.map { "restore into \($0)" } ?? "restore in place"
+    case .begin(let request): "begin a \(request.kind)"
+    case .cancel: "cancel the backup, drill or restore"
+    case .finish(let run, let outcome):
+      "run \(run) \(outcome.verdict == .succeeded ? "succeeded" : "failed"): \(outcome.message)"
+    case .replace(let run): "the restored data of run \(run) replaces its data"
+    }
+  }
+}
+
+extension Database {
+  /// The specification for drivers, with the stanza to archive into.
+  public var effectiveSpecification: DatabaseSpecification {
+    var result = specification
+    result.backup?.stanza = backups.generation?.stanza
+    return result
+  }
+}

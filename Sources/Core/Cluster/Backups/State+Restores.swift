@@ -1,0 +1,136 @@
+import PlantedBugs
+import Raft
+
+// A restore builds its data beside the live database. Only then does it change anything, in committed steps:
+//
+//   into a new database:  working → opening
+//   in place:             working → stopping → opening
+//
+// In place, the database is removed and created again in one entry. Every node sets its old directory aside before it
+// takes another step, whenever it learns of that, and the secondary is copied anew.
+
+extension State {
+  /// Whether an in-place restore keeps the stack's tasks stopped. Their caches would be ahead of the restored data.
+  public func isStoppedForRestore(stack: String) -> Bool {
+    databases.values.contains {
+      $0.stack == stack && ($0.backups.run?.phase == .stopping || $0.backups.seed?.isInPlace == true)
+    }
+  }
+
+  /// Whether a task was placed before an in-place restore stopped its stack.
+  public func predatesRestore(_ task: TaskID, ofStack stack: String) -> Bool {
+    databases.values.contains { $0.stack == stack && task.placedAt < $0.backups.stoppedAt }
+  }
+
+  /// Why the restored data on a node cannot replace the database's or become a new one; nil if it can.
+  public func refusalToRestore(_ request: BackupRequest, _ database: Database, on node: String) -> String? {
+    if request.copy != nil {
+      guard let copy = copySpecification(request, of: database, on: node) else {
+        return "there is no free port for the new database; name one with --port"
+      }
+      guard !databases.has(copy.name) else {
+        return "there is a database \(copy.name) already; remove it, or name another with --into"
+      }
+      // The stack's own services count too.
+      return refusal(of: copy, of: "")
+    }
+    if let reason = database.refusalWhilePaused ?? database.refusalWhileUpgrading { return reason }
+    guard database.specification.zones.contains(nodes[node, \.zone] ?? "") || database.members.contains(node)
+    else {
+      return "node \(node) is in none of its zones"
+    }
+    // A node stops its own server before it starts the restored one. Any other primary might go on beside it.
+    if database.primary == node || planted(.restoredBesidePrimary) { return nil }
+    guard request.node != nil else { return "its primary is no longer on \(node); run the restore again" }
+    let other = database.completeCopies.first { $0 != node && nodes[$0, \.health] == .ready }
+    return other.map { "it is \(database.mode.summary), and \($0) is reachable; restore without --on" }
+  }
+
+  /// One copy in the node's zone, without a service name, backups or the source's tuning.
+  private func copySpecification(_ request: BackupRequest, of database: Database, on node: String)
+    -> DatabaseSpecification?
+  {
+    let source = database.specification
+    func isFree(_ port: Int) -> Bool {
+      !Self.managerPorts.contains(port) && !databases.values.contains { $0.specification.port == port }
+        && publisher(ofPort: port, besides: "") == nil
+    }
+    guard let name = request.copy, let port = request.port ?? (source.port...65_535).first(where: isFree)
+    else {
+      return nil
+    }
+    let needed = DatabaseParameters.neverLowered.map(\.name) + ["shared_preload_libraries"]
+    return DatabaseSpecification(
+      name: name, zones: [nodes[node, \.zone] ?? ""], port: port, owner: source.owner,
+      password: source.password,
+      parameters: source.parameters.filter { needed.contains($0.name) }, clientNetworks: source.clientNetworks
+    )
+  }
+
+  /// The node has restored the data.
+  mutating func takeRestoredData(
+    of database: Database, _ run: BackupRun, message: String, time: Int64, at index: Index
+  ) {
+    let name = database.specification.name
+    if let reason = refusalToRestore(run.request, database, on: run.node) {
+      return endRun(of: name, BackupOutcome(.failed, reason), time: time)
+    }
+    databases.update(name) {
+      $0.backups.run?.message = message
+      $0.backups.run?.phase = run.request.isInPlace ? .stopping : .opening
+      if run.request.isInPlace { $0.backups.stoppedAt = index }
+    }
+    guard let specification = copySpecification(run.request, of: database, on: run.node) else {
+      return stopTasks(ofStack: database.stack, time: time, at: index)
+    }
+    let epoch = (removedDatabases[specification.name]?.epoch ?? 0) + 1
+    var copy = Database(specification: specification, stack: database.stack, epoch: epoch, mode: .waiting)
+    copy.backups.seed = RestoreSeed(node: run.node, token: run.token, isInPlace: false)
+    databases[specification.name] = copy
+    allocateAddresses()
+  }
+
+  private mutating func stopTasks(ofStack stack: String, time: Int64, at index: Index) {
+    guard !planted(.restoredUnderTasks) else { return }
+    for name in jobs.keys where name.stack == stack {
+      _ = change(job: name, .stop, proposedAt: time, at: index)
+    }
+    tasks.removeAll { $1.service.stack == stack && !$1.isDone }
+    setServiceCaches(at: index)
+  }
+
+  mutating func replaceData(of database: Database, _ run: BackupRun, time: Int64) {
+    let name = database.specification.name
+    if let reason = refusalToRestore(run.request, database, on: run.node) {
+      return endRun(of: name, BackupOutcome(.failed, reason), time: time)
+    }
+    removedDatabases[name] = RemovedDatabase(epoch: database.epoch + 1)
+    var restored = Database(
+      specification: database.specification, stack: database.stack, epoch: database.epoch + 2, mode: .waiting)
+    (restored.parameterChange, restored.transitions) = (database.parameterChange, database.transitions)
+    restored.backups = database.backups
+    restored.backups.run?.phase = .opening
+    restored.backups.seed = RestoreSeed(node: run.node, token: run.token, isInPlace: true)
+    restored.backups.closeGeneration()
+    (restored.backups.ownsRepository, restored.backups.failures, restored.backups.lastBackup) = (true, 0, nil)
+    databases[name] = restored
+  }
+
+  /// Once the restored data serves, the stack's tasks may start, and the caches forget the pages of the old data.
+  mutating func openRestoredData(of name: String, time: Int64) {
+    guard let database = databases[name], let seed = database.backups.seed, database.primary != nil else {
+      return
+    }
+    databases.update(name) { $0.backups.seed = nil }
+    guard seed.isInPlace else { return }
+    for cache in caches.keys { caches.update(cache) { ($0.position, $0.isNew) = (appliedIndex, true) } }
+  }
+
+  mutating func endOpenedRestore(of name: String, time: Int64) {
+    guard let run = databases[name, \.backups.run] ?? nil, run.phase == .opening else { return }
+    guard let target = databases[run.request.copy ?? name] else {
+      return endRun(of: name, BackupOutcome(.failed, "the new database was removed meanwhile"), time: time)
+    }
+    if target.backups.seed == nil { endRun(of: name, BackupOutcome(.succeeded, run.message), time: time) }
+  }
+}

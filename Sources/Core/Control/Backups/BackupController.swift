@@ -1,0 +1,106 @@
+import Cluster
+import Raft
+
+extension Controllers {
+  /// Backups that the schedule does not ask for wait until the database has kept its roles for this long.
+  static let backupSettlesAfter = Duration.seconds(30)
+
+  /// Begins the backups and drills that are due, and moves each run on when its node has done its part.
+  mutating func decideBackups(_ situation: Situation, _ look: inout Look) {
+    for (name, database) in situation.state.databases {
+      if let run = database.backups.run {
+        if let change = next(of: run, database, situation) { look.propose(.backup(name, change)) }
+      } else if let kind = due(for: database, situation, &look) {
+        look.propose(.backup(name, .begin(BackupRequest(kind))))
+      }
+    }
+  }
+
+  private func next(of run: BackupRun, _ database: Database, _ situation: Situation) -> BackupChange? {
+    guard run.phase != .opening else { return nil }
+    func failure(_ reason: String) -> BackupChange { .finish(run: run.id, BackupOutcome(.failed, reason)) }
+    // A backup of a replaced primary may end in WAL that its successor never had.
+    if run.request.kind == .backup, !database.mayServe(on: run.node) {
+      return failure("the primary moved away from \(run.node) meanwhile")
+    }
+    if run.request.isInPlace, database.primary != nil,
+      let reason = situation.state.refusalToRestore(run.request, database, on: run.node)
+    {
+      return failure(reason)
+    }
+    // A manager that returns in time does the work again.
+    guard situation.silence(of: run.node) < settings.databaseManagerGrace else {
+      return failure("node \(run.node) was lost meanwhile")
+    }
+    guard situation.silence(of: run.node) < settings.nodeHeardWithin else { return nil }
+    if run.phase == .stopping {
+      return hasStoppedTasks(of: database, situation) ? .replace(run: run.id) : nil
+    }
+    let seen = situation.database(database.specification.name, on: run.node)?.backup
+    return seen?.token == run.token ? seen?.outcome.map { .finish(run: run.id, $0) } : nil
+  }
+
+  /// Whether every node that can tell has none of the stack's containers running.
+  private func hasStoppedTasks(of database: Database, _ situation: Situation) -> Bool {
+    let state = situation.state
+    let prefixes = state.services.keys.filter { $0.stack == database.stack }.map {
+      "\($0.stack)_\($0.service)."
+    }
+    return state.nodes.values.allSatisfy { node in
+      guard node.health == .ready, !situation.engineless.contains(node.name) else { return true }
+      guard let report = situation.reports[node.name], report.appliedIndex >= database.backups.stoppedAt
+      else {
+        return false
+      }
+      return report.tasks.allSatisfy { task in
+        task.phase.hasEnded || state.tasks.has(task.task) || !prefixes.contains { task.name.hasPrefix($0) }
+      }
+    }
+  }
+
+  private mutating func due(for database: Database, _ situation: Situation, _ look: inout Look)
+    -> BackupRequest.Kind?
+  {
+    guard let plan = database.specification.backup, let seen = readyPrimary(of: database, situation) else {
+      return nil
+    }
+    let (backups, now) = (database.backups, situation.wallClockMilliseconds)
+    let steady = Condition.databaseSteady(database: database.specification.name, epoch: database.epoch)
+    let isSettled = timers.hasHeld(steady, for: Self.backupSettlesAfter, &look)
+    // Only an operator can say which history counts.
+    guard backups.lastBackup?.outcome.verdict != .foreignRepository else { return nil }
+    let isNeeded = backups.generation == nil || backups.needsBackup || seen.backup?.hasGap == true
+    if isNeeded, isSettled, backups.mayRetry(at: now) { return .backup }
+    guard let last = backups.lastBackup else { return nil }
+    if plan.schedule.isDue(since: last.startedMilliseconds, at: now) { return .backup }
+    guard let drill = plan.drill, backups.lastGoodBackup != nil, backups.generation != nil else { return nil }
+    let since = backups.lastDrill?.startedMilliseconds ?? backups.firstBackupMilliseconds
+    return drill.isDue(since: since, at: now) ? .drill : nil
+  }
+
+  /// The primary's observation, if a backup could begin there now.
+  func readyPrimary(of database: Database, _ situation: Situation) -> DatabaseObservation? {
+    guard let primary = database.primary, situation.state.nodes[primary, \.health] == .ready,
+      let seen = situation.database(database.specification.name, on: primary), case .primary = seen.server,
+      !seen.pendingRestart.contains("archive_mode"), !database.isPaused || database.backups.generation != nil
+    else { return nil }
+    return seen
+  }
+}
+
+extension Backups {
+  /// After a failure the delay doubles from a minute to about an hour.
+  func mayRetry(at milliseconds: Int64) -> Bool {
+    guard failures > 0, let ended = lastBackup?.endedMilliseconds else { return true }
+    return abs(milliseconds - ended) >= 60_000 << min(failures - 1, 6)
+  }
+}
+
+extension Schedule {
+  /// A due time that was missed is made up once. A last run far in the future came from a wrong clock.
+  fileprivate func isDue(since last: Int64, at now: Int64) -> Bool {
+    guard now > 0 else { return false }
+    return last > now + 86_400_000
+      || next(after: last / 1_000, anchor: last / 1_000).map { $0 <= now / 1_000 } == true
+  }
+}

@@ -1,0 +1,23 @@
+import Cluster
+
+extension DatabaseReconciler {
+  /// Tells the driver of this node's backup work whenever that changes.
+  func reconcileBackups(_ state: State, _ wanted: inout [Action]) {
+    guard state.nodes[node, \.description.runsDatabases] == true else { return }
+    var plan = BackupPlan()
+    for (name, database) in state.databases {
+      if database.specification.backup != nil { plan.databases.append(name) }
+      if let seed = database.backups.seed, seed.node == node { plan.seeds.append(seed.token) }
+      guard let run = database.backups.run, run.node == node else { continue }
+      if run.phase == .stopping { plan.seeds.append(run.token) }
+      guard run.phase == .working else { continue }
+      var work = BackupWork(
+        token: run.token, request: run.request, specification: database.effectiveSpecification)
+      (work.formerStanzas, work.ownsRepository) = (
+        database.backups.formerStanzas, database.backups.ownsRepository
+      )
+      plan.work.append(work)
+    }
+    if plan != backupPlan { wanted.append(.backups(plan)) }
+  }
+}

@@ -1,0 +1,128 @@
+package import Cluster
+internal import Foundation
+
+/// The content of a repository, from `pgbackrest info`.
+package struct BackupCatalog: Hashable, Sendable {
+  package struct Stanza: Hashable, Sendable {
+    package var name: String
+    /// Why it cannot be read.
+    package var error: String?
+    package var backups: [Backup]
+    /// The directory of its WAL, such as `15-1`, and the last segment there.
+    package var archive: String?
+    package var lastSegment: String?
+  }
+
+  package struct Backup: Hashable, Sendable {
+    package var stanza: String
+    package var label: String
+    package var isFull: Bool
+    /// Unix seconds, rounded down.
+    package var started: Int64
+    package var ended: Int64
+    package var databaseBytes: UInt64
+    /// What this backup alone takes in the repository.
+    package var storedBytes: UInt64
+    package var version: String
+    /// pgBackRest found pages with wrong checksums in the database.
+    package var hasBadPages: Bool
+    var timeline: UInt64
+    var end: LSN
+  }
+
+  package var stanzas: [Stanza]
+
+  /// Oldest first.
+  package var backups: [Backup] { stanzas.flatMap(\.backups).sorted { $0.ended < $1.ended } }
+
+  subscript(stanza: String?) -> Stanza? { stanzas.first { $0.name == stanza } }
+
+  package init(json: String) throws {
+    do {
+      stanzas = try JSONDecoder().decode([Info].self, from: Data(json.utf8)).map(\.stanza)
+    } catch {
+      throw BackupError("the output of `pgbackrest info` cannot be read; pgBackRest 2.45 or later is needed")
+    }
+  }
+
+  /// The backups from which a request can begin, the best first. They all lie in one stanza: that of the newest backup
+  /// before the target. The database's own stanzas come before others, which another cluster may be writing.
+  package func candidates(for request: BackupRequest, own: [String]) -> [Backup] {
+    let fitting = backups.filter { backup in
+      // Its end is known to the second only.
+      (request.label ?? backup.label) == backup.label
+        && (backup.ended + 1) * 1_000 <= request.targetMilliseconds ?? .max
+    }
+    let stanza = (fitting.last { own.contains($0.stanza) } ?? fitting.last)?.stanza
+    return fitting.filter { $0.stanza == stanza }.reversed()
+  }
+
+  private struct Info: Decodable {
+    struct Status: Decodable {
+      var code: Int
+      var message: String
+    }
+    struct Repository: Decodable { var status: Status }
+    struct Database: Decodable {
+      var id: Int
+      var version: String?
+    }
+    struct Archive: Decodable {
+      var id: String
+      var max: String?
+    }
+    struct Range<Bound: Decodable>: Decodable {
+      var start: Bound
+      var stop: Bound
+    }
+    struct Stored: Decodable { var delta: UInt64 }
+    struct Sizes: Decodable {
+      var size: UInt64
+      var repository: Stored
+    }
+    struct Entry: Decodable {
+      var label: String
+      var type: String
+      var error: Bool?
+      var database: Database
+      var info: Sizes
+      var timestamp: Range<Int64>
+      var archive: Range<String?>
+      var lsn: Range<String?>?
+    }
+
+    var name: String
+    var status: Status
+    var repo: [Repository]?
+    var db: [Database]
+    var archive: [Archive]
+    var backup: [Entry]
+
+    /// The status for errors other than a missing or empty stanza.
+    private static let otherError = 99
+
+    var stanza: Stanza {
+      let backups = backup.map { entry in
+        Backup(
+          stanza: name, label: entry.label, isFull: entry.type == "full", started: entry.timestamp.start,
+          ended: entry.timestamp.stop, databaseBytes: entry.info.size,
+          storedBytes: entry.info.repository.delta,
+          version: db.first { $0.id == entry.database.id }?.version ?? "", hasBadPages: entry.error == true,
+          timeline: entry.archive.stop.flatMap { UInt64($0.prefix(8), radix: 16) } ?? 0,
+          end: entry.lsn?.stop.flatMap { LSN($0) } ?? LSN(0))
+      }
+      return Stanza(
+        name: name, error: status.code == Self.otherError ? (repo?.first?.status ?? status).message : nil,
+        backups: backups, archive: archive.last?.id, lastSegment: archive.last?.max)
+    }
+  }
+}
+
+/// Such as `2026-01-31 23:59:59.123+00`, as Postgres and `tercet backup restore --to` read it.
+func utcText(milliseconds: Int64) -> String {
+  var (seconds, parts) = (time_t(milliseconds / 1_000), tm())
+  gmtime_r(&seconds, &parts)
+  return String(
+    format: "%04d-%02d-%02d %02d:%02d:%02d.%03d+00", parts.tm_year + 1_900, parts.tm_mon + 1, parts.tm_mday,
+    parts.tm_hour, parts.tm_min, parts.tm_sec, Int32(milliseconds % 1_000))
+}

@@ -1,0 +1,133 @@
+internal import Cluster
+internal import Glibc
+internal import Logging
+internal import Synchronization
+
+/// Carries out a node's `BackupPlan`. Runs never wait for a database's steps, nor steps for them.
+final class BackupRunner: Sendable {
+  private let configuration: PostgresServer.Configuration
+  private let logger: Logger
+  private let shared = Mutex(Shared())
+
+  private struct Shared {
+    var plan = BackupPlan()
+    /// By database.
+    var runs: [String: (task: Task<Void, Never>, seen: BackupObservation)] = [:]
+  }
+
+  init(configuration: PostgresServer.Configuration, logger: Logger) {
+    self.configuration = configuration
+    self.logger = logger
+  }
+
+  /// Returns at once.
+  ///
+  /// - Parameter changed: called with a database's name when its observation has changed.
+  func apply(_ plan: BackupPlan, changed: @escaping @Sendable (String) -> Void) {
+    shared.withLock { shared in
+      shared.plan = plan
+      for (database, run) in shared.runs where !plan.work.contains(where: { $0.token == run.seen.token }) {
+        run.task.cancel()
+        shared.runs[database] = nil
+      }
+      for work in plan.work where shared.runs[work.specification.name] == nil {
+        var seen = BackupObservation()
+        seen.token = work.token
+        shared.runs[work.specification.name] = (Task { await self.run(work, changed: changed) }, seen)
+      }
+    }
+    QueueExecutor.detach(label: "postgres.backups.tidy") { self.tidy() }
+  }
+
+  /// Ends the runs without a result; the next process does them again.
+  func shutdown() {
+    for task in shared.withLock({ $0.runs.values.map(\.task) }) { task.cancel() }
+  }
+
+  /// Nil for a database without backups. It reads only from a tmpfs, so it does not block.
+  func observation(of database: String) -> BackupObservation? {
+    let known = shared.withLock {
+      $0.plan.databases.contains(database) ? $0.runs[database]?.seen ?? .init() : nil
+    }
+    guard var seen = known else { return nil }
+    let files = BackupFiles(dataFolder: configuration.dataFolder, database: database)
+    seen.archiveFailure = DurableFile.text(files.failure).map(PgBackRest.summary(of:))
+    seen.hasGap = access(files.gap, F_OK) == 0
+    return seen
+  }
+
+  /// Reads the repository now.
+  func catalog(of specification: DatabaseSpecification) async throws -> BackupCatalog {
+    guard let settings = specification.backup else {
+      throw BackupError("it has no `backup:` in its stack file")
+    }
+    let files = BackupFiles(dataFolder: configuration.dataFolder, database: specification.name)
+    let tool = PgBackRest(
+      settings: settings, file: files.path + "/list-\(UInt64.random(in: 0 ... .max)).conf",
+      program: PgBackRest.program(binaries: configuration.binaries),
+      owner: try Tools.owner(user: configuration.user))
+    try files.write(settings, to: tool.file, owner: tool.owner)
+    defer { unlink(tool.file) }
+    var catalog = try await tool.catalog(within: .seconds(6), options: ["--io-timeout=2"])
+    for index in catalog.stanzas.indices {
+      catalog.stanzas[index].error = catalog.stanzas[index].error.map(tool.explain)
+    }
+    return catalog
+  }
+
+  private func run(_ work: BackupWork, changed: @escaping @Sendable (String) -> Void) async {
+    let database = work.specification.name
+    @Sendable func note(_ change: (inout BackupObservation) -> Void) {
+      let isNews = shared.withLock { shared in
+        guard var seen = shared.runs[database]?.seen, seen.token == work.token else { return false }
+        change(&seen)
+        defer { shared.runs[database]?.seen = seen }
+        return seen != shared.runs[database]?.seen
+      }
+      if isNews { changed(database) }
+    }
+    let outcome: BackupOutcome
+    do {
+      let job = try BackupJob(work, configuration: configuration) { text in note { $0.progress = text } }
+      outcome = try await job.perform()
+    } catch {
+      outcome = BackupOutcome((error as? BackupError)?.verdict ?? .failed, "\(error)")
+    }
+    guard !Task.isCancelled else { return }
+    logger.log(
+      level: outcome.verdict == .succeeded ? .info : .error,
+      "database \(database): \(work.request.kind) \(outcome.verdict == .succeeded ? "done" : "failed"): \(outcome.message)"
+    )
+    note { $0.outcome = outcome }
+  }
+
+  /// Removes what ended runs and removed databases have left, also those of an earlier process. Restored data that no
+  /// database has started from is only a copy of the repository's.
+  private func tidy() {
+    let root = BackupFiles.root(of: configuration.dataFolder)
+    // Listed first: what a later plan creates is then not among them.
+    let restores = Folder.names(in: configuration.dataFolder).filter { $0.hasPrefix(ScratchServer.prefix) }
+    let directories = Folder.names(in: root).map { ($0, Folder.names(in: root + "/" + $0)) }
+    let plan = shared.withLock { $0.plan }
+    let tokens = plan.work.map(\.token) + plan.seeds
+    for (database, names) in directories {
+      let files = BackupFiles(dataFolder: configuration.dataFolder, database: database)
+      for file in names.map({ files.path + "/" + $0 })
+      where file.hasPrefix(files.runPrefix)
+        && !tokens.contains(where: { file.hasPrefix(files.configuration(ofRun: $0)) })
+      {
+        PgBackRest.kill(naming: file)
+        unlink(file)
+      }
+      if !plan.databases.contains(database) { try? Folder.remove(files.path) }
+    }
+    for token in restores.map({ String($0.dropFirst(ScratchServer.prefix.count)) })
+    where !tokens.contains(token) {
+      do {
+        try ScratchServer.remove(token: token, in: configuration.dataFolder)
+      } catch {
+        logger.notice("the files of an ended restore or drill are not removed yet: \(error)")
+      }
+    }
+  }
+}

@@ -1,0 +1,136 @@
+internal import Cluster
+internal import Glibc
+internal import Support
+internal import Synchronization
+
+/// Why a backup, a drill or a restore failed. It holds no secret.
+struct BackupError: Error, CustomStringConvertible {
+  var description: String
+  var verdict: BackupOutcome.Verdict
+
+  init(_ description: String, _ verdict: BackupOutcome.Verdict = .failed) {
+    self.description = description
+    self.verdict = verdict
+  }
+}
+
+/// Runs pgBackRest on one database's repository, as the servers' user.
+struct PgBackRest: Sendable {
+  let settings: BackupSettings
+  /// The configuration file.
+  let file: String
+  let program: String
+  let owner: Owner?
+
+  /// A pgBackRest beside Postgres' programs wins, since a newer Postgres needs a newer one.
+  static func program(binaries: String) -> String {
+    [binaries, "/usr/local/bin"].map { $0 + "/pgbackrest" }.first { access($0, X_OK) == 0 }
+      ?? "/usr/bin/pgbackrest"
+  }
+
+  private var tools: Tools { Tools(binaries: String(program.dropLast("/pgbackrest".count)), owner: owner) }
+
+  /// Fails unless pgBackRest is installed and a repository directory exists. The directory is never created: its disk
+  /// may not be mounted. A child process looks, since a dead mount would block this one.
+  func checkRepository() async throws {
+    guard access(program, X_OK) == 0 else {
+      throw BackupError("pgBackRest is not installed; run `apt install pgbackrest` on the database's nodes")
+    }
+    guard settings.bucket == nil else { return }
+    do {
+      try await Tools(binaries: "/usr/bin", owner: owner).run("test", ["-d", settings.repository], in: "/")
+    } catch PostgresError.toolFailed {
+      throw BackupError(
+        "the repository \(settings.repository) is not a directory here; mount it, and let Postgres' user write to it"
+      )
+    }
+  }
+
+  /// Runs a command and passes on each line of its log.
+  func run(_ command: String, _ options: [String], line: @escaping @Sendable (String) -> Void = { _ in })
+    async throws
+  {
+    let errors = Mutex<[String]>([])
+    do {
+      try await tools.run("pgbackrest", ["--config=" + file] + options + [command], in: "/") { text in
+        errors.withLock { if text.contains("ERROR: [") || !$0.isEmpty && $0.count < 2 { $0.append(text) } }
+        line(text)
+      }
+    } catch PostgresError.toolFailed(_, let status, _) {
+      let lines = errors.withLock { $0 }
+      guard !lines.isEmpty else { throw BackupError("pgBackRest's \(command) was ended by \(status)") }
+      throw BackupError("pgBackRest's \(command) failed: " + explain(lines.joined(separator: "\n")))
+    }
+  }
+
+  /// Runs a command that only reads, and returns its output.
+  func output(_ arguments: [String]) async throws -> String {
+    do {
+      return try await tools.run("pgbackrest", ["--config=" + file] + arguments, in: "/")
+    } catch PostgresError.toolFailed(_, let status, let message) {
+      throw BackupError(
+        "pgBackRest cannot read the repository (\(status)): " + explain(message.replacing("; ", with: "\n")))
+    }
+  }
+
+  func catalog(within limit: Duration = .seconds(300), options: [String] = []) async throws -> BackupCatalog {
+    let silence = BackupError("the repository \(settings.location) does not answer")
+    let catalog = try await withDeadline(limit, throwing: silence) {
+      try await checkRepository()
+      return try BackupCatalog(json: try await output(options + ["--output=json", "info"]))
+    }
+    // This stands for the repository as a whole.
+    if let error = catalog.stanzas.first(where: { $0.name == "[invalid]" })?.error {
+      throw BackupError("the repository \(settings.location) cannot be read: \(explain(error))")
+    }
+    return catalog
+  }
+
+  /// `summary`, without anything that a server may have echoed of the keys.
+  func explain(_ log: String) -> String {
+    [settings.passphrase, settings.secretKey, settings.accessKey].filter { $0.count >= 8 }
+      .reduce(Self.summary(of: log)) { $0.replacing($1, with: "(hidden)") }
+  }
+
+  /// The first error of pgBackRest's log in one line, with a remedy for the common ones.
+  static func summary(of log: String) -> String {
+    // What follows is the undeciphered file.
+    if log.contains("key/value found outside of section") || log.contains("CryptoError") {
+      return "its files cannot be deciphered; check the passphrase"
+    }
+    let all = log.split(whereSeparator: \.isNewline).map { $0.drop { $0 == " " } }
+    let lines = all.dropFirst(all.firstIndex { $0.contains("ERROR: [") } ?? 0)
+    var text = lines.prefix(lines.first?.hasSuffix(":") == true ? 2 : 1).joined(separator: " ")
+    text.replace(
+      #/^.*ERROR: \[\d+\]: |raised from local-\d+ protocol: |repo1: |\[\w+Error\] | \*\*\* .*/#, with: "")
+    text = String(String.UnicodeScalarView(text.unicodeScalars.filter { 32..<127 ~= $0.value }.prefix(400)))
+    let remedies = [
+      ("No space left on device", "the disk is full; make room, or shorten the retention"),
+      ("unexpected control version", "this pgBackRest is too old for this Postgres; install a newer one"),
+      ("Permission denied", "Postgres' user needs to read and write there"),
+      ("failed with 403", "check the access key and the secret key"), ("failed with 404", "check the bucket"),
+    ]
+    return text + (remedies.first { text.contains($0.0) }.map { " (\($0.1))" } ?? "")
+  }
+
+  /// The percentage in a line such as `backup file /x/base/1/1255 (768KB, 45.20%) checksum …`.
+  static func percentage(in line: String) -> Int? {
+    let bytes = line.utf8
+    guard let end = bytes.lastIndex(of: UInt8(ascii: "%")), let start = bytes[..<end].lastIndex(of: 32) else {
+      return nil
+    }
+    return Double(line[bytes.index(after: start)..<end]).flatMap { (0...100).contains($0) ? Int($0) : nil }
+  }
+
+  /// Kills the pgBackRest processes, and the shells around them, whose arguments name one of this manager's files.
+  static func kill(naming marker: String, except spared: [String] = []) {
+    for pid in Folder.names(in: "/proc").compactMap({ pid_t($0) }) {
+      guard let name = DurableFile.text("/proc/\(pid)/comm"),
+        ["pgbackrest\n", "sh\n", "timeout\n"].contains(name),
+        let arguments = DurableFile.text("/proc/\(pid)/cmdline"), arguments.contains(marker),
+        !spared.contains(where: { arguments.contains($0) })
+      else { continue }
+      Glibc.kill(pid, SIGKILL)
+    }
+  }
+}

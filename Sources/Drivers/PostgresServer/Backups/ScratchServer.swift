@@ -1,0 +1,117 @@
+internal import Cluster
+internal import Glibc
+
+/// Restored data in `.restore-TOKEN` beside the databases' directories, and the private server that replays its WAL.
+/// That server has no TCP port, archives nothing and starts no background workers, which might act on other systems.
+struct ScratchServer: Sendable {
+  static let prefix = ".restore-"
+
+  private let token: String
+  private let dataFolder: String
+  private let socketFolder: String
+  private let owner: Owner?
+
+  init(token: String, configuration: PostgresServer.Configuration, files: BackupFiles, owner: Owner?) {
+    self.token = token
+    self.owner = owner
+    dataFolder = configuration.dataFolder
+    socketFolder = files.state
+  }
+
+  private var path: String { dataFolder + "/" + Self.prefix + token }
+  var data: String { path + "/data" }
+  var tablespaces: String { path + "/tablespaces" }
+  /// Written last; it holds the run's message.
+  var marker: String { path + "/complete" }
+  private var log: String { path + "/log" }
+
+  func create() throws {
+    try Folder.make(path, mode: 0o755, owner: nil)
+    for directory in [data, tablespaces] { try Folder.make(directory, mode: 0o700, owner: owner) }
+  }
+
+  func remove() throws { try Self.remove(token: token, in: dataFolder) }
+
+  static func remove(token: String, in dataFolder: String) throws {
+    let path = dataFolder + "/" + prefix + token
+    guard Folder.exists(path) else { return }
+    try DurableFile.remove(path + "/complete")
+    // A killed server would leave its System V segment behind.
+    ServerProcess.running(in: path + "/data")?.signal(SIGQUIT)
+    for _ in 0..<200 where ServerProcess.running(in: path + "/data") != nil { usleep(10_000) }
+    try ServerProcess.kill(allIn: path + "/data")
+    try Folder.remove(path)
+  }
+
+  /// Returns when the replay has begun, or the server has ended.
+  ///
+  /// - Parameter command: pgBackRest with its options, for a shell.
+  func start(for work: BackupWork, fetchingWith command: String, _ tools: Tools) async throws {
+    // Above 125 Postgres gives up. It would take any other error for the end of the WAL.
+    let fetch = command.replacing("%", with: "%%") + " archive-get %f %p || exit $(($? == 1 ? 1 : 126))"
+    var settings = [
+      ("restore_command", fetch), ("recovery_target_action", "promote"), ("hot_standby", "off"),
+      ("listen_addresses", ""), ("unix_socket_directories", socketFolder), ("archive_mode", "off"),
+      ("wal_level", "replica"), ("wal_log_hints", "on"), ("max_worker_processes", "0"),
+      ("max_logical_replication_workers", "0"), ("autovacuum", "off"), ("lc_messages", "C"),
+      ("timezone", "UTC"),
+      ("log_timezone", "UTC"), ("fsync", work.request.kind == .drill ? "off" : "on"),
+    ]
+    for name in [
+      "max_prepared_transactions", "max_locks_per_transaction", "shared_preload_libraries",
+      "track_commit_timestamp",
+    ] {
+      if let value = work.specification.parameters[name] { settings.append((name, value)) }
+    }
+    if let time = work.request.targetMilliseconds {
+      settings.append(("recovery_target_time", utcText(milliseconds: time)))
+    } else if work.request.stopsAtBackup {
+      settings += [("recovery_target", "immediate"), ("recovery_target_timeline", "current")]
+    }
+    let text = settings.map { "\($0) = '\($1.replacing("\\", with: "\\\\").replacing("'", with: "''"))'\n" }
+      .joined()
+    // What `ALTER SYSTEM` has set would win.
+    if FileState(overrides) != nil { try Folder.move(overrides, to: keptOverrides) }
+    let contents = [
+      ("postgresql.conf", text), ("pg_hba.conf", "local all postgres trust\n"), ("recovery.signal", ""),
+    ]
+    for (name, content) in contents {
+      try DurableFile.write(content, to: data + "/" + name, mode: 0o600, owner: owner)
+    }
+    try DurableFile.write("", to: log, mode: 0o600, owner: owner)
+    for name in Folder.names(in: socketFolder) where name.hasPrefix(".s.PGSQL.") {
+      unlink(socketFolder + "/" + name)
+    }
+    do {
+      try await tools.run(
+        "pg_ctl", ["start", "--silent", "--wait", "--timeout", "86400", "--pgdata", data, "--log", log],
+        in: data)
+    } catch PostgresError.toolFailed {
+      // The caller finds the reason in the log.
+    }
+  }
+
+  private var overrides: String { data + "/postgresql.auto.conf" }
+  private var keptOverrides: String { path + "/postgresql.auto.conf" }
+
+  /// Shuts down cleanly, so that the data is on disk.
+  func stop(_ tools: Tools) async throws {
+    try await tools.run(
+      "pg_ctl", ["stop", "--silent", "--mode", "fast", "--timeout", "3600", "--pgdata", data], in: "/")
+    if FileState(keptOverrides) != nil { try Folder.move(keptOverrides, to: overrides) }
+  }
+
+  /// The rest of the last line with this text, from the end of the server's log.
+  func lastLogged(after text: String) -> String? {
+    let file = open(log, O_RDONLY | O_CLOEXEC | O_NOFOLLOW)
+    guard file >= 0 else { return nil }
+    defer { close(file) }
+    var bytes = [UInt8](repeating: 0, count: 8_192)
+    let count = pread(file, &bytes, bytes.count, max(0, lseek(file, 0, SEEK_END) - bytes.count))
+    for line in String(decoding: bytes.prefix(max(0, count)), as: UTF8.self).split(separator: "\n").reversed()
+    {
+      if let range = line.firstRange(of: text) { return String(line[range.upperBound...]) }
+    }
+    return nil
+  }
+}

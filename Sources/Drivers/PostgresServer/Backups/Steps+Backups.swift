@@ -1,0 +1,80 @@
+internal import Cluster
+internal import Glibc
+internal import Logging
+
+// What the steps of a live server do for its backups. None of it touches the repository, so none of it can hang there.
+
+extension Steps {
+  private var backupFiles: BackupFiles {
+    BackupFiles(dataFolder: configuration.dataFolder, database: database)
+  }
+
+  /// The parameters with those that archive WAL. An idle segment is closed after a minute unless they say otherwise.
+  func withArchiving(_ parameters: [Setting], _ specification: DatabaseSpecification) -> [Setting] {
+    guard let settings = specification.backup else {
+      // After `backup:` is removed, archiving stays on until a restart, and without a command it would keep all WAL.
+      let own = ["/bin/true", "/bin/sh " + backupFiles.script].map { "\narchive_command = '" + $0 }
+      guard !parameters.contains(where: { BackupSettings.managedParameters.contains($0.name) }),
+        let present = DurableFile.text(folder.data + "/tercet.conf"),
+        own.contains(where: { present.contains($0) })
+      else { return parameters }
+      return parameters + [Setting("archive_command", "/bin/true")]
+    }
+    let timeout =
+      parameters["archive_timeout"] == nil && settings.stanza != nil
+      ? [Setting("archive_timeout", "60s")] : []
+    return parameters.filter { !BackupSettings.managedParameters.contains($0.name) }
+      + backupFiles.parameters(of: settings) + timeout
+  }
+
+  /// A failure must not keep the server from starting or being promoted. Its archive command then fails in turn.
+  func writeArchiver(_ specification: DatabaseSpecification, owner: Owner?) {
+    guard let settings = specification.backup else { return }
+    do {
+      guard settings.stanza != nil else {
+        for file in [backupFiles.failure, backupFiles.gap] { unlink(file) }
+        return
+      }
+      try backupFiles.writeArchiver(
+        settings, program: PgBackRest.program(binaries: configuration.binaries), owner: owner)
+    } catch {
+      logger.error("database \(database): WAL cannot be archived: \(error)")
+    }
+  }
+
+  /// A standby marks all WAL as archived, although its primary may not have got to it. Before a promotion the newest
+  /// 64 segments are queued again; pgBackRest skips those that the repository has.
+  func requeueWAL(_ specification: DatabaseSpecification) {
+    guard specification.backup?.stanza != nil, folder.isMarkedAsStandby else { return }
+    for file in [backupFiles.failure, backupFiles.gap] { unlink(file) }
+    let statuses = folder.data + "/pg_wal/archive_status/"
+    let done = Folder.names(in: statuses).filter { $0.hasSuffix(".done") }.map { $0.dropLast(".done".count) }
+    for name in done.filter({ $0.count == 24 }).suffix(64)
+      + done.filter({ $0.hasSuffix(".history") }).suffix(8)
+    {
+      rename(statuses + name + ".done", statuses + name + ".ready")
+    }
+  }
+
+  /// A stopping server waits for its archiver, which gives up when its command is killed. The WAL stays queued.
+  func interruptArchiving() {
+    if access(backupFiles.script, F_OK) == 0 { PgBackRest.kill(naming: backupFiles.script) }
+  }
+
+  /// Moves restored data into place, instead of creating an empty database.
+  func adoptRestoredData(_ token: String, _ action: DatabaseAction, _ tools: Tools) throws {
+    let scratch = ScratchServer(
+      token: token, configuration: configuration, files: backupFiles, owner: tools.owner)
+    guard isValidName(token), FileState(scratch.marker) != nil, Folder.exists(scratch.data) else {
+      throw BackupError(
+        "the restored data in \(scratch.data) is gone; restore again with --on \(configuration.node)")
+    }
+    passwordInForce = nil
+    try configure(scratch.data, for: action, role: .primary(synchronousStandby: nil), owner: tools.owner)
+    try DurableFile.write(
+      "\(action.epoch)\n", to: scratch.data + "/tercet.initialized", mode: 0o600, owner: tools.owner)
+    if Folder.exists(folder.data) { try Folder.remove(folder.data) }
+    try Folder.move(scratch.data, to: folder.data)
+    logger.notice("database \(database): starts from restored data")
+  }
+}

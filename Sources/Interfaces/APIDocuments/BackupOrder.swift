@@ -1,0 +1,53 @@
+internal import Cluster
+
+/// The intent `{"backup": {…}}`. Property names are the JSON keys; only `database` and `action` are required.
+public struct BackupOrder: Hashable, Codable, Sendable {
+  public enum Action: String, Hashable, Codable, Sendable {
+    case create, verify, cancel
+    /// Into a new database: `into`, by default `DATABASE-restored`.
+    case restore
+    case restoreInPlace
+  }
+
+  public var database: String
+  public var action: Action
+  /// For `create`.
+  public var full: Bool?
+  public var startOver: Bool?
+  /// For `verify` and the restores: the backup to begin with.
+  public var label: String?
+  /// For the restores: replay up to this time, or only to the end of the backup. By default all WAL is replayed.
+  public var toMilliseconds: Int64?
+  public var toBackup: Bool?
+  public var node: String?
+  /// For `restore`.
+  public var into: String?
+  public var port: Int?
+
+  public init(database: String, action: Action) {
+    self.database = database
+    self.action = action
+  }
+
+  /// The name of the database that `restore` creates.
+  public var copy: String { into ?? "\(database)-restored" }
+
+  var change: BackupChange {
+    var request: BackupRequest
+    switch action {
+    case .cancel: return .cancel
+    case .create:
+      request = BackupRequest(.backup)
+      (request.isFull, request.startsOver) = (full == true, startOver == true)
+    case .verify:
+      request = BackupRequest(.drill)
+      request.label = label
+    case .restore, .restoreInPlace:
+      request = BackupRequest(.restore)
+      (request.label, request.node) = (label, node)
+      (request.targetMilliseconds, request.stopsAtBackup) = (toMilliseconds, toBackup == true)
+      if action == .restore { (request.copy, request.port) = (copy, port) }
+    }
+    return .begin(request)
+  }
+}

@@ -1,0 +1,118 @@
+/// A database's backups as the log and its nodes see them. Property names are the JSON keys; times are milliseconds
+/// since 1970.
+public struct BackupStatus: Hashable, Codable, Sendable {
+  public var repository: String
+  /// The pgBackRest stanza that takes the WAL; missing until a backup begins.
+  public var stanza: String?
+  /// Why the primary cannot archive WAL; missing while it can.
+  public var archiveFailure: String?
+  /// WAL was dropped, so only times before the gap can be restored until the next backup.
+  public var hasGap = false
+  /// The backup, drill or restore in progress.
+  public var running: Run?
+  public var lastBackup: Result?
+  public var lastGoodBackup: Result?
+  public var lastDrill: Result?
+  public var lastGoodDrill: Result?
+  public var lastRestore: Result?
+
+  package init(repository: String) { self.repository = repository }
+
+  public struct Run: Hashable, Codable, Sendable {
+    /// The index of the entry that began it.
+    public var id: UInt64
+    /// `backup`, `drill` or `restore`.
+    public var kind: String
+    public var node: String
+    public var startedMilliseconds: Int64
+    /// For people, such as `copying files: 40%`.
+    public var progress: String
+
+    package init(id: UInt64, kind: String, node: String, startedMilliseconds: Int64, progress: String) {
+      self.id = id
+      self.kind = kind
+      self.node = node
+      self.startedMilliseconds = startedMilliseconds
+      self.progress = progress
+    }
+  }
+
+  public struct Result: Hashable, Codable, Sendable {
+    public var id: UInt64
+    public var node: String
+    public var startedMilliseconds: Int64
+    public var endedMilliseconds: Int64
+    /// `succeeded`, `failed`, `damaged`, `foreignRepository` or `cancelled`.
+    public var outcome: String
+    public var message: String
+
+    package init(
+      id: UInt64, node: String, startedMilliseconds: Int64, endedMilliseconds: Int64, outcome: String,
+      message: String
+    ) {
+      self.id = id
+      self.node = node
+      self.startedMilliseconds = startedMilliseconds
+      self.endedMilliseconds = endedMilliseconds
+      self.outcome = outcome
+      self.message = message
+    }
+
+    public var hasSucceeded: Bool { outcome == "succeeded" }
+  }
+
+  /// The ends of sentences about the database, the worst first.
+  package var problems: [String] {
+    var lines: [String] = []
+    if let archiveFailure { lines.append("WAL is not being archived: \(archiveFailure)") }
+    if hasGap { lines.append("WAL was dropped; later times cannot be restored until the next backup") }
+    if let last = lastBackup, !last.hasSucceeded, last.outcome != "cancelled" {
+      lines.append("the last backup failed on \(last.node): \(last.message)")
+    }
+    if let last = lastDrill, !last.hasSucceeded, last.outcome != "cancelled" {
+      lines.append("the last restore drill failed on \(last.node): \(last.message)")
+    }
+    return lines
+  }
+}
+
+/// `GET /v1/databases/NAME/backups`: the content of the database's repository, read now.
+public struct BackupList: Hashable, Codable, Sendable {
+  /// Oldest first.
+  public var backups: [Backup]
+  /// One line for each stanza that cannot be read.
+  public var warnings: [String]
+
+  package init(backups: [Backup], warnings: [String]) {
+    self.backups = backups
+    self.warnings = warnings
+  }
+
+  public struct Backup: Hashable, Codable, Sendable {
+    public var label: String
+    /// `full` or `differential`.
+    public var type: String
+    public var stanza: String
+    public var startedMilliseconds: Int64
+    /// The earliest time that a restore from this backup can reach.
+    public var endedMilliseconds: Int64
+    public var databaseBytes: UInt64
+    /// What this backup alone takes in the repository.
+    public var storedBytes: UInt64
+    public var postgresVersion: String
+
+    package init(
+      label: String, type: String, stanza: String, startedMilliseconds: Int64, endedMilliseconds: Int64,
+      databaseBytes: UInt64, storedBytes: UInt64, postgresVersion: String
+    ) {
+      self.label = label
+      self.type = type
+      self.stanza = stanza
+      self.startedMilliseconds = startedMilliseconds
+      self.endedMilliseconds = endedMilliseconds
+      self.databaseBytes = databaseBytes
+      self.storedBytes = storedBytes
+      self.postgresVersion = postgresVersion
+    }
+  }
+}

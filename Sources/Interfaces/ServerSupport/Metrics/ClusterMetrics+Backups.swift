@@ -1,0 +1,40 @@
+import APIDocuments
+import Manager
+
+extension ClusterMetrics {
+  /// Only databases with `backup:` have samples.
+  func writeBackups(to text: inout PrometheusText) {
+    let now = reader.view.wallClockMilliseconds
+    func age(_ result: BackupStatus.Result?) -> Double? {
+      result.map { Double(max(0, now - $0.endedMilliseconds)) / 1_000 }
+    }
+    func failed(_ result: BackupStatus.Result?) -> Double { result?.hasSucceeded == false ? 1 : 0 }
+    let families: [(name: String, help: String, value: (BackupStatus) -> Double?)] = [
+      (
+        "tercet_backup_age_seconds", "Age of the last good backup; missing before the first.",
+        { age($0.lastGoodBackup) }
+      ),
+      (
+        "tercet_backup_drill_age_seconds",
+        "Age of the last successful restore drill; missing before the first.",
+        { age($0.lastGoodDrill) }
+      ),
+      ("tercet_backup_failed", "1 if the last backup did not succeed.", { failed($0.lastBackup) }),
+      (
+        "tercet_backup_drill_failed", "1 if the last restore drill did not succeed.", { failed($0.lastDrill) }
+      ),
+      (
+        "tercet_backup_archiving", "1 if the primary archives its WAL without a failure or a gap.",
+        { $0.stanza != nil && $0.archiveFailure == nil && !$0.hasGap ? 1 : 0 }
+      ),
+    ]
+    let databases = reader.databases()
+    for family in families {
+      text.family(family.name, .gauge, help: family.help)
+      for database in databases {
+        guard let value = database.backup.flatMap(family.value) else { continue }
+        text.sample(value, labels: [MetricLabel("database", database.name)])
+      }
+    }
+  }
+}

@@ -1,0 +1,62 @@
+import APIDocuments
+import Cluster
+
+extension ViewReader {
+  /// Nil for a database without `backup:`.
+  func backupStatus(of database: Database) -> BackupStatus? {
+    guard let settings = database.specification.backup else { return nil }
+    let (name, backups) = (database.specification.name, database.backups)
+    var status = BackupStatus(repository: settings.location)
+    status.stanza = backups.generation?.stanza
+    // A generation's first backup creates the stanza, and reports archiving's failures itself.
+    let isFirstBackup = backups.run?.request.kind == .backup && backups.lastBackup == nil
+    if let primary = database.primary, let seen = observation(of: name, on: primary)?.backup,
+      status.stanza != nil,
+      !isFirstBackup
+    {
+      (status.archiveFailure, status.hasGap) = (seen.archiveFailure, seen.hasGap)
+    }
+    status.running = backups.run.map {
+      .init(
+        id: $0.id, kind: $0.request.kind.description, node: $0.node,
+        startedMilliseconds: $0.startedMilliseconds,
+        progress: progress(of: $0, database))
+    }
+    (status.lastBackup, status.lastGoodBackup) = (backups.lastBackup?.status, backups.lastGoodBackup?.status)
+    (status.lastDrill, status.lastGoodDrill) = (backups.lastDrill?.status, backups.lastGoodDrill?.status)
+    status.lastRestore = backups.lastRestore?.status
+    return status
+  }
+
+  private func progress(of run: BackupRun, _ database: Database) -> String {
+    guard let own = observation(of: database.specification.name, on: run.node) else {
+      return "waiting for node \(run.node)"
+    }
+    switch run.phase {
+    case .working:
+      return own.backup.flatMap { $0.token == run.token && !$0.progress.isEmpty ? $0.progress : nil }
+        ?? "starting"
+    case .stopping: return "stopping the services of stack \(database.stack)"
+    case .opening:
+      return run.request.copy.map { "starting database \($0)" }
+        ?? "setting the old data aside and starting the restored data"
+    }
+  }
+}
+
+extension BackupResult {
+  fileprivate var status: BackupStatus.Result {
+    let name =
+      switch outcome.verdict {
+      case .succeeded: "succeeded"
+      case .failed: "failed"
+      case .damaged: "damaged"
+      case .foreignRepository: "foreignRepository"
+      case .cancelled: "cancelled"
+      }
+    return .init(
+      id: id, node: node, startedMilliseconds: startedMilliseconds, endedMilliseconds: endedMilliseconds,
+      outcome: name,
+      message: outcome.message)
+  }
+}

@@ -1,0 +1,126 @@
+internal import Cluster
+
+/// The `backup:` of a database.
+enum BackupReader {
+  private static let s3Keys = [
+    "endpoint", "region", "path_style", "ca_file", "access_key", "access_key_secret", "secret_key",
+    "secret_key_secret",
+  ]
+  private static let keys = Keys(
+    known: [
+      "repository", "schedule", "drill", "full_every", "retention", "queue_limit", "processes", "passphrase",
+      "passphrase_secret",
+    ] + s3Keys)
+
+  static func read(_ element: Element, parameters: [Setting], secrets: SecretDefinitions) -> BackupSettings? {
+    guard let record = Record(element, keys) else { return nil }
+    if let name = BackupSettings.managedParameters.first(where: { parameters[$0] != nil }) {
+      element.error("`backup` archives the WAL itself", remedy: "remove the parameter `\(name)`, or `backup`")
+    }
+    let repository = readRepository(record, in: element)
+    let schedule = record["schedule"].map { $0.schedule() } ?? element.schedule(from: "0 2 * * *")
+    let drill =
+      record["drill"].map { $0.rawText == "never" ? nil : $0.schedule() }
+      ?? element.schedule(from: "0 4 * * 0")
+    guard let repository, let schedule else { return nil }
+    var settings = BackupSettings(repository: repository, schedule: schedule, drill: drill)
+    if let days = record["full_every"].flatMap({ readDays($0, 0...366) }) { settings.fullEveryDays = days }
+    if let retention = record["retention"] {
+      settings.isRetentionInDays = retention.rawText.flatMap { Int($0) } == nil
+      let count = settings.isRetentionInDays ? readDays(retention, 1...9_999) : retention.integer(1...9_999)
+      settings.retention = count ?? settings.retention
+    }
+    if let limit = record["queue_limit"], let bytes = limit.byteCount() {
+      if bytes < BackupSettings.minimumQueueLimitBytes { limit.error("the limit is below 64mb") }
+      settings.queueLimitBytes = bytes
+    }
+    settings.processes = record["processes"]?.integer(1...64) ?? settings.processes
+    (settings.passphrase, settings.passphraseSecret) = readCredential("passphrase", record, secrets)
+    if settings.bucket != nil {
+      readS3(record, in: element, secrets, into: &settings)
+    } else if let key = s3Keys.first(where: { record[$0] != nil }) {
+      record.keyElement(key)?.error(
+        "the key is only for an S3 repository", remedy: "write `repository: s3://BUCKET`")
+    }
+    return settings
+  }
+
+  /// A job must not run unprotected because its label has no effect. The database may be another stack's.
+  static func checkLabel(of field: Field, in stack: Stack) {
+    guard let service = stack.services.first(where: { $0.name == field.key }),
+      let name = service.labels[Service.backupFirstLabel] ?? service.template.labels[Service.backupFirstLabel]
+    else { return }
+    let label = "the label `\(Service.backupFirstLabel)`"
+    if service.job == nil || service.labels[Service.backupFirstLabel] == nil {
+      field.keyElement.error("\(label) has no effect here", remedy: "put it in a job's `deploy.labels`")
+    } else if let database = stack.databases.first(where: { $0.name == name }) {
+      if database.backup == nil { field.keyElement.error("\(label) names a database without `backup`") }
+    } else {
+      field.keyElement.warning(
+        "\(label) names no database of this stack", remedy: "the job waits unless another stack has `\(name)`"
+      )
+    }
+  }
+
+  private static func readRepository(_ record: Record, in element: Element) -> String? {
+    guard let value = record["repository"] else {
+      element.error(
+        "the backup has no repository", remedy: "write `repository: /a/directory` or `s3://BUCKET/PREFIX`")
+      return nil
+    }
+    guard var text = value.nonEmptyText() else { return nil }
+    while text.hasSuffix("/") { text.removeLast() }
+    guard let complaint = BackupSettings.complaint(aboutRepository: text) else { return text }
+    value.error(complaint)
+    return nil
+  }
+
+  private static func readS3(
+    _ record: Record, in element: Element, _ secrets: SecretDefinitions, into settings: inout BackupSettings
+  ) {
+    for key in ["endpoint", "access_key", "secret_key"]
+    where record[key] == nil && record[key + "_secret"] == nil {
+      element.error("an S3 repository needs `\(key)`")
+    }
+    if let endpoint = record["endpoint"], let text = endpoint.nonEmptyText() {
+      let host = text.trimmingPrefix("https://").split(separator: "/")
+      if host.count != 1 {
+        endpoint.error(
+          "the endpoint is no host name", remedy: "write HOST or HOST:PORT; pgBackRest needs HTTPS")
+      }
+      settings.endpoint = host.joined()
+    }
+    settings.region = record["region"]?.nonEmptyText() ?? "us-east-1"
+    settings.usesPathStyle = record["path_style"]?.bool() ?? false
+    if let file = record["ca_file"], let path = file.nonEmptyText() {
+      if !path.hasPrefix("/") {
+        file.error("the path is not absolute", remedy: "name a file on the database's nodes")
+      }
+      settings.authorityFile = path
+    }
+    (settings.accessKey, settings.accessKeySecret) = readCredential("access_key", record, secrets)
+    (settings.secretKey, settings.secretKeySecret) = readCredential("secret_key", record, secrets)
+  }
+
+  /// A value, or the name of the secret under `KEY_secret`. An empty value is an error: an unset variable must not turn
+  /// encryption off.
+  private static func readCredential(_ key: String, _ record: Record, _ secrets: SecretDefinitions) -> (
+    String, String?
+  ) {
+    guard let secret = record[key + "_secret"] else {
+      if record[key] == nil { record.keyElement(key)?.error("the value is empty") }
+      return (record[key]?.nonEmptyText() ?? "", nil)
+    }
+    if record[key] != nil { secret.error("the backup has a `\(key)` too", remedy: "remove one") }
+    return ("", secrets.resolve(secret, kind: .secret)?.id.name)
+  }
+
+  private static func readDays(_ element: Element, _ range: ClosedRange<Int>) -> Int? {
+    guard let text = element.text() else { return nil }
+    if text.hasSuffix("d"), let days = Int(text.dropLast()), range.contains(days) { return days }
+    element.error(
+      "`\(text)` is no number of days from \(range.lowerBound) to \(range.upperBound)",
+      remedy: "write one such as `7d`")
+    return nil
+  }
+}

@@ -1,0 +1,39 @@
+import APIDocuments
+import Foundation
+
+extension [DatabaseStatus] {
+  /// One row for each database with backups; empty if there is none.
+  func backupTable(now: Date = Date()) -> String {
+    func age(_ result: BackupStatus.Result?) -> String {
+      result.map {
+        BackupStatus.age(seconds: Int64(now.timeIntervalSince1970) - $0.endedMilliseconds / 1_000)
+      } ?? "never"
+    }
+    guard contains(where: { $0.backup != nil }) else { return "" }
+    var table = TextTable(["backups of", "last backup", "last proven restore", "wal", "running"])
+    for database in self {
+      guard let backup = database.backup else { continue }
+      table.add([
+        database.name, age(backup.lastGoodBackup), age(backup.lastGoodDrill), backup.archiving,
+        backup.running.map { "\($0.kind) on \($0.node), \($0.progress)" } ?? "-",
+      ])
+    }
+    return table.text + "\n"
+  }
+}
+
+extension BackupStatus {
+  fileprivate var archiving: String {
+    if stanza == nil { return "awaits a backup" }
+    return archiveFailure != nil ? "failing" : hasGap ? "gap" : "archived"
+  }
+
+  static func age(seconds: Int64) -> String {
+    switch seconds {
+    case ..<120: "\(max(0, seconds)) s ago"
+    case ..<7_200: "\(seconds / 60) min ago"
+    case ..<172_800: "\(seconds / 3_600) h ago"
+    default: "\(seconds / 86_400) days ago"
+    }
+  }
+}

@@ -1,0 +1,53 @@
+import APIDocuments
+
+/// A backup, a drill or a restore that has ended.
+struct BackupGoal: Goal {
+  /// Also the run's identity.
+  let index: UInt64
+  let database: String
+
+  func progress(in report: ProgressReport) -> Progress {
+    guard let status = status(in: report) else {
+      return .failed("\(database) or its `backup:` was removed meanwhile")
+    }
+    if status.running?.id == index { return .moving }
+    guard let result = result(in: report) else {
+      return .stuck("a later run has replaced the result; see `tercet log`")
+    }
+    return result.hasSucceeded ? .done : .failed("database \(database) on \(result.node): \(result.message)")
+  }
+
+  func items(in report: ProgressReport) -> [ProgressDisplay.Item] {
+    if let run = status(in: report)?.running, run.id == index {
+      return [.init(name: database, text: "\(run.kind) on \(run.node): \(run.progress)")]
+    }
+    return result(in: report).map { [.init(name: database, text: $0.hasSucceeded ? $0.message : "failed")] }
+      ?? []
+  }
+
+  private func result(in report: ProgressReport) -> BackupStatus.Result? {
+    let status = status(in: report)
+    return [
+      status?.lastBackup, status?.lastGoodBackup, status?.lastDrill, status?.lastGoodDrill,
+      status?.lastRestore,
+    ]
+    .compactMap(\.self).first { $0.id == index }
+  }
+
+  private func status(in report: ProgressReport) -> BackupStatus? {
+    report.databases.first { $0.name == database }?.backup
+  }
+}
+
+/// A database without a running backup, drill or restore.
+struct BackupIdleGoal: Goal {
+  let index: UInt64
+  let database: String
+
+  func progress(in report: ProgressReport) -> Progress { items(in: report).isEmpty ? .done : .moving }
+
+  func items(in report: ProgressReport) -> [ProgressDisplay.Item] {
+    guard let run = report.databases.first(where: { $0.name == database })?.backup?.running else { return [] }
+    return [.init(name: database, text: "waiting for the \(run.kind) on \(run.node): \(run.progress)")]
+  }
+}

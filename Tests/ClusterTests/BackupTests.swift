@@ -1,0 +1,151 @@
+import Cluster
+import Raft
+import Testing
+
+@Suite("Backups and restores in the state")
+struct BackupTests {
+  private var replica = Replica()
+  private var specification = DatabaseSpecification(name: "db", zones: ["a", "b"], owner: "ana")
+  private var database: Database? { replica.state.databases["db"] }
+  private var backups: Backups { database?.backups ?? Backups() }
+  private var deployment: Intent {
+    .deploy(Stack(name: "shop", services: shop().services, databases: [specification]))
+  }
+
+  init() throws {
+    specification.backup = BackupSettings(repository: "/backups", schedule: try Schedule("@daily"))
+    replica.accept(.raise(.current), .register(described("a")), .register(described("b")), deployment)
+    step(.initializing(primary: "a"), .solo(primary: "a"))
+    step(.syncing(primary: "a", secondary: "b"), .sync(primary: "a", secondary: "b"))
+    try #require(begin(.backup) == .accepted)
+    finish()
+  }
+
+  private mutating func step(_ modes: Database.Mode..., of name: String = "db") {
+    for mode in modes {
+      let epoch = replica.state.databases[name]?.epoch ?? 0
+      replica.accept(
+        .database(DatabaseStep(database: name, expectedEpoch: epoch, mode: mode, systemIdentifier: 7)))
+    }
+  }
+
+  @discardableResult
+  private mutating func begin(_ kind: BackupRequest.Kind, copy: String? = nil, on node: String? = nil)
+    -> Outcome
+  {
+    var request = BackupRequest(kind)
+    (request.copy, request.node) = (copy, node)
+    return replica.apply(.backup("db", .begin(request)))
+  }
+
+  private mutating func finish(_ verdict: BackupOutcome.Verdict = .succeeded) {
+    replica.accept(.backup("db", .finish(run: backups.run?.id ?? 0, BackupOutcome(verdict, "so it went"))))
+  }
+
+  @Test("one run at a time; a restore ends a backup, and a late result changes nothing")
+  mutating func oneRun() {
+    begin(.backup)
+    let first = replica.state.appliedIndex
+    #expect(begin(.drill).isRefused && begin(.backup).isRefused)
+    #expect(begin(.restore) == .accepted && backups.lastBackup?.outcome.verdict == .cancelled)
+    #expect(begin(.restore).isRefused)
+    #expect(replica.apply(.backup("db", .finish(run: first, BackupOutcome(.succeeded, "")))).isRefused)
+  }
+
+  @Test("a drill runs on the secondary, and damage makes the next backup a full one")
+  mutating func drill() {
+    begin(.drill)
+    #expect(backups.run?.node == "b")
+    finish(.damaged)
+    #expect(backups.needsBackup && backups.lastGoodDrill == nil)
+    begin(.backup)
+    #expect(backups.run?.request.isFull == true)
+  }
+
+  @Test("a failover keeps the stanza and asks for a backup; the same file deployed again changes nothing")
+  mutating func failover() {
+    let generation = backups.generation
+    #expect(replica.apply(deployment) == .unchanged && !backups.needsBackup)
+    step(.promoting(primary: "b", from: "a"), .solo(primary: "b"))
+    #expect(generation != nil && backups.generation == generation && backups.needsBackup)
+  }
+
+  @Test("a forced takeover and a new passphrase each begin a new stanza", arguments: [true, false])
+  mutating func newGeneration(isTakeover: Bool) throws {
+    let stanza = try #require(backups.generation?.stanza)
+    specification.backup?.passphrase = "another"
+    replica.accept(.health(node: "a", .lost), isTakeover ? .takeOver(database: "db", on: "b") : deployment)
+    #expect(database?.effectiveSpecification.backup?.stanza == nil && backups.formerStanzas == [stanza])
+    replica.accept(.health(node: "a", .ready))
+    #expect(begin(.backup) == .accepted && backups.generation?.stanza != stanza && backups.ownsRepository)
+  }
+
+  @Test("another repository is not taken to be this database's own")
+  mutating func moved() {
+    specification.backup?.repository = "/elsewhere"
+    replica.accept(deployment)
+    #expect(!backups.ownsRepository && backups.formerStanzas.isEmpty && backups.lastGoodBackup == nil)
+  }
+
+  @Test("a restore in place stops the tasks, replaces the data, and lets them start when it serves")
+  mutating func inPlace() throws {
+    let (web, epoch) = (ServiceName(stack: "shop", service: "web"), try #require(database?.epoch))
+    replica.accept(
+      .assign(remove: [], add: [task(1, on: "a", revision: replica.state.services[web]?.revision ?? 0)]))
+    begin(.restore)
+    let run = replica.state.appliedIndex
+    #expect(replica.state.tasks.count == 1 && replica.apply(.backup("db", .replace(run: run))).isRefused)
+    finish()
+    #expect(
+      replica.state.tasks.isEmpty && replica.state.isStoppedForRestore(stack: "shop")
+        && database?.epoch == epoch)
+    replica.accept(.backup("db", .replace(run: run)))
+    #expect(database?.mode == .waiting && replica.state.removedDatabases["db"]?.epoch == epoch + 1)
+    #expect(backups.seed?.node == "a" && backups.generation == nil)
+    #expect(replica.apply(.backup("db", .cancel)).isRefused)
+    step(.initializing(primary: "a"), .solo(primary: "a"))
+    #expect(
+      !replica.state.isStoppedForRestore(stack: "shop") && backups.lastRestore?.outcome.verdict == .succeeded)
+  }
+
+  @Test("a failover before the data is replaced ends the restore, and the tasks may start again")
+  mutating func overtaken() {
+    begin(.restore)
+    let run = replica.state.appliedIndex
+    finish()
+    step(.promoting(primary: "b", from: "a"), .solo(primary: "b"))
+    replica.accept(.backup("db", .replace(run: run)))
+    #expect(database?.mode == .solo(primary: "b") && backups.lastRestore?.outcome.verdict == .failed)
+    #expect(!replica.state.isStoppedForRestore(stack: "shop") && !replica.state.removedDatabases.has("db"))
+  }
+
+  @Test("another node restores in place only when the primary's is lost")
+  mutating func elsewhere() {
+    #expect(begin(.restore, on: "b").isRefused)
+    replica.accept(.health(node: "a", .lost))
+    #expect(begin(.restore).isRefused && begin(.restore, on: "b") == .accepted)
+  }
+
+  @Test("a restored copy has a free port and no backups, and leaves its source as it is")
+  mutating func copy() {
+    #expect(begin(.restore, copy: "db").isRefused && begin(.restore, copy: "no name").isRefused)
+    let before = database
+    begin(.restore, copy: "old")
+    finish()
+    let copy = replica.state.databases["old"]
+    #expect(
+      copy?.specification.port == 5433 && copy?.specification.backup == nil && copy?.backups.seed?.node == "a"
+    )
+    step(.initializing(primary: "a"), .solo(primary: "a"), of: "old")
+    #expect(
+      backups.lastRestore?.outcome.verdict == .succeeded && backups.generation == before?.backups.generation)
+    #expect(database?.epoch == before?.epoch)
+  }
+
+  @Test("a value that would add a line to pgBackRest's configuration is refused without being quoted")
+  mutating func lineBreak() {
+    specification.backup?.passphrase = "hunter2\nrepo1-path=/x"
+    let outcome = replica.apply(deployment)
+    #expect(outcome.isRefused && !"\(outcome)".contains("hunter2"))
+  }
+}

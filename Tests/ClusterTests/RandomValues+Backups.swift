@@ -1,0 +1,80 @@
+import Cluster
+
+extension RandomValues {
+  mutating func backupSettings() -> BackupSettings? {
+    guard bool(), let schedule = try? Schedule("\(below(60)) 2 * * *") else { return nil }
+    var settings = BackupSettings(repository: text(), schedule: schedule, drill: optional { _ in schedule })
+    (settings.endpoint, settings.region, settings.authorityFile) = (text(), text(), text())
+    (settings.accessKey, settings.secretKey, settings.passphrase) = (text(), text(), text())
+    (settings.accessKeySecret, settings.secretKeySecret) = (optional { $0.text() }, optional { $0.text() })
+    settings.passphraseSecret = optional { $0.text() }
+    (settings.usesPathStyle, settings.isRetentionInDays) = (bool(), bool())
+    (settings.fullEveryDays, settings.retention, settings.processes) = (int(), int(), int())
+    settings.queueLimitBytes = int64()
+    return settings
+  }
+
+  mutating func backups() -> Backups {
+    var backups = Backups()
+    guard bool() else { return backups }
+    backups.generation = optional {
+      BackupGeneration(stanza: $0.text(), systemIdentifier: $0.uint(), cipher: $0.uint())
+    }
+    (backups.formerStanzas, backups.location, backups.failures) = (texts(), text(), int())
+    (backups.ownsRepository, backups.needsBackup, backups.needsFull) = (bool(), bool(), bool())
+    (backups.firstBackupMilliseconds, backups.stoppedAt) = (int64(), uint())
+    backups.run = optional {
+      var run = BackupRun(
+        id: $0.uint(), token: $0.text(), request: $0.backupRequest(), node: $0.text(),
+        startedMilliseconds: $0.int64())
+      (run.phase, run.message) = ($0.raw(3), $0.text())
+      return run
+    }
+    (backups.lastBackup, backups.lastGoodBackup) = (backupResult(), backupResult())
+    (backups.lastDrill, backups.lastGoodDrill, backups.lastRestore) = (
+      backupResult(), backupResult(), backupResult()
+    )
+    backups.seed = optional { RestoreSeed(node: $0.text(), token: $0.text(), isInPlace: $0.bool()) }
+    return backups
+  }
+
+  mutating func backupChange() -> BackupChange {
+    switch below(4) {
+    case 0: .begin(backupRequest())
+    case 1: .cancel
+    case 2: .finish(run: uint(), backupOutcome())
+    default: .replace(run: uint())
+    }
+  }
+
+  mutating func backupObservation() -> BackupObservation {
+    var seen = BackupObservation()
+    (seen.token, seen.progress, seen.hasGap) = (text(), text(), bool())
+    (seen.outcome, seen.archiveFailure) = (optional { $0.backupOutcome() }, optional { $0.text() })
+    return seen
+  }
+
+  private mutating func backupRequest() -> BackupRequest {
+    var request = BackupRequest(raw(3))
+    (request.isFull, request.startsOver, request.stopsAtBackup) = (bool(), bool(), bool())
+    (request.label, request.copy, request.node) = (
+      optional { $0.text() }, optional { $0.text() }, optional { $0.text() }
+    )
+    (request.targetMilliseconds, request.port) = (optional { $0.int64() }, optional { $0.int() })
+    return request
+  }
+
+  private mutating func backupOutcome() -> BackupOutcome {
+    var outcome = BackupOutcome(raw(5), text())
+    outcome.hasExpiredFormer = bool()
+    return outcome
+  }
+
+  private mutating func backupResult() -> BackupResult? {
+    optional {
+      BackupResult(
+        id: $0.uint(), node: $0.text(), startedMilliseconds: $0.int64(), endedMilliseconds: $0.int64(),
+        outcome: $0.backupOutcome())
+    }
+  }
+}

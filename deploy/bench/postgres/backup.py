@@ -1,0 +1,124 @@
+"""Times a full backup and a restore of one database, by Tercet and by pgBackRest alone."""
+
+import argparse
+import json
+import shutil
+import signal
+import sys
+import time
+from collections.abc import Callable
+
+import cluster
+import lab
+from checks import Failure, say
+from sessions import NAME, PASSWORD, PORT, Session
+from timing import within
+
+BINARIES = cluster.BINARIES[15]
+DATABASE = lab.DIRECTORY / "a/postgres" / NAME
+REPOSITORY = lab.DIRECTORY / "backups/tercet"
+WORK = lab.DIRECTORY / "alone"
+
+
+def as_postgres(*command: str) -> str:
+    return lab.run(
+        "exec", "a", "setpriv", "--reuid=postgres", "--regid=postgres", "--clear-groups", "env", "-iC/", *command
+    )
+
+
+def superuser(directory: object, port: int) -> Session:
+    return Session(10, host=str(directory), port=port, user="postgres", dbname=NAME)
+
+
+def prepare(megabytes: int) -> None:
+    """One copy of the database, so that no secondary competes for the disk. Its rows compress to about half."""
+    cluster.create_zones()
+    cluster.start_managers(15, {})
+    backup = {"repository": str(REPOSITORY), "schedule": "@yearly", "drill": "never", "retention": 9}
+    entry = {"zones": ["a"], "port": PORT, "password": PASSWORD, "backup": backup}
+    file = lab.DIRECTORY / "stack.yml"
+    file.write_text(json.dumps({"x-databases": {NAME: entry}}))
+    cluster.tercet("deploy", "--stack", NAME, str(file))
+    # It creates the stanza, which both sides then use.
+    cluster.tercet("backup", "create", NAME)
+    with superuser(DATABASE / "run", PORT) as session:
+        session.query(
+            "CREATE TABLE rows AS "
+            "SELECT (SELECT string_agg(md5((i * 32 + j)::text), '') FROM generate_series(0, 30) j) "
+            "FROM generate_series(1, %s) i",
+            megabytes * 896,
+            seconds=3600,
+        )
+        session.query("VACUUM FREEZE", seconds=3600)
+        session.query("CHECKPOINT", seconds=3600)
+        say(f"the database has {session.value('SELECT pg_size_pretty(pg_database_size(current_database()))')}")
+    queue = DATABASE / "data/pg_wal/archive_status"
+    within(3600, "its WAL is archived", lambda: not list(queue.glob("*.ready")), interval=1)
+    WORK.mkdir()
+    shutil.chown(WORK, "postgres")
+
+
+def pgbackrest(*arguments: str) -> None:
+    """With the options that Tercet uses."""
+    stanza = next((REPOSITORY / NAME / "backup").iterdir()).name
+    common = [f"--repo1-path={REPOSITORY / NAME}", f"--stanza={stanza}", f"--lock-path={WORK}", "--process-max=2"]
+    as_postgres("/usr/bin/pgbackrest", *common, "--log-level-file=off", *arguments)
+
+
+def back_up_alone() -> None:
+    server = [f"--pg1-path={DATABASE}/data", f"--pg1-socket-path={DATABASE}/run", f"--pg1-port={PORT}"]
+    options = ["--type=full", "--start-fast", "--repo1-bundle", "--compress-type=zst", "--repo1-retention-full=9"]
+    pgbackrest(*server, *options, "backup")
+
+
+def restore_alone() -> None:
+    """Until the restored server takes writes, as with Tercet."""
+    pgbackrest(f"--pg1-path={WORK}/data", "--archive-mode=off", "restore")
+    options = f"-c listen_addresses= -c unix_socket_directories={WORK} -c logging_collector=off"
+    as_postgres(f"{BINARIES}/pg_ctl", "start", "--pgdata", f"{WORK}/data", "--log", f"{WORK}/log", "--options", options)
+
+    def is_writable() -> bool:
+        with superuser(WORK, PORT) as session:
+            return not session.value("SELECT pg_is_in_recovery()")
+
+    within(3600, "the restored server takes writes", is_writable)
+
+
+def timed(title: str, work: Callable[[], object]) -> float:
+    lab.run("exec", "a", "sync")
+    began = time.monotonic()
+    work()
+    seconds = time.monotonic() - began
+    say(f"{title}: {seconds:.1f} s")
+    return seconds
+
+
+def tercet(*arguments: str) -> Callable[[], object]:
+    return lambda: lab.tercet("backup", *arguments)
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(
+        prog="deploy/bench/backup",
+        description=f"{__doc__} Needs root, 'deploy/install database' and six times the database's size on disk.",
+    )
+    parser.add_argument("--megabytes", type=int, default=2048, help="the database's size (default: 2048)")
+    megabytes = parser.parse_args().megabytes
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
+    cluster.check_lab_is_unused()
+    try:
+        prepare(megabytes)
+        alone = timed("backup by pgBackRest alone", back_up_alone)
+        own = timed("backup by Tercet", tercet("create", NAME, "--full"))
+        own += timed("restore by Tercet", tercet("restore", NAME))
+        alone += timed("restore by pgBackRest alone", restore_alone)
+        print(f"Tercet {own:.1f} s, pgBackRest alone {alone:.1f} s: {own / alone:.2f} times (target: 1.1)")
+    finally:
+        lab.run("down")
+
+
+if __name__ == "__main__":
+    try:
+        main()
+    except Failure as failure:
+        sys.exit(f"deploy/bench/backup: {failure}")
