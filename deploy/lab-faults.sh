@@ -133,13 +133,24 @@ lab_container() {
 lab_postgres() {
   check_fault postgres 'crash freeze hang thaw overload relieve' "$@"
   case $2 in
-    crash) signal_all "$1" KILL postgres ;;
+    crash) crash_postgres "$1" ;;
     freeze) signal_all "$1" STOP postgres ;;
     hang) inside "$1" pkill -STOP --parent 1 -x postgres || [[ -n $(init_of "$1") ]] ;;
     thaw) signal_all "$1" CONT postgres ;;
     overload) take_connections "$1" ;;
     relieve) inside "$1" pkill -KILL -f 'tercet-lab-[o]verload' || [[ -n $(init_of "$1") ]] ;;
   esac
+}
+
+# On a full disk it must not start again in the space that its old lock files free.
+crash_postgres() {
+  local directory=$root/$1/postgres
+  if [[ -e $directory/.filler ]]; then
+    signal_all "$1" STOP postgres
+    rm -f "$directory"/*/data/postmaster.pid "$directory"/*/run/.s.PGSQL.*.lock
+    lab_fill "$1" postgres
+  fi
+  signal_all "$1" KILL postgres
 }
 
 # Idle superuser sessions take every free connection, also those that become free later.

@@ -200,6 +200,7 @@ final class Observer: Sendable {
   private func followHistory(at zone: Zone) {
     let api = OperatorAPI(layout, isCancelled: { self.crew.isStopping })
     let modes = modesBySummary
+    let promotion = Intent.promote(database: database).summary
     repeat {
       api.stream("/v1/history?follow=1&after=\(read { $0.index })", at: zone) { (record: Record) in
         self.state.withLock { state in
@@ -207,6 +208,10 @@ final class Observer: Sendable {
           state.index = record.index
           if record.outcome == "accepted", let (mode, first) = modes[record.summary] {
             state.enter(mode, first: first)
+          }
+          // This mode has no entry of its own.
+          if record.outcome == "accepted", record.summary == promotion, let primary = state.primary {
+            state.enter(.switching, first: primary)
           }
           guard !record.summary.hasPrefix("purge "), !record.summary.hasPrefix("caches:"),
             !record.summary.contains(CounterStack.service.description)
