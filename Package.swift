@@ -156,7 +156,7 @@ let package = Package(
     // Drivers: each carries out its actions and reports what it observes.
     module(
       "DockerEngine",
-      ["Cluster", "Raft", "Support", "CMount", httpClient, nio, nioHTTP1, nioFoundation, logging]),
+      ["Cluster", "Raft", "Support", "CMount", httpClient, nio, nioPosix, nioHTTP1, nioFoundation, logging]),
     module(
       "PostgresServer", ["Cluster", "Raft", "Support", "CPostgres", "CProcess", subprocess, system, logging]),
     module(
@@ -185,9 +185,9 @@ let package = Package(
       "APIClient",
       [
         "APIDocuments", "APITransport", "Cluster", httpClient, nio, nioHTTP1, nioSSL, nioPosix, nioFoundation,
-        collections,
+        collections, asyncAlgorithms,
       ]),
-    module("ServerSupport", ["APIDocuments", "Manager", "Control", "Cluster", "Raft", collections]),
+    module("ServerSupport", ["APIDocuments", "Manager", "Control", "Cluster", "Raft", collections, nio]),
     module(
       "OperatorServer",
       [
@@ -301,7 +301,7 @@ let package = Package(
       name: "tercetdTests", dependencies: ["ClusterAuthority", subprocess, system], swiftSettings: strict),
     .testTarget(
       name: "Integration", dependencies: ["Eventually", subprocess, system],
-      exclude: ["purging.py", "swarm-api.yml"],
+      exclude: ["images.py", "purging.py", "swarm-api.yml"],
       swiftSettings: strict),
   ],
   swiftLanguageModes: [.v6]

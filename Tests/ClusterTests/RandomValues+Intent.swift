@@ -9,7 +9,8 @@ extension RandomValues {
   }
 
   mutating func intent() -> Intent {
-    switch below(25) {
+    if below(9) == 0 { return serviceOperation() }
+    return switch below(25) {
     case 0: .deploy(stack())
     case 1: .remove(stack: text())
     case 2: .scale(serviceName(), replicas: int())

@@ -8,6 +8,7 @@ extension RandomValues {
       databases: list { $0.databaseSpecification() })
     stack.purger = optional { $0.purger() }
     stack.secrets = optional { [$0.secretDefinition()] }
+    stack.images = optional { $0.stackImages() }
     return stack
   }
 
@@ -57,6 +58,7 @@ extension RandomValues {
 
   mutating func template() -> TaskTemplate {
     var template = TaskTemplate(image: text())
+    template.imagePin = optional { $0.imagePin() }
     template.entrypoint = optional { $0.texts() }
     template.command = optional { $0.texts() }
     template.environment = settings()

@@ -14,6 +14,7 @@ extension RandomValues {
   mutating func serviceState() -> ServiceState {
     var state = ServiceState(specification: service(), revision: uint())
     state.previousRevision = optional { $0.uint() }
+    state.rollbackRevision = optional { $0.uint() }
     state.revisions = list { $0.revision() }.sorted { $0.number < $1.number }
     state.rollout = optional { $0.rollout() }
     return state
@@ -38,7 +39,9 @@ extension RandomValues {
   }
 
   mutating func node() -> Node {
-    Node(description: nodeDescription(), availability: raw(2), health: raw(2))
+    var node = Node(description: nodeDescription(), availability: raw(2), health: raw(2))
+    node.assignedLabels = optional { [Setting($0.name(), $0.text())] }
+    return node
   }
 
   mutating func nodeDescription() -> NodeDescription {

@@ -391,7 +391,7 @@ struct ReconcilerTests {
     subject.commit(.deploy(Stack(name: "shop", services: [service])))
     for (result, failure) in [(ActionResult.failed("no such image"), "no such image"), (.done, nil)] {
       let fetch = try #require(subject.takeActions().last)
-      #expect(fetch.action == .fetchImage("shop:2"))
+      #expect(fetch.action == .fetchImage(ImageRequest("shop:2")))
       subject.finish(fetch.id, result)
       #expect(subject.report?.images == [ImageReport(image: "shop:2", failure: failure)])
       subject.pass(.seconds(2))

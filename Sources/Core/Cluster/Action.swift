@@ -9,7 +9,7 @@ public enum Action: Hashable, Sendable {
   /// Stops the task's container with its grace period and removes it. It may be gone already.
   case removeTask(TaskID, containerName: String, stopGracePeriod: Duration)
   /// Gets an image, so that its containers can start at once.
-  case fetchImage(String)
+  case fetchImage(ImageRequest)
   case database(DatabaseAction)
   /// Has Postgres try a specification's parameters, without touching the database. The index is the `ParameterChange`'s.
   case validateParameters(DatabaseSpecification, change: Index)

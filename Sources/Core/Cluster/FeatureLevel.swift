@@ -48,6 +48,10 @@ public struct FeatureLevel: RawRepresentable, Hashable, Comparable, Codable, Sen
   public static let backsUpDatabases = FeatureLevel(rawValue: 7)
   /// The state records which node holds a service's local volumes: `VolumeRecord`, `Intent.release`.
   public static let pinsVolumes = FeatureLevel(rawValue: 7)
+  /// Templates pin their images and stacks keep registry logins: `ImagePin`, `StackImages`.
+  public static let pinsImages = FeatureLevel(rawValue: 7)
+  /// `Intent.rollBack`, `Intent.restart` and `Intent.label`.
+  public static let operatesServices = FeatureLevel(rawValue: 7)
   /// Parameters are validated before they are in force, and databases keep a history: `Intent.databaseChange`.
   public static let operatesDatabases = FeatureLevel(rawValue: 7)
   /// Secrets and configs: `Intent.secret`. Managers encrypt their logs, which older programs cannot open.
@@ -73,6 +77,8 @@ extension Intent {
     case .release: .pinsVolumes
     case .backup: .backsUpDatabases
     case .deploy(let stack) where stack.databases.contains { $0.backup != nil }: .backsUpDatabases
+    case .rollBack, .restart, .label: .operatesServices
+    case .deploy(let stack) where stack.hasImageFields: .pinsImages
     case .done: .remembersWork
     case .failed: .remembersFailures
     case .takeOver: .takesOverIncomplete

@@ -13,6 +13,9 @@ extension Intent {
     case .deploy(let stack): "deploy \(stack.summary)"
     case .remove(let stack): "remove \(stack)"
     case .scale(let service, let replicas): "scale \(service) to \(replicas)"
+    case .rollBack(let service): "roll back \(service)"
+    case .restart(let service): "restart \(service)"
+    case .label(let change): change.summary
     case .promote(let database): "promote database \(database)"
     case .takeOver(let database, let node): "database \(database): \(node) takes over with what it holds"
     case .databaseChange(let database, let change): "database \(database): \(change.summary)"

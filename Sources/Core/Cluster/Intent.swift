@@ -4,6 +4,9 @@ public enum Intent: Hashable, Sendable {
   case deploy(Stack)
   case remove(stack: String)
   case scale(ServiceName, replicas: Int)
+  case rollBack(ServiceName)
+  case restart(ServiceName)
+  case label(LabelChange)
   case promote(database: String)
   /// The node's copy becomes the primary with what it holds: the node that holds every commit is gone for good.
   case takeOver(database: String, on: String)

@@ -7,6 +7,7 @@ extension Stack: WireCodable {
     writer.repeated(3, databases)
     writer.field(4, purger)
     writer.repeated(30, secrets ?? [])
+    writer.field(40, images)
   }
 
   public init(from reader: inout WireReader) throws(WireError) {
@@ -15,6 +16,7 @@ extension Stack: WireCodable {
     var databases: [DatabaseSpecification] = []
     var purger: Purger?
     var secrets: [SecretDefinition] = []
+    var images: StackImages?
     while let field = try reader.next() {
       switch field {
       case 1: name = try reader.string()
@@ -22,10 +24,12 @@ extension Stack: WireCodable {
       case 3: databases.append(try reader.record())
       case 4: purger = try reader.record()
       case 30: secrets.append(try reader.record())
+      case 40: images = try reader.record()
       default: throw reader.unknown(field)
       }
     }
     self.init(name: name, services: services, databases: databases, purger: purger)
     self.secrets = secrets.isEmpty ? nil : secrets
+    self.images = images
   }
 }

@@ -7,6 +7,7 @@ public struct Stack: Hashable, Codable, Sendable {
   public var services: [Service]
   /// Sorted by name.
   public var databases: [DatabaseSpecification]
+  public var images: StackImages?
   public var purger: Purger?
   /// The secrets and configs that the file defines, sorted; nil if there are none.
   public var secrets: [SecretDefinition]?
@@ -66,6 +67,8 @@ public struct Service: Hashable, Codable, Sendable {
 /// of the service, which is rolled out.
 public struct TaskTemplate: Hashable, Codable, Sendable {
   public var image: String
+  /// Nil when the name was not resolved: each node uses the image of that name that it has, or pulls it.
+  public var imagePin: ImagePin?
   /// Replaces the image's own entry point; nil keeps it.
   public var entrypoint: [String]?
   /// Replaces the image's own command; nil keeps it.

@@ -40,6 +40,7 @@ extension State: WireCodable {
     writer.entries(34, jobs) { $0.field(1, $1) }
     writer.entries(20, removedDatabases) { $0.present(1, $1) }
     writer.repeated(30, secrets.values)
+    writer.entries(40, registryLogins) { $0.present(1, $1) }
   }
 
   public init(from reader: inout WireReader) throws(WireError) {
@@ -75,6 +76,7 @@ extension State: WireCodable {
       case 17: network = try reader.record()
       case 18: try reader.entry(into: &purgers) { key throws(WireError) in try key.string() }
       case 34: try reader.entry(into: &jobs) { key throws(WireError) in try key.record() }
+      case 40: try reader.entry(into: &registryLogins) { key throws(WireError) in try key.string() }
       case 19:
         let record = try reader.record(VolumeRecord.self)
         volumeRecords[record.service] = record

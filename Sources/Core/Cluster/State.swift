@@ -23,6 +23,8 @@ public struct State: Hashable, Sendable {
   /// One for each service that is a job.
   public internal(set) var jobs = SortedMap<ServiceName, JobState>()
   var volumeRecords = SortedMap<ServiceName, VolumeRecord>()
+  /// By stack.
+  var registryLogins = SortedMap<String, StackLogins>()
   public internal(set) var databases = SortedMap<String, Database>()
   public internal(set) var removedDatabases = SortedMap<String, RemovedDatabase>()
   public internal(set) var secrets = SortedMap<SecretID, StoredSecret>()
@@ -52,14 +54,14 @@ extension State {
     tasks.values.filter { $0.node == node }
   }
 
-  /// The image that nodes need before a task of the service is stopped to make way for a new one; nil when none is.
+  /// The key of the image that nodes need before a task is stopped to make way for a new one; nil when none is.
   public func awaitedImage(of name: ServiceName) -> String? {
     guard services[name, \.replacement.order] == .stopFirst, let service = services[name],
       let rollout = service.rollout, !rollout.isPaused,
       rollout.isMoving
         || tasks.values.contains(where: { $0.service == name && $0.revision != service.revision })
     else { return nil }
-    return service.specification.template.image
+    return service.specification.template.imageKey
   }
 
   /// How many tasks a service should keep running, on the nodes there are. A job keeps none.
@@ -84,7 +86,7 @@ extension Node {
         case .zone: zone
         case .operatingSystem: description.operatingSystem
         case .architecture: description.architecture
-        case .label(let label): description.labels[label]
+        case .label(let label): self.label(label)
         case .address: description.address
         }
       return (actual.map(constraint.matches) ?? false) == constraint.isEqual

@@ -128,7 +128,7 @@ extension Action {
     case .runTask(let launch): Purpose(thing: .container(launch.task.containerName), word: "run")
     case .drainTask(_, let name, _): Purpose(thing: .container(name), word: "drain")
     case .removeTask(_, let name, _): Purpose(thing: .container(name), word: "remove")
-    case .fetchImage(let name): Purpose(thing: .image(name), word: "fetch")
+    case .fetchImage(let image): Purpose(thing: .image(image.key), word: "fetch")
     case .balance: Self.balancerPurpose
     case .database(let action): action.purpose
     case .validateParameters(let specification, let change): Self.purpose(ofValidating: specification, change)

@@ -2,53 +2,120 @@ public import Cluster
 internal import Foundation
 internal import Logging
 internal import NIOCore
-internal import NIOFoundationCompat
-internal import Raft
+package import Raft
+
+// MARK: Getting the image of a task
 
 extension DockerEngine {
   /// Gets an image for containers that are to come.
-  public func perform(fetchImage image: String) async -> ActionResult {
+  public func perform(fetchImage image: ImageRequest) async -> ActionResult {
     do {
-      try await ensureImage(image)
+      _ = try await ensureImage(image)
       return .done
     } catch {
       return .failed("\(error)")
     }
   }
 
-  /// Pulls the image when the node has none of its name: one that exists only here is used as it is.
-  func ensureImage(_ image: String) async throws {
-    let look = EngineRequest(
-      .get, "/images/\(percentEncoded(image))/json", what: "look at the image \(image)")
-    if try await client.send(look).accept(404).isSuccess { return }
-    try await flights.run("image \(image)") { [self] in try await pull(image) }
+  /// Nil when the node has no such image.
+  package func image(_ reference: String) async throws -> ImageDetails? {
+    let answer = try await client.send(
+      EngineRequest(.get, "/images/\(percentEncoded(reference))/json", what: "look at the image \(reference)")
+    )
+    return answer.status == 404 ? nil : try answer.decode(ImageDetails.self)
+  }
+
+  /// Pulls the image when the node lacks it.
+  ///
+  /// - Returns: the reference to create the container from.
+  func ensureImage(_ request: ImageRequest) async throws -> String {
+    if let pin = request.pin, pin.digest == nil, let local = try await localImage(request.name, pin) {
+      return local
+    }
+    let reference = request.reference
+    if try await image(reference) == nil {
+      try await flights.run("image \(reference)") { [self] in try await pull(reference, login: request.login)
+      }
+    }
+    return reference
+  }
+
+  /// Nil if the node goes by the name alone: it was not asked at the deployment, and each node has its own build.
+  private func localImage(_ name: String, _ pin: ImagePin) async throws -> String? {
+    let own = pin.ids[node]
+    let ids = own.map { [$0] } ?? pin.distinctIDs
+    // The name while it fits, so that `docker ps` shows it.
+    if let named = try await image(name), ids.contains(named.id) { return name }
+    for id in ids where try await image(id) != nil { return id }
+    guard own == nil, !pin.isPushed else {
+      throw DockerError.pinnedImageMissing(image: name, id: ImagePin.short(ids.first ?? ""))
+    }
+    return nil
   }
 
   /// However long it takes: an engine that is left throws away what it has got so far (moby/moby#26146). It tells of its
   /// progress several times a second.
   private static let pullSilence = Duration.seconds(300)
 
-  private func pull(_ image: String) async throws {
+  private func pull(_ image: String, login: RegistryLogin?) async throws {
     let started = ContinuousClock.now
     logger.info("pulling an image", metadata: ["image": "\(image)"])
-    var request = EngineRequest(
-      .post, "/images/create", query: ["fromImage": Self.withTag(image)], what: "pull the image \(image)"
-    ).timeout(Self.pullSilence)
-    if let header = credentials.header(forImage: image) {
-      request.headers.append((name: "X-Registry-Auth", value: header))
-    }
-    let answer = try await client.follow(request) { line in
-      // The status was sent before the pull began: a failure is a line of the answer.
-      if let error = try? JSONDecoder().decode(PullLine.self, from: Data(line)).error {
-        throw Self.refusal(image, error)
+    let before = Set(try await allImages().map(\.id))
+    try await authenticated(for: image, login: login) { header in
+      var request = EngineRequest(
+        .post, "/images/create", query: ["fromImage": Self.withTag(image)], what: "pull the image \(image)"
+      ).timeout(Self.pullSilence)
+      request.headers = header
+      let answer = try await client.follow(request) { line in
+        // The status was sent before the pull began: a failure is a line of the answer.
+        if let error = try? JSONDecoder().decode(PullLine.self, from: Data(line)).error {
+          throw Self.refusal(image, error, login)
+        }
       }
+      guard answer.isSuccess else { throw Self.refusal(image, answer.reason, login) }
     }
-    guard answer.isSuccess else { throw Self.refusal(image, answer.reason) }
+    if let pulled = try await self.image(image) {
+      await ledger.record(pulled.id, name: image, isNew: !before.contains(pulled.id), isPushed: false)
+    }
     logger.info(
       "pulled an image", metadata: ["image": "\(image)", "after": "\(ContinuousClock.now - started)"])
   }
 
-  private static func refusal(_ image: String, _ reason: String) -> DockerError {
+  /// The digest that the image's registry has under its tag now.
+  package func registryDigest(of image: String, login: RegistryLogin?, within limit: Duration) async throws
+    -> String
+  {
+    try await withDeadline(limit, what: "ask the registry for \(image)") { [self] in
+      try await authenticated(for: image, login: login) { header in
+        var request = EngineRequest(
+          .get, "/distribution/\(percentEncoded(Self.withTag(image)))/json",
+          what: "ask the registry for \(image)"
+        ).timeout(limit + .seconds(1))
+        request.headers = header
+        let answer = try await client.send(request)
+        guard answer.isSuccess else { throw Self.refusal(image, answer.reason, login) }
+        return try answer.decode(DistributionAnswer.self).descriptor.digest
+      }
+    }
+  }
+
+  /// Tries the stack's login first. If the registry refuses it, as it does an expired token, tries the node's own.
+  private func authenticated<Value>(
+    for image: String, login: RegistryLogin?,
+    _ attempt: ([(name: String, value: String)]) async throws -> Value
+  ) async throws -> Value {
+    let own = credentials.header(forImage: image).map { [(name: "X-Registry-Auth", value: $0)] } ?? []
+    guard let header = login.flatMap(RegistryCredentials.header) else { return try await attempt(own) }
+    do {
+      return try await attempt([(name: "X-Registry-Auth", value: header)])
+    } catch DockerError.imageNotFound where !own.isEmpty {
+      return try await attempt(own)
+    }
+  }
+
+  private static func refusal(_ image: String, _ reason: String, _ login: RegistryLogin?) -> DockerError {
+    // The words are the registry's, which has seen the password.
+    let reason = login.map { $0.secret.isEmpty ? reason : reason.replacing($0.secret, with: "***") } ?? reason
     let lowered = reason.lowercased()
     if lowered.contains("no space left on device") {
       return .noSpace(what: "pull the image \(image)", reason: reason)
@@ -63,7 +130,14 @@ extension DockerEngine {
 
   /// A name without a tag means `latest` to people, and all tags to the engine.
   package static func withTag(_ image: String) -> String {
-    let last = image.split(separator: "/").last ?? ""
-    return last.contains(":") || image.contains("@") ? image : image + ":latest"
+    let name = ImageName(image)
+    return name.tag != nil || name.digest != nil ? image : image + ":latest"
   }
+}
+
+private struct DistributionAnswer: Decodable {
+  struct Descriptor: Decodable { let digest: String }
+  let descriptor: Descriptor
+
+  enum CodingKeys: String, CodingKey { case descriptor = "Descriptor" }
 }

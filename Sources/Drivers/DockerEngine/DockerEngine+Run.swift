@@ -46,8 +46,9 @@ extension DockerEngine {
       // Somebody removes it by hand: the task goes on in another one.
       try await waitUntilGone(container.id, named: name)
     }
-    try await ensureImage(launch.template.image)
-    try await keepingNetworks(of: launch.task.service.stack) {
+    var launch = launch
+    launch.template.image = try await ensureImage(launch.imageRequest)
+    try await keepingNetworks(of: launch.task.service.stack) { [launch] in
       for network in launch.networks { try await ensureNetwork(network, launch) }
       try await start(try await made(try secrets.provide(for: launch)), launch)
     }

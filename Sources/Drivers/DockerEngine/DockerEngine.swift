@@ -17,6 +17,7 @@ public final class DockerEngine: Sendable {
   let networkGate = NetworkGate()
   let credentials: RegistryCredentials
   let secrets: SecretDirectory
+  let ledger: ImageLedger
   /// The path of the Swarm API's socket, once this process serves it.
   let swarmSocket = Mutex<String?>(nil)
 
@@ -25,9 +26,10 @@ public final class DockerEngine: Sendable {
   ///   - cluster: the cluster's identity; only containers with it in the label `tercet.cluster` are seen.
   ///   - node: this node's name.
   ///   - credentialsFile: Docker's own `config.json`, read anew for each pull; it need not exist.
+  ///   - imagesFile: where the images that this driver fetches are listed, so that they can be pruned after a restart.
   public init(
     socket: String, cluster: String, node: String, logger: Logger,
-    credentialsFile: String = "/root/.docker/config.json"
+    credentialsFile: String = "/root/.docker/config.json", imagesFile: String? = nil
   ) {
     client = EngineClient(socket: socket)
     self.cluster = cluster
@@ -35,6 +37,7 @@ public final class DockerEngine: Sendable {
     self.logger = logger
     secrets = SecretDirectory(root: "/run/tercet/secrets-\(cluster)-\(node)")
     credentials = RegistryCredentials(file: credentialsFile)
+    ledger = ImageLedger(file: imagesFile, logger: logger)
   }
 
   /// Closes all connections. Must be called once, after everything else has ended.

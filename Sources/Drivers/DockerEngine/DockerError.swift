@@ -10,6 +10,8 @@ public enum DockerError: Error, Hashable, Sendable, CustomStringConvertible {
   case unsupportedVersion(String)
   case imageNotFound(image: String, reason: String)
   case pullFailed(image: String, reason: String)
+  /// The build that a service was deployed with is in no registry, and not on this node.
+  case pinnedImageMissing(image: String, id: String)
   case portInUse(what: String, reason: String)
   case noSpace(what: String, reason: String)
   /// The container's name belongs to a container that is not this task's.
@@ -38,6 +40,8 @@ public enum DockerError: Error, Hashable, Sendable, CustomStringConvertible {
       "there is no image \(image) (\(reason)): check its name and tag, and whether this node may pull it"
     case .pullFailed(let image, let reason):
       "cannot pull the image \(image) (\(reason)): check that this node reaches the registry"
+    case .pinnedImageMissing(let image, let id):
+      "this node lacks the build \(id) of the image \(image): run `tercet image push \(image)` and deploy again"
     case .portInUse(let what, let reason):
       "cannot \(what): a port is in use on this node (\(reason)); end what uses it, or publish another port"
     case .noSpace(let what, let reason):

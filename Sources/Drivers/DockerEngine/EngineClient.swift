@@ -98,9 +98,9 @@ package final class EngineClient: Sendable {
     var http = HTTPClientRequest(url: "http+unix://\(percentEncoded(socket))\(prefix)\(request.target)")
     http.method = HTTPMethod(rawValue: request.method.rawValue)
     http.headers.add(name: "Host", value: "docker")
-    if let body = request.body {
+    if let body = request.streamedBody ?? request.body.map({ .bytes(ByteBuffer(bytes: $0)) }) {
       http.headers.add(name: "Content-Type", value: request.contentType)
-      http.body = .bytes(ByteBuffer(bytes: body))
+      http.body = body
     }
     for header in request.headers { http.headers.add(name: header.name, value: header.value) }
     return try await self.http.execute(http, deadline: .distantFuture)

@@ -1,3 +1,4 @@
+internal import AsyncHTTPClient
 internal import Foundation
 internal import NIOCore
 internal import NIOFoundationCompat
@@ -17,6 +18,8 @@ package struct EngineRequest: Sendable {
   /// What it is for, as it goes after "cannot": `start the container example_web.1.a3f`.
   var what: String
   var body: Data?
+  /// In place of `body`; it can be sent once.
+  var streamedBody: HTTPClientRequest.Body?
   var contentType = "application/json"
   var headers: [(name: String, value: String)] = []
   var timeout: Duration = .seconds(10)
@@ -32,6 +35,12 @@ package struct EngineRequest: Sendable {
     var request = self
     request.body = try JSONEncoder().encode(value)
     return request
+  }
+
+  mutating func upload<Chunks: AsyncSequence & Sendable>(_ chunks: Chunks, as contentType: String)
+  where Chunks.Element == ByteBuffer {
+    streamedBody = .stream(chunks, length: .unknown)
+    self.contentType = contentType
   }
 
   package func timeout(_ timeout: Duration) -> EngineRequest {

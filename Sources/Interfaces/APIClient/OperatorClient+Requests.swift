@@ -32,6 +32,16 @@ extension OperatorClient {
     try await view(ServiceList.self, at: "/v1/services" + Self.query([("stack", stack)]))
   }
 
+  /// All nodes; nil when the manager is too old to list them.
+  public func nodes() async throws(ClientError) -> NodeList? {
+    do throws(ClientError) {
+      return try await view(NodeList.self, at: "/v1/nodes")
+    } catch {
+      if case .rejected(.notFound, _) = error { return nil }
+      throw error
+    }
+  }
+
   /// The stack as it is deployed; nil when there is none of the name.
   public func stack(named name: String) async throws(ClientError) -> Stack? {
     do throws(ClientError) {

@@ -65,7 +65,7 @@ public final class OperatorClient: Sendable {
   /// One for each of the configuration's time-outs.
   private let clients: [HTTPClient]
   /// The same for streams, which notice silence themselves.
-  private let streamClients: [HTTPClient]
+  let streamClients: [HTTPClient]
   let silence: TimeAmount
   /// Guards the manager that answered last, tried first next time.
   private let favourite: Mutex<String?>
@@ -247,7 +247,7 @@ extension OperatorClient {
   }
 
   /// Only then is more patience worth a second try.
-  private static func neverConnected(_ error: any Error) -> Bool {
+  static func neverConnected(_ error: any Error) -> Bool {
     let timeouts: [HTTPClientError] = [.connectTimeout, .tlsHandshakeTimeout, .getConnectionFromPoolTimeout]
     return error is NIOConnectionError || (error as? HTTPClientError).map(timeouts.contains) == true
   }
@@ -265,11 +265,11 @@ extension OperatorClient {
     }
   }
 
-  private static func failure(in body: ByteBuffer) -> FailureDocument.Failure? {
+  static func failure(in body: ByteBuffer) -> FailureDocument.Failure? {
     (try? JSON.decode(FailureDocument.self, from: body))?.error
   }
 
-  private func request(_ question: Question, to manager: Manager) -> HTTPClientRequest {
+  func request(_ question: Question, to manager: Manager) -> HTTPClientRequest {
     let name = Self.name(of: manager, in: cluster)
     var request = HTTPClientRequest(url: "https://\(name):\(manager.port)\(question.path)")
     if let body = question.body {
@@ -281,7 +281,7 @@ extension OperatorClient {
   }
 
   /// In words: the library's own are for programmers.
-  private static func reason(_ error: any Error, at manager: Manager) -> String {
+  static func reason(_ error: any Error, at manager: Manager) -> String {
     switch error {
     case let error as HTTPClientError: reason(error)
     case let error as NIOConnectionError:

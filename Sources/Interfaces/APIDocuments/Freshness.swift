@@ -30,6 +30,14 @@ extension ServiceList {
   }
 }
 
+extension NodeList {
+  package var freshness: Freshness {
+    Freshness(
+      answeredBy: answeredBy, appliedIndex: appliedIndex, isCurrent: isCurrent,
+      unconfirmedMilliseconds: unconfirmedMilliseconds)
+  }
+}
+
 extension HistoryPage {
   package var freshness: Freshness {
     Freshness(

@@ -6,6 +6,9 @@ internal import Raft
 ///     {"deploy": {…a stack, as GET /v1/stacks/NAME gives it…}}
 ///     {"remove": {"stack": "shop"}}
 ///     {"scale": {"service": "shop/web", "replicas": 4}}
+///     {"rollBack": {"service": "shop/web"}}
+///     {"restart": {"service": "shop/web"}}
+///     {"label": {"node": "a", "set": [{"name": "disk", "value": "ssd"}], "remove": ["rack"]}}
 ///     {"promote": {"database": "plone"}}
 ///     {"takeOver": {"database": "plone", "node": "b"}}
 ///     {"restartDatabase": {"database": "plone", "nodes": ["b"]}}      (no nodes: all)
@@ -39,6 +42,9 @@ public enum OperatorIntent: Hashable, Sendable {
   case deploy(Stack)
   case remove(stack: String)
   case scale(ServiceName, replicas: Int)
+  case rollBack(ServiceName)
+  case restart(ServiceName)
+  case label(LabelChange)
   case promote(database: String)
   case takeOver(database: String, node: String)
   // One case for each `DatabaseChange` that an operator may ask for: the others are the leader's.
@@ -72,6 +78,9 @@ public enum OperatorIntent: Hashable, Sendable {
     case .deploy(let stack): .deploy(stack)
     case .remove(let stack): .remove(stack: stack)
     case .scale(let service, let replicas): .scale(service, replicas: replicas)
+    case .rollBack(let service): .rollBack(service)
+    case .restart(let service): .restart(service)
+    case .label(let change): .label(change)
     case .promote(let database): .promote(database: database)
     case .takeOver(let database, let node): .takeOver(database: database, on: node)
     case .restartDatabase(let database, let nodes): .databaseChange(database, .restart(nodes: nodes))
@@ -107,6 +116,7 @@ extension OperatorIntent: Codable {
     case backup
     case addManager, replaceManager, removeManager
     case runJob, stopJob
+    case rollBack, restart, label
     case enableNetwork, joinNetwork, disableNetwork
     case createSecret, replaceSecret, stageSecret, removeSecret
     case upgradeDatabase
@@ -114,6 +124,7 @@ extension OperatorIntent: Codable {
   }
 
   private struct Removal: Codable { var stack: String }
+  private struct NamedService: Codable { var service: String }
   private struct NamedDatabase: Codable { var database: String }
   private struct DatabaseOnNode: Codable {
     var database: String
@@ -152,6 +163,11 @@ extension OperatorIntent: Codable {
     case .deploy: self = .deploy(try container.decode(Stack.self, forKey: kind))
     case .remove: self = .remove(stack: try container.decode(Removal.self, forKey: kind).stack)
     case .scale: self = try Self.scale(from: container)
+    case .rollBack, .restart:
+      let name = try container.decode(NamedService.self, forKey: kind).service
+      let service = try Self.service(name, of: kind, in: container)
+      self = kind == .rollBack ? .rollBack(service) : .restart(service)
+    case .label: self = .label(try container.decode(LabelChange.self, forKey: kind))
     case .promote: self = .promote(database: try container.decode(NamedDatabase.self, forKey: kind).database)
     case .takeOver:
       let order = try container.decode(DatabaseOnNode.self, forKey: kind)
@@ -221,6 +237,11 @@ extension OperatorIntent: Codable {
     case .scale(let service, let replicas):
       try container.encode(
         Scaling(service: service.description, replicas: replicas), forKey: .scale)
+    case .rollBack(let service):
+      try container.encode(NamedService(service: service.description), forKey: .rollBack)
+    case .restart(let service):
+      try container.encode(NamedService(service: service.description), forKey: .restart)
+    case .label(let change): try container.encode(change, forKey: .label)
     case .promote(let database): try container.encode(NamedDatabase(database: database), forKey: .promote)
     case .takeOver(let database, let node):
       try container.encode(DatabaseOnNode(database: database, node: node), forKey: .takeOver)

@@ -102,7 +102,7 @@ extension OperatorRoutes {
     await gateway.view().unconfirmedFor.milliseconds <= ViewAge.toleratedMilliseconds
   }
 
-  private func stream(
+  func stream(
     contentType: String, _ body: @escaping @Sendable (inout any ResponseBodyWriter) async throws -> Void
   ) throws -> Response {
     guard streams.enter() else {

@@ -14,6 +14,8 @@ struct OperatorRoutes {
   let gateway: any ManagerGateway
   let configuration: OperatorServer.Configuration
   let streams: StreamLimit
+  /// Nil on a node without Docker.
+  var engine: (any EngineGateway)?
 
   func add(to router: Router<OperatorContext>) {
     router.post("/v1/intents", use: postIntent)
@@ -29,6 +31,7 @@ struct OperatorRoutes {
     router.get("/v1/jobs/{stack}/{service}/history", use: getJobHistory)
     router.get("/v1/watch", use: watch)
     router.get("/v1/logs/{stack}/{service}", use: getLogs)
+    addEngineRoutes(to: router)
   }
 
   // MARK: Intents
@@ -47,24 +50,26 @@ struct OperatorRoutes {
     return .json(reply, status: reply.outcome == .refused ? .conflict : .ok)
   }
 
-  private func body<Document: Decodable & Sendable>(
+  func body<Document: Decodable & Sendable>(
     _ type: Document.Type, of request: Request
   ) async throws -> Document {
-    let limit = configuration.maximumBodyBytes
-    let bytes: ByteBuffer
+    let bytes = try await bytes(of: request, atMost: configuration.maximumBodyBytes)
     do {
-      bytes = try await withDeadline(configuration.bodyTimeout) {
+      return try JSON.decode(type, from: bytes)
+    } catch let error as DecodingError {
+      throw APIFailure(error)
+    }
+  }
+
+  func bytes(of request: Request, atMost limit: Int) async throws -> ByteBuffer {
+    do {
+      return try await withDeadline(configuration.bodyTimeout) {
         try await request.body.collect(upTo: limit)
       }
     } catch is DeadlineExceeded {
       throw APIFailure(.requestTimeout, .badRequest, "the body did not come in time")
     } catch is NIOTooManyBytesError {
       throw APIFailure(.contentTooLarge, .tooLarge, "the body may have at most \(limit) bytes")
-    }
-    do {
-      return try JSON.decode(type, from: bytes)
-    } catch let error as DecodingError {
-      throw APIFailure(error)
     }
   }
 

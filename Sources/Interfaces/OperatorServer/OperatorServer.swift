@@ -55,19 +55,23 @@ public struct OperatorServer: Service {
 
   private let configuration: Configuration
   private let gateway: any ManagerGateway
+  private let engine: (any EngineGateway)?
   private let metrics: OperatorMetrics
   private let logger: Logger
   private let onListening: @Sendable (SocketAddress) -> Void
 
   /// - Parameters:
   ///   - registry: where answers are counted.
+  ///   - engine: the node's Docker engine, if it has one.
   ///   - onListening: called with the bound address once connections are taken.
   public init(
     configuration: Configuration, gateway: any ManagerGateway, registry: MetricsRegistry, logger: Logger,
+    engine: (any EngineGateway)? = nil,
     onListening: @escaping @Sendable (SocketAddress) -> Void = { _ in }
   ) {
     self.configuration = configuration
     self.gateway = gateway
+    self.engine = engine
     self.metrics = OperatorMetrics(registry)
     self.logger = logger
     self.onListening = onListening
@@ -93,7 +97,8 @@ public struct OperatorServer: Service {
     router.add(middleware: FailureMiddleware(metrics: metrics))
     router.add(middleware: CallerMiddleware(cluster: configuration.cluster))
     OperatorRoutes(
-      gateway: gateway, configuration: configuration, streams: StreamLimit(configuration.maximumStreams)
+      gateway: gateway, configuration: configuration, streams: StreamLimit(configuration.maximumStreams),
+      engine: engine
     ).add(to: router)
     return router
   }

@@ -25,6 +25,7 @@ struct Tercet: AsyncParsableCommand {
       NetworkCommand.self, SecretCommand.self, ConfigCommand.self, ClusterStateCommand.self,
       Status.self, Ps.self,
       LogCommand.self, Logs.self,
+      Rollback.self, Restart.self, Exec.self, ImageCommand.self, NodeCommand.self,
     ])
 
   @concurrent

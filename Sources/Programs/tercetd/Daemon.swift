@@ -116,13 +116,16 @@ struct Daemon: AsyncParsableCommand {
       RuntimeService(runtime: runtime),
       OperatorServer(
         configuration: try configuration.operatorServer(), gateway: runtime, registry: registry,
-        logger: logger),
+        logger: logger, engine: drivers.containers.map { NodeEngine($0, node: configuration.name) }),
       DoorServer(
         configuration: configuration.doorServer(), gateway: runtime, registry: registry, logger: logger,
         group: group),
     ]
     if let swarm = configuration.swarmServer(runtime: runtime, drivers: drivers, logger: logger) {
       services.append(swarm)
+    }
+    if let pruner = configuration.imagePruner(runtime: runtime, drivers: drivers, logger: logger) {
+      services.append(pruner)
     }
     services += configuration.purgerServices(gateway: runtime, registry: registry, logger: logger)
     var whole = ServiceGroupConfiguration(

@@ -70,10 +70,20 @@ extension DaemonConfiguration {
       engineSocket: docker.socket, logger: logger, view: runtime.view, provide: engine.provideSwarmSocket)
   }
 
+  /// Nil on a node without Docker, or one that keeps all images.
+  func imagePruner(runtime: ManagerRuntime, drivers: Drivers, logger: Logger) -> ImagePruner? {
+    guard let seconds = docker?.imageRetentionSeconds, seconds > 0, let engine = drivers.containers else {
+      return nil
+    }
+    return ImagePruner(engine: engine, gateway: runtime, retentionSeconds: seconds, logger: logger)
+  }
+
   func drivers(group: any EventLoopGroup, logger: Logger) -> Drivers {
     var drivers = Drivers(
       containers: docker.map {
-        DockerEngine(socket: $0.socket, cluster: cluster, node: name, logger: logger)
+        DockerEngine(
+          socket: $0.socket, cluster: cluster, node: name, logger: logger,
+          imagesFile: "\(dataFolder)/images.json")
       },
       databases: postgres.map { PostgresServer(configuration: databases($0), logger: logger) },
       caches: caches(group: group, logger: logger),

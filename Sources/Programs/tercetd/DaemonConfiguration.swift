@@ -64,6 +64,8 @@ struct DaemonConfiguration: Sendable {
 
   struct Docker: Sendable {
     var socket: String
+    /// How long an unused image that Tercet fetched is kept; 0 is for ever.
+    var imageRetentionSeconds: Int
   }
 
   struct Postgres: Sendable {
@@ -280,7 +282,7 @@ extension DaemonConfiguration {
 
   private static func docker(_ root: Section) -> Docker? {
     guard let section = root.section("docker") else { return nil }
-    section.expect(["socket"])
+    section.expect(["socket", "imageRetentionSeconds"])
     let socket = section.text("socket", default: "/var/run/docker.sock")
     if !socket.isEmpty, !socket.hasPrefix("/") {
       let path = socket.firstIndex(of: "/").map { socket[$0...].drop { $0 == "/" } } ?? "var/run/docker.sock"
@@ -288,7 +290,8 @@ extension DaemonConfiguration {
         "socket",
         "docker.socket must be an absolute path, not \(socket): write the path alone, such as /\(path)")
     }
-    return Docker(socket: socket)
+    let retention = section.integer("imageRetentionSeconds", in: 0...31_536_000, default: 86_400)
+    return Docker(socket: socket, imageRetentionSeconds: retention)
   }
 
   private static func postgres(_ root: Section, beside files: CertificateFiles, folder: String) -> Postgres? {

@@ -7,7 +7,7 @@ extension Action {
     case .runTask(let launch): "run \(launch.task.containerName)"
     case .drainTask(_, let name, _): "drain \(name)"
     case .removeTask(_, let name, _): "remove \(name)"
-    case .fetchImage(let image): "get the image \(image)"
+    case .fetchImage(let image): "get the image \(image.key)"
     case .database(let action):
       "\(action.step.summary) database \(action.specification.name) (epoch \(action.epoch))"
     case .validateParameters(let specification, _):

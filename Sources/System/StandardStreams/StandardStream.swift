@@ -31,31 +31,36 @@ extension StandardStream {
     write(text, upTo: milliseconds)
   }
 
+  /// Writes bytes that need not be text, however long it takes until there is room for them.
+  public func write(bytes: UnsafeRawBufferPointer) -> Written { write(bytes, upTo: nil) }
+
   private func write(_ text: String, upTo milliseconds: CInt?) -> Written {
     var text = text
-    return text.withUTF8 { bytes in
-      var written = 0
-      while written < bytes.count {
-        var count = bytes.count - written
-        if let milliseconds {
-          guard hasRoom(within: milliseconds) else { return Written(bytes: written, errorNumber: nil) }
-          // For so much there is room when poll(2) says that there is any, in a pipe and in a socket (pipe(7)).
-          count = min(count, Int(PIPE_BUF))
-        }
-        let result = Glibc.write(rawValue, bytes.baseAddress! + written, count)
-        guard result < 0 else {
-          written += result
-          continue
-        }
-        switch errno {
-        case EINTR: continue
-        // Someone else who has the other descriptor of this stream made it so, a shell's other program perhaps.
-        case EAGAIN: guard hasRoom(within: milliseconds ?? -1) else { return Written(bytes: written) }
-        case let number: return Written(bytes: written, errorNumber: number)
-        }
+    return text.withUTF8 { write(UnsafeRawBufferPointer($0), upTo: milliseconds) }
+  }
+
+  private func write(_ bytes: UnsafeRawBufferPointer, upTo milliseconds: CInt?) -> Written {
+    var written = 0
+    while written < bytes.count {
+      var count = bytes.count - written
+      if let milliseconds {
+        guard hasRoom(within: milliseconds) else { return Written(bytes: written, errorNumber: nil) }
+        // For so much there is room when poll(2) says that there is any, in a pipe and in a socket (pipe(7)).
+        count = min(count, Int(PIPE_BUF))
       }
-      return Written(bytes: written)
+      let result = Glibc.write(rawValue, bytes.baseAddress! + written, count)
+      guard result < 0 else {
+        written += result
+        continue
+      }
+      switch errno {
+      case EINTR: continue
+      // Someone else who has the other descriptor of this stream made it so, a shell's other program perhaps.
+      case EAGAIN: guard hasRoom(within: milliseconds ?? -1) else { return Written(bytes: written) }
+      case let number: return Written(bytes: written, errorNumber: number)
+      }
     }
+    return Written(bytes: written)
   }
 
   /// Waits until a write would not wait, or would fail at once. A negative number waits for ever.

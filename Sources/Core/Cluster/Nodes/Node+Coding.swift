@@ -51,22 +51,26 @@ extension Node: WireCodable {
     writer.field(1, description)
     writer.field(2, availability)
     writer.field(3, health)
+    writer.repeated(40, assignedLabels ?? [])
   }
 
   public init(from reader: inout WireReader) throws(WireError) {
     var description: NodeDescription?
     var availability = Availability.active
     var health = Health.ready
+    var labels: [Setting] = []
     while let field = try reader.next() {
       switch field {
       case 1: description = try reader.record()
       case 2: availability = try reader.enumeration()
       case 3: health = try reader.enumeration()
+      case 40: labels.append(try reader.record())
       default: throw reader.unknown(field)
       }
     }
     self.init(
       description: try description.required("a node's description"), availability: availability,
       health: health)
+    assignedLabels = labels.isEmpty ? nil : labels.sortedByName()
   }
 }

@@ -61,6 +61,8 @@ public struct Node: Hashable, Codable, Sendable {
   public var description: NodeDescription
   public var availability: Availability
   public var health: Health
+  /// Set by `tercet node label`, sorted by name; nil if there are none. See `labels`.
+  public var assignedLabels: [Setting]?
 
   public init(
     description: NodeDescription, availability: Availability = .active, health: Health = .ready

@@ -10,9 +10,9 @@ extension State {
     }
     if let known = nodes[description.name], known.description == description { return .unchanged }
     if let complaint = complaint(of: description) { return .refused(reason: complaint) }
-    nodes[description.name] = Node(
-      description: description, availability: nodes[description.name]?.availability ?? .active,
-      health: nodes[description.name]?.health ?? .ready)
+    var node = nodes[description.name] ?? Node(description: description)
+    node.description = description
+    nodes[description.name] = node
     setCache(of: description, at: index)
     allocateAddresses()
     return .accepted

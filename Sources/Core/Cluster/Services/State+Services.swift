@@ -7,10 +7,13 @@ extension State {
   /// revision and a rollout; one that is no longer in the file goes with its tasks; a database that is no
   /// longer in the file stays, for its data's sake.
   mutating func deploy(_ stack: Stack, at index: Index) -> Outcome {
-    guard let stack = assigningPorts(in: stack) else {
+    guard var stack = assigningPorts(in: stack) else {
       return .refused(reason: "too few ports from 30000 to 32767 are free; name the published ports")
     }
     if let reason = refusal(of: stack) { return .refused(reason: reason) }
+    if let reason = imageRefusal(of: stack) { return .refused(reason: reason) }
+    let logins = registryLogins
+    stack = takeImages(of: stack)
     let before = (services, databases, stacks, purgers)
     if !stacks.contains(stack.name) {
       stacks.append(stack.name)
@@ -27,6 +30,7 @@ extension State {
     }
     purgers[stack.name] = stack.purger
     allocateAddresses()
+    guard registryLogins == logins else { return .accepted }
     return (services, databases, stacks, purgers) == before ? .unchanged : .accepted
   }
 
@@ -141,6 +145,7 @@ extension State {
     stacks.removeAll { $0 == stack }
     purgers[stack] = nil
     releaseSecrets(of: stack)
+    registryLogins[stack] = nil
     allocateAddresses()
     return .accepted
   }
@@ -226,6 +231,11 @@ extension ServiceState {
       case .updating?, .paused?, .rollingBack?: false
       }
     let from = settled ? revision : (previousRevision ?? revision)
+    if template != self.template(of: revision) {
+      rollbackRevision = nil
+    } else if settled {
+      rollbackRevision = rollbackTarget
+    }
     previousRevision = from
     revision = index
     revisions.append(Revision(number: index, template: template))
@@ -281,7 +291,8 @@ extension State {
       let used = Set(tasks.values.filter { $0.service == name }.map(\.revision))
       services.update(name) { service in
         service.revisions.removeAll {
-          $0.number != service.revision && $0.number != service.previousRevision && !used.contains($0.number)
+          ![service.revision, service.previousRevision, service.rollbackRevision].contains($0.number)
+            && !used.contains($0.number)
         }
       }
     }
@@ -300,7 +311,7 @@ extension State {
     case (.completed, .updating):
       rollout.phase = .completed
     case (.completed, .rollingBack(let reason)):
-      rollout.phase = .rolledBack(reason: reason)
+      rollout.phase = reason == Rollout.operatorReason ? .completed : .rolledBack(reason: reason)
     case (.paused(let reason), .updating), (.paused(let reason), .rollingBack):
       rollout.phase = .paused(reason: reason)
     case (.rollBack(let reason), .updating):

@@ -79,12 +79,14 @@ extension ServiceState: WireCodable {
     writer.optional(3, previousRevision)
     writer.repeated(4, revisions)
     writer.field(5, rollout)
+    writer.optional(40, rollbackRevision)
   }
 
   public init(from reader: inout WireReader) throws(WireError) {
     var specification: Service?
     var revision: UInt64 = 0
     var previousRevision: UInt64?
+    var rollbackRevision: UInt64?
     var revisions: [Revision] = []
     var rollout: Rollout?
     while let field = try reader.next() {
@@ -92,6 +94,7 @@ extension ServiceState: WireCodable {
       case 1: specification = try reader.record()
       case 2: revision = try reader.uint()
       case 3: previousRevision = try reader.uint()
+      case 40: rollbackRevision = try reader.uint()
       case 4: revisions.append(try reader.record())
       case 5: rollout = try reader.record()
       default: throw reader.unknown(field)
@@ -100,6 +103,7 @@ extension ServiceState: WireCodable {
     self.init(
       specification: try specification.required("a service's specification"), revision: revision)
     self.previousRevision = previousRevision
+    self.rollbackRevision = rollbackRevision
     self.revisions = revisions.sorted { $0.number < $1.number }
     self.rollout = rollout
   }

@@ -53,6 +53,8 @@ public struct ServiceState: Hashable, Codable, Sendable {
   public var revision: UInt64
   /// The revision before, to go back to.
   public var previousRevision: UInt64?
+  /// The revision for `tercet rollback` when it is not `previousRevision`: after a restart or a rollback.
+  public var rollbackRevision: UInt64?
   /// Templates still in use, or kept to go back to; sorted by revision.
   public var revisions: [Revision]
   public var rollout: Rollout?

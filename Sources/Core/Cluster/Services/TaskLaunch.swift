@@ -3,6 +3,8 @@ public struct TaskLaunch: Hashable, Sendable {
   public var task: Task
   /// With all placeholders filled in.
   public var template: TaskTemplate
+  /// For the image's registry.
+  public var login: RegistryLogin?
   /// The node's networks the container joins, by full name; each is made when missing. The service's name and
   /// the task's hostname resolve on them.
   public var networks: [String]

@@ -31,6 +31,7 @@ extension TaskTemplate: WireCodable {
     writer.optional(26, sharedMemoryBytes)
     writer.repeated(27, securityOptions)
     writer.repeated(30, secrets ?? [])
+    writer.field(40, imagePin)
     writer.field(46, options)
   }
 
@@ -40,6 +41,7 @@ extension TaskTemplate: WireCodable {
     while let field = try reader.next() {
       switch field {
       case 1: image = try reader.string()
+      case 40: imagePin = try reader.record()
       case 2: entrypoint = try reader.texts()
       case 3: command = try reader.texts()
       case 4: environment.append(try reader.record())

@@ -173,7 +173,7 @@ struct Scheduler {
       separations: separations(of: name, service.specification, on: node),
       zone: count { $0.zone == node.zone },
       labels: service.specification.placement.spread.map { label in
-        count { $0.description.labels[label] == node.description.labels[label] }
+        count { $0.label(label) == node.label(label) }
       },
       node: count { $0.name == node.name },
       isNew: node.name == previous ? 0 : 1,

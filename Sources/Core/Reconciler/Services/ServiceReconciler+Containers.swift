@@ -22,7 +22,7 @@ extension ServiceReconciler {
       }
       gracePeriods[task.id] = template.stopGracePeriod
       let condition = containers.firstIndex { $0.task == task.id }.map { containers[$0].condition }
-      if condition != nil { images[template.image] = now }
+      if condition != nil { images[template.imageKey] = now }
       if holdsBack(job: task, containers, state, at: now) { continue }
       // A container that ended stays until the leader has decided what takes its place. What is done needs none.
       guard condition == nil || condition == .created, launchFailures[task.id] == nil,
@@ -47,6 +47,7 @@ extension ServiceReconciler {
         networks: template.networks(inStack: task.service.stack), cluster: cluster,
         network: state.interface(of: task.id))
       launch.secrets = state.secretFiles(of: template)
+      launch.login = state.login(forImage: template.image, ofStack: task.service.stack)
       wanted.append(.runTask(launch))
     }
     for container in containers where !tasks.contains(where: { $0.id == container.task }) {

@@ -4,28 +4,40 @@ import Raft
 // MARK: Images
 
 extension ServiceReconciler {
-  /// Gets the images of what may come here after tasks that stop first: a pull may take minutes, or fail, and meanwhile
-  /// they serve.
+  /// Gets the images of tasks that may come here: those of a stop-first update, which waits for them while the old
+  /// tasks serve, and those of services that this node may have to take over.
   mutating func fetchImages(_ state: State, _ wanted: inout [Action]) {
     guard containers != nil, state.nodes[node, \.takesTasks] == true else { return }
-    let awaited = awaitedImages(state)
-    for image in fetched.keys where !awaited.contains(image) {
-      fetched[image] = nil
-      attempts.forgetFailures(of: .image(image))
+    let (awaited, standby) = neededImages(state)
+    let keys = (awaited + standby).map(\.key)
+    for key in fetched.keys where !keys.contains(key) {
+      fetched[key] = nil
+      attempts.forgetFailures(of: .image(key))
     }
-    for image in awaited where fetched[image]?.isThere != true { wanted.append(.fetchImage(image)) }
+    for image in awaited where fetched[image.key]?.isThere != true { wanted.append(.fetchImage(image)) }
+    // `images` forgets after a while, so an image that was removed by hand is fetched again.
+    for image in standby where !images.has(image.key) || fetched[image.key]?.isThere == false {
+      wanted.append(.fetchImage(image))
+    }
   }
 
   /// Of the services that fit this node; sorted, each once.
-  private func awaitedImages(_ state: State) -> [String] {
-    var images: [String] = []
+  private func neededImages(_ state: State) -> (awaited: [ImageRequest], standby: [ImageRequest]) {
+    var awaited = SortedMap<String, ImageRequest>()
+    var standby = SortedMap<String, ImageRequest>()
     for name in state.services.keys {
-      guard let image = state.awaitedImage(of: name), !images.contains(image),
+      let isAwaited = state.awaitedImage(of: name) != nil
+      guard isAwaited || state.prefetchesImage(of: name, on: node),
         let constraints = state.services[name, \.specification.placement.constraints],
-        state.nodes[node, { $0.satisfies(constraints) }] == true
+        state.nodes[node, { $0.satisfies(constraints) }] == true, let image = state.imageRequest(of: name)
       else { continue }
-      images.append(image)
+      // Of two stacks with one image, only one may have the login.
+      if isAwaited {
+        if awaited[image.key]?.login == nil { awaited[image.key] = image }
+      } else if standby[image.key]?.login == nil {
+        standby[image.key] = image
+      }
     }
-    return images.sorted()
+    return (awaited.values, standby.values.filter { !awaited.has($0.key) })
   }
 }

@@ -28,7 +28,7 @@ struct ServiceReconciler: Sendable {
   var hasSeenContainers = false
   /// Images of the containers that are here or were lately, with when that was: they need not be pulled.
   var images = SortedMap<String, Instant>()
-  /// What came of the images that updates wait for.
+  /// What came of the images that were fetched in advance.
   var fetched = SortedMap<String, ImageReport>()
   /// How long a task's container may take to stop, kept beyond the task itself.
   var gracePeriods = SortedMap<TaskID, Duration>()
@@ -120,7 +120,7 @@ extension ServiceReconciler: ResourceReconciler {
 
   func lane(of action: Action) -> Attempts.Lane? {
     switch action {
-    case .runTask(let launch): images[launch.template.image] != nil ? .launch : .pull
+    case .runTask(let launch): images[launch.template.imageKey] != nil ? .launch : .pull
     case .fetchImage: .fetch
     // A container that is stopped has left the load balancer, and its successor waits for its end: all stop together.
     default: nil
@@ -145,8 +145,8 @@ extension ServiceReconciler: ResourceReconciler {
       gracePeriods[task] = nil
       launchFailures[task] = nil
     case .fetchImage(let image):
-      images[image] = now
-      fetched[image] = ImageReport(image: image, failure: nil)
+      images[image.key] = now
+      fetched[image.key] = ImageReport(image: image.key, failure: nil)
     case .balance(let balancing):
       self.balancing = balancing
       perhapsBalanced = []
@@ -161,7 +161,7 @@ extension ServiceReconciler: ResourceReconciler {
     // A load balancer that cannot be asked must not keep a container for ever.
     case .drainTask(let task, _, _): drained[task] = .awaitingRemoval
     case .removeTask(let task, _, _): drained.update(task) { $0 = .removalFailed }
-    case .fetchImage(let image): fetched[image] = ImageReport(image: image, failure: message)
+    case .fetchImage(let image): fetched[image.key] = ImageReport(image: image.key, failure: message)
     case .balance(let balancing):
       perhapsBalanced.formUnion((containers ?? []).map(\.task).filter(balancing.contains))
     default: break

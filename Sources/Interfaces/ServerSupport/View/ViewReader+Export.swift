@@ -8,7 +8,9 @@ extension ViewReader {
       SecretDefinition(id, version: version, content: state.secrets[id]?.content(of: version))
     }
     let stacks = state.stacks.compactMap(stack(named:)).map { stack in
-      var stack = stack
+      var stack = stack.withoutLocalPins
+      let logins = state.logins(ofStack: stack.name)
+      stack.images = logins.isEmpty ? nil : StackImages(logins: logins)
       stack.secrets = stack.secrets?.map { definition($0.id, $0.version) }
       return stack
     }

@@ -15,7 +15,7 @@ extension SwarmView {
       filters.accepts("id", prefixOf: node.name) && filters.accepts("name", prefixOf: node.name)
         && filters.accepts("role", node.role) && filters.accepts("membership", "accepted")
         && filters.accepts("label", labels: node.engineLabels)
-        && filters.accepts("node.label", labels: node.description.labels.dictionary)
+        && filters.accepts("node.label", labels: node.labels.dictionary)
     }.map(document)
   }
 
@@ -29,8 +29,7 @@ extension SwarmView {
     }
     let availability = node.availability == .active && description.runsContainers ? "active" : "drain"
     return metadata(id: node.name).merging([
-      "Spec": JSON(["Labels": description.labels.dictionary, "Role": node.role, "Availability": availability]
-      ),
+      "Spec": JSON(["Labels": node.labels.dictionary, "Role": node.role, "Availability": availability]),
       "Description": JSON([
         "Hostname": node.name,
         "Platform": JSON(["Architecture": description.architecture, "OS": description.operatingSystem]),

@@ -25,6 +25,7 @@ struct Deploy: ClusterCommand {
   @Flag(help: "Remove the services that are no longer in the file, with their anonymous volumes.")
   var prune = false
 
+  @OptionGroup var images: ImageOptions
   @OptionGroup var waiting: WaitOptions
   @OptionGroup var cluster: ClusterOptions
 
@@ -35,7 +36,8 @@ struct Deploy: ClusterCommand {
     try await checkNetwork(stack, client)
     // An older manager would run a job as an ordinary service.
     if stack.hasJobs { _ = try await client.status(isCurrent: true).supportedJobs() }
-    let submitted = try await StackSecrets(of: stack, client).upload(client)
+    let pinned = try await images.resolve(stack, client).deployment
+    let submitted = try await StackSecrets(of: pinned, client).upload(client)
     try await Change(client: client, cluster: cluster, waiting: waiting, stack: stack.name).make(
       .deploy(submitted),
       interrupted: "the deployment of \(stack.name) goes on; see `tercet ps \(stack.name)`"

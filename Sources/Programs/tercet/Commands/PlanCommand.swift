@@ -22,12 +22,13 @@ struct PlanCommand: ClusterCommand {
   @Flag(help: "Also show the keys of new services and databases that have their default value.")
   var verbose = false
 
+  @OptionGroup var images: ImageOptions
   @OptionGroup var cluster: ClusterOptions
 
   func run(with client: OperatorClient) async throws {
     let variables = try file.variables()
-    let wanted = try file.read(variables: variables)
-    let deployed = try await client.stack(named: wanted.name)
+    let pinned = try await images.resolve(try file.read(variables: variables), client)
+    let (wanted, deployed) = (pinned.stack, pinned.deployed)
     let secrets = try await StackSecrets(of: wanted, deployed: deployed, client)
     for obstacle in secrets.obstacles { StandardError.line("warning: \(obstacle)") }
     var plan = Plan(from: deployed, to: secrets.resolved, variables: variables)

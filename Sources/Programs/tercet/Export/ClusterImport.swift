@@ -50,7 +50,7 @@ struct ClusterImport {
       \.id.description)
     for stack in export.stacks {
       guard let deployed = try await client.stack(named: stack.name) else { continue }
-      if !Plan(from: deployed, to: stack).isEmpty { conflicts.append("stack \(stack.name)") }
+      if !Plan(from: deployed.withoutLocalPins, to: stack).isEmpty { conflicts.append("stack \(stack.name)") }
     }
     guard conflicts.isEmpty else {
       throw CommandFailure(

@@ -4,7 +4,8 @@ import Raft
 extension TaskTemplate {
   /// All but the image.
   var attributes: [Attribute] {
-    processAttributes + Attribute.settings("environment", environment) + Attribute.settings("labels", labels)
+    Attribute.optional("image.build", imagePin?.summary) + processAttributes
+      + Attribute.settings("environment", environment) + Attribute.settings("labels", labels)
       + placeAttributes + healthAttributes + limitAttributes + safetyAttributes + (options?.attributes ?? [])
   }
 

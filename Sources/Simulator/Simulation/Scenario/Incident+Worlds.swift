@@ -34,6 +34,7 @@ extension Incident {
     case .clients, .firewall: .simulated
     case .operate(.replace, _), .operate(.add, _), .operate(.remove, _): .simulated
     case .operate(.database(let operation), _) where operation.rawValue.hasSuffix("upgrade"): .simulated
+    case .operate(.rollBack, _), .operate(.restart, _): .simulated
     case .operate: .both
     }
   }

@@ -251,6 +251,10 @@ public enum Operation: Hashable, Sendable {
   /// `deploy image shop:2 order stop-first`
   case deploy(image: String, order: UpdatePolicy.Order)
   case scale(Int)
+  /// `tercet rollback` of the web service.
+  case rollBack
+  /// `tercet restart` of the web service.
+  case restart
   case promote
   /// `database restart`
   case database(DatabaseOperation)

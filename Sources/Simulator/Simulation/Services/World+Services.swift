@@ -65,7 +65,7 @@ extension World {
     let result: ActionResult =
       switch action {
       case .runTask(let launch) where images[launch.template.image] == .missing: .failed("no such image")
-      case .fetchImage(let image) where images[image] == .missing: .failed("no such image")
+      case .fetchImage(let image) where images[image.name] == .missing: .failed("no such image")
       case .runTask(let launch) where machines[index].containers.holder(ofAddressOf: launch) != nil:
         .failed("address already in use")
       case .network(let plan): machines[index].network.apply(plan, life: life)

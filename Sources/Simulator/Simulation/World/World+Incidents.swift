@@ -367,6 +367,8 @@ extension World {
         agentsAreCaches: agentsAreCaches, jobs: jobs, hasStore: hasStore, namesDatabase: hasActiveNetwork)
       return [submit(.deploy(addingSecret(to: stack, image: image, via: index)), to: index)]
     case .scale(let replicas): return [submit(.scale(ExampleStack.web, replicas: replicas), to: index)]
+    case .rollBack: return [submit(.rollBack(ExampleStack.web), to: index)]
+    case .restart: return [submit(.restart(ExampleStack.web), to: index)]
     case .promote: return [submit(.promote(database: ExampleStack.database), to: index)]
     case .purge(let path, nil): return [edit(path, at: index)]
     case .purge(let path, let pages?): return [purge(Self.pages(pages, beneath: path), at: index)]

@@ -71,6 +71,8 @@ extension Operation {
     case .deploy(let image, let order):
       "deploy image \(image) order \(order == .startFirst ? "start-first" : "stop-first")"
     case .scale(let count): "scale \(count)"
+    case .rollBack: "rollback"
+    case .restart: "restart-service"
     case .promote: "promote"
     case .purge(let path, let pages): "purge \(path)" + (pages.map { " pages \($0)" } ?? "")
     case .drain(let target): "drain \(target.text)"

@@ -7,6 +7,8 @@ private enum Verb: String, CaseIterable {
   case kill, stop, start, pause, resume, reboot, poweroff, wipe, recover, install
   case disk, clock, docker, container, image, postgres, varnish, haproxy, firewall, clients
   case restore
+  case rollback
+  case restartService = "restart-service"
   case deploy, scale, promote, purge, drain, activate, forget, replace, add, remove, release, network,
     database
 }
@@ -51,6 +53,7 @@ extension ScenarioLine {
     case .firewall: return .firewall(try target(), try choice("a fault of the firewall"))
     case .clients: return .clients(try target(), try choice("what befalls the clients' connections"))
     case .restore: return .restore(try target())
+    case .rollback, .restartService: return try request(verb)
     case .deploy, .scale, .promote, .purge, .drain, .activate, .forget, .replace, .add, .remove, .release,
       .network, .database:
       return try request(verb)
@@ -200,6 +203,8 @@ extension ScenarioLine {
       }
       let pages = skip("pages") ? try count("a number of pages", in: 1...10_000) : nil
       return .purge(path: path.text, pages: pages)
+    case .rollback: return .rollBack
+    case .restartService: return .restart
     case .drain: return .drain(try target())
     case .activate: return .activate(try target())
     case .forget: return .forget(try target())

@@ -1,0 +1,50 @@
+import Raft
+
+// MARK: Rollback and restart by an operator
+
+extension ServiceState {
+  /// The revision that `tercet rollback` returns to; nil if there is none with another template.
+  public var rollbackTarget: UInt64? {
+    guard let target = rollbackRevision ?? previousRevision, let old = template(of: target),
+      old != template(of: revision)
+    else { return nil }
+    return target
+  }
+}
+
+extension Rollout {
+  /// The reason of a rollback that an operator asked for. It ends as `completed`: nothing has failed.
+  public static let operatorReason = "requested by an operator"
+}
+
+extension State {
+  /// Returns to the previous template under the rollback policy. Tasks that still run it stay.
+  mutating func rollBack(_ name: ServiceName) -> Outcome {
+    guard var service = services[name] else { return .refused(reason: "there is no service \(name)") }
+    if case .rollingBack? = service.rollout?.phase { return .unchanged }
+    guard let target = service.rollbackTarget, let template = service.template(of: target) else {
+      return .refused(reason: "\(name) has no earlier version to roll back to; deploy the one that you want")
+    }
+    if let holder = holder(ofPortsOf: target, of: name) {
+      return .refused(reason: "\(name) cannot roll back: \(holder)")
+    }
+    // As in Docker, a second rollback undoes the first; but never to a version that did not finish rolling out.
+    service.rollbackRevision = service.rollout?.phase ?? .completed == .completed ? service.revision : nil
+    service.rollout = Rollout(
+      from: service.revision, to: target, phase: .rollingBack(reason: Rollout.operatorReason))
+    (service.revision, service.previousRevision) = (target, target)
+    service.specification.template = template
+    services[name] = service
+    return .accepted
+  }
+
+  /// Replaces every task under the update policy, with the same template and image.
+  mutating func restart(_ name: ServiceName, at index: Index) -> Outcome {
+    guard services.has(name) else { return .refused(reason: "there is no service \(name)") }
+    guard !isJob(name) else {
+      return .refused(reason: "\(name) is a job: start it with `tercet job run \(name)`")
+    }
+    services.update(name) { $0.begin($0.specification.template, at: index) }
+    return .accepted
+  }
+}

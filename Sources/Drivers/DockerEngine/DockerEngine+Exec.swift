@@ -1,0 +1,147 @@
+package import Cluster
+internal import Foundation
+package import NIOCore
+internal import NIOPosix
+internal import Raft
+
+/// A command to run in a task's container.
+package struct ExecCommand: Encodable, Sendable {
+  package var arguments: [String]
+  package var hasInput = false
+  package var hasTerminal = false
+  /// `NAME=value`.
+  package var environment: [String] = []
+  package var user: String?
+  package var workingDirectory: String?
+  private let hasOutput = true
+  private let hasErrors = true
+
+  package init(_ arguments: [String]) { self.arguments = arguments }
+
+  private enum CodingKeys: String, CodingKey {
+    case arguments = "Cmd"
+    case hasInput = "AttachStdin"
+    case hasOutput = "AttachStdout"
+    case hasErrors = "AttachStderr"
+    case hasTerminal = "Tty"
+    case environment = "Env"
+    case user = "User"
+    case workingDirectory = "WorkingDir"
+  }
+}
+
+/// The input side of a running command.
+package struct ExecProcess: Sendable {
+  package let id: String
+  fileprivate let channel: any Channel
+  fileprivate let client: EngineClient
+
+  /// Returns when the engine's socket has taken the bytes.
+  package func write(_ bytes: ByteBuffer) async throws { try await channel.writeAndFlush(bytes).get() }
+
+  package func closeInput() async throws { try await channel.close(mode: .output).get() }
+
+  package func resize(rows: Int, columns: Int) async throws {
+    let request = EngineRequest(
+      .post, "/exec/\(id)/resize", query: ["h": "\(rows)", "w": "\(columns)"], what: "resize the terminal")
+    try await client.send(request).accept()
+  }
+}
+
+// MARK: Running a command in a container
+
+extension DockerEngine {
+  /// Runs a command to its end. Cancelling ends the connection but, as with `docker exec`, not the command.
+  ///
+  /// - Returns: its exit code.
+  package func exec(
+    _ command: ExecCommand, in task: Task, started: (ExecProcess) async throws -> Void,
+    output: (LogLine.Stream, ByteBuffer) async throws -> Void
+  ) async throws -> Int {
+    let what = "run a command in \(task.containerName)"
+    guard let container = try await details(of: task.containerName),
+      container.label(Labels.cluster) == cluster
+    else { throw DockerError.refused(what: what, status: 404, reason: "the container does not exist") }
+    let create = try EngineRequest(.post, "/containers/\(container.id)/exec", what: what).body(command)
+    let id = try await client.send(create).decode(ExecCreated.self).id
+    let connection = try await connect()
+    try await connection.executeThenClose { inbound, outbound in
+      try await outbound.write(Self.startRequest(id, hasTerminal: command.hasTerminal))
+      var chunks = inbound.makeAsyncIterator()
+      var next: ByteBuffer? = try await Self.bytesAfterHead(&chunks, what: what)
+      try await started(ExecProcess(id: id, channel: connection.channel, client: client))
+      var frames = LogFrames()
+      while let chunk = next {
+        if command.hasTerminal {
+          if chunk.readableBytes > 0 { try await output(.output, chunk) }
+        } else {
+          for frame in try frames.frames(in: chunk.readableBytesView) {
+            try await output(frame.stream, ByteBuffer(bytes: frame.bytes))
+          }
+        }
+        // A command that ends with unread input resets the connection. The engine tells below how it ended.
+        do { next = try await chunks.next() } catch is IOError { next = nil }
+      }
+    }
+    while true {
+      let state = try await client.send(EngineRequest(.get, "/exec/\(id)/json", what: what)).decode(
+        ExecState.self)
+      if !state.isRunning, let code = state.exitCode { return code }
+      try await sleep(.milliseconds(50))
+    }
+  }
+
+  /// The HTTP client cannot hand a connection over after an upgrade.
+  private func connect() async throws -> NIOAsyncChannel<ByteBuffer, ByteBuffer> {
+    try await client.translated {
+      try await ClientBootstrap(group: MultiThreadedEventLoopGroup.singleton)
+        .connect(unixDomainSocketPath: client.socket) { channel in
+          channel.eventLoop.makeCompletedFuture { try NIOAsyncChannel(wrappingChannelSynchronously: channel) }
+        }
+    }
+  }
+
+  private static func startRequest(_ id: String, hasTerminal: Bool) -> ByteBuffer {
+    let body = #"{"Detach":false,"Tty":\#(hasTerminal)}"#
+    let head = [
+      "POST /exec/\(percentEncoded(id))/start HTTP/1.1", "Host: docker", "Connection: Upgrade",
+      "Upgrade: tcp",
+      "Content-Type: application/json", "Content-Length: \(body.utf8.count)",
+    ]
+    return ByteBuffer(string: head.joined(separator: "\r\n") + "\r\n\r\n" + body)
+  }
+
+  /// Reads the head of the response, which must be an upgrade.
+  private static func bytesAfterHead(
+    _ chunks: inout NIOAsyncChannelInboundStream<ByteBuffer>.AsyncIterator, what: String
+  ) async throws -> ByteBuffer {
+    var bytes: [UInt8] = []
+    while bytes.count < 1 << 20, let chunk = try await chunks.next() {
+      bytes += chunk.readableBytesView
+      guard let end = bytes.firstRange(of: Array("\r\n\r\n".utf8))?.upperBound else { continue }
+      let status = Int(String(decoding: bytes.dropFirst("HTTP/1.1 ".count).prefix(3), as: UTF8.self)) ?? 0
+      guard status == 101 else {
+        let reason = String(decoding: bytes[end...].prefix(500), as: UTF8.self)
+        throw DockerError.refused(what: what, status: status, reason: reason)
+      }
+      return ByteBuffer(bytes: bytes[end...])
+    }
+    throw DockerError.unexpectedAnswer(what: what, reason: "the response has no head")
+  }
+}
+
+private struct ExecCreated: Decodable {
+  let id: String
+
+  enum CodingKeys: String, CodingKey { case id = "Id" }
+}
+
+private struct ExecState: Decodable {
+  let isRunning: Bool
+  let exitCode: Int?
+
+  enum CodingKeys: String, CodingKey {
+    case isRunning = "Running"
+    case exitCode = "ExitCode"
+  }
+}

@@ -1,0 +1,63 @@
+internal import Cluster
+internal import Foundation
+internal import Logging
+internal import Support
+
+/// The images that Tercet brought to this node. Docker cannot label an existing image, so they are listed in a file.
+/// Losing the file is safe: the images are then never pruned. The actor guards the entries and the file.
+actor ImageLedger {
+  struct Entry: Codable, Equatable {
+    /// The references that Tercet gave the image, as `ImageName.canonical`.
+    var names: [String]
+    /// The node did not have the image before. Only such an image may be pruned.
+    var isFetched: Bool
+    var isPushed: Bool
+    /// When it arrived or was last seen in use, in seconds since 1970.
+    var lastUsed: Double
+  }
+
+  private let file: String?
+  private let logger: Logger
+  /// By image ID.
+  private(set) var entries: [String: Entry] = [:]
+
+  /// - Parameter file: nil keeps the entries in memory only.
+  init(file: String?, logger: Logger) {
+    self.file = file
+    self.logger = logger
+    guard let file, let data = FileManager.default.contents(atPath: file) else { return }
+    do {
+      entries = try JSONDecoder().decode([String: Entry].self, from: data)
+    } catch {
+      logger.warning(
+        "the list of fetched images is damaged; they will not be pruned", metadata: ["file": "\(file)"])
+    }
+  }
+
+  func record(_ id: String, name: String, isNew: Bool, isPushed: Bool) {
+    guard isNew || isPushed || entries[id] != nil else { return }
+    var entry = entries[id] ?? Entry(names: [], isFetched: isNew, isPushed: false, lastUsed: 0)
+    entry.names = Set(entry.names + [ImageName(name).canonical]).sorted()
+    entry.isPushed = entry.isPushed || isPushed
+    entry.lastUsed = Date().timeIntervalSince1970
+    entries[id] = entry
+    save()
+  }
+
+  func update(used: [String], gone: [String]) {
+    guard !used.isEmpty || !gone.isEmpty else { return }
+    for id in used { entries[id]?.lastUsed = Date().timeIntervalSince1970 }
+    for id in gone { entries[id] = nil }
+    save()
+  }
+
+  private func save() {
+    guard let file else { return }
+    do {
+      try AtomicFile(file).write(Array(try JSONEncoder().encode(entries)), mode: 0o600)
+    } catch {
+      logger.warning(
+        "cannot save the list of fetched images", metadata: ["file": "\(file)", "error": "\(error)"])
+    }
+  }
+}

@@ -1,0 +1,154 @@
+public import APIDocuments
+import APITransport
+import AsyncAlgorithms
+import AsyncHTTPClient
+public import NIOCore
+import NIOHTTP1
+import Synchronization
+
+/// Why the manager on one node did not do something with its Docker engine.
+public struct NodeFailure: Error, CustomStringConvertible {
+  public let description: String
+  /// Nil when the manager did not answer.
+  public let code: FailureCode?
+
+  public init(_ description: String, code: FailureCode? = nil) {
+    self.description = description
+    self.code = code
+  }
+}
+
+// Requests that only the manager on a certain node can answer. All throw `NodeFailure`.
+
+extension OperatorClient {
+  public func images(_ query: ImageQuery, at manager: Manager) async throws -> NodeImages {
+    try await document("/v1/images/inspect", Self.json(query), at: manager, within: .seconds(10))
+  }
+
+  public func digest(_ query: DigestQuery, at manager: Manager) async throws -> DigestReply {
+    try await document(
+      "/v1/images/resolve", Self.json(query), at: manager,
+      within: .seconds(Int64(DigestQuery.limitSeconds) + 2))
+  }
+
+  public func storedImages(at manager: Manager) async throws -> ImageList {
+    try await document("/v1/images", nil, at: manager, within: .seconds(90))
+  }
+
+  public func pruneImages(at manager: Manager) async throws -> ImageList {
+    try await document("/v1/images/prune", .bytes(ByteBuffer()), at: manager, within: .minutes(30))
+  }
+
+  /// Streams the output of `docker save` to a node. The archive is read no faster than the node takes it. The caller
+  /// limits the time.
+  public func push<Archive: AsyncSequence>(_ archive: Archive, named name: String, to manager: Manager)
+    async throws -> NodeImage where Archive.Element == ByteBuffer
+  {
+    var chunks = archive.makeAsyncIterator()
+    // `docker save` is silent while it prepares, and the manager would drop an idle request.
+    var next = try await chunks.next()
+    guard next != nil else { throw NodeFailure("the archive is empty") }
+    let upload = Upload()
+    async let image: NodeImage = {
+      defer { upload.end() }
+      return try await document(
+        "/v1/images/load" + Self.query([("name", name)]), .stream(upload.chunks, length: .unknown),
+        at: manager,
+        within: .hours(24))
+    }()
+    while let chunk = next, !upload.hasEnded.load(ordering: .relaxed) {
+      await upload.chunks.send(chunk)
+      try _Concurrency.Task.checkCancellation()
+      next = try await chunks.next()
+    }
+    upload.end()
+    return try await image
+  }
+
+  /// Runs a command in a task's container; `take` gets each frame until the last.
+  public func exec(_ order: ExecRequest, at manager: Manager, take: (ExecFrame) async throws -> Void)
+    async throws
+  {
+    let body = try await send("/v1/exec", Self.json(order), at: manager, within: .seconds(10))
+    var buffer = ByteBuffer()
+    var silentBeats = 0
+    for try await part in body.withBeats(every: .nanoseconds(silence.nanoseconds / 10)) {
+      switch part {
+      case .element(let bytes):
+        silentBeats = 0
+        buffer.discardReadBytes()
+        buffer.writeImmutableBuffer(bytes)
+        while let frame = ExecFrame(reading: &buffer) { try await take(frame) }
+      case .beat:
+        silentBeats += 1
+        guard silentBeats < 30 else { throw NodeFailure("it does not answer any more") }
+      case .end: return
+      }
+    }
+  }
+
+  /// Returns when the command's input has taken the bytes, which may be never: the exec stream notices a lost node.
+  public func write(_ input: ByteBuffer, closing: Bool, toSession session: String, at manager: Manager)
+    async throws
+  {
+    let path = "/v1/exec/\(Self.escaped(session))/input" + Self.query([("close", closing ? "1" : nil)])
+    let _: [String: String] = try await document(path, .bytes(input), at: manager, within: .hours(24 * 365))
+  }
+
+  public func resize(session: String, rows: Int, columns: Int, at manager: Manager) async throws {
+    let path = "/v1/exec/\(Self.escaped(session))/resize?rows=\(rows)&columns=\(columns)"
+    let _: [String: String] = try await document(
+      path, .bytes(ByteBuffer()), at: manager, within: .seconds(15))
+  }
+
+  private static func json(_ document: some Encodable) -> HTTPClientRequest.Body {
+    .bytes(ByteBuffer(string: JSON.text(document)))
+  }
+
+  private func document<Document: Decodable>(
+    _ path: String, _ body: HTTPClientRequest.Body?, at manager: Manager, within limit: TimeAmount
+  ) async throws -> Document {
+    let answer = try await send(path, body, at: manager, within: limit)
+    do {
+      return try JSON.decode(Document.self, from: try await answer.collect(upTo: 16 << 20))
+    } catch let error as DecodingError {
+      throw NodeFailure(ClientError.unreadable(error).description)
+    } catch {
+      throw NodeFailure(Self.reason(error, at: manager))
+    }
+  }
+
+  /// Sends a request at most once: only a connection that never opened is tried again.
+  private func send(
+    _ path: String, _ body: HTTPClientRequest.Body?, at manager: Manager, within limit: TimeAmount
+  ) async throws -> HTTPClientResponse.Body {
+    var request = request(Question(path), to: manager)
+    if let body { (request.method, request.body) = (.POST, body) }
+    var reason = ""
+    for client in streamClients {
+      do {
+        let response = try await client.execute(request, timeout: limit)
+        if response.status == .ok { return response.body }
+        let failure = Self.failure(in: try await response.body.collect(upTo: 1 << 20))
+        throw NodeFailure(failure?.message ?? "it answers \(response.status.code)", code: failure?.code)
+      } catch let error as NodeFailure {
+        throw error
+      } catch {
+        reason = Self.reason(error, at: manager)
+        guard Self.neverConnected(error) else { break }
+      }
+    }
+    throw NodeFailure(reason)
+  }
+}
+
+/// Hands chunks from the reader of an archive to the request that sends them.
+private final class Upload: Sendable {
+  let chunks = AsyncChannel<ByteBuffer>()
+  let hasEnded = Atomic(false)
+
+  func end() {
+    hasEnded.store(true, ordering: .relaxed)
+    chunks.finish()
+  }
+}

@@ -1,0 +1,104 @@
+public import Cluster
+
+// Images are each node's own business: these requests go to the manager on that node.
+
+/// `POST /v1/images/inspect`: what a node has under some names, and what a stack's tasks run there.
+public struct ImageQuery: Hashable, Codable, Sendable {
+  public var images: [String]
+  public var stack: String?
+
+  public init(images: [String], stack: String? = nil) {
+    self.images = images
+    self.stack = stack
+  }
+}
+
+/// The answer to an `ImageQuery`.
+public struct NodeImages: Hashable, Codable, Sendable {
+  public var node: String
+  /// By the name that was asked for; a name that the node lacks is missing.
+  public var named: [String: NodeImage]
+  /// By service, without the stack: the images of the containers of its current revision.
+  public var running: [String: [NodeImage]]
+
+  public init(node: String, named: [String: NodeImage] = [:], running: [String: [NodeImage]] = [:]) {
+    self.node = node
+    self.named = named
+    self.running = running
+  }
+}
+
+/// An image on a node; also the answer to `POST /v1/images/load?name=NAME`, whose body is `docker save`'s output.
+public struct NodeImage: Hashable, Codable, Sendable {
+  public var id: String
+  /// `repository@digest`, for each registry that the engine knows to hold it.
+  public var digests: [String]
+  public var isPushed: Bool
+
+  public init(id: String, digests: [String] = [], isPushed: Bool = false) {
+    self.id = id
+    self.digests = digests
+    self.isPushed = isPushed
+  }
+}
+
+/// `POST /v1/images/resolve`: has the node ask the registry for a tag's digest.
+public struct DigestQuery: Hashable, Codable, Sendable {
+  public var image: String
+  /// Its stored login is used when `login` is missing.
+  public var stack: String
+  public var login: RegistryLogin?
+
+  /// How long a node waits for the registry.
+  public static let limitSeconds = 8
+
+  public init(image: String, stack: String, login: RegistryLogin?) {
+    self.image = image
+    self.stack = stack
+    self.login = login
+  }
+}
+
+/// The answer to a `DigestQuery`: one of the two.
+public struct DigestReply: Hashable, Codable, Sendable {
+  public var digest: String?
+  public var failure: String?
+
+  public init(digest: String? = nil, failure: String? = nil) {
+    self.digest = digest
+    self.failure = failure
+  }
+}
+
+/// `GET /v1/images`: a node's images that Tercet fetched or uses. `POST /v1/images/prune`: those it has removed.
+public struct ImageList: Hashable, Codable, Sendable {
+  public var images: [Image]
+
+  public init(images: [Image]) { self.images = images }
+
+  public struct Image: Hashable, Codable, Sendable {
+    public enum Source: String, Hashable, Codable, Sendable {
+      case pulled, pushed
+      /// Somebody else brought it to the node or tagged it. Tercet never prunes it.
+      case external
+    }
+
+    public var node: String
+    public var names: [String]
+    public var id: String
+    public var bytes: Int64
+    public var source: Source
+    /// `stack/service`: those that run it or can roll back to it.
+    public var services: [String]
+
+    package init(node: String, names: [String], id: String, bytes: Int64, source: Source, services: [String])
+    {
+      self.node = node
+      self.names = names
+      self.id = id
+      self.bytes = bytes
+      self.source = source
+      self.services = services
+    }
+  }
+}

@@ -1,0 +1,51 @@
+package import Cluster
+
+/// `GET /v1/nodes`: every node with its labels. Property names are the JSON keys.
+public struct NodeList: Hashable, Codable, Sendable {
+  public var appliedIndex: UInt64
+  public var answeredBy: String
+  public var isCurrent: Bool
+  public var unconfirmedMilliseconds: Int
+  /// What all managers understand.
+  public var featureLevel: UInt64
+  /// Sorted by name.
+  public var nodes: [Node]
+
+  public struct Node: Hashable, Codable, Sendable {
+    public var name: String
+    public var zone: String
+    public var address: String
+    /// `active` or `drained`.
+    public var availability: String
+    /// `ready` or `lost`.
+    public var health: String
+    public var isLeader: Bool
+    public var runsContainers: Bool
+    /// Tasks that are placed on it and not done.
+    public var tasks: Int
+    /// From its configuration and from `tercet node label`.
+    public var labels: [String: String]
+    public var version: String
+  }
+
+  package init(
+    _ state: State, leader: String?, answeredBy: String, isCurrent: Bool, unconfirmedMilliseconds: Int
+  ) {
+    appliedIndex = state.appliedIndex
+    self.answeredBy = answeredBy
+    self.isCurrent = isCurrent
+    self.unconfirmedMilliseconds = unconfirmedMilliseconds
+    featureLevel = state.featureLevel.rawValue
+    nodes = state.nodes.values.map { node in
+      Node(
+        name: node.name, zone: node.zone, address: node.description.address,
+        availability: node.availability == .active ? "active" : "drained",
+        health: node.health == .ready ? "ready" : "lost", isLeader: node.name == leader,
+        runsContainers: node.description.runsContainers,
+        tasks: state.tasks(on: node.name).count { !$0.isDone },
+        labels: Dictionary(node.labels.map { ($0.name, $0.value) }) { $1 }, version: node.description.version)
+    }
+  }
+
+  public var pinsImages: Bool { featureLevel >= FeatureLevel.pinsImages.rawValue }
+}

@@ -1,0 +1,24 @@
+public import APIDocuments
+public import Cluster
+public import NIOCore
+
+/// What the operator API asks of the node's own Docker engine. None of it goes through the log. The descriptions of its
+/// errors are for operators and hold no secret.
+public protocol EngineGateway: Sendable {
+  func images(_ query: ImageQuery, in state: State) async throws -> NodeImages
+  func digest(of image: String, login: RegistryLogin?) async -> DigestReply
+  /// Streams the output of `docker save` into the engine.
+  func load<Archive: AsyncSequence & Sendable>(_ archive: Archive, named name: String) async throws
+    -> NodeImage
+  where Archive.Element == ByteBuffer
+  func storedImages(in state: State) async throws -> ImageList
+  /// Removes the unused images that Tercet fetched, however recently.
+  func pruneImages(in state: State) async throws -> ImageList
+
+  /// Runs a command to its end. The next frame is read when `send` has returned.
+  func exec(_ request: ExecRequest, in task: Task, send: (ExecFrame) async -> Void) async
+  /// - Returns: false if the session has ended.
+  func write(_ input: ByteBuffer, closing: Bool, toSession session: String) async -> Bool
+  /// - Returns: false if the session has ended.
+  func resize(session: String, rows: Int, columns: Int) async -> Bool
+}

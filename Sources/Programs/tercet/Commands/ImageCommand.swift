@@ -1,0 +1,154 @@
+import APIClient
+import APIDocuments
+import ArgumentParser
+import Cluster
+import NIOCore
+import Subprocess
+import Support
+
+struct ImageCommand: ParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "image", abstract: "Sends images to the nodes, lists them and prunes them.",
+    subcommands: [Push.self, List.self, Prune.self])
+
+  struct NodeOption: ParsableArguments {
+    @Option(
+      name: .customLong("node"), help: ArgumentHelp("Only this node; may be repeated.", valueName: "name"))
+    var names: [String] = []
+  }
+
+  struct Push: ClusterCommand {
+    static let configuration = CommandConfiguration(
+      abstract: "Sends a local image to every node with a Docker engine, without a registry.",
+      discussion: """
+        Reads the image with `docker save`. Nodes that have it are skipped. Nothing restarts until the next \
+        `tercet deploy`. If a node does not get the image, it is named and the exit code is 1.
+
+        Examples:
+          docker build -t shop/web . && tercet image push shop/web && tercet deploy stack.yml
+          tercet image push shop/web:2 --node b
+        """)
+
+    @Argument(help: "The image, such as shop/web:2.")
+    var image: String
+
+    @OptionGroup var nodes: NodeOption
+    @OptionGroup var cluster: ClusterOptions
+
+    /// With `--json`.
+    private struct Report: Encodable {
+      struct Node: Encodable {
+        let node: String
+        /// `pushed`, `present` or `failed`.
+        let result: String
+        var id: String?
+        var sentBytes: Int64?
+        var error: String?
+      }
+
+      let image: String
+      let id: String
+      let nodes: [Node]
+    }
+
+    /// Also covers the engine's unpacking, during which nothing is sent.
+    private static let silence = Duration.seconds(600)
+
+    func run(with client: OperatorClient) async throws {
+      let engines = try await EngineNodes(named: nodes.names, client)
+      let image = try await LocalImage(named: image)
+      let progress = PushProgress(image, isSilent: cluster.json)
+      Interrupt.announce("the push is interrupted; some nodes may have the image")
+      let (done, failures) = await engines.ask { try await Self.push(image, to: $0, client, progress) }
+      if cluster.json {
+        let failed = failures.map { Report.Node(node: $0.node, result: "failed", error: "\($0.failure)") }
+        let report = Report(image: image.name, id: image.id, nodes: done.map(\.value) + failed)
+        Terminal.standardOutput.line(JSON.text(report))
+      }
+      try EngineNodes.check(failures, "\(image.name) did not reach every node; push it again later")
+    }
+
+    private static func push(
+      _ image: LocalImage, to manager: OperatorClient.Manager, _ client: OperatorClient,
+      _ progress: PushProgress
+    ) async throws -> Report.Node {
+      let node = manager.name
+      if try await client.images(ImageQuery(images: [image.name]), at: manager).named[image.name]?.id
+        == image.id
+      {
+        progress.show("present already", on: node)
+        return Report.Node(node: node, result: "present", id: image.id, sentBytes: 0)
+      }
+      progress.show("preparing", on: node)
+      let pulse = Pulse()
+      let stalled = NodeFailure("no progress for \(silence.components.seconds) s")
+      let loaded = try await withDeadline(silence, after: pulse, throwing: stalled) {
+        try await image.withArchive { archive in
+          let counted = archive.map { chunk in
+            pulse.beat()
+            progress.add(chunk.readableBytes, on: node)
+            return chunk
+          }
+          return try await client.push(counted, named: image.name, to: manager)
+        }
+      }
+      progress.show("done, \(ImagePin.short(loaded.id))", on: node)
+      return Report.Node(node: node, result: "pushed", id: loaded.id, sentBytes: progress.sent(to: node))
+    }
+  }
+
+  struct List: ClusterCommand {
+    static let configuration = CommandConfiguration(
+      commandName: "ls", abstract: "Lists each node's images that Tercet fetched or that a service uses.")
+
+    @OptionGroup var nodes: NodeOption
+    @OptionGroup var cluster: ClusterOptions
+
+    func run(with client: OperatorClient) async throws {
+      let (lists, failures) = try await EngineNodes(named: nodes.names, client).ask {
+        try await client.storedImages(at: $0)
+      }
+      show(lists.map(\.value), json: cluster.json, otherwise: "no images")
+      try EngineNodes.check(failures, "the images of some nodes are missing")
+    }
+  }
+
+  struct Prune: ClusterCommand {
+    static let configuration = CommandConfiguration(
+      abstract: "Removes the unused images that Tercet pulled or was pushed, now.",
+      discussion: """
+        Keeps the images that services run or can roll back to, and all that Tercet did not fetch. A pushed image \
+        that is not deployed yet is unused. Nodes also prune by themselves, by default after a day.
+        """)
+
+    @OptionGroup var nodes: NodeOption
+    @OptionGroup var cluster: ClusterOptions
+
+    func run(with client: OperatorClient) async throws {
+      let (lists, failures) = try await EngineNodes(named: nodes.names, client).ask {
+        try await client.pruneImages(at: $0)
+      }
+      if !cluster.json, lists.contains(where: { !$0.value.images.isEmpty }) {
+        Terminal.standardOutput.line("removed:")
+      }
+      show(lists.map(\.value), json: cluster.json, otherwise: "nothing to remove")
+      try EngineNodes.check(failures, "some nodes were not pruned")
+    }
+  }
+
+  private static func show(_ lists: [ImageList], json: Bool, otherwise empty: String) {
+    let images = lists.flatMap(\.images).sorted {
+      ($0.names.first ?? "", $0.id, $0.node) < ($1.names.first ?? "", $1.id, $1.node)
+    }
+    guard !json else { return Terminal.standardOutput.line(JSON.text(ImageList(images: images))) }
+    var table = TextTable(["image", "id", "node", "size", "source", "services"])
+    for image in images {
+      table.add([
+        image.names.map { String($0.prefix { $0 != "@" }) }.joined(separator: ", "), ImagePin.short(image.id),
+        image.node, PushProgress.size(image.bytes), image.source.rawValue,
+        image.services.joined(separator: ", "),
+      ])
+    }
+    Terminal.standardOutput.line(images.isEmpty ? empty : table.text)
+  }
+}

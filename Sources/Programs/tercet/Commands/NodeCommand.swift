@@ -1,0 +1,73 @@
+import APIClient
+import APIDocuments
+import ArgumentParser
+import Cluster
+
+struct NodeCommand: ParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "node", abstract: "Lists the nodes and sets their labels.",
+    subcommands: [List.self, Label.self])
+
+  struct List: ClusterCommand {
+    static let configuration = CommandConfiguration(
+      commandName: "ls", abstract: "Lists the nodes with their state and labels.")
+
+    @OptionGroup var cluster: ClusterOptions
+
+    func run(with client: OperatorClient) async throws {
+      let list = try await client.requiredNodes()
+      AgeWarning.show(list.freshness)
+      guard !cluster.json else { return Terminal.standardOutput.line(JSON.text(list)) }
+      var table = TextTable([
+        "node", "zone", "address", "health", "availability", "manager", "tasks", "labels",
+      ])
+      for node in list.nodes {
+        table.add([
+          node.name, node.zone, node.address, node.health, node.availability,
+          node.isLeader ? "leader" : "follower", node.runsContainers ? "\(node.tasks)" : "-",
+          node.labels.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }.joined(separator: ", "),
+        ])
+      }
+      Terminal.standardOutput.line(table.text)
+    }
+  }
+
+  struct Label: ClusterCommand {
+    static let configuration = CommandConfiguration(
+      abstract: "Sets or removes labels of a node, for placement constraints and preferences.",
+      discussion: """
+        The cluster keeps them until the node is forgotten. They override the labels in the node's tercetd.yaml. \
+        Tasks whose constraints no longer fit the node move.
+
+        Examples:
+          tercet node label a disk=ssd rack=12
+          tercet node label a --remove rack
+        """)
+
+    @Argument(help: "The node's name.")
+    var node: String
+
+    @Argument(help: ArgumentHelp("A label to set; without `=` its value is empty.", valueName: "name=value"))
+    var labels: [String] = []
+
+    @Option(help: ArgumentHelp("A label to remove; may be repeated.", valueName: "name"))
+    var remove: [String] = []
+
+    @OptionGroup var cluster: ClusterOptions
+
+    func validate() throws {
+      guard !labels.isEmpty || !remove.isEmpty else {
+        throw ValidationError("name a label to set, such as disk=ssd, or one to --remove")
+      }
+    }
+
+    func run(with client: OperatorClient) async throws {
+      let set = labels.map { text in
+        Setting(String(text.prefix { $0 != "=" }), String(text.drop { $0 != "=" }.dropFirst()))
+      }
+      try await Change(client: client, cluster: cluster, waiting: try WaitOptions.parse([])).make(
+        .label(LabelChange(node: node, set: set, remove: remove)), interrupted: "the labels are changed"
+      ) { AppliedGoal(index: $0.index) }
+    }
+  }
+}

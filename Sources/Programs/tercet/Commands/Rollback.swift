@@ -1,0 +1,44 @@
+import APIClient
+import APIDocuments
+import ArgumentParser
+import Cluster
+
+struct Rollback: ClusterCommand {
+  static let configuration = CommandConfiguration(
+    abstract: "Returns a service to the version before its last update.",
+    discussion: """
+      Restores what its containers are made of, the exact image included, by its `rollback_config`. Replicas and \
+      placement stay. A second rollback undoes the first. The next `tercet deploy` applies the file again.
+
+      Examples:
+        tercet rollback shop/web
+      """)
+
+  @Argument(help: ArgumentHelp("The service.", valueName: "stack/service"))
+  var service: ServiceArgument
+
+  @OptionGroup var waiting: WaitOptions
+  @OptionGroup var cluster: ClusterOptions
+
+  func run(with client: OperatorClient) async throws {
+    let name = service.name
+    try await Change(client: client, cluster: cluster, waiting: waiting, stack: name.stack).make(
+      .rollBack(name), interrupted: "the rollback of \(name) goes on; see `tercet ps \(name.stack)`"
+    ) { RollbackGoal(services: ServicesGoal(index: $0.index, names: [name.description])) }
+  }
+}
+
+/// A rollback returns to an old revision, so `ServicesGoal` would take its pause for an earlier change's.
+struct RollbackGoal: Goal {
+  let services: ServicesGoal
+
+  var index: UInt64 { services.index }
+
+  func progress(in report: ProgressReport) -> Progress {
+    let rollout = report.services.first { services.names.contains($0.name) }?.rollout
+    guard let rollout, rollout.phase == .paused else { return services.progress(in: report) }
+    return .stuck("the rollback is paused: \(rollout.reason ?? "no reason was given")")
+  }
+
+  func items(in report: ProgressReport) -> [ProgressDisplay.Item] { services.items(in: report) }
+}

@@ -1,0 +1,94 @@
+import APIClient
+import APIDocuments
+import ArgumentParser
+import Cluster
+import Foundation
+
+/// How `deploy` and `plan` resolve the images of a stack.
+struct ImageOptions: ParsableArguments {
+  enum Resolution: String, ExpressibleByArgument, CaseIterable {
+    case always, changed, never
+  }
+
+  @Option(
+    help: ArgumentHelp("Which tags to resolve to the build that they stand for now.", valueName: "which"))
+  var resolveImage = Resolution.always
+
+  @Flag(help: "Use your `docker login` for the stack's registries; `deploy` stores it in the cluster.")
+  var withRegistryAuth = false
+
+  /// A stack with its images pinned.
+  struct Resolved {
+    /// Without logins.
+    var stack: Stack
+    /// What is deployed, with the pins that the deployment records without a restart.
+    var deployed: Stack?
+    var logins: [RegistryLogin] = []
+
+    var deployment: Stack {
+      guard !logins.isEmpty else { return stack }
+      var stack = stack
+      stack.images = StackImages(logins: logins, adoptions: stack.images?.adoptions ?? [])
+      return stack
+    }
+  }
+
+  /// Asks the nodes, and through them the registries. What cannot be resolved is a warning on standard error.
+  func resolve(_ stack: Stack, _ client: OperatorClient) async throws -> Resolved {
+    let deployed = try await client.stack(named: stack.name)
+    guard let nodes = try await client.nodes(), nodes.pinsImages else {
+      guard !withRegistryAuth else {
+        throw CommandFailure(.error, "nothing was changed: upgrade all managers to use --with-registry-auth")
+      }
+      return Resolved(stack: stack, deployed: deployed)
+    }
+    let logins = withRegistryAuth ? try await logins(for: stack) : []
+    var pinning = ImagePinning(stack: stack, deployed: deployed, resolution: resolveImage)
+    let engines = EngineNodes(nodes, client)
+    if !pinning.images.isEmpty { await ask(engines, for: &pinning, logins) }
+    pinning.pin()
+    for warning in pinning.warnings { StandardError.line("tercet: warning: \(warning)") }
+    return Resolved(stack: pinning.stack, deployed: pinning.deployed, logins: logins)
+  }
+
+  private func ask(_ engines: EngineNodes, for pinning: inout ImagePinning, _ logins: [RegistryLogin]) async {
+    let (client, stack) = (engines.client, pinning.stack.name)
+    let query = ImageQuery(images: pinning.images, stack: stack)
+    let (answers, failures) = await engines.ask { try await client.images(query, at: $0) }
+    pinning.nodes = answers.map(\.value)
+    pinning.silentNodes = failures.filter { $0.failure.code != .notFound }.map(\.node)
+    // A second node may reach a registry that the first does not.
+    let askers = answers.prefix(2).map(\.manager)
+    pinning.digests = await withTaskGroup(of: (String, DigestReply).self) { group in
+      for image in pinning.registryImages {
+        let login = logins.first { $0.registry == ImageName(image).registry }
+        group.addTask {
+          var reply = DigestReply()
+          for manager in askers where reply.digest == nil {
+            do {
+              reply = try await client.digest(
+                DigestQuery(image: image, stack: stack, login: login), at: manager)
+            } catch {
+              reply = DigestReply(failure: "node \(manager.name): \(error)")
+            }
+          }
+          return (image, reply)
+        }
+      }
+      return await group.reduce(into: [:]) { $0[$1.0] = $1.1 }
+    }
+  }
+
+  private func logins(for stack: Stack) async throws -> [RegistryLogin] {
+    let store = try DockerLogins(environment: ProcessInfo.processInfo.environment)
+    var logins: [RegistryLogin] = []
+    for registry in Set(stack.services.map { ImageName($0.template.image).registry }).sorted() {
+      if let login = try await store.login(for: registry) { logins.append(login) }
+    }
+    if logins.isEmpty {
+      StandardError.line(
+        "tercet: warning: \(store.file) has no login for the stack's registries; run `docker login`")
+    }
+    return logins
+  }
+}

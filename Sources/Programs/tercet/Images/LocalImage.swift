@@ -1,0 +1,67 @@
+import APIClient
+import Cluster
+import Foundation
+import NIOCore
+import Subprocess
+import SystemPackage
+
+/// An image in the operator's own Docker engine. Docker's CLI reads it, so `DOCKER_HOST` and contexts apply.
+struct LocalImage: Sendable {
+  /// With its tag: without one, `docker save` would write all tags.
+  let name: String
+  let id: String
+  /// Unpacked; the archive is about as large.
+  let bytes: Int64
+
+  /// - Throws: `CommandFailure`.
+  init(named text: String) async throws {
+    let parsed = ImageName(text)
+    guard !parsed.isImmutable else {
+      throw CommandFailure(
+        .error, "an image is pushed by its tag, not its digest or ID; run `docker tag` first")
+    }
+    name = parsed.canonical
+    let arguments = ["image", "inspect", "--format", "{{.Id}} {{.Size}}", "--", name]
+    guard
+      let result = try? await Subprocess.run(
+        .name("docker"), arguments: Arguments(arguments), output: .string(limit: 1 << 16),
+        error: .string(limit: 1 << 16))
+    else { throw CommandFailure(.error, "cannot run `docker`, which reads the image; install Docker's CLI") }
+    let words = result.standardOutput.split(whereSeparator: \.isWhitespace)
+    guard result.terminationStatus.isSuccess, words.count == 2, let bytes = Int64(words[1]) else {
+      throw CommandFailure(
+        .error,
+        "cannot read the local image \(name) (\(Self.reason(result.standardError))); see `docker image ls`")
+    }
+    id = String(words[0])
+    self.bytes = bytes
+  }
+
+  /// Runs `docker save` while `body` reads its output.
+  func withArchive<Value: Sendable>(
+    _ body: (AsyncMapSequence<SubprocessOutputSequence, ByteBuffer>) async throws -> Value
+  ) async throws -> Value {
+    var failure: (any Error)?
+    let result = try await Subprocess.run(
+      .name("docker"), arguments: ["save", "--", name], input: .none, output: .sequence,
+      error: .string(limit: 1 << 16)
+    ) { execution -> Value? in
+      do {
+        return try await body(execution.standardOutput.map { $0.withUnsafeBytes { ByteBuffer(bytes: $0) } })
+      } catch {
+        failure = error
+        // It may have ended already.
+        try? execution.send(signal: .kill)
+        return nil
+      }
+    }
+    if let value = result.closureResult { return value }
+    // If `docker save` failed, the node saw only a truncated archive.
+    if let failure, result.standardError.isEmpty { throw failure }
+    throw NodeFailure("`docker save` failed: \(Self.reason(result.standardError))")
+  }
+
+  private static func reason(_ errors: String) -> Substring {
+    errors.split(separator: "\n").last ?? "no reason given"
+  }
+}

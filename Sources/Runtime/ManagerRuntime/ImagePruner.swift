@@ -1,0 +1,45 @@
+internal import Cluster
+public import DockerEngine
+public import Logging
+internal import Manager
+internal import Raft
+public import ServerSupport
+public import ServiceLifecycle
+
+/// Regularly removes the images that Tercet fetched and no longer needs. It only reads the state.
+public struct ImagePruner: ServiceLifecycle.Service {
+  private let engine: DockerEngine
+  private let gateway: any ManagerGateway
+  private let retentionSeconds: Int
+  private let logger: Logger
+
+  /// - Parameter retentionSeconds: how long an unused image is kept.
+  public init(engine: DockerEngine, gateway: any ManagerGateway, retentionSeconds: Int, logger: Logger) {
+    self.engine = engine
+    self.gateway = gateway
+    self.retentionSeconds = retentionSeconds
+    self.logger = logger
+  }
+
+  public func run() async throws {
+    await cancelWhenGracefulShutdown {
+      while (try? await _Concurrency.Task.sleep(for: .seconds(min(retentionSeconds, 600)))) != nil {
+        await prune()
+      }
+    }
+  }
+
+  private func prune() async {
+    // Without a quorum the state may lack the service that needs an image.
+    guard (try? await gateway.barrier()) != nil else { return }
+    let view = await gateway.view()
+    guard view.isCurrent else { return }
+    do {
+      _ = try await engine.pruneImages(
+        retained: view.state.retainedImages, unusedFor: .seconds(retentionSeconds))
+    } catch is CancellationError {
+    } catch {
+      logger.warning("cannot prune images", metadata: ["error": "\(error)"])
+    }
+  }
+}

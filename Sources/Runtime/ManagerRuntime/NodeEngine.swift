@@ -1,0 +1,126 @@
+public import APIDocuments
+public import Cluster
+public import DockerEngine
+public import NIOCore
+internal import Raft
+public import ServerSupport
+internal import Synchronization
+
+/// The node's Docker engine as the operator API sees it.
+public final class NodeEngine: EngineGateway {
+  private let engine: DockerEngine
+  private let node: String
+  /// Guards the running commands, by session.
+  private let sessions = Mutex<[String: ExecProcess]>([:])
+
+  public init(_ engine: DockerEngine, node: String) {
+    self.engine = engine
+    self.node = node
+  }
+
+  // MARK: Images
+
+  public func images(_ query: ImageQuery, in state: State) async throws -> NodeImages {
+    var answer = NodeImages(node: node)
+    for name in query.images { answer.named[name] = try await image(name) }
+    guard let stack = query.stack else { return answer }
+    for (id, imageID) in try await engine.imageIDs(ofStack: stack) {
+      guard let task = state.tasks[id], task.revision == state.services[task.service]?.revision,
+        answer.running[task.service.service]?.contains(where: { $0.id == imageID }) != true
+      else { continue }
+      answer.running[task.service.service, default: []].append(
+        try await image(imageID) ?? NodeImage(id: imageID))
+    }
+    return answer
+  }
+
+  private func image(_ reference: String) async throws -> NodeImage? {
+    do {
+      guard let image = try await engine.image(reference) else { return nil }
+      return NodeImage(id: image.id, digests: image.digests, isPushed: await engine.isPushed(image.id))
+    } catch DockerError.refused(_, 400, _) {
+      // An invalid name; the other images still count.
+      return nil
+    }
+  }
+
+  public func digest(of image: String, login: RegistryLogin?) async -> DigestReply {
+    let seconds = DigestQuery.limitSeconds
+    do {
+      return DigestReply(
+        digest: try await engine.registryDigest(of: image, login: login, within: .seconds(seconds)))
+    } catch DockerError.imageNotFound(_, let reason), DockerError.pullFailed(_, let reason) {
+      return DigestReply(failure: reason)
+    } catch DockerError.timedOut {
+      return DigestReply(failure: "the registry did not answer within \(seconds) s")
+    } catch {
+      return DigestReply(failure: "\(error)")
+    }
+  }
+
+  public func load<Archive: AsyncSequence & Sendable>(_ archive: Archive, named name: String) async throws
+    -> NodeImage where Archive.Element == ByteBuffer
+  {
+    let image = try await engine.load(archive, named: name)
+    return NodeImage(id: image.id, digests: image.digests, isPushed: true)
+  }
+
+  public func storedImages(in state: State) async throws -> ImageList {
+    list(try await engine.storedImages(retained: state.retainedImages))
+  }
+
+  public func pruneImages(in state: State) async throws -> ImageList {
+    list(try await engine.pruneImages(retained: state.retainedImages, unusedFor: .zero))
+  }
+
+  private func list(_ images: [StoredImage]) -> ImageList {
+    ImageList(
+      images: images.map {
+        ImageList.Image(
+          node: node, names: $0.names, id: $0.details.id, bytes: $0.details.bytes,
+          source: !$0.isOwned ? .external : $0.isPushed ? .pushed : .pulled,
+          services: $0.services.map(\.description))
+      })
+  }
+
+  // MARK: Exec
+
+  public func exec(_ request: ExecRequest, in task: Task, send: (ExecFrame) async -> Void) async {
+    var command = ExecCommand(request.command)
+    command.hasInput = request.hasInput
+    command.hasTerminal = request.hasTerminal
+    command.environment = request.environment
+    command.user = request.user
+    command.workingDirectory = request.workingDirectory
+    let session = RequestID.random().hexadecimal
+    defer { sessions.withLock { $0[session] = nil } }
+    do {
+      let code = try await engine.exec(command, in: task) { process in
+        sessions.withLock { $0[session] = process }
+        await send(.started(session: session))
+      } output: { stream, bytes in
+        await send(stream == .output ? .output(bytes) : .errors(bytes))
+      }
+      await send(.exited(code: code))
+    } catch {
+      await send(.failed("\(error)"))
+    }
+  }
+
+  public func write(_ input: ByteBuffer, closing: Bool, toSession session: String) async -> Bool {
+    await use(session) { process in
+      if input.readableBytes > 0 { try await process.write(input) }
+      if closing { try await process.closeInput() }
+    }
+  }
+
+  public func resize(session: String, rows: Int, columns: Int) async -> Bool {
+    await use(session) { try await $0.resize(rows: rows, columns: columns) }
+  }
+
+  /// An error means that the command has ended, which its stream reports.
+  private func use(_ session: String, _ body: (ExecProcess) async throws -> Void) async -> Bool {
+    guard let process = sessions.withLock({ $0[session] }) else { return false }
+    return (try? await body(process)) != nil
+  }
+}

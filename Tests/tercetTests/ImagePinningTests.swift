@@ -1,0 +1,156 @@
+import APIDocuments
+import ArgumentParser
+import Cluster
+import Foundation
+import Testing
+
+@testable import tercet
+
+@Suite("Resolving images")
+struct ImagePinningTests {
+  private static func stack(_ pin: ImagePin? = nil, image: String = "web") -> Stack {
+    var template = TaskTemplate(image: image)
+    template.imagePin = pin
+    return Stack(name: "shop", services: [Service(name: "web", template: template)])
+  }
+
+  private static func node(_ name: String, has: NodeImage?, runs: NodeImage? = nil) -> NodeImages {
+    NodeImages(node: name, named: has.map { ["web": $0] } ?? [:], running: runs.map { ["web": [$0]] } ?? [:])
+  }
+
+  private static func ids(a: String? = nil, b: String? = nil) -> ImagePin {
+    ImagePin(ids: [("a", a), ("b", b)].compactMap { node, id in id.map { Setting(node, $0) } })
+  }
+
+  private static let (one, two, three) = (NodeImage(id: "1"), NodeImage(id: "2"), NodeImage(id: "3"))
+  private static let pulled = NodeImage(id: "4", digests: ["web@d4"])
+  private static let down = DigestReply(failure: "no route")
+
+  struct Case: CustomTestStringConvertible, Sendable {
+    let testDescription: String
+    var deployed: ImagePin?
+    var nodes: [NodeImages]
+    var silent: [String] = []
+    /// Nil if the registry must not be asked.
+    var registry: DigestReply?
+    var resolution = ImageOptions.Resolution.always
+    var pin: ImagePin?
+    var rollsOut = false
+    var warning: String?
+  }
+
+  static let cases = [
+    Case(
+      testDescription: "imports from before pinning are adopted",
+      nodes: [node("a", has: one, runs: one), node("b", has: two, runs: two)], pin: ids(a: "1", b: "2"),
+      warning: "different builds"),
+    Case(
+      testDescription: "a rebuild since before pinning rolls out", nodes: [node("a", has: two, runs: one)],
+      pin: ids(a: "2"), rollsOut: true),
+    Case(
+      testDescription: "nothing is adopted while a node is silent", nodes: [node("a", has: one, runs: one)],
+      silent: ["b"], warning: "no answer"),
+    Case(
+      testDescription: "a silent node keeps its build", deployed: ids(a: "1", b: "2"),
+      nodes: [node("a", has: one, runs: one)], silent: ["b"], pin: ids(a: "1", b: "2"), warning: "no answer"),
+    Case(
+      testDescription: "a push to a node without tasks restarts nothing", deployed: ids(a: "1", b: "2"),
+      nodes: [node("a", has: one, runs: one), node("b", has: one)], pin: ids(a: "1", b: "1")),
+    Case(
+      testDescription: "a rebuild of a service without tasks is a new revision", deployed: ids(a: "1"),
+      nodes: [node("a", has: three), node("b", has: nil)], pin: ids(a: "3"), rollsOut: true,
+      warning: "b lacks"),
+    Case(
+      testDescription: "a pulled image from before pinning is adopted",
+      nodes: [node("a", has: pulled, runs: pulled)], registry: DigestReply(digest: "d4"),
+      pin: ImagePin(digest: "d4")),
+    Case(
+      testDescription: "a new digest rolls out", deployed: ImagePin(digest: "d4"),
+      nodes: [node("a", has: nil, runs: pulled)], registry: DigestReply(digest: "d5"),
+      pin: ImagePin(digest: "d5"),
+      rollsOut: true),
+    Case(
+      testDescription: "without the registry the digest stays, not a node's older tag",
+      deployed: ImagePin(digest: "d5"), nodes: [node("a", has: pulled)], registry: down,
+      pin: ImagePin(digest: "d5"), warning: "the deployed build stays"),
+    Case(
+      testDescription: "one node's build does not displace a registry's", deployed: ImagePin(digest: "d4"),
+      nodes: [node("a", has: one), node("b", has: nil)], registry: DigestReply(digest: "d4"),
+      pin: ImagePin(digest: "d4")),
+    Case(
+      testDescription: "an unknown image stays a name", nodes: [node("a", has: nil)], registry: down,
+      warning: "each node pulls"),
+    Case(
+      testDescription: "changed leaves a deployed name alone", deployed: ids(a: "1"),
+      nodes: [node("a", has: two)],
+      resolution: .changed, pin: ids(a: "1")),
+    Case(
+      testDescription: "never restarts nothing", deployed: ids(a: "1"), nodes: [], resolution: .never,
+      pin: ids(a: "1")),
+  ]
+
+  @Test("a service rolls out only if its tasks would run another build", arguments: cases)
+  func pins(_ test: Case) {
+    var pinning = ImagePinning(
+      stack: Self.stack(), deployed: Self.stack(test.deployed), resolution: test.resolution)
+    (pinning.nodes, pinning.silentNodes) = (test.nodes, test.silent)
+    #expect(pinning.registryImages == (test.registry == nil ? [] : ["web"]))
+    pinning.digests["web"] = test.registry
+    pinning.pin()
+    #expect(pinning.stack.services[0].template.imagePin == test.pin)
+    #expect(Plan(from: pinning.deployed, to: pinning.stack).isEmpty == !test.rollsOut)
+    #expect(pinning.warnings.map { $0.contains(test.warning ?? "") } == (test.warning == nil ? [] : [true]))
+  }
+
+  @Test("a name with a digest is not resolved")
+  func immutable() {
+    #expect(
+      ImagePinning(stack: Self.stack(image: "web@sha256:1"), deployed: nil, resolution: .always).images == [])
+  }
+
+  @Test("logins come from a registry's helper, the store or the file; no error quotes a secret")
+  func logins() async throws {
+    let directory = FileManager.default.temporaryDirectory.appending(path: UUID().uuidString).path
+    try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
+    defer { try? FileManager.default.removeItem(atPath: directory) }
+    let helper = """
+      #!/bin/sh
+      case $(cat) in
+        token.test) echo '{"Username":"<token>","Secret":"hunter22"}' ;;
+        broken.test) echo 'hunter22' ;;
+        *) echo 'credentials not found in native keychain'; exit 1 ;;
+      esac
+      """
+    try helper.write(toFile: "\(directory)/docker-credential-test", atomically: true, encoding: .utf8)
+    chmod("\(directory)/docker-credential-test", 0o700)
+    func login(_ registry: String, _ configuration: String) async throws -> RegistryLogin? {
+      try configuration.write(toFile: "\(directory)/config.json", atomically: true, encoding: .utf8)
+      return try await DockerLogins(environment: ["DOCKER_CONFIG": directory, "PATH": directory]).login(
+        for: registry)
+    }
+    let file =
+      #""auths": {"https://file.test/v1/": {"auth": "\#(Data("ana:a:b".utf8).base64EncodedString())"}}"#
+    #expect(
+      try await login("file.test", "{\(file)}")
+        == RegistryLogin(registry: "file.test", username: "ana", secret: "a:b"))
+    #expect(try await login("other.test", "{\(file)}") == nil)
+    #expect(try await login("file.test", #"{"credsStore": "test", \#(file)}"#) == nil)
+    #expect(
+      try await login("token.test", #"{"credsStore": "missing", "credHelpers": {"token.test": "test"}}"#)
+        == RegistryLogin(registry: "token.test", username: "", secret: "hunter22"))
+    for bad in [#"{"credsStore": "test"}"#, #"{"credsStore": "missing"}"#, #"{"auths": "hunter22"}"#] {
+      let failure = await #expect(throws: CommandFailure.self) { try await login("broken.test", bad) }
+      #expect(failure?.message?.contains("hunter22") == false)
+    }
+  }
+
+  @Test("exec takes its own options before the service, and passes the rest on")
+  func execArguments() throws {
+    let exec = try Exec.parse(["-it", "-e", "A=1", "shop/web.2", "--", "ls", "-t", "--help"])
+    #expect(exec.interactive && exec.tty && exec.env == ["A=1"])
+    #expect(exec.command == ["ls", "-t", "--help"])
+    for bad in [["shop/web"], ["web", "ls"], ["shop/web", "-it", "sh"]] {
+      #expect(throws: (any Error).self) { try Exec.parse(bad) }
+    }
+  }
+}
