@@ -78,6 +78,37 @@ struct StateSecretTests {
     #expect(replica.state.secrets[token]?.current == "v-one" && replica.state.secrets[token]?.stack == nil)
   }
 
+  @Test("a stack's changed secret reaches the other stacks that use it")
+  mutating func otherStacks() {
+    var other = stack("one")
+    (other.name, other.services) = ("vault", [])
+    replica.accept(.deploy(other), .deploy(stack(nil)))
+    other.secrets = [definition("two")]
+    replica.accept(.deploy(other))
+    #expect(mounted == ["two"])
+  }
+
+  @Test("replacing again after a rollback rolls the content out again")
+  mutating func retry() {
+    let replace = Intent.secret(.create(definition("two"), replaces: true))
+    replica.accept(.secret(.create(definition("one"), replaces: false)), .deploy(stack(nil)), replace)
+    #expect(replica.apply(replace) == .unchanged)
+    replica.accept(.rollout(shopWeb, revision: revision, .rollBack(reason: "it fails")), replace)
+    #expect(mounted == ["two"])
+  }
+
+  @Test("a one-off job runs when it gets its first replica, and not again for a replaced secret")
+  mutating func job() {
+    var job = stack(nil)
+    job.services[0].job = Job(runsOnDeploy: true)
+    job.services[0].mode = .replicated(0)
+    replica.accept(.secret(.create(definition("one"), replaces: false)), .deploy(job))
+    #expect(replica.state.jobs[shopWeb]?.runs.count == 0)
+    job.services[0].mode = .replicated(1)
+    replica.accept(.deploy(job), .secret(.create(definition("two"), replaces: true)))
+    #expect(replica.state.jobs[shopWeb]?.runs.count == 1 && mounted == ["two"])
+  }
+
   @Test("a refused deploy stores no secret")
   mutating func refused() {
     var invalid = stack("one")

@@ -53,6 +53,7 @@ struct SecretTests {
       ("[s]", "{file: missing}", 6, "cannot be read"), ("[s]", "{file: large}", 6, "limit of 1 MiB"),
       ("[s]", "{file: empty}", 6, "empty"), ("[s]", "{environment: \"${S}\"}", 6, "not set"),
       ("[s]", "{file: small, environment: S}", 6, "exactly one source"),
+      ("[s]", "{content: x$hunter2}", 6, "not set"),
       ("[other]", "{file: small}", 4, "not defined"),
       ("[{source: s, mode: rw}]", "{file: small}", 4, "not a file mode"),
       ("[{source: s, uid: www}]", "{file: small}", 4, "whole number"),

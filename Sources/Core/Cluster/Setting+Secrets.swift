@@ -14,7 +14,8 @@ extension Setting {
   private static let secretTerms = [
     "PASSW", "PASSPHRASE", "PASSCODE", "PASSHASH", "PWD", "_PW", "SECRET", "TOKEN", "CREDENTIAL", "PRIVATE",
     "DSN", "APIKEY", "ACCESSKEY", "KEYBASE", "KEYDATA", "KEYPAIR", "KEYRING", "KEYSTORE", "KEYTAB",
-    "AUTHORIZATION", "AUTHENTICAT", "AUTHCODE", "AUTHSTRING", "AUTHHEADER",
+    "AUTHORIZATION", "AUTHENTICAT", "AUTHCODE", "AUTHSTRING", "AUTHHEADER", "AUTHPW", "KEYSALT", "KEYSET",
+    "KEYHEX", "MASTERKEY",
   ]
 
   private static let secretEndings = ["PASS", "KEY", "KEYS", "AUTH"]

@@ -45,7 +45,7 @@ public enum DockerError: Error, Hashable, Sendable, CustomStringConvertible {
     case .portInUse(let what, let reason):
       "cannot \(what): a port is in use on this node (\(reason)); end what uses it, or publish another port"
     case .noSpace(let what, let reason):
-      "cannot \(what): the disk is full (\(reason)); make room, for example with `docker image prune -a`"
+      "cannot \(what): the disk is full (\(reason)); make room, for example with `tercet image prune`"
     case .nameTaken(let container):
       "the container's name \(container) belongs to a container of somebody else: rename or remove that one"
     case .swarmSocketMissing:

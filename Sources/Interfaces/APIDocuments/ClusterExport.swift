@@ -12,6 +12,10 @@ public struct ClusterExport: Hashable, Codable, Sendable {
   public var secrets: [SecretDefinition]
   /// Earlier versions that services still mount, after a rollback.
   public var earlierSecrets: [SecretDefinition]
+  /// The labels from `tercet node label`.
+  public var labels: [LabelChange] = []
+  /// The images that were pushed to the nodes or built on them. A registry's image of such a name is a stranger's.
+  public var localImages: [String] = []
 
   package init(
     appliedIndex: UInt64, network: NetworkSettings?, stacks: [Stack], secrets: [SecretDefinition],

@@ -1,5 +1,6 @@
 public import Cluster
 internal import Crypto
+internal import YAMLReader
 
 /// The top-level `secrets` and `configs`. No diagnostic shows any content.
 struct SecretDefinitions {
@@ -69,7 +70,7 @@ struct SecretDefinitions {
         remedy: "write `file`, `environment`, `content` or `external: true`")
       return Entry(id: id, definition: nil)
     }
-    guard let content = bytes(from: element, source: sources[0]).map(SecretContent.init) else {
+    guard let content = bytes(from: element, source: sources[0], kind: kind).map(SecretContent.init) else {
       return Entry(id: id, definition: nil)
     }
     if let error = content.error {
@@ -79,7 +80,18 @@ struct SecretDefinitions {
     return Entry(id: id, definition: SecretDefinition(id, content: content))
   }
 
-  private static func bytes(from element: Element, source: String) -> [UInt8]? {
+  private static func bytes(from element: Element, source: String, kind: SecretID.Kind) -> [UInt8]? {
+    var hasUnsetVariable = false
+    if source == "content", kind == .secret, let raw = element.node.text {
+      _ = try? Interpolation.expand(raw, variables: element.reading.surroundings.variables) { _ in
+        hasUnsetVariable = true
+      }
+    }
+    // The usual warning names the variable, which may be a part of the secret.
+    guard !hasUnsetVariable else {
+      element.error("a variable in the content is not set", remedy: "set it, or write `$$` for a dollar sign")
+      return nil
+    }
     guard let text = element.nonEmptyText() else { return nil }
     let surroundings = element.reading.surroundings
     switch source {

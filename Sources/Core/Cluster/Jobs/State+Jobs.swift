@@ -159,10 +159,20 @@ extension State {
       // A running task keeps its revision; the next run takes the new one.
       services.update(name) { $0.rollout = nil }
       if job.schedule == nil { jobs.update(name) { $0.schedule = nil } }
-      guard jobs[name, \.revision] != revision else { continue }
+      // Without replicas no revision has run, so the first replica starts a run.
+      let isIdle = job.runsOnDeploy && services[name, \.specification.mode] == .replicated(0)
+      guard jobs[name, \.revision] != (isIdle ? 0 : revision) else { continue }
       var state = jobs[name] ?? JobState()
-      (state.revision, state.coveredNodes) = (revision, [])
-      if job.runsOnDeploy, services[name, \.specification.mode] != .replicated(0) {
+      state.revision = isIdle ? 0 : revision
+      // A secret that was changed elsewhere must not repeat a migration.
+      let isRotation =
+        switch proposal.intent {
+        case .secret: true
+        case .deploy(let stack): stack.name != name.stack
+        default: false
+        }
+      if !isRotation { state.coveredNodes = [] }
+      if job.runsOnDeploy, !isIdle, !isRotation {
         for index in state.runs.indices where state.runs[index].phase == .waiting {
           (state.runs[index].phase, state.runs[index].reason) = (.skipped, "a deploy replaced it")
         }

@@ -29,10 +29,16 @@ extension State {
   mutating func deployWithSecrets(_ stack: Stack, at index: Index, time: Int64) -> Outcome {
     guard stack.hasSecrets || !secrets.isEmpty else { return deploy(stack, at: index) }
     let before = secrets
-    let outcome: Outcome
+    let changed = (stack.secrets ?? []).filter { before[$0.id]?.current != $0.version }
+    var outcome: Outcome
     do throws(SecretRefusal) {
       for secret in stack.secrets ?? [] { try define(secret, by: stack.name, time: time) }
+      for secret in changed { _ = try resolvedDatabases(using: secret.id, besides: stack.name) }
       outcome = deploy(try resolved(stack), at: index)
+      // Other stacks may declare them `external`.
+      for secret in changed where !outcome.isRefused {
+        try updateUsers(of: secret, besides: stack.name, at: index)
+      }
     } catch {
       outcome = .refused(reason: error.reason)
     }
@@ -108,7 +114,7 @@ extension State {
   // MARK: Operators' changes
 
   mutating func change(_ change: SecretChange, at index: Index, time: Int64) -> Outcome {
-    let before = secrets
+    let before = (secrets: secrets, services: services)
     do throws(SecretRefusal) {
       switch change {
       case .create(let secret, let replaces): try create(secret, replaces: replaces, at: index, time: time)
@@ -116,17 +122,18 @@ extension State {
       case .remove(let id): try removeSecret(id)
       }
     } catch {
-      secrets = before
+      secrets = before.secrets
       return .refused(reason: error.reason)
     }
-    return secrets == before ? .unchanged : .accepted
+    return (secrets, services) == before ? .unchanged : .accepted
   }
 
   private mutating func create(_ secret: SecretDefinition, replaces: Bool, at index: Index, time: Int64)
     throws(SecretRefusal)
   {
     if let known = secrets[secret.id], known.current != nil {
-      if known.current == secret.version { return }
+      // Replacing by the same content retries a rollout that was rolled back.
+      if known.current == secret.version, !replaces || known.stack != nil { return }
       if let stack = known.stack {
         throw SecretRefusal("\(secret.id) is defined by stack \(stack); change it there and deploy")
       }
@@ -135,15 +142,29 @@ extension State {
       }
     }
     try makeCurrent(secret, stack: nil, time: time)
-    // Everything that can be refused comes before the first change to a database or service.
-    var updated: [DatabaseSpecification] = []
-    for name in databases(using: secret.id) {
-      if let specification = databases[name]?.specification { updated.append(try resolved(specification)) }
+    try updateUsers(of: secret, besides: nil, at: index)
+  }
+
+  /// Gives the current version to the services and databases that use it. A refusal comes before the first change.
+  private mutating func updateUsers(of secret: SecretDefinition, besides stack: String?, at index: Index)
+    throws(SecretRefusal)
+  {
+    for specification in try resolvedDatabases(using: secret.id, besides: stack) {
+      databases.update(specification.name) { $0.specification = specification }
     }
-    for specification in updated { databases.update(specification.name) { $0.specification = specification } }
-    for name in services(using: secret.id) {
+    for name in services(using: secret.id) where name.stack != stack {
       services.update(name) { $0.mount(secret, at: index) }
     }
+  }
+
+  private func resolvedDatabases(using id: SecretID, besides stack: String?) throws(SecretRefusal)
+    -> [DatabaseSpecification]
+  {
+    var result: [DatabaseSpecification] = []
+    for database in databases(using: id).compactMap({ databases[$0] }) where database.stack != stack {
+      result.append(try resolved(database.specification))
+    }
+    return result
   }
 
   private mutating func removeSecret(_ id: SecretID) throws(SecretRefusal) {

@@ -20,8 +20,16 @@ extension ViewReader {
     let earlier = stacks.flatMap(\.services).flatMap { $0.template.secrets ?? [] }
       .filter { $0.version != state.secrets[$0.id]?.current }
       .compactMap { mount in mount.version.map { definition(mount.id, $0) } }
-    return ClusterExport(
+    var export = ClusterExport(
       appliedIndex: state.appliedIndex, network: state.network?.settings, stacks: stacks, secrets: created,
       earlierSecrets: Set(earlier).sorted { ($0.id, $0.version) < ($1.id, $1.version) })
+    export.labels = state.nodes.values.compactMap { node in
+      node.assignedLabels.map { LabelChange(node: node.name, set: $0) }
+    }
+    let local = state.services.values.map(\.specification.template).filter {
+      $0.imagePin?.ids.isEmpty == false
+    }
+    export.localImages = Set(local.map(\.image)).sorted()
+    return export
   }
 }

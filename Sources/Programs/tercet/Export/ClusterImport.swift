@@ -17,6 +17,8 @@ struct ClusterImport {
     }
     var export = whole
     if !names.isEmpty {
+      let defined = whole.stacks.filter { names.contains($0.name) }.flatMap { $0.secrets ?? [] }
+      export.secrets += whole.stacks.flatMap { $0.secrets ?? [] }.filter { !defined.contains($0) }
       export.stacks.removeAll { !names.contains($0.name) }
       let used = export.stacks.flatMap(\.usedSecrets)
       export.secrets.removeAll { !used.contains($0.id) }
@@ -29,6 +31,8 @@ struct ClusterImport {
 
   func run(progress: (String) -> Void) async throws {
     if !replaces { try await checkNothingIsOverwritten() }
+    try await checkLocalImages()
+    try await setLabels()
     if let settings = export.network, try await client.status(isCurrent: true).network?.active != true {
       progress("enabling the cluster network")
       _ = try await client.submit(.enableNetwork(settings))
@@ -40,6 +44,41 @@ struct ClusterImport {
     for stack in inDependencyOrder() {
       progress("deploying \(stack.name)")
       _ = try await client.submit(.deploy(try await StackSecrets(of: stack, client).upload(client)))
+    }
+  }
+
+  /// A node that lacks one would pull its name from a registry, and give the stack's secrets to what it finds.
+  private func checkLocalImages() async throws {
+    guard let nodes = try await client.nodes() else { return }
+    for stack in export.stacks {
+      let images = export.localImages.filter { image in stack.services.contains { $0.template.image == image }
+      }
+      guard !images.isEmpty else { continue }
+      let query = ImageQuery(images: images, stack: stack.name)
+      let (answers, _) = await EngineNodes(nodes, client).ask { [client] in
+        try await client.images(query, at: $0)
+      }
+      let missing = images.filter { image in
+        answers.isEmpty || answers.contains { $0.value.named[image] == nil }
+      }
+      guard missing.isEmpty else {
+        throw CommandFailure(
+          .error,
+          "nothing was changed: stack \(stack.name) needs images that came from no registry; run `tercet image push` "
+            + "for \(missing.joined(separator: ", "))")
+      }
+    }
+  }
+
+  private func setLabels() async throws {
+    let nodes = try await client.status(isCurrent: true).nodes.map(\.name)
+    for change in export.labels {
+      if nodes.contains(change.node) {
+        _ = try await client.submit(.label(change))
+      } else {
+        let labels = change.set.map { "\($0.name)=\($0.value)" }.joined(separator: " ")
+        StandardError.line("tercet: warning: there is no node \(change.node) for the labels \(labels)")
+      }
     }
   }
 

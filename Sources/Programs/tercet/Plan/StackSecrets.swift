@@ -56,18 +56,26 @@ struct StackSecrets {
   var changes: [Plan.Change] {
     let wanted = stack.secrets ?? []
     let changed = wanted.filter { known[$0.id]?.version != $0.version }.map {
-      Self.change($0.id, known[$0.id] == nil ? .add : .change)
+      change($0.id, known[$0.id] == nil ? .add : .change)
     }
     let removed = known.secrets.filter { entry in
       entry.stack == stack.name && !wanted.contains { $0.id == entry.id }
     }
-    return changed + removed.map { Self.change($0.id, .remove) }
+    return changed + removed.map { change($0.id, .remove) }
   }
 
-  private static func change(_ id: SecretID, _ action: Plan.Action) -> Plan.Change {
-    Plan.Change(
+  private func change(_ id: SecretID, _ action: Plan.Action) -> Plan.Change {
+    let services = (known[id]?.services ?? []).filter { !$0.hasPrefix(stack.name + "/") }
+    let databases = (known[id]?.databases ?? []).filter { name in
+      !stack.databases.contains { $0.name == name }
+    }
+    let others = services + databases.map { "database \($0)" }
+    let effect =
+      "its content has changed"
+      + (others.isEmpty ? "" : "; it also updates \(others.joined(separator: ", "))")
+    return Plan.Change(
       kind: id.kind == .secret ? .secret : .config, name: id.name, action: action, keys: [],
-      effect: action == .change ? "its content has changed" : nil)
+      effect: action == .change ? effect : nil)
   }
 
   /// Returns the stack to submit, after uploading contents that are too large to go with it.
