@@ -8,8 +8,9 @@ import lab
 import servers
 from checks import check
 from drill import case
-from sessions import NAME
+from sessions import NAME, PORT
 from timing import within
+from transfer import stack_file
 
 CONFIRM = ("--confirm", NAME)
 
@@ -97,6 +98,15 @@ def fails(drill):
         within(10, "the conversion's files are gone", lambda: not leftovers())
     check(cluster.database()["primary"] == "b", "the secondary has taken over from the lost zone")
     check_both(expected)
+
+
+@case("upgrade-with-backups", upgrades=True)
+def with_backups(_):
+    """An upgrade is refused when pgBackRest, as Debian 12's, cannot back up the new version."""
+    cluster.tercet("deploy", "--stack", NAME, stack_file(NAME, PORT, backup={"repository": str(lab.DIRECTORY)}))
+    message = upgrade("--to", "18", exit_code=1)
+    check("cannot back up Postgres 18" in message, f"it says why: {message.splitlines()[-1]}")
+    check_version(15)
 
 
 @case("upgrade-rollback", upgrades=True)

@@ -26,8 +26,25 @@ extension Steps {
       defer { try? scratch.remove() }
       try await prepare(scratch, action)
       try await scratch.withServer(on: scratch.data, new) { _ in }
+      if action.specification.backup != nil { try await checkBackups(of: scratch, version: version) }
       guard !folder.isMarkedAsStandby else { return }
       try await scratch.upgrade(from: folder, port: action.specification.port, ["--check"])
+    }
+  }
+
+  /// An upgrade must not end the database's backups, so pgBackRest has to accept the new version's empty cluster.
+  private func checkBackups(of scratch: UpgradeDirectory, version: Int) async throws {
+    let program = PgBackRest.program(binaries: configuration.binaries)
+    do {
+      try await Tools(binaries: String(program.dropLast("/pgbackrest".count)), owner: scratch.new.owner).run(
+        "pgbackrest",
+        [
+          "--no-config", "--stanza=check", "--pg1-path=" + scratch.data, "--repo1-path=\(scratch.path)/repo",
+          "--lock-path=\(scratch.path)/lock", "--log-level-file=off", "--no-online", "stanza-create",
+        ], in: scratch.path)
+    } catch PostgresError.toolFailed(_, _, let message) {
+      throw PostgresError.upgradeFailed(
+        reason: "\(program) cannot back up Postgres \(version): \(PgBackRest.summary(of: message))")
     }
   }
 
