@@ -59,6 +59,17 @@ struct OutsideTests {
     #expect(scene.look(after: .seconds(1)).modes == [.promoting(primary: "b", from: "a")])
   }
 
+  @Test("one slow reply of the secondary does not cut the switchover's delay short")
+  func slowReply() {
+    var scene = scene(a: false, b: true)
+    #expect(scene.look().modes == [])
+    scene.databases["a"]?.standbySilence = .milliseconds(600)
+    #expect(scene.look(after: .seconds(5)).modes == [])
+    scene.databases["a"]?.standbySilence = nil
+    #expect(scene.look(after: .seconds(1)).modes == [])
+    #expect(scene.look(after: .seconds(4)).modes == [.switching(from: "a", to: "b")])
+  }
+
   @Test("a secondary with a full disk is not promoted", arguments: [true, false])
   func fullDisk(isParted: Bool) {
     var scene = scene(a: false, b: true)

@@ -49,7 +49,9 @@ extension Controllers {
   ) -> OutsideDecision {
     let name = database.specification.name
     guard situation.onlyOutsideReaches(secondary, not: primary), !database.isInDoubt else { return .none }
-    let lasted = timers.duration(of: .outsideLost(database: name))
+    var lasted = timers.duration(of: .outsideLost(database: name))
+    // One slow reply of the secondary must not cut the switchover's delay short.
+    if !follows { lasted = min(lasted, timers.duration(of: .secondaryMissing(database: name))) }
     if !follows, awaitsWitness(name, toHear: secondary, situation, &look) { return .wait }
     guard canReplacePrimary(of: name, secondary, situation) else { return .none }
     // Without its secondary the primary would soon go on alone, and could then not be replaced without loss. The wait

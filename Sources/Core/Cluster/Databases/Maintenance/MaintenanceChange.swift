@@ -105,6 +105,7 @@ extension Database {
       return "\(version) is no major version of Postgres"
     }
     if let refusal = refusalWhilePaused ?? refusalWhileUpgrading { return refusal }
+    if backups.run?.request.isInPlace == true { return "it is being restored; try again afterwards" }
     if upgrade?.keepsData == true {
       return "its last upgrade still keeps data; run `tercet db upgrade \(specification.name) --finish` first"
     }
