@@ -22,7 +22,8 @@ SHORT = ["restore"]
 def parse():
     parser = argparse.ArgumentParser(
         prog="Tests/Backup/run",
-        description="Needs root, the programs in TERCET_BIN and 'deploy/install database'; with --full also 'site s3'.",
+        description="Needs root, the programs in TERCET_BIN and 'deploy/install database';\n"
+        "with --full also 'site s3 postgres18'.",
         epilog="cases:\n" + "\n".join(f"  {name:<22}{case.__doc__}" for name, case in CASES.items()),
         formatter_class=argparse.RawDescriptionHelpFormatter,
     )

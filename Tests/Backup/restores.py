@@ -154,10 +154,34 @@ def restart():
     cluster.wait_until_replicated()
 
 
+def major_upgrade():
+    """A major upgrade and its rollback each begin a stanza, and the backups from before still restore."""
+    with BackedUp() as site:
+        site.begin()
+        site.stop_inserts()
+        note("one")
+        backup("create")
+        first = state()["stanza"]
+        cluster.tercet("db", "upgrade", NAME, "--to", "18")
+        cluster.wait_until_replicated()
+        check_restores("one", options=("--to", "backup"))
+        # Debian 12's pgBackRest does not know Postgres 18.
+        result = cluster.tercet("backup", "create", NAME, exit_codes=(0, 1))
+        check(result.returncode == 0 or "too old for this Postgres" in result.stderr, "it backs up, or says why not")
+        check(state()["stanza"] != first, "the new version has a stanza of its own")
+        cluster.tercet("db", "upgrade", NAME, "--rollback", "--confirm", NAME)
+        cluster.wait_until_replicated()
+        note("two")
+        backup("create")
+        check(state()["stanza"] != first, "so has the data that was rolled back")
+        check_restores("one", "two")
+
+
 CASES = {
     "restore": restore,
     "histories": histories,
     "unarchived-wal": unarchived_wal,
     "schedule": schedule,
     "added-later": added_later,
+    "major-upgrade": major_upgrade,
 }
