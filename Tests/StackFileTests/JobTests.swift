@@ -74,7 +74,7 @@ struct JobTests {
 
   private static let scheduler = """
       cron:
-        image: ghcr.io/crazy-max/swarm-cronjob:1.14@sha256:abc
+        image: ghcr.io/crazy-max/swarm-cronjob:1.14@sha256:\(String(repeating: "ab", count: 32))
         environment: [TZ=Asia/Tokyo]
 
     """
