@@ -1,0 +1,73 @@
+import Cluster
+import Raft
+
+extension ServicePlan {
+  mutating func adjustCount(_ look: inout Look) {
+    switch service.specification.mode {
+    case .replicated(let wanted):
+      removeSurplus(beyond: wanted)
+      if places.count < wanted { addMissing(wanted - places.count, &look) }
+    case .global:
+      for (index, place) in places.enumerated()
+      where places[..<index].contains(where: { $0.node == place.node }) {
+        for entry in place.tasks where !remove.contains(entry.task.id) { drop(entry.task) }
+      }
+      for node in situation.state.nodes.values
+      where node.takesTasks && node.satisfies(service.specification.placement.constraints)
+        && !places.contains(where: { $0.node == node.name })
+      {
+        if policy.order == .stopFirst, situation.hasLeftover(of: name, slot: 1, on: node.name) { continue }
+        _ = start(slot: 1, on: node.name, revision: revisionOfNewPlaces, &look)
+      }
+    }
+  }
+
+  /// Takes away what contributes least, then what would have to move, then from the zone with the most, then what is
+  /// of an old revision, then the highest slot. What serves, or may by the time that this is committed, goes only
+  /// when enough of the others serve.
+  private mutating func removeSurplus(beyond wanted: Int) {
+    let survivor = survivingSlot
+    while places.count > wanted {
+      let surplus = places.indices.filter { places[$0].slot != survivor }
+      guard let least = surplus.max(by: { surplusRank(places[$0]) < surplusRank(places[$1]) }) else {
+        return
+      }
+      let place = places.remove(at: least)
+      let othersServe = places.count { contribution(of: $0) == .serves } >= wanted
+      guard contribution(of: place) == .nothing || othersServe else {
+        places.insert(place, at: least)
+        return
+      }
+      // What was decided for its tasks before is void.
+      add.removeAll { $0.slot == place.slot }
+      for entry in place.tasks where !remove.contains(entry.task.id) { drop(entry.task) }
+    }
+  }
+
+  /// The higher, the sooner a place goes.
+  private func surplusRank(_ place: Place) -> (Int, Int, Int, Int, Int) {
+    func zone(_ place: Place) -> String? {
+      place.tasks.last.flatMap { situation.state.nodes[$0.task.node, \.zone] }
+    }
+    let newest = place.tasks.last
+    return (
+      -contribution(of: place).rawValue, newest?.standing == .leaving ? 1 : 0,
+      places.count { zone($0) == zone(place) }, newest?.task.revision == service.revision ? 0 : 1, place.slot
+    )
+  }
+
+  /// How many missing tasks of a service one look starts at most: it takes a moment, also for hundreds.
+  static let startsAtOnce = 50
+
+  private mutating func addMissing(_ missing: Int, _ look: inout Look) {
+    // Unless nothing is left of what served before.
+    let isKept = places.contains { $0.tasks.contains { $0.task.revision == revisionOfNewPlaces } }
+    let revision = isKept ? revisionOfNewPlaces : service.revision
+    var slot = 0
+    for _ in 0..<min(missing, Self.startsAtOnce) {
+      repeat { slot += 1 } while places.contains { $0.slot == slot }
+      if policy.order == .stopFirst, situation.hasLeftover(of: name, slot: slot) { continue }
+      guard start(slot: slot, on: nil, revision: revision, &look) else { return }
+    }
+  }
+}

@@ -1,0 +1,38 @@
+import Cluster
+import Raft
+
+extension ServicePlan {
+  /// Moves one task at a time, start-first, to a zone that has two fewer, once its node has been well for a while. What
+  /// ends by itself stays: it would have to begin anew.
+  mutating func rebalance(_ timers: inout Timers, _ look: inout Look) {
+    guard isQuiet, service.specification.mode != .global, !service.specification.isOver(succeeded: true),
+      service.rollout?.isMoving != true,
+      places.allSatisfy({ $0.tasks.count == 1 && isSettled($0.tasks[0]) })
+    else { return }
+    func zone(of node: String) -> String? { situation.state.nodes[node, \.zone] }
+    let counts = places.map { place in
+      places.count { zone(of: $0.tasks[0].task.node) == zone(of: place.tasks[0].task.node) }
+    }
+    guard
+      let fullest = places.indices.max(by: { (counts[$0], places[$0].slot) < (counts[$1], places[$1].slot) })
+    else { return }
+    let task = places[fullest].tasks[0].task
+    guard counts[fullest] >= 2 else { return }
+    var trial = scheduler
+    trial.release(task)
+    guard case .success(let node) = trial.place(name, service), zone(of: node) != zone(of: task.node) else {
+      return
+    }
+    let there = places.count { zone(of: $0.tasks[0].task.node) == zone(of: node) }
+    guard counts[fullest] - there >= 2 else { return }
+    guard timers.hasHeld(.takesTasks(node: node), for: settings.rebalanceAfter, &look) else { return }
+    add.append(
+      Assignment(service: name, slot: task.slot, node: node, revision: revision(inPlaceOf: task)))
+  }
+
+  /// Whether a task serves where it may stay, for all that is known. While a rollout is paused an old revision may.
+  private func isSettled(_ entry: (task: Task, standing: Standing)) -> Bool {
+    entry.standing == .good(serving: true)
+      || (entry.standing == .outdated && contribution(of: entry.task) == .serves)
+  }
+}
