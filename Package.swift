@@ -80,11 +80,9 @@ func program(
     linkerSettings: linking)
 }
 
-func tests(_ module: String, _ dependencies: [Target.Dependency] = [], resources: [Resource]? = nil) -> Target
-{
+func tests(_ module: String, _ dependencies: [Target.Dependency] = []) -> Target {
   .testTarget(
-    name: module + "Tests", dependencies: [.byName(name: module)] + dependencies, resources: resources,
-    swiftSettings: strict)
+    name: module + "Tests", dependencies: [.byName(name: module)] + dependencies, swiftSettings: strict)
 }
 
 let package = Package(
@@ -256,7 +254,7 @@ let package = Package(
     tests("Control", ["Cluster", "Raft"]),
     tests("Manager", ["Control", "Cluster", "Raft", "WireFormat"]),
     tests("Simulation", ["PlantedBugs", "Manager", "Control", "Cluster", "Raft"]),
-    tests("StackFile", ["Cluster", "Raft"], resources: [.copy("Fixtures")]),
+    tests("StackFile", ["Cluster", "Raft"]),
     tests("LogStore", ["Raft", "CSQLite"]),
     tests("StoreSimulation", ["LogStore", "Raft", "CSQLite"]),
     tests("ClusterAuthority", [x509, asn1, subprocess, system]),

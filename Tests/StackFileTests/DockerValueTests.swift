@@ -18,16 +18,14 @@ struct DockerValueTests {
   }
 
   @Test(
-    "an unquoted number is rewritten, with a warning",
+    "an unquoted number that Docker would rewrite stays as it is written, with a warning",
     arguments: [
-      ("0644", "420"), ("1.10", "1.1"), ("0x1F", "31"), ("1_000", "1000"), ("1e3", "1000"), ("+5", "5"),
-      ("08", "8"), ("0o17", "15"), ("0b11", "3"), ("1000000.0", "1e+06"), ("123456789.5", "1.234567895e+08"),
-      ("0.00001", "1e-05"), (".5", "0.5"), ("5.", "5"), ("-0.0", "-0"), ("1e21", "1e+21"),
-      ("12345678901234567890123", "1.2345678901234568e+22"),
+      "0644", "1.10", "0x1F", "1_000", "1e3", "+5", "08", "0o17", "0b11", "1000000.0", "123456789.5",
+      "0.00001", ".5", "5.", "-0.0", "1e21", "12345678901234567890123",
     ])
-  func numbers(_ text: String, _ expected: String) throws {
+  func numbers(_ text: String) throws {
     let (stack, found) = try parse(file("environment: {A: \(text)}"))
-    #expect(stack.services[0].template.environment["A"] == expected && found.map(\.line) == [4])
+    #expect(stack.services[0].template.environment["A"] == text && found.map(\.line) == [4])
   }
 
   @Test(

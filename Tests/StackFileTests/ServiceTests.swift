@@ -33,10 +33,9 @@ struct ServiceTests {
     #expect(try service("command: \(text)").template.command == nil)
   }
 
-  @Test("environment and labels are a mapping or a list, and quoted values stay text")
+  @Test("environment and labels are a mapping or a list, and values stay text")
   func settingsInBothForms() throws {
-    let map = try service(
-      "environment:\n  B: '0644'\n  A: yes\n  TIME: 22:22\n  EMPTY: ''\nlabels: {x: '1.10'}")
+    let map = try service("environment:\n  B: 0644\n  A: yes\n  TIME: 22:22\n  EMPTY: ''\nlabels: {x: 1.10}")
     #expect(map.template.environment == settings(["A": "yes", "B": "0644", "EMPTY": "", "TIME": "22:22"]))
     #expect(map.template.labels == settings(["x": "1.10"]))
     let list = try service("environment: [B=0644, A=yes, TIME=22:22, EMPTY=]\nlabels: [x=1.10]")

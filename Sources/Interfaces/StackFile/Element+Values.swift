@@ -15,15 +15,14 @@ extension Element {
   /// Nil for an empty text too: Docker takes an empty optional value, such as `${USER:-}`, for an unset one.
   func optionalText() -> String? { text().flatMap { $0.isEmpty ? nil : $0 } }
 
-  /// The value of a variable, label or option. Docker rewrites an unquoted number there.
+  /// The value of a variable, label or option, as it is written. Docker would rewrite an unquoted number there.
   func settingText() -> String? {
-    guard isUntypedScalar, let raw = rawText, let number = YAMLNumber.canonicalText(raw), number != raw else {
-      return text()
+    if isUntypedScalar, let raw = rawText, let number = YAMLNumber.canonicalText(raw), number != raw {
+      warning(
+        "this is passed on as it is written, but Docker rewrites it as a number (0644 becomes 420, 1.10 "
+          + "becomes 1.1)", remedy: "write the value that the service needs in quotes")
     }
-    warning(
-      "this is a number in YAML, and is passed on in another spelling, as by Docker (0644 becomes 420, 1.10 "
-        + "becomes 1.1)", remedy: "put it in quotes to keep it as it is written")
-    return number
+    return text()
   }
 
   func bool() -> Bool? {
