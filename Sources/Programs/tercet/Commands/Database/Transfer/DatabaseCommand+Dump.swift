@@ -58,11 +58,8 @@ extension DatabaseCommand {
     func run(with client: OperatorClient) async throws {
       let postgres = try await PostgresClient(database: database, binaries: programs.binaries, client: client)
       guard file != "-" else { return try await dump(postgres, [], to: .standardOutput) }
-      var status = stat()
-      if lstat(file, &status) == 0 {
-        guard status.st_mode & S_IFMT == S_IFREG else {
-          throw CommandFailure(.error, "\(file) is not a regular file")
-        }
+      if let type = try? FileManager.default.attributesOfItem(atPath: file)[.type] as? FileAttributeType {
+        guard type == .typeRegular else { throw CommandFailure(.error, "\(file) is not a regular file") }
         guard force else { throw CommandFailure(.error, "\(file) exists; --force replaces it") }
       }
       let partial = file + ".partial"
@@ -73,10 +70,8 @@ extension DatabaseCommand {
       defer { unlink(partial) }
       // With a file's name, pg_dump syncs it.
       try await dump(postgres, ["--file", partial], to: nil)
-      guard stat(partial, &status) == 0, rename(partial, file) == 0 else {
-        throw Self.failure("rename", partial)
-      }
-      let bytes = UInt64(status.st_size)
+      guard rename(partial, file) == 0 else { throw Self.failure("rename", partial) }
+      let bytes = try FileManager.default.attributesOfItem(atPath: file)[.size] as? UInt64 ?? 0
       Terminal.standardOutput.line(
         cluster.json
           ? JSON.text(Document(database: database, file: file, bytes: bytes))
