@@ -56,6 +56,8 @@ def restore():
         for zone in lab.DATA_ZONES:
             kept = list(servers.postgres_directory(zone).glob(f".removed-{NAME}-*/data/PG_VERSION"))
             check(len(kept) == 1, f"the old data is set aside in zone {zone}")
+        queued = servers.postgres_directory("b").glob(f".removed-{NAME}-*/data/pg_wal/archive_status/*.ready")
+        check(not list(queued), "the old primary has archived all of its WAL")
         check_hidden(PASSPHRASE)
         check_tidy()
 
@@ -75,6 +77,7 @@ def histories():
             backup("restore", "--to", early, "--in-place", "--confirm", NAME)
             cluster.wait_until_replicated()
             note(text)
+        fails("the present data has no backup yet", "restore")
         check(servers.query("b", "SELECT count(*) FROM notes WHERE text = 'three'") == [(0,)], "b was copied anew")
         backup("create")
         note("five")

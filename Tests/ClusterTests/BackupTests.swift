@@ -75,7 +75,9 @@ struct BackupTests {
     let stanza = try #require(backups.generation?.stanza)
     specification.backup?.passphrase = "another"
     replica.accept(.health(node: "a", .lost), isTakeover ? .takeOver(database: "db", on: "b") : deployment)
-    #expect(database?.effectiveSpecification.backup?.stanza == nil && backups.formerStanzas == [stanza])
+    #expect(database?.effectiveSpecification.backup?.stanza == nil)
+    // Only former stanzas expire.
+    #expect(backups.formerStanzas == (isTakeover ? [stanza] : []))
     replica.accept(.health(node: "a", .ready))
     #expect(begin(.backup) == .accepted && backups.generation?.stanza != stanza && backups.ownsRepository)
   }
@@ -140,6 +142,15 @@ struct BackupTests {
     #expect(
       backups.lastRestore?.outcome.verdict == .succeeded && backups.generation == before?.backups.generation)
     #expect(database?.epoch == before?.epoch)
+  }
+
+  @Test("a restored copy that does not start can be given up, and backups go on", arguments: [true, false])
+  mutating func copyGivenUp(byOperator: Bool) {
+    begin(.restore, copy: "old")
+    finish()
+    #expect(backups.run?.phase == .opening && begin(.backup).isRefused)
+    if byOperator { replica.accept(.backup("db", .cancel)) } else { finish(.failed) }
+    #expect(begin(.backup) == .accepted && replica.state.databases["old"]?.backups.seed != nil)
   }
 
   @Test("a value that would add a line to pgBackRest's configuration is refused without being quoted")

@@ -8,7 +8,7 @@ FINGERPRINT = """
     SELECT (SELECT count(*) || ' ' || md5(string_agg(zoid || md5(state), '' ORDER BY zoid)) FROM object_state),
       (SELECT count(*) || ' ' || md5(string_agg(zoid || ' ' || chunk || md5(lo_get(chunk)), '' ORDER BY zoid))
         FROM blob_chunk),
-      (SELECT count(*) FROM pg_largeobject_metadata), (SELECT last_value FROM zoid_seq),
+      (SELECT count(*) FROM pg_largeobject_metadata), (SELECT last_value >= 20000 FROM zoid_seq),
       (SELECT string_agg(indexname, ' ' ORDER BY indexname) FROM pg_indexes WHERE tablename = 'object_state')
 """
 

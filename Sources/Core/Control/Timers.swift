@@ -26,6 +26,8 @@ enum Condition: Hashable, Comparable, Sendable {
   case outsideLost(database: String)
   case awaitsWitness(database: String)
   case databaseSteady(database: String, epoch: UInt64)
+  /// A restore has created a new database, which does not serve yet.
+  case restoredCopyOpening(run: Index)
 
   case cachesMoved
 }

@@ -65,6 +65,7 @@ actor Steps {
   /// A full or stalled disk must not keep a server from stopping, so nothing is written before it has.
   private func stopBeforeWriting(_ action: DatabaseAction) async throws {
     unsavedEpoch = action.epoch
+    if action.step == .retire { await archiveLastCommits() }
     try await stop(isUrgent: action.isUrgent || action.step == .retire)
     if action.step == .retire { return try await retire() }
     try prepareFolder(owner: Tools.owner(user: configuration.user))

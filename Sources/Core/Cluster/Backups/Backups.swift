@@ -97,7 +97,7 @@ public struct BackupRun: Hashable, Codable, Sendable {
     case working = 0
     /// The restored data is ready, and the stack's tasks are being stopped.
     case stopping = 1
-    /// The old data is being set aside and the restored data started. This cannot be cancelled.
+    /// The restored data is being started. In place, the old data is set aside, and this cannot be cancelled.
     case opening = 2
   }
 

@@ -14,14 +14,15 @@ extension State {
       refusal = begin(request, of: database, time: time, at: index)
     case .cancel where run == nil:
       return .unchanged
-    case .cancel where run?.phase == .opening:
+    case .cancel where run?.phase == .opening && run?.request.isInPlace == true:
       refusal = "the restored data is being started; this cannot be cancelled"
     case .cancel:
       endRun(of: name, BackupOutcome(.cancelled, "an operator cancelled it"), time: time)
       refusal = nil
     case .finish(let id, let outcome):
       guard let run, run.id == id,
-        run.phase == .working || run.phase == .stopping && outcome.verdict != .succeeded
+        run.phase == .working
+          || outcome.verdict != .succeeded && (run.phase == .stopping || !run.request.isInPlace)
       else { return .refused(reason: "database \(name): run \(id) has moved on") }
       if run.request.kind == .restore, outcome.verdict == .succeeded {
         takeRestoredData(of: database, run, message: outcome.message, time: time, at: index)
@@ -187,6 +188,8 @@ extension Database {
       backups.end(BackupOutcome(.failed, "\(reason) meanwhile"), time: time)
     }
     if hasOtherSettings || isHistoryBroken || hasOtherData { backups.closeGeneration() }
+    // The new passphrase may be a mistake, so the backups that the old one opens never expire.
+    if isRekeyed, settings != nil { backups.formerStanzas = [] }
     guard let settings, isMoved else { return }
     var fresh = Backups()
     (fresh.location, fresh.run, fresh.lastRestore) = (settings.location, backups.run, backups.lastRestore)

@@ -4,11 +4,18 @@ import Raft
 extension Controllers {
   /// Backups that the schedule does not ask for wait until the database has kept its roles for this long.
   static let backupSettlesAfter = Duration.seconds(30)
+  /// A restored copy that has not started after this time no longer holds up its source's backups.
+  static let copyStartsWithin = Duration.seconds(300)
 
   /// Begins the backups and drills that are due, and moves each run on when its node has done its part.
   mutating func decideBackups(_ situation: Situation, _ look: inout Look) {
     for (name, database) in situation.state.databases {
-      if let run = database.backups.run {
+      if let run = database.backups.run, run.phase == .opening, let copy = run.request.copy {
+        let waiting = Condition.restoredCopyOpening(run: run.id)
+        guard timers.hasHeld(waiting, for: Self.copyStartsWithin, &look) else { continue }
+        let reason = "database \(copy) did not start; see `tercet db status \(copy)`"
+        look.propose(.backup(name, .finish(run: run.id, BackupOutcome(.failed, reason))))
+      } else if let run = database.backups.run {
         if let change = next(of: run, database, situation) { look.propose(.backup(name, change)) }
       } else if let kind = due(for: database, situation, &look) {
         look.propose(.backup(name, .begin(BackupRequest(kind))))

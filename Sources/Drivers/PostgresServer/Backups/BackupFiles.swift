@@ -83,6 +83,14 @@ struct BackupFiles: Sendable {
     ]
   }
 
+  /// The keys and the passphrase that the archive command uses.
+  var archiverSecrets: [String] {
+    let keys = ["repo1-s3-key=", "repo1-s3-key-secret=", "repo1-cipher-pass="]
+    return (DurableFile.text(archiveConfiguration) ?? "").split(separator: "\n").compactMap { line in
+      keys.first { line.hasPrefix($0) }.map { String(line.dropFirst($0.count)) }
+    }
+  }
+
   func writeArchiver(_ settings: BackupSettings, program: String, owner: Owner?) throws {
     try write(settings, to: archiveConfiguration, owner: owner)
     let text = """

@@ -105,6 +105,13 @@ extension BackupJob {
         "\(pgBackRest.settings.location) has no \(name)\(time); see `tercet backup ls \(work.specification.name)`"
       )
     }
+    if work.request.label == nil, work.request.targetMilliseconds == nil, !work.formerStanzas.isEmpty,
+      stanza.name != pgBackRest.settings.stanza
+    {
+      throw BackupError(
+        "the present data has no backup yet; run `tercet backup create \(work.specification.name)`, or choose "
+          + "the earlier history with `--backup \(candidates[0].label)`")
+    }
     // A primary that was cut off may have finished a backup with WAL that its successor never received.
     guard !work.request.stopsAtBackup, let timeline = stanza.lastSegment?.prefix(8),
       let archive = stanza.archive,

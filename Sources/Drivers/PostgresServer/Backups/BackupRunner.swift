@@ -51,7 +51,9 @@ final class BackupRunner: Sendable {
     }
     guard var seen = known else { return nil }
     let files = BackupFiles(dataFolder: configuration.dataFolder, database: database)
-    seen.archiveFailure = DurableFile.text(files.failure).map(PgBackRest.summary(of:))
+    seen.archiveFailure = DurableFile.text(files.failure).map {
+      PgBackRest.summary(of: $0, hiding: files.archiverSecrets)
+    }
     seen.hasGap = access(files.gap, F_OK) == 0
     return seen
   }

@@ -88,8 +88,11 @@ struct PgBackRest: Sendable {
 
   /// `summary`, without anything that a server may have echoed of the keys.
   func explain(_ log: String) -> String {
-    [settings.passphrase, settings.secretKey, settings.accessKey].filter { $0.count >= 8 }
-      .reduce(Self.summary(of: log)) { $0.replacing($1, with: "(hidden)") }
+    Self.summary(of: log, hiding: [settings.passphrase, settings.secretKey, settings.accessKey])
+  }
+
+  static func summary(of log: String, hiding secrets: [String]) -> String {
+    summary(of: secrets.filter { $0.count >= 8 }.reduce(log) { $0.replacing($1, with: "(hidden)") })
   }
 
   /// The first error of pgBackRest's log in one line, with a remedy for the common ones.
@@ -104,6 +107,10 @@ struct PgBackRest: Sendable {
     text.replace(
       #/^.*ERROR: \[\d+\]: |raised from local-\d+ protocol: |repo1: |\[\w+Error\] | \*\*\* .*/#, with: "")
     text = String(String.UnicodeScalarView(text.unicodeScalars.filter { 32..<127 ~= $0.value }.prefix(400)))
+    // A short write means a full disk. pgBackRest 2.45 reports it with the error number of an earlier call.
+    if text.contains("unable to write '") {
+      text.replace(#/': \[(?:0|2|11|17|22|25)\] .*/#, with: "': No space left on device")
+    }
     let remedies = [
       ("No space left on device", "the disk is full; make room, or shorten the retention"),
       ("unexpected control version", "this pgBackRest is too old for this Postgres; install a newer one"),

@@ -42,17 +42,35 @@ extension Steps {
     }
   }
 
-  /// A standby marks all WAL as archived, although its primary may not have got to it. Before a promotion the newest
-  /// 64 segments are queued again; pgBackRest skips those that the repository has.
+  /// A standby marks all WAL as archived, although its primary may not have got to it. Before a promotion up to 64 of
+  /// the newest segments are queued again; pgBackRest skips those that the repository has.
   func requeueWAL(_ specification: DatabaseSpecification) {
-    guard specification.backup?.stanza != nil, folder.isMarkedAsStandby else { return }
+    guard let settings = specification.backup, settings.stanza != nil, folder.isMarkedAsStandby else {
+      return
+    }
+    // pgBackRest drops WAL while the queue is above its limit, so half of it stays free.
+    let limit = min(UInt64(settings.queueLimitBytes), (Folder.freeBytes(of: folder.data) ?? .max) / 2)
+    let segments = Int(min(64, max(2, limit / 2 / (16 << 20))))
     for file in [backupFiles.failure, backupFiles.gap] { unlink(file) }
     let statuses = folder.data + "/pg_wal/archive_status/"
     let done = Folder.names(in: statuses).filter { $0.hasSuffix(".done") }.map { $0.dropLast(".done".count) }
-    for name in done.filter({ $0.count == 24 }).suffix(64)
+    for name in done.filter({ $0.count == 24 }).suffix(segments)
       + done.filter({ $0.hasSuffix(".history") }).suffix(8)
     {
       rename(statuses + name + ".done", statuses + name + ".ready")
+    }
+  }
+
+  /// Before its data is set aside, a primary gets 10 s to archive its last commits, so that they can be restored.
+  func archiveLastCommits() async {
+    guard access(backupFiles.script, F_OK) == 0, let server = ServerProcess.running(in: folder.data),
+      let row = try? Connection(to: server).query(
+        "SELECT pg_walfile_name(pg_switch_wal()) WHERE NOT pg_is_in_recovery()", within: .seconds(2)
+      ).first, let segment = row[0]
+    else { return }
+    let deadline = ContinuousClock.now + .seconds(10)
+    while access("\(folder.data)/pg_wal/archive_status/\(segment).ready", F_OK) == 0, .now < deadline {
+      guard (try? await Task.sleep(for: .milliseconds(20))) != nil else { return }
     }
   }
 

@@ -127,7 +127,7 @@ extension World {
     specification.backup = (try? Schedule("@yearly")).map {
       BackupSettings(repository: "/backups", schedule: $0)
     }
-    return Stack(
-      name: database.stack, services: state.services.values.map(\.specification), databases: [specification])
+    let services = state.services.filter { $0.0.stack == database.stack }.map(\.1.specification)
+    return Stack(name: database.stack, services: services, databases: [specification])
   }
 }

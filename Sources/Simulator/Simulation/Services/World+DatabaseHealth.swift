@@ -69,7 +69,7 @@ extension World {
     case .misconfigure:
       var specification = database.specification
       specification.parameters.append(Self.invalidParameter)
-      let services = state.services.values.map(\.specification)
+      let services = state.services.filter { $0.0.stack == database.stack }.map(\.1.specification)
       intent = .deploy(Stack(name: database.stack, services: services, databases: [specification]))
     }
     return [submit(intent, to: index)]
