@@ -55,6 +55,7 @@ lab_manager() {
     pause) inside "$1" pkill -STOP -x tercetd || fail "no manager runs in zone $1" ;;
     resume) signal_all "$1" CONT tercetd ;;
     wipe)
+      check_owner
       [[ -z $(init_of "$1") ]] || has_ended "$1" tercetd || fail "the manager of zone $1 runs; first: $0 stop $1"
       find "$root/$1/tercet" -mindepth 1 -delete
       ;;
@@ -94,6 +95,7 @@ small_disk() {
   esac
   # Never fill the file system that holds the lab.
   is_small_disk "$directory" || fail "$directory has no disk of its own; create the lab with TERCET_LAB_SMALL_DISKS=yes"
+  check_owner
   echo "$directory"
 }
 

@@ -85,6 +85,38 @@ struct ClientChecksTests {
     #expect(failed(deadManager, needsDatabase: true) == [])
   }
 
+  @Test("a deployment explains failed requests only until its rollout ends", arguments: [false, true])
+  func rollouts(isPlone: Bool) {
+    func failed(ends: [Double]) -> [Finding.Check] {
+      var history = ClientHistory()
+      history.calls = [
+        .init(zone: .a, summary: "deploy", called: 5, returned: 6, result: .done, disruption: .web)
+      ]
+      (history.visits, history.rolloutEnds) = (Self.visits(failing: 30...50), ends)
+      let limits = ClientChecks.Limits(recovery: isPlone ? 120 : 15, outage: 15, needsDatabase: isPlone)
+      return ClientChecks(history: history, limits: limits).findings.map(\.check)
+    }
+    #expect(failed(ends: []) == [])
+    #expect(failed(ends: [4, 48]) == [])
+    #expect(failed(ends: [20, 55]) == [.noFailedRequest, .shortOutage])
+  }
+
+  @Test("a lab is used again only after a run that passed and left no fault")
+  func reuse() {
+    func isReusable(_ change: (inout LabOutcome) -> Void) -> Bool {
+      var outcome = LabOutcome()
+      (outcome.isIntact, outcome.history.converged) = (true, 30)
+      outcome.history.disturbances = [Disturbance(zones: [.a], began: 1, ended: 2, affectsWeb: true)]
+      change(&outcome)
+      return outcome.leavesLabReusable
+    }
+    #expect(isReusable { _ in })
+    #expect(!isReusable { $0.findings = [Finding(.lab, "failed")] })
+    #expect(!isReusable { $0.history.disturbances[0].ended = nil })
+    #expect(!isReusable { $0.history.converged = nil })
+    #expect(!isReusable { $0.isIntact = false })
+  }
+
   @Test("a long outage needs faults in two zones")
   func outages() {
     func failed(_ zones: [Set<Zone>]) -> [Finding.Check] {
@@ -96,6 +128,15 @@ struct ClientChecksTests {
     #expect(failed([[.a]]) == [.shortOutage])
     #expect(failed([[.a, .b], [.a, .c]]) == [.shortOutage])
     #expect(failed([[.a], [.b]]) == [])
+  }
+
+  @Test("a long time of recovery does not excuse an outage long after two faults")
+  func outageAfterFaults() {
+    var history = ClientHistory()
+    history.visits = Self.visits(failing: 30...50)
+    history.disturbances = Zone.data.map { Disturbance(zones: [$0], began: 1, ended: 2, affectsWeb: true) }
+    let checks = ClientChecks(history: history, limits: .init(recovery: 120, outage: 15, needsDatabase: true))
+    #expect(checks.findings.map(\.check) == [.shortOutage])
   }
 
   @Test("a read may see a write that timed out, but not one that was refused or overwritten")

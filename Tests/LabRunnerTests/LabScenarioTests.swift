@@ -33,6 +33,13 @@ struct LabScenarioTests {
     #expect(obstacles[3].reason == "real zones cannot do `clock m1 jump +1s`")
   }
 
+  @Test("backups are refused with their line", arguments: ["protect", "backup", "restore", "backup-first"])
+  func backups(operation: String) throws {
+    let text = "scenario x v1\nnodes m1@a m2@b m3@c\nat 1s database restart\nat 2s database \(operation)"
+    let obstacles = try Scenario(parsing: text, file: "x").obstaclesOnLab(text: text)
+    #expect(obstacles == [Obstacle(line: 4, reason: "real zones cannot do `database \(operation)`")])
+  }
+
   @Test("the list of Tests/Chaos has at least thirty files, and all can run")
   func list() throws {
     let names = try String(contentsOf: Self.root.appending(path: "Tests/Chaos/scenarios"), encoding: .utf8)

@@ -55,7 +55,7 @@ struct Chaos: AsyncParsableCommand {
     console.line("chaos from seed \(first) on")
     let seconds = minutes * 60
     let began = Date()
-    try await series.play(jobs: jobs) { number, firstSetUp in
+    try await series.play(jobs: jobs, mostFailedStarts: 3) { number, firstSetUp in
       number == 0 || -began.timeIntervalSinceNow - firstSetUp < seconds ? entry(number) : nil
     }
   }

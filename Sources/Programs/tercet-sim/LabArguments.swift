@@ -23,7 +23,13 @@ struct LabArguments: ParsableArguments {
       valueName: "command"))
   var afterSetup: String?
 
-  var isUsed: Bool { plone || compare || output != nil || keep || afterSetup != nil }
+  @Option(
+    help: ArgumentHelp(
+      "The checkout whose deploy/lab is run. (default: the one that tercet-sim was built in)",
+      valueName: "directory"))
+  var source: String?
+
+  var isUsed: Bool { plone || compare || output != nil || keep || afterSetup != nil || source != nil }
 
   func validate() throws {
     guard !(plone && compare) else {
@@ -39,14 +45,15 @@ struct LabArguments: ParsableArguments {
     }
     let files = FileManager.default
     let own = URL(filePath: "/proc/self/exe").resolvingSymlinksInPath().deletingLastPathComponent()
-    // Not above the current directory: root must not run a script that anybody could have put in /tmp.
+    // Never the current directory: root must not run a script that anybody could have put in /tmp.
     let builds = sequence(first: own) { $0.path == "/" ? nil : $0.deletingLastPathComponent() }
       .filter { $0.lastPathComponent.hasPrefix(".build") }
-    let candidates =
-      builds.map { $0.deletingLastPathComponent() } + [URL(filePath: files.currentDirectoryPath)]
+    let candidates = source.map { [URL(filePath: $0)] } ?? builds.map { $0.deletingLastPathComponent() }
     guard let source = candidates.first(where: { files.isExecutableFile(atPath: $0.path + "/deploy/lab") })
     else {
-      throw LabUnavailable("deploy/lab is not found; run tercet-sim in Tercet's source directory")
+      throw LabUnavailable(
+        "deploy/lab is not found \(self.source.map { "in \($0)" } ?? "above \(own.path)"); "
+          + "name Tercet's checkout with --source")
     }
     let programs = ProcessInfo.processInfo.environment["TERCET_BIN"].map { URL(filePath: $0) } ?? own
     for program in ["tercet", "tercetd"] where !files.isExecutableFile(atPath: "\(programs.path)/\(program)")

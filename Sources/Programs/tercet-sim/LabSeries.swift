@@ -17,6 +17,10 @@ final class LabSeries: Sendable {
   private struct Tally {
     var taken = 0
     var failed = 0
+    /// In a row.
+    var failedStarts = 0
+    var hasGivenUp = false
+    var hasLeftLab = false
     var setUpSeconds: [Double] = []
     var compared: [Bool] = []
   }
@@ -35,10 +39,14 @@ final class LabSeries: Sendable {
     self.isVerbose = isVerbose
   }
 
-  /// - Parameter entry: gives the scenario with a number, from 0 on, or nil at the end. It is also told the seconds of
-  ///   the first set-up.
+  /// - Parameters:
+  ///   - mostFailedStarts: no more scenarios begin after so many set-ups in a row have failed.
+  ///   - entry: gives the scenario with a number, from 0 on, or nil at the end. It is also told the seconds of the
+  ///     first set-up.
   /// - Throws: the exit code, if a run failed or a signal came.
-  func play(jobs: Int, entry: @escaping @Sendable (Int, Double) -> Entry?) async throws {
+  func play(
+    jobs: Int, mostFailedStarts: Int = .max, entry: @escaping @Sendable (Int, Double) -> Entry?
+  ) async throws {
     Interruption.watch()
     // Clients write to servers that have just been killed.
     signal(SIGPIPE, SIG_IGN)
@@ -47,7 +55,7 @@ final class LabSeries: Sendable {
         group.addTask {
           await withCheckedContinuation { continuation in
             let thread = Thread {
-              self.work(entry)
+              self.work(entry, mostFailedStarts: mostFailedStarts)
               continuation.resume()
             }
             // The simulator's values are large, and so are the frames of a debug build.
@@ -70,15 +78,21 @@ final class LabSeries: Sendable {
     }
     console.line("\(tally.setUpSeconds.count - tally.failed) passed, \(tally.failed) failed")
     try Interruption.check()
-    if tally.failed > 0 { throw ExitCode(1) }
+    if tally.hasGivenUp {
+      console.complaint(
+        "tercet-sim: stopped, because the lab did not start \(mostFailedStarts) times in a row; the reasons are above"
+      )
+    }
+    if tally.failed > 0 || tally.hasLeftLab { throw ExitCode(1) }
   }
 
-  private func work(_ entry: (Int, Double) -> Entry?) {
+  private func work(_ entry: (Int, Double) -> Entry?, mostFailedStarts: Int) {
     let player = LabPlayer(options)
     func next() -> Entry? {
       tally.withLock { tally in
         defer { tally.taken += 1 }
-        return Interruption.number == nil ? entry(tally.taken, tally.setUpSeconds.first ?? 0) : nil
+        guard Interruption.number == nil, !tally.hasGivenUp else { return nil }
+        return entry(tally.taken, tally.setUpSeconds.first ?? 0)
       }
     }
     while let entry = next() {
@@ -87,9 +101,20 @@ final class LabSeries: Sendable {
       let outcome = player.play(scenario, text: entry.text, seed: entry.seed) { [isVerbose] line in
         if isVerbose { console.line("\(scenario.name) \(line.text(names: ["a", "b", "c"]))") }
       }
-      if Interruption.number == nil { report(outcome, of: entry) }
+      if Interruption.number == nil {
+        tally.withLock { tally in
+          tally.failedStarts = outcome.hasStarted ? 0 : tally.failedStarts + 1
+          if tally.failedStarts >= mostFailedStarts { tally.hasGivenUp = true }
+        }
+        report(outcome, of: entry)
+      } else if let failure = outcome.removalFailure {
+        console.complaint("tercet-sim: \(failure.text)")
+      }
     }
-    if let failure = player.close() { console.complaint("tercet-sim: \(failure.text)") }
+    if let failure = player.close() {
+      tally.withLock { $0.hasLeftLab = true }
+      console.complaint("tercet-sim: \(failure.text)")
+    }
   }
 
   private func report(_ outcome: LabOutcome, of entry: Entry) {

@@ -49,7 +49,7 @@ struct Run: AsyncParsableCommand {
       throw ValidationError("--jobs must be from 1 to \(mostJobs)")
     }
     guard lab || list || !labArguments.isUsed else {
-      throw ValidationError("--plone, --compare, --output, --keep and --after-setup need --lab")
+      throw ValidationError("--plone, --compare, --output, --keep, --source and --after-setup need --lab")
     }
     guard !lab || labArguments.compare || seeds == nil else {
       throw ValidationError("with --lab, --seeds is the number of simulated runs of --compare")

@@ -38,10 +38,22 @@ package struct LabOutcome: Sendable {
   package var lines: [Chronicle.Line] = []
   /// Where its files were kept.
   package var directory: String?
+  /// Whether the set-up succeeded.
+  package var hasStarted = false
+  /// Why the lab could not be removed. It is among the findings too.
+  package var removalFailure: Finding?
   var history = ClientHistory()
+  /// Whether no manager is wiped, no node drained and the database not paused at the end.
+  var isIntact = false
+
+  /// The next run knows nothing of this one's faults, so none may be left.
+  var leavesLabReusable: Bool {
+    findings.isEmpty && isIntact && history.converged != nil
+      && history.disturbances.allSatisfy { $0.ended != nil }
+  }
 }
 
-/// Plays scenarios one after the other, each on a new lab. Plone's lab is kept for as long as its runs pass.
+/// Plays scenarios one after the other, each on a new lab. Plone's lab is kept while its runs leave it healthy.
 ///
 /// It moves its thread into the lab's network, so it needs a thread of its own.
 package final class LabPlayer {
@@ -65,6 +77,7 @@ package final class LabPlayer {
     do {
       let run = try setUp(scenario, seed: seed, progress: progress)
       outcome = run.play()
+      outcome.hasStarted = true
       outcome.setUpSeconds = run.origin - began
     } catch {
       outcome.findings = [error]
@@ -78,7 +91,8 @@ package final class LabPlayer {
           Finding(.lab, "\(options.output) cannot be written: \(error.localizedDescription)"))
       }
     }
-    if !options.isPlone || !outcome.findings.isEmpty, let failure = close() {
+    if !options.isPlone || !outcome.leavesLabReusable, let failure = close() {
+      outcome.removalFailure = failure
       outcome.findings.append(failure)
     }
     return outcome

@@ -90,6 +90,12 @@ extension LabRun {
     }
   }
 
+  var isIntact: Bool {
+    guard faults.wiped.isEmpty, let status = goals.currentStatus() else { return false }
+    return status.nodes.allSatisfy { $0.availability != "drained" }
+      && status.database(workload.login.name)?.paused != true
+  }
+
   // MARK: Checks
 
   var checks: ClientChecks {
@@ -177,6 +183,15 @@ extension LabRun {
       findings.append(error)
     }
     return findings
+  }
+
+  /// For a run that has not converged: its secondary may lag, and its primary may be down or still replaying.
+  func checkRowsOfPrimary() -> [Finding] {
+    guard scenario.start == .settled, !lab.options.isInterrupted(), let zone = observer.databaseMembers.first,
+      goals.query("SELECT pg_is_in_recovery()", at: zone) == ["f"],
+      let rows = goals.query("SELECT id FROM \(Clients.table)", at: zone, seconds: 10)
+    else { return [] }
+    return checks.lostRows(stored: Set(rows.compactMap { Int($0) }), on: zone).map { [$0] } ?? []
   }
 
   /// `linearizable(intents)` is checked in every run.

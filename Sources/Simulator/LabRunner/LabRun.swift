@@ -118,6 +118,8 @@ final class LabRun {
     if hasConverged { findings += awaitFreshPages() }
     clients.crew.stop()
     if hasConverged { findings += checkStoredData() + checkCronJob() + checkExpectations() }
+    if !hasConverged { findings += checkRowsOfPrimary() }
+    outcome.isIntact = hasConverged && isIntact
     do {
       try faults.finishTransitions()
       try faults.resetLinks()

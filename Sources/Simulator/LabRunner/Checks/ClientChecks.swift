@@ -16,6 +16,9 @@ struct ClientChecks {
   /// The lab's `purge.maximumStalenessSeconds`, and two seconds for the reports that carry it.
   static let stalenessLimit = 12.0
 
+  /// For so many seconds after a rollout's end, the balancers may not have noticed its last task.
+  static let rolloutGrace = 5.0
+
   let history: ClientHistory
   let limits: Limits
 
@@ -87,24 +90,26 @@ struct ClientChecks {
   // MARK: Visits
 
   /// With their time of recovery, which ends early when the cluster has converged.
-  private var disturbances: [Disturbance] {
+  private func disturbances(recovery: Double) -> [Disturbance] {
     let requests = history.calls.filter { $0.result != .refused && ($0.disruption ?? .none) != .none }.map {
       call in
-      // A rollout or drain goes on for an unknown time.
-      Disturbance(
-        zones: [], began: call.called, ended: nil, affectsWeb: call.disruption == .web,
+      // A drain or an operation on the database goes on for an unknown time.
+      let end = call.disruption == .web ? history.rolloutEnds.first { $0 > call.returned } : nil
+      return Disturbance(
+        zones: [], began: call.called, ended: end, affectsWeb: call.disruption == .web,
         preventsFailover: call.disruption == .failover)
     }
-    return (history.disturbances + requests).map { disturbance in
+    let all = history.disturbances.map { ($0, recovery) } + requests.map { ($0, Self.rolloutGrace) }
+    return all.map { disturbance, recovery in
       var extended = disturbance
-      let recovered = disturbance.ended.map { $0 + limits.recovery } ?? .infinity
+      let recovered = disturbance.ended.map { $0 + recovery } ?? .infinity
       extended.ended = min(recovered, max(history.converged ?? .infinity, disturbance.ended ?? 0))
       return extended
     }
   }
 
   private var failedRequest: Finding? {
-    let excuses = disturbances.filter { $0.affectsWeb || limits.needsDatabase }
+    let excuses = disturbances(recovery: limits.recovery).filter { $0.affectsWeb || limits.needsDatabase }
     let unexcused = history.visits.filter { visit in
       visit.error != nil
         && !excuses.contains { $0.began <= visit.ended && visit.began <= $0.ended ?? .infinity }
@@ -135,7 +140,8 @@ struct ClientChecks {
 
   /// The cluster must survive the faults of any one zone. Time with faults in two zones does not count.
   private var longOutage: Finding? {
-    let disturbances = disturbances
+    // With Plone's whole time of recovery, two brief faults would excuse the rest of a run.
+    let disturbances = disturbances(recovery: min(limits.recovery, limits.outage))
     for outage in outages where outage.upperBound - outage.lowerBound > limits.outage {
       var counted = 0.0
       for time in stride(from: outage.lowerBound, to: outage.upperBound, by: 0.1) {

@@ -73,6 +73,8 @@ package struct ClientHistory: Codable, Sendable {
   var jobRecords: [JobRecord] = []
   var initialRegisters: [String: Int] = [:]
   var disturbances: [Disturbance] = []
+  /// When a manager was asked, and showed that no rollout was going on. Only after requests that may fail visitors.
+  var rolloutEnds: [Double] = []
   /// When all goals were met after the faults.
   var converged: Double?
 

@@ -144,11 +144,14 @@ extension Clients {
   // MARK: The load
 
   /// As in the simulator, each client picks a machine at random, and waits for its answer before it asks again.
+  /// Its inserts have a second thread with the same draws, so that their number does not depend on how slowly real
+  /// managers answer.
   func startLoad(_ load: Scenario.Load, seed: UInt64) {
     let tickets = load.mix.reduce(0) { $0 + $1.weight }
     guard load.requestsPerSecond > 0, tickets > 0 else { return }
     let mean = Double(load.clients) / Double(load.requestsPerSecond)
-    for client in 0..<UInt64(load.clients) {
+    let threads = (0..<UInt64(load.clients)).flatMap { [($0, true), ($0, false)] }
+    for (client, isForInserts) in threads {
       crew.start { [self] in
         let api = OperatorAPI(layout) { self.crew.isStopping }
         var random = RandomSource(seed: Chance(seed).draw(.client, client))
@@ -159,9 +162,8 @@ extension Clients {
           var ticket = random.below(tickets)
           for share in load.mix {
             if ticket < share.weight {
-              ask(
-                share.kind, at: Zone.allCases[Int(random.below(3))], draw: Int(random.below(1 << 30)),
-                with: api)
+              let (zone, draw) = (Zone.allCases[Int(random.below(3))], Int(random.below(1 << 30)))
+              if (share.kind == .insert) == isForInserts { ask(share.kind, at: zone, draw: draw, with: api) }
               break
             }
             ticket -= share.weight

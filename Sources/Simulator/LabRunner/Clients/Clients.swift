@@ -1,3 +1,4 @@
+import Cluster
 import Foundation
 import Simulation
 import Synchronization
@@ -37,6 +38,7 @@ final class Clients: Sendable {
       crew.start { self.readCache(of: zone) }
     }
     crew.start { self.edit() }
+    crew.start { self.watchRollouts() }
   }
 
   private func newClient() -> HTTPClient {
@@ -91,6 +93,27 @@ final class Clients: Sendable {
       history.withLock {
         $0.visits.append(.init(zone: zone, began: began, ended: observer.now, error: error))
       }
+    }
+  }
+
+  /// Notes when a stop-first deployment, a `forget` or a scaling to zero stops explaining failed requests.
+  private func watchRollouts() {
+    let api = OperatorAPI(layout) { self.crew.isStopping }
+    var turn = 0
+    while crew.sleep(0.5) {
+      let isOpen = history.withLock { history in
+        let end = history.rolloutEnds.last ?? -.infinity
+        return history.calls.contains { $0.disruption == .web && $0.result != .refused && $0.returned >= end }
+      }
+      guard isOpen else { continue }
+      turn += 1
+      let asked = observer.now
+      // A forgotten node stops its old containers only when it comes back.
+      guard let status = api.status(at: Zone.allCases[turn % 3]), status.isCurrent, status.nodes.count == 3,
+        status.service(workload.service)?.wanted != 0,
+        status.services.allSatisfy({ $0.converged || $0.name == CounterStack.service.description })
+      else { continue }
+      history.withLock { $0.rolloutEnds.append(asked) }
     }
   }
 

@@ -52,7 +52,17 @@ final class Lab {
     defer { close(ends[0]) }
     lifeline = ends[1]
     // The second attempt is for what a command that was still running has started meanwhile.
-    let program = #"read -r _ && exit; exec >/dev/null 2>&1; "$0" down; sleep 5; "$0" down"#
+    // `down` needs the marker, which an earlier one may have removed. It is written only into root's own directory.
+    let program = """
+      read -r _ && exit
+      exec >/dev/null 2>&1
+      for pause in 0 5; do
+        sleep $pause
+        mkdir "$TERCET_LAB"
+        [ ! -L "$TERCET_LAB" ] && [ -O "$TERCET_LAB" ] && echo "$TERCET_LAB_NAME" >"$TERCET_LAB/.tercet-lab"
+        "$0" down
+      done
+      """
     undertaker = try ChildProcess(
       ["/bin/sh", "-c", program, script], environment: environment, input: ends[0])
   }
@@ -101,12 +111,20 @@ final class Lab {
   }
 
   func remove() throws(Finding) {
-    defer {
-      _ = write(lifeline, "\n", 1)
+    do {
+      try start(["down"]).wait(seconds: 900)
+    } catch {
+      // The undertaker tries again. It is not waited for, because it may hang as well.
       close(lifeline)
-      // It has nothing to report.
-      _ = try? undertaker.wait()
+      let variables = "TERCET_LAB=\(layout.directory) TERCET_LAB_NAME=\(environment["TERCET_LAB_NAME"] ?? "")"
+      throw Finding(
+        .lab,
+        "\(error.text)\nIt is tried again in the background. If the lab stays, run: sudo \(variables) \(script) down"
+      )
     }
-    try start(["down"]).wait(seconds: 900)
+    _ = write(lifeline, "\n", 1)
+    close(lifeline)
+    // It has nothing to report.
+    _ = try? undertaker.wait()
   }
 }

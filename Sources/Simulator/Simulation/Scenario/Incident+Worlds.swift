@@ -12,10 +12,10 @@ public struct Worlds: OptionSet, Hashable, Sendable {
 }
 
 extension Incident {
-  /// In real zones: cut, isolate, flap and an unreachable cache are packet filters at the destination; link
-  /// qualities are `tc netem`; kill and crash are SIGKILL, stop is SIGTERM, pause and freeze are SIGSTOP; a reboot
-  /// ends every process of the zone and takes its links down; a full disk is a small tmpfs. Nothing there loses
-  /// the page cache, bends a clock or makes an engine lie.
+  /// In real zones: cut, isolate, flap and an unreachable cache are packet filters; link qualities are packet
+  /// filters and VDE's `wirefilter`; kill and crash are SIGKILL, stop is SIGTERM, pause and freeze are SIGSTOP; a
+  /// reboot ends every process of the zone and takes its links down; a full disk is a small tmpfs. Nothing there
+  /// loses the page cache, bends a clock or makes an engine lie.
   public var worlds: Worlds {
     switch self {
     case .cut, .isolate, .healLink, .heal, .link, .flap: .both
@@ -33,7 +33,8 @@ extension Incident {
     case .haproxy(_, let fault): [.down, .up, .well].contains(fault) ? .both : .simulated
     case .clients, .firewall: .simulated
     case .operate(.replace, _), .operate(.add, _), .operate(.remove, _): .simulated
-    case .operate(.database(let operation), _) where operation.rawValue.hasSuffix("upgrade"): .simulated
+    case .operate(.database(let operation), _):
+      [.restart, .reinit, .pause, .resume, .misconfigure].contains(operation) ? .both : .simulated
     case .operate(.rollBack, _), .operate(.restart, _): .simulated
     case .operate: .both
     }
