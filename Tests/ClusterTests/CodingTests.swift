@@ -111,7 +111,8 @@ private func defaults(in value: Any, at path: String = "") -> [String] {
       default: false
       }
     }
-  if isDefault { return [path] }
+  // Only drivers are told the stanza; it is never encoded.
+  if isDefault { return path.hasSuffix(".backup.some.stanza") ? [] : [path] }
   // A schedule is encoded as text and parsed again; `ScheduleTests` covers its parts.
   if value is String || value is Schedule { return [] }
   return mirror.children.flatMap { defaults(in: $0.value, at: "\(path).\($0.label ?? "_")") }

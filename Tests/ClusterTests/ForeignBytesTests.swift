@@ -41,7 +41,7 @@ struct ForeignBytesTests {
     #expect(throws: unknown) { try DatabaseObservation.Data(decoding: record) }
     #expect(throws: unknown) { try DatabaseObservation.Server(decoding: record) }
 
-    #expect(throws: WireError.unknownKind(2)) { try Port(decoding: bytes { $0.field(3, 2 as UInt64) }) }
+    #expect(throws: WireError.unknownKind(3)) { try Port(decoding: bytes { $0.field(3, 3 as UInt64) }) }
     #expect(throws: WireError.unknownKind(3)) {
       try RestartPolicy(decoding: bytes { $0.field(1, 3 as UInt64) })
     }
