@@ -30,6 +30,9 @@ let asn1: Target.Dependency = .product(name: "SwiftASN1", package: "swift-asn1")
 let asyncAlgorithms: Target.Dependency = .product(
   name: "AsyncAlgorithms", package: "swift-async-algorithms")
 let lifecycle: Target.Dependency = .product(name: "ServiceLifecycle", package: "swift-service-lifecycle")
+let metrics: Target.Dependency = .product(name: "CoreMetrics", package: "swift-metrics")
+let tracing: Target.Dependency = .product(name: "Tracing", package: "swift-distributed-tracing")
+let memoryTracing: Target.Dependency = .product(name: "InMemoryTracing", package: "swift-distributed-tracing")
 let unixSignals: Target.Dependency = .product(name: "UnixSignals", package: "swift-service-lifecycle")
 
 /// The directories under Sources and their modules. Sources/README.md describes them.
@@ -38,7 +41,7 @@ let layers = [
   "Simulator": ["Simulation", "StoreSimulation", "LabRunner"],
   "Interfaces": [
     "APIDocuments", "APITransport", "APIClient", "ServerSupport", "OperatorServer", "ZoneEndpoint",
-    "SwarmAPI", "StackFile", "YAMLReader",
+    "SwarmAPI", "StackFile", "YAMLReader", "Monitoring", "MonitoringLabels", "Dashboard",
   ],
   "Runtime": ["ManagerRuntime", "Peers", "LogStore", "ClusterAuthority"],
   "Drivers": ["DockerEngine", "PostgresServer", "VarnishCache", "LoadBalancer", "NodeNetwork"],
@@ -116,6 +119,9 @@ let package = Package(
     .package(url: "https://github.com/apple/swift-argument-parser.git", from: "1.8.2"),
     // Structured logs.
     .package(url: "https://github.com/apple/swift-log.git", from: "1.16.2"),
+    // The instruments and spans of monitoring. Hummingbird needs both anyway.
+    .package(url: "https://github.com/apple/swift-metrics.git", from: "2.13.0"),
+    .package(url: "https://github.com/apple/swift-distributed-tracing.git", from: "1.7.3"),
     // Queues and ordered containers for the pure core.
     .package(url: "https://github.com/apple/swift-collections.git", from: "1.6.0"),
     // Streams to operators: events merged with a beat that shows the connection to be alive.
@@ -150,7 +156,8 @@ let package = Package(
     module("Support", [logging]),
     // Files people write.
     module("YAMLReader", [yams]),
-    module("StackFile", ["Cluster", "Raft", "YAMLReader", crypto]),
+    module("MonitoringLabels", ["Cluster"]),
+    module("StackFile", ["Cluster", "Raft", "YAMLReader", "MonitoringLabels", crypto]),
     // Drivers: each carries out its actions and reports what it observes.
     module(
       "DockerEngine",
@@ -185,7 +192,9 @@ let package = Package(
         "APIDocuments", "APITransport", "Cluster", httpClient, nio, nioHTTP1, nioSSL, nioPosix, nioFoundation,
         collections, asyncAlgorithms,
       ]),
-    module("ServerSupport", ["APIDocuments", "Manager", "Control", "Cluster", "Raft", collections, nio]),
+    module(
+      "ServerSupport",
+      ["APIDocuments", "MonitoringLabels", "Manager", "Control", "Cluster", "Raft", collections, nio]),
     module(
       "OperatorServer",
       [
@@ -208,13 +217,28 @@ let package = Package(
       ],
       // Its tests use internal types, and are built in release too.
       settings: strict + [.unsafeFlags(["-enable-testing"])]),
+    module(
+      "Monitoring",
+      [
+        "APIClient", "APIDocuments", "APITransport", "ServerSupport", "MonitoringLabels", "Manager",
+        "Cluster", "Raft",
+        "DockerEngine", "LoadBalancer", "Support", httpClient, nio, nioHTTP1, nioPosix, nioSSL, collections,
+        logging,
+        metrics, tracing, memoryTracing, lifecycle,
+      ]),
+    .target(
+      name: "Dashboard",
+      dependencies: ["APIClient", "APIDocuments", "Cluster", "Support", nio, nioHTTP1, nioPosix],
+      path: directory(of: "Dashboard"),
+      resources: ["index.html", "dashboard.css", "dashboard.js"].map { .embedInCode("Assets/\($0)") },
+      swiftSettings: strict),
     // The programs.
     program(
       "tercetd",
       [
         "ManagerRuntime", "ServerSupport", "OperatorServer", "ZoneEndpoint", "ClusterAuthority", "Manager",
         "Control", "Cluster", "Raft", "Peers",
-        "LogStore", "DockerEngine", "SwarmAPI",
+        "LogStore", "DockerEngine", "SwarmAPI", "Monitoring", "MonitoringLabels", "APIClient",
         "PostgresServer", "VarnishCache", "LoadBalancer", "NodeNetwork", "StandardStreams", "CMalloc",
         "YAMLReader", nio, nioPosix, nioSSL, arguments, logging, lifecycle, unixSignals,
       ], linking: selfContained),
@@ -222,7 +246,7 @@ let package = Package(
       "tercet",
       [
         "APIDocuments", "APIClient", "StackFile", "ClusterAuthority", "Cluster", "Raft", "StandardStreams",
-        "Support",
+        "Support", "Dashboard",
         "YAMLReader", arguments, logging, nio, nioSSL, subprocess, system,
       ],
       // Its tests look inside, and are built in release too.
@@ -255,6 +279,7 @@ let package = Package(
     tests("Manager", ["Control", "Cluster", "Raft", "WireFormat"]),
     tests("Simulation", ["PlantedBugs", "Manager", "Control", "Cluster", "Raft"]),
     tests("StackFile", ["Cluster", "Raft"]),
+    tests("Monitoring", ["MonitoringLabels", "APIDocuments", "Cluster"]),
     tests("LogStore", ["Raft", "CSQLite"]),
     tests("StoreSimulation", ["LogStore", "Raft", "CSQLite"]),
     tests("ClusterAuthority", [x509, asn1, subprocess, system]),

@@ -25,7 +25,7 @@ package struct Redaction {
   }
 
   /// Passwords inside a value: `password=…` of a connection string, and `scheme://user:…@host`.
-  private static func passwords(in value: String) -> [String] {
+  package static func passwords(in value: String) -> [String] {
     var found: [String] = []
     if let start = value.firstRange(of: "password=")?.upperBound {
       let rest = value[start...]

@@ -105,7 +105,7 @@ extension OperatorClient {
     .bytes(ByteBuffer(string: JSON.text(document)))
   }
 
-  private func document<Document: Decodable>(
+  func document<Document: Decodable>(
     _ path: String, _ body: HTTPClientRequest.Body?, at manager: Manager, within limit: TimeAmount
   ) async throws -> Document {
     let answer = try await send(path, body, at: manager, within: limit)

@@ -16,6 +16,7 @@ struct OperatorRoutes {
   let streams: StreamLimit
   /// Nil on a node without Docker.
   var engine: (any EngineGateway)?
+  var monitoring: (any MonitoringGateway)?
 
   func add(to router: Router<OperatorContext>) {
     router.post("/v1/intents", use: postIntent)
@@ -32,6 +33,7 @@ struct OperatorRoutes {
     router.get("/v1/watch", use: watch)
     router.get("/v1/logs/{stack}/{service}", use: getLogs)
     addEngineRoutes(to: router)
+    addMonitoringRoutes(to: router)
   }
 
   // MARK: Intents

@@ -56,6 +56,7 @@ public struct OperatorServer: Service {
   private let configuration: Configuration
   private let gateway: any ManagerGateway
   private let engine: (any EngineGateway)?
+  private let monitoring: (any MonitoringGateway)?
   private let metrics: OperatorMetrics
   private let logger: Logger
   private let onListening: @Sendable (SocketAddress) -> Void
@@ -66,12 +67,13 @@ public struct OperatorServer: Service {
   ///   - onListening: called with the bound address once connections are taken.
   public init(
     configuration: Configuration, gateway: any ManagerGateway, registry: MetricsRegistry, logger: Logger,
-    engine: (any EngineGateway)? = nil,
+    engine: (any EngineGateway)? = nil, monitoring: (any MonitoringGateway)? = nil,
     onListening: @escaping @Sendable (SocketAddress) -> Void = { _ in }
   ) {
     self.configuration = configuration
     self.gateway = gateway
     self.engine = engine
+    self.monitoring = monitoring
     self.metrics = OperatorMetrics(registry)
     self.logger = logger
     self.onListening = onListening
@@ -98,7 +100,7 @@ public struct OperatorServer: Service {
     router.add(middleware: CallerMiddleware(cluster: configuration.cluster))
     OperatorRoutes(
       gateway: gateway, configuration: configuration, streams: StreamLimit(configuration.maximumStreams),
-      engine: engine
+      engine: engine, monitoring: monitoring
     ).add(to: router)
     return router
   }

@@ -50,7 +50,10 @@ struct StackReader {
     var stack = Stack(
       name: stackName, services: JobReader.resolve(services.map { ($0.field, $0.value) }),
       databases: databases.map(\.value), purger: purger)
-    for service in services { BackupReader.checkLabel(of: service.field, in: stack) }
+    for service in services {
+      BackupReader.checkLabel(of: service.field, in: stack)
+      MonitoringLabelCheck.check(service.value, at: service.field)
+    }
     stack.secrets = surroundings.secrets.definitions
     let replaced = stack.providedServices.map(\.name)
     stack.services.removeAll { replaced.contains($0.name) }

@@ -28,7 +28,8 @@ struct Door: Sendable {
     }
     switch request.path {
     case "/healthz": return health(ViewReader(await gateway.view()))
-    case "/metrics": return exposition(ViewReader(await gateway.view()))
+    case "/metrics": return await exposition()
+    case "/v1/targets": return .json(.ok, ViewReader(await gateway.view()).scrapeTargets)
     case "/cache":
       let health = CacheHealth(
         reader: ViewReader(await gateway.view()), maximumStaleness: configuration.maximumCacheStaleness)
@@ -55,11 +56,8 @@ struct Door: Sendable {
         appliedIndex: reader.state.appliedIndex))
   }
 
-  private func exposition(_ reader: ViewReader) -> DoorResponse {
-    var text = PrometheusText()
-    ClusterMetrics(reader: reader, version: configuration.version).write(to: &text)
-    ProcessMetrics.write(to: &text)
-    registry.write(to: &text)
+  private func exposition() async -> DoorResponse {
+    let text = await PrometheusText(scraping: gateway, registry: registry, version: configuration.version)
     return DoorResponse(
       status: .ok, headers: [("content-type", PrometheusText.contentType)], body: text.text)
   }

@@ -23,7 +23,7 @@ struct Tercet: AsyncParsableCommand {
       CacheCommand.self, Drain.self, Activate.self, Forget.self, ReleaseCommand.self, ManagerCommand.self,
       OperatorCommand.self,
       NetworkCommand.self, SecretCommand.self, ConfigCommand.self, ClusterStateCommand.self,
-      Status.self, Ps.self,
+      Status.self, Ps.self, Top.self, Uptime.self, DashboardCommand.self,
       LogCommand.self, Logs.self,
       Rollback.self, Restart.self, Exec.self, ImageCommand.self, NodeCommand.self,
     ])

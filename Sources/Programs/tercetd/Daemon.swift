@@ -2,6 +2,7 @@ import ArgumentParser
 import Foundation
 import Logging
 import ManagerRuntime
+import Monitoring
 import NIOCore
 import NIOPosix
 import OperatorServer
@@ -70,7 +71,13 @@ struct Daemon: AsyncParsableCommand {
       return
     }
     let level = configuration.logLevel
-    LoggingSystem.bootstrap { LogfmtHandler(label: $0, logLevel: level) }
+    let registry = MetricsRegistry()
+    let telemetry = Telemetry(configuration.monitoring, node: configuration.monitoredNode, registry: registry)
+    LoggingSystem.bootstrap { label in
+      let own = LogfmtHandler(label: label, logLevel: level)
+      guard let forwarding = telemetry.logHandler(level: level) else { return own }
+      return MultiplexLogHandler([own, forwarding])
+    }
     let logger = Logger(label: "tercetd")
     logger.info(
       "starting",
@@ -80,7 +87,7 @@ struct Daemon: AsyncParsableCommand {
         "zone": "\(configuration.zone)",
       ])
     do {
-      try await serve(configuration, logger: logger)
+      try await serve(configuration, registry, telemetry, logger: logger)
     } catch {
       logger.critical("stopped", metadata: ["reason": "\(error)"])
       // Started again at once, as on a full disk, it would be heard often enough to be given work that it cannot do.
@@ -90,9 +97,10 @@ struct Daemon: AsyncParsableCommand {
     logger.info("stopped")
   }
 
-  private func serve(_ configuration: DaemonConfiguration, logger: Logger) async throws {
+  private func serve(
+    _ configuration: DaemonConfiguration, _ registry: MetricsRegistry, _ telemetry: Telemetry, logger: Logger
+  ) async throws {
     let group = MultiThreadedEventLoopGroup.singleton
-    let registry = MetricsRegistry()
     try makeFolder(configuration.dataFolder, permissions: 0o700)
     if let postgres = configuration.postgres {
       // The servers' own user passes through it. Without the databases' disk the manager takes part all the same.
@@ -101,7 +109,8 @@ struct Daemon: AsyncParsableCommand {
     if configuration.certificateFiles.key.hasPrefix(configuration.dataFolder + "/") {
       logger.warning("the manager's key is inside its data directory, so encryption does not protect the log")
     }
-    let drivers = configuration.drivers(group: group, logger: logger)
+    var drivers = configuration.drivers(group: group, logger: logger)
+    drivers.localize = telemetry.addingVariables
     let runtime: ManagerRuntime
     do {
       runtime = try await ManagerRuntime.start(
@@ -112,11 +121,14 @@ struct Daemon: AsyncParsableCommand {
       await drivers.close()
       throw error
     }
+    let monitor = Monitor(
+      telemetry, gateway: runtime, engine: drivers.containers, balancer: drivers.balancer, logger: logger)
     var services: [any Service] = [
-      RuntimeService(runtime: runtime),
+      RuntimeService(runtime: runtime, monitor: monitor), monitor,
       OperatorServer(
         configuration: try configuration.operatorServer(), gateway: runtime, registry: registry,
-        logger: logger, engine: drivers.containers.map { NodeEngine($0, node: configuration.name) }),
+        logger: logger, engine: drivers.containers.map { NodeEngine($0, node: configuration.name) },
+        monitoring: monitor),
       DoorServer(
         configuration: configuration.doorServer(), gateway: runtime, registry: registry, logger: logger,
         group: group),
@@ -170,12 +182,15 @@ private struct FolderFailure: Error, CustomStringConvertible {
   }
 }
 
+extension Monitor: Service {}
+
 /// The manager among the daemon's services: first to start, last to end.
 struct RuntimeService: Service {
   let runtime: ManagerRuntime
+  let monitor: Monitor
 
   func run() async throws {
-    let observing = Task { [runtime] in await runtime.observe() }
+    let observing = Task { await runtime.observe(containers: monitor.observe) }
     let trimming = Task { await Memory.trimRegularly() }
     defer { trimming.cancel() }
     let reason: String? = await cancelWhenGracefulShutdown { [runtime] in

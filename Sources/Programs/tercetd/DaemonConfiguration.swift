@@ -3,6 +3,7 @@ import ClusterAuthority
 import Control
 import Foundation
 import Logging
+import Monitoring
 import NodeNetwork
 import Raft
 import ZoneEndpoint
@@ -35,6 +36,7 @@ struct DaemonConfiguration: Sendable {
   var purge: Purge
   var haproxy: HAProxy?
   var outside: OutsideProbe.Configuration?
+  var monitoring: Receivers
   var raft: Settings
   var control: ControlSettings
   var logLevel: Logger.Level
@@ -119,6 +121,7 @@ extension DaemonConfiguration {
       "cluster", "node", "id", "joining", "zone", "address", "dataFolder", "labels", "listen", "certificates",
       "managers",
       "door", "purge", "docker", "postgres", "varnish", "caches", "haproxy", "outside", "timings", "log",
+      "monitoring",
     ])
     let listen = root.section("listen")
     listen?.expect(["operators", "peers", "door"])
@@ -144,6 +147,7 @@ extension DaemonConfiguration {
       docker: docker(root), postgres: postgres(root, beside: files, folder: folder), varnish: varnish(root),
       cacheSecret: cacheSecret(root), purge: purge(root), haproxy: root.section("haproxy").map(HAProxy.init),
       outside: root.section("outside").map(OutsideProbe.Configuration.init),
+      monitoring: root.section("monitoring").map { Receivers($0, folder: folder) } ?? Receivers(),
       raft: timings.raft, control: timings.control, logLevel: logLevel(root))
     configuration.checkMembership(root)
     configuration.checkCredentials(root)

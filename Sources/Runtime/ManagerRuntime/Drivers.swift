@@ -1,4 +1,4 @@
-package import Cluster
+public import Cluster
 public import DockerEngine
 public import LoadBalancer
 internal import Logging
@@ -14,6 +14,8 @@ public struct Drivers: Sendable {
   public var balancer: LoadBalancer?
   public var network: NodeNetwork?
   public var outside: OutsideProbe?
+  /// Adds the settings of this node to a task, such as its telemetry endpoint.
+  public var localize: @Sendable (TaskLaunch) -> TaskLaunch = { $0 }
   /// Ends when the balancer was told something new: whoever rolls out waits for what comes of it.
   private let balancerPause = Pause()
 
@@ -33,7 +35,7 @@ public struct Drivers: Sendable {
     switch action {
     case .runTask(let launch):
       guard let containers else { return .notManaged("containers") }
-      return await containers.perform(runTask: launch)
+      return await containers.perform(runTask: localize(launch))
     case .drainTask(let task, _, let timeout):
       await balancer?.finishRequests(of: task, within: timeout)
       return .done

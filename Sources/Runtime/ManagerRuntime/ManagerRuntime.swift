@@ -114,8 +114,16 @@ public final class ManagerRuntime: Sendable {
   }
 
   /// Observes the local services until cancelled.
-  public func observe() async {
-    await drivers.observe { [mailbox] in mailbox.put(.observed($0)) }
+  ///
+  /// - Parameter containers: gets each list of containers, with the state from before the cluster can react to it. It is
+  ///   called on the manager's loop, and must not block.
+  public func observe(containers: (@Sendable ([ContainerObservation], State) -> Void)? = nil) async {
+    await drivers.observe { [mailbox] observation in
+      if let containers, case .containers(let list) = observation {
+        _ = mailbox.view { containers(list, $0.state) }
+      }
+      mailbox.put(.observed(observation))
+    }
   }
 
   /// Answers whoever waits, makes the log durable, and closes everything. Containers and servers run on. To be called

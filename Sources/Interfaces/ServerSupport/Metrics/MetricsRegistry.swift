@@ -6,8 +6,20 @@ import Synchronization
 /// long. Names follow Prometheus: `tercet_`, the thing, its unit, and `_total` for counters.
 public final class MetricsRegistry: Sendable {
   private let families = Mutex<[Family]>([])
+  private let collectors = Mutex<[@Sendable () async -> [MetricFamily]]>([])
 
   public init() {}
+
+  /// Adds metrics that are measured at each scrape.
+  package func addCollector(_ collector: @escaping @Sendable () async -> [MetricFamily]) {
+    collectors.withLock { $0.append(collector) }
+  }
+
+  func collect() async -> [MetricFamily] {
+    var families: [MetricFamily] = []
+    for collector in collectors.withLock({ $0 }) { families += await collector() }
+    return families
+  }
 
   /// A number that only rises.
   ///

@@ -1,12 +1,14 @@
 /// Prometheus' text format 0.0.4: a family's HELP and TYPE once, then its samples.
 package struct PrometheusText {
-  enum MetricType: String {
+  package enum MetricType: String, Sendable {
     case counter, gauge, histogram
   }
 
   package static let contentType = "text/plain; version=0.0.4; charset=utf-8"
 
   package private(set) var text = ""
+  /// The same as values, for other formats.
+  package private(set) var families: [MetricFamily] = []
   private var family = ""
 
   package init() {}
@@ -14,11 +16,13 @@ package struct PrometheusText {
   /// Opens a family; samples follow until the next one.
   mutating func family(_ name: String, _ type: MetricType, help: String) {
     family = name
+    families.append(MetricFamily(name, type, help: help))
     text += "# HELP \(name) \(Self.escaped(help, quotes: false))\n# TYPE \(name) \(type.rawValue)\n"
   }
 
   /// A sample of the open family.
   mutating func sample(_ value: Double, suffix: String = "", labels: [MetricLabel] = []) {
+    families[families.count - 1].samples.append(.init(value, suffix: suffix, labels: labels))
     text += family + suffix
     if !labels.isEmpty {
       let pairs = labels.map { "\($0.name)=\"\(Self.escaped($0.value, quotes: true))\"" }

@@ -1,0 +1,61 @@
+internal import Raft
+
+/// What a running container uses.
+package struct ContainerStatistics: Sendable {
+  package var cpuNanoseconds: UInt64
+  /// Without the page cache that the kernel would reclaim first.
+  package var memoryBytes: UInt64
+}
+
+extension DockerEngine {
+  /// Nil when the container does not run any more.
+  package func statistics(of container: String) async throws -> ContainerStatistics? {
+    let request = EngineRequest(
+      .get, "/containers/\(percentEncoded(container))/stats", query: ["stream": "false", "one-shot": "true"],
+      what: "read a container's statistics"
+    ).timeout(.seconds(2))
+    let answer = try await client.send(request).decode(StatisticsAnswer.self)
+    guard let usage = answer.memory.usage else { return nil }
+    // The first key is that of cgroup v1.
+    let cache = answer.memory.stats?["total_inactive_file"] ?? answer.memory.stats?["inactive_file"] ?? 0
+    return ContainerStatistics(
+      cpuNanoseconds: answer.cpu.usage.total, memoryBytes: cache < usage ? usage - cache : usage)
+  }
+
+  /// Where the engine keeps images and volumes.
+  package func rootDirectory() async throws -> String {
+    struct Info: Decodable {
+      let root: String
+      enum CodingKeys: String, CodingKey { case root = "DockerRootDir" }
+    }
+    return try await client.send(EngineRequest(.get, "/info", what: "ask for its directory")).decode(
+      Info.self
+    ).root
+  }
+}
+
+/// `GET /containers/{id}/stats`
+private struct StatisticsAnswer: Decodable {
+  struct Memory: Decodable {
+    let usage: UInt64?
+    let stats: [String: UInt64]?
+  }
+
+  struct CPU: Decodable {
+    struct Usage: Decodable {
+      let total: UInt64
+      enum CodingKeys: String, CodingKey { case total = "total_usage" }
+    }
+
+    let usage: Usage
+    enum CodingKeys: String, CodingKey { case usage = "cpu_usage" }
+  }
+
+  let memory: Memory
+  let cpu: CPU
+
+  enum CodingKeys: String, CodingKey {
+    case memory = "memory_stats"
+    case cpu = "cpu_stats"
+  }
+}

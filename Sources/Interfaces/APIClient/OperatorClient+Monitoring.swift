@@ -1,0 +1,50 @@
+package import APIDocuments
+package import NIOCore
+
+/// The answers of all managers to one question.
+package struct NodeAnswers<Document: Sendable>: Sendable {
+  /// In the order of the managers.
+  package var documents: [Document] = []
+  /// Why a manager gave none, by its name.
+  package var failures: [String: String] = [:]
+}
+
+extension OperatorClient {
+  /// Asks every manager at the same time.
+  package func monitoring(within limit: TimeAmount = .seconds(2)) async -> NodeAnswers<NodeMonitoring> {
+    await askAll("/v1/monitoring", within: limit)
+  }
+
+  /// - Parameter since: the history begins at this time, in milliseconds since 1970; nil for none.
+  package func usage(historySince since: Int64? = nil) async -> NodeAnswers<NodeUsage> {
+    await askAll("/v1/usage" + Self.query([("since", since.map(String.init))]), within: .seconds(3))
+  }
+
+  private func askAll<Document: Decodable & Sendable>(_ path: String, within limit: TimeAmount) async
+    -> NodeAnswers<Document>
+  {
+    await withTaskGroup(of: (Int, Result<Document, any Error>).self) { group in
+      for (index, manager) in managers.enumerated() {
+        group.addTask {
+          do {
+            return (index, .success(try await self.document(path, nil, at: manager, within: limit)))
+          } catch {
+            return (index, .failure(error))
+          }
+        }
+      }
+      var results: [(Int, Result<Document, any Error>)] = []
+      for await result in group { results.append(result) }
+      var answers = NodeAnswers<Document>()
+      for (index, result) in results.sorted(by: { $0.0 < $1.0 }) {
+        switch result {
+        case .success(let document): answers.documents.append(document)
+        case .failure(let error):
+          let isOld = (error as? NodeFailure)?.code == .notFound
+          answers.failures[managers[index].name] = isOld ? "it is too old for this; upgrade it" : "\(error)"
+        }
+      }
+      return answers
+    }
+  }
+}

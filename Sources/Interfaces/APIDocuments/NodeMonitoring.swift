@@ -1,0 +1,79 @@
+/// `GET /v1/monitoring`: what one manager has measured itself, and the alerts that it knows. Property names are the
+/// JSON keys; times are milliseconds since 1970.
+public struct NodeMonitoring: Hashable, Codable, Sendable {
+  public var node: String
+  public var zone: String
+  public var hasQuorum = false
+  public var probes: [Probe] = []
+  /// Tasks that failed on this node in the last five minutes, oldest first.
+  public var failures: [TaskFailure] = []
+  public var disks: [Disk] = []
+  /// The earlier end of the manager's certificate and its authority's.
+  public var certificateExpiresMilliseconds: Int64?
+  /// Open alerts, and those resolved within the last hour; oldest first.
+  public var alerts: [Alert] = []
+
+  package init(node: String, zone: String) { (self.node, self.zone) = (node, zone) }
+
+  /// The latest result of one uptime check from this node.
+  public struct Probe: Hashable, Codable, Sendable {
+    /// `stack/service`.
+    public var service: String
+    public var name: String
+    /// Without its query.
+    public var url: String
+    /// Why the last two attempts failed; missing while the URL is up.
+    public var failure: String?
+    /// Until the response's header, on a new connection; missing while the URL is down.
+    public var latencyMilliseconds: Int?
+    public var certificateExpiresMilliseconds: Int64?
+
+    package init(service: String, name: String, url: String) {
+      (self.service, self.name, self.url) = (service, name, url)
+    }
+  }
+
+  public struct TaskFailure: Hashable, Codable, Sendable {
+    public var service: String
+    public var slot: Int
+    public var revision: UInt64
+    public var isOutOfMemory = false
+    public var message = ""
+    public var ageMilliseconds: Int64 = 0
+
+    package init(service: String, slot: Int, revision: UInt64) {
+      (self.service, self.slot, self.revision) = (service, slot, revision)
+    }
+  }
+
+  public struct Disk: Hashable, Codable, Sendable {
+    /// `manager`, `postgres` or `docker`; joined by commas if they share a file system.
+    public var use: String
+    public var freeBytes: UInt64
+    public var sizeBytes: UInt64
+
+    package init(use: String, freeBytes: UInt64, sizeBytes: UInt64) {
+      (self.use, self.freeBytes, self.sizeBytes) = (use, freeBytes, sizeBytes)
+    }
+  }
+}
+
+/// One incident. Property names are the JSON keys.
+public struct Alert: Hashable, Codable, Sendable {
+  /// 32 hexadecimal digits.
+  public var id: String
+  /// The subject, such as `node:a` or `backup:shop`. It has one open alert at a time.
+  public var key: String
+  /// Such as `node_lost` or `failover`; deploy/docs/alerts.md lists them.
+  public var kind: String
+  public var summary: String
+  public var startedMilliseconds: Int64
+  public var resolvedMilliseconds: Int64?
+  /// The notices that are done with, such as `webhook:firing` and `sentry:resolved`; sorted.
+  public var sent: [String] = []
+
+  package init(id: String, key: String, kind: String, summary: String, startedMilliseconds: Int64) {
+    (self.id, self.key, self.kind, self.summary) = (id, key, kind, summary)
+    self.startedMilliseconds = startedMilliseconds
+  }
+}

@@ -1,0 +1,67 @@
+/// `GET /v1/usage`: resources and traffic on one node. Property names are the JSON keys. Counts begin when the manager
+/// starts.
+public struct NodeUsage: Hashable, Codable, Sendable {
+  public var node: String
+  public var zone: String
+  /// When the tasks and counts were read; milliseconds since 1970.
+  public var sampledMilliseconds: Int64 = 0
+  /// The running containers.
+  public var tasks: [Task] = []
+  public var services: [Service] = []
+  /// Intervals with requests, from the last 15 minutes; oldest first.
+  public var history: [Interval] = []
+
+  package init(node: String, zone: String) { (self.node, self.zone) = (node, zone) }
+
+  public struct Task: Hashable, Codable, Sendable {
+    public var id: String
+    /// `stack/service`.
+    public var service: String
+    public var slot: Int
+    /// Since the container started.
+    public var cpuNanoseconds: UInt64 = 0
+    /// In billionths of a core; missing without a limit.
+    public var cpuLimit: Int64?
+    /// Without page cache that can be reclaimed, as in `docker stats`.
+    public var memoryBytes: UInt64 = 0
+    public var memoryLimitBytes: Int64?
+
+    package init(id: String, service: String, slot: Int) {
+      (self.id, self.service, self.slot) = (id, service, slot)
+    }
+  }
+
+  /// Traffic that this node's load balancer passed to the service's tasks here.
+  public struct Service: Hashable, Codable, Sendable {
+    public var name: String
+    /// Five counts, for the status classes 1xx to 5xx.
+    public var responses: [UInt64] = [0, 0, 0, 0, 0]
+    /// Connections that were passed through as TCP, such as those with TLS.
+    public var connections: UInt64 = 0
+    /// The mean time to the response's header, over about the last 1,024 requests; missing before the first.
+    public var responseMilliseconds: Int?
+    public var restarts: UInt64 = 0
+    public var outOfMemoryKills: UInt64 = 0
+
+    package init(name: String) { self.name = name }
+
+    public var requests: UInt64 { responses.reduce(0, &+) }
+    public var errors: UInt64 { responses.last ?? 0 }
+  }
+
+  public struct Interval: Hashable, Codable, Sendable {
+    public static let milliseconds: Int64 = 5_000
+
+    public var service: String
+    /// A multiple of the interval's length.
+    public var startMilliseconds: Int64
+    public var requests: UInt64 = 0
+    /// Responses with a status of 500 or more.
+    public var errors: UInt64 = 0
+    public var responseMilliseconds = 0
+
+    package init(service: String, startMilliseconds: Int64) {
+      (self.service, self.startMilliseconds) = (service, startMilliseconds)
+    }
+  }
+}

@@ -1,0 +1,295 @@
+// Draws the documents of DashboardData. Cluster data only ever becomes text nodes, never markup.
+"use strict";
+
+const INTERVAL = 5000; // NodeUsage.Interval.milliseconds
+const WINDOW = 15 * 60 * 1000;
+let cluster = null;
+let measured = { uptime: [], alerts: [], disks: {}, load: [], traffic: [] };
+
+const byId = (id) => document.getElementById(id);
+const present = (children) => children.flat(3).filter((each) => each != null && each !== false);
+const clock = (milliseconds) => new Date(milliseconds).toLocaleTimeString([], { hour12: false });
+const number = (value) => (value >= 100 || value === 0 ? value.toFixed(0) : value.toFixed(1));
+const size = (bytes) => (bytes >= 2 ** 30 ? `${(bytes / 2 ** 30).toFixed(1)} GiB` : `${Math.round(bytes / 2 ** 20)} MiB`);
+
+function element(tag, className, ...children) {
+  const node = document.createElement(tag);
+  if (className) node.className = className;
+  node.append(...present(children));
+  return node;
+}
+
+function shape(tag, attributes, ...children) {
+  const node = document.createElementNS("http://www.w3.org/2000/svg", tag);
+  for (const [name, value] of Object.entries(attributes)) node.setAttribute(name, value);
+  node.append(...children);
+  return node;
+}
+
+const span = (className, ...children) => element("span", className, ...children);
+
+function table(header, rows) {
+  const row = (tag, cells) => element("tr", "", cells.map((cell) => element(tag, "", cell)));
+  return element("table", "", row("th", header), rows.map((cells) => row("td", cells)));
+}
+
+// Content that has not changed stays, and so do its selection and scroll position.
+function fill(id, ...children) {
+  const [target, next] = [byId(id), present(children)];
+  if (next.length === target.children.length && next.every((node, index) => node.isEqualNode(target.children[index]))) return;
+  const offset = target.querySelector(".scroll")?.scrollTop;
+  target.replaceChildren(...next);
+  if (offset) target.querySelector(".scroll")?.scrollTo(0, offset);
+}
+
+function section(id, title, header, rows) {
+  byId(id).hidden = rows.length === 0;
+  fill(id, element("h2", "", title), element("div", id === "services" ? "" : "scroll", table(header, rows)));
+}
+
+function ago(milliseconds) {
+  const seconds = Math.abs(Date.now() - milliseconds) / 1000;
+  const [unit, length] = [["d", 86400], ["h", 3600], ["min", 60]].find(([, each]) => seconds >= 2 * each) ?? ["s", 1];
+  const text = `${Math.round(seconds / length)} ${unit}`;
+  return milliseconds > Date.now() ? `in ${text}` : `${text} ago`;
+}
+
+function choices(id, names, first) {
+  const select = byId(id);
+  const [chosen, all] = [select.value, first ? [first, ...names] : names];
+  if (all.join() === [...select.options].map((option) => option.value).join()) return;
+  select.replaceChildren(...all.map((name) => new Option(name, name)));
+  if (all.includes(chosen)) select.value = chosen;
+}
+
+// --- Problems and rollouts
+
+function verdict(className, text, problems) {
+  Object.assign(byId("verdict"), { className, textContent: text });
+  document.title = `${text} · Tercet`;
+  byId("problems").hidden = problems.length === 0;
+  fill("problems", element("h2", "bad", "Problems"), element("ul", "", problems.map((each) => element("li", "", each))));
+}
+
+function drawProblems(moving) {
+  const sites = measured.uptime.filter((site) => site.state !== "up");
+  const problems = [...sites.map((site) => `${site.url} is ${site.summary}`), ...cluster.status.problems];
+  if (problems.length) verdict("bad", problems.length === 1 ? "1 problem" : `${problems.length} problems`, problems);
+  else verdict(moving.length ? "warn" : "good", moving.length ? "Rolling out" : "Healthy", []);
+}
+
+function drawRollouts(moving) {
+  section("rollouts", "Rollouts", ["Service", "Progress", "Image", "Failed tasks"], moving.map((service) => {
+    const done = service.tasks.filter((task) => task.wanted && task.phase === "serving").length;
+    const bar = Object.assign(element("progress"), { max: Math.max(1, service.wanted), value: done });
+    const verb = service.rollout.phase === "updating" ? "updated" : "rolled back";
+    return [service.name, [bar, ` ${done} of ${service.wanted} ${verb}`], service.image, service.rollout.failures];
+  }));
+}
+
+// --- Zones
+
+function taskChip(task) {
+  const tone = { serving: "good", failed: "bad", unhealthy: "bad", unknown: "bad" }[task.phase] ?? "warn";
+  const note = task.phase !== "serving" ? ` · ${task.phase}` : task.wanted ? "" : " · old";
+  const chip = span(`chip ${task.wanted || tone === "bad" ? tone : "muted"}`, `${task.service}.${task.slot}${note}`);
+  chip.title = [task.image, task.message].filter(Boolean).join("\n");
+  return chip;
+}
+
+function databaseChips(node) {
+  return cluster.status.databases.flatMap((database) => {
+    if (database.primary === node.name) {
+      return span(`chip ${database.writable ? "primary" : "bad"}`, `${database.name} · primary`, !database.writable && " · no writes");
+    }
+    if (database.secondary !== node.name) return [];
+    return span(`chip ${database.replicated ? "good" : "warn"}`, `${database.name} · secondary, ${database.replicated ? "in sync" : "catching up"}`);
+  });
+}
+
+// Nodes on the cluster network test their links themselves. For others only the answering manager's view is known.
+function links(node) {
+  const { status } = cluster;
+  const onNetwork = (name) => status.network?.nodes.find((each) => each.name === name);
+  const isHeard = (name) => status.managers.find((each) => each.name === name)?.reachable !== false;
+  return status.nodes.filter((other) => other !== node).map((other) => {
+    const isTested = onNetwork(node.name) && onNetwork(other.name) && node.reportAgeMilliseconds < 2000;
+    const isUp = isTested ? onNetwork(node.name).reaches.includes(other.name) : isHeard(node.name) && isHeard(other.name);
+    return span(`chip ${isUp ? "good" : "bad"}`, `${isUp ? "↔" : "✕"} ${other.name}${isUp ? "" : " · down"}`);
+  });
+}
+
+function drawNode(node) {
+  const services = cluster.services.filter((service) => !service.job);
+  const tasks = services.flatMap((service) => service.tasks).filter((task) => task.node === node.name && task.phase !== "completed");
+  const state = node.health === "lost" ? span("bad", "lost") : node.availability === "drained" ? span("warn", "drained") : span("good", "ready");
+  const line = (label, chips) => chips.length > 0 && element("p", "", span("muted", `${label} `), chips);
+  const disks = (measured.disks[node.name] ?? []).map((disk) =>
+    span(disk.freeBytes < disk.sizeBytes / 10 ? "bad" : "", `${size(disk.freeBytes)} free (${disk.use.replaceAll(",", ", ")}) `));
+  return [
+    element("p", "", element("b", "", node.name), ` ${node.address} · `, state, cluster.status.leader?.name === node.name && " · leader"),
+    line("Links", links(node)), line("Databases", databaseChips(node)), line("Tasks", tasks.map(taskChip)), line("Disks", disks),
+  ];
+}
+
+function drawZones() {
+  const { nodes } = cluster.status;
+  fill("zones", [...new Set(nodes.map((node) => node.zone))].sort().map((zone) => {
+    const own = nodes.filter((node) => node.zone === zone);
+    const isLost = own.every((node) => node.health === "lost");
+    return element("div", isLost ? "zone lost" : "zone", element("h3", "", `Zone ${zone}`), own.map(drawNode));
+  }));
+}
+
+// --- Plots
+
+function plot(title, unit, className, points, start, end) {
+  const [width, height, left] = [400, 100, 34];
+  const values = points.map(([, value]) => value).filter((value) => value != null);
+  const most = Math.max(1, ...values);
+  const step = 10 ** Math.floor(Math.log10(most));
+  const top = Math.ceil(most / step) * step;
+  const x = (time) => left + ((time - start) / (end - start)) * (width - left - 2);
+  const y = (value) => 6 + (1 - value / top) * (height - 22);
+  const path = points.map(([time, value], index) =>
+    value == null ? "" : `${points[index - 1]?.[1] == null ? "M" : "L"}${x(time).toFixed(1)} ${y(value).toFixed(1)}h0`).join("");
+  const grid = [0, top / 2, top].flatMap((value) => [
+    shape("line", { x1: left, x2: width, y1: y(value), y2: y(value) }),
+    shape("text", { x: left - 5, y: y(value) + 3, "text-anchor": "end" }, String(value)),
+  ]);
+  const latest = points.at(-1)?.[1];
+  return element("div", "",
+    element("h3", "", span("muted", title), latest == null ? "–" : `${number(latest)} ${unit}`),
+    shape("svg", { viewBox: `0 0 ${width} ${height}`, class: className, role: "img", "aria-label": title }, ...grid, shape("path", { d: path }),
+      shape("text", { x: left, y: height - 2 }, clock(start)), shape("text", { x: width, y: height - 2, "text-anchor": "end" }, clock(end))));
+}
+
+function drawPlots() {
+  choices("traffic-service", cluster.services.filter((service) => !service.job).map((service) => service.name), "All services");
+  const chosen = byId("traffic-service").selectedIndex > 0 ? byId("traffic-service").value : null;
+  const sums = new Map();
+  for (const each of measured.traffic.filter((interval) => !chosen || interval.service === chosen)) {
+    const [requests, errors, time] = sums.get(each.startMilliseconds) ?? [0, 0, 0];
+    sums.set(each.startMilliseconds, [requests + each.requests, errors + each.errors, time + each.requests * each.responseMilliseconds]);
+  }
+  // The last interval that is complete.
+  const end = Math.floor(Date.now() / INTERVAL - 1.4) * INTERVAL;
+  const start = Math.max(end - WINDOW, Math.min(end - 12 * INTERVAL, ...sums.keys()));
+  const times = Array.from({ length: (end - start) / INTERVAL + 1 }, (_, index) => start + index * INTERVAL);
+  const series = (value) => times.map((time) => [time, value(...(sums.get(time) ?? [0, 0, 0]))]);
+  fill("plots",
+    plot("Requests", "/s", "plot", series((requests) => (requests * 1000) / INTERVAL), start, end),
+    plot("Errors (5xx)", "/s", "bad", series((_, errors) => (errors * 1000) / INTERVAL), start, end),
+    plot("Mean latency", "ms", "plot", series((requests, _, time) => (requests ? time / requests : null)), start, end));
+}
+
+// --- Tables
+
+function drawServices() {
+  const header = ["Service", "Tasks", "Image", "Requests/s", "5xx/s", "CPU", "Memory", "Restarts"];
+  section("services", "Services", header, cluster.services.filter((service) => !service.job).map((service) => {
+    const load = measured.load.find((each) => each.name === service.name);
+    const tasks = span(service.serving < service.wanted ? "bad" : "", `${service.serving} of ${service.wanted}`);
+    if (!load) return [service.name, tasks, service.image, "–", "–", "–", "–", "–"];
+    const { cpuCores, cpuLimitCores, memoryBytes, memoryLimitBytes } = load.total;
+    return [
+      service.name, tasks, service.image, number(load.requestsPerSecond), span(load.errorsPerSecond ? "bad" : "", number(load.errorsPerSecond)),
+      `${number(cpuCores * 100)}%${cpuLimitCores ? ` of ${Math.round(cpuLimitCores * 100)}%` : ""}`,
+      size(memoryBytes) + (memoryLimitBytes ? ` of ${size(memoryLimitBytes)}` : ""),
+      [load.restarts, load.outOfMemoryKills > 0 && span("bad", ` (${load.outOfMemoryKills} out of memory)`)],
+    ];
+  }));
+}
+
+function drawChecks() {
+  section("uptime", "Uptime", ["URL", "State", "From", "Certificate"], measured.uptime.map((site) => [
+    site.url, span({ up: "good", partial: "warn" }[site.state] ?? "bad", site.summary),
+    site.zones.map((zone) => `${zone.zone}: ${zone.failure ?? `${zone.latencyMilliseconds} ms`}`).join(", "),
+    site.certificateExpiresMilliseconds ? ago(site.certificateExpiresMilliseconds) : "–",
+  ]));
+  section("alerts", "Alerts", ["Since", "State", "Alert"], [...measured.alerts].reverse().map((alert) => [
+    clock(alert.startedMilliseconds), alert.resolvedMilliseconds ? span("good", "resolved") : span("bad", "firing"), alert.summary,
+  ]));
+}
+
+function drawWork() {
+  section("jobs", "Jobs", ["Job", "Schedule", "Last run", "Next"], (cluster.status.jobs ?? []).map((job) => {
+    const run = job.active.at(-1) ?? job.last;
+    const tone = { succeeded: "good", failed: "bad", missed: "bad" }[run?.state] ?? "";
+    return [job.name, job.schedule ?? job.kind, run ? span(tone, `${run.state}, ${ago(run.dueMilliseconds)}`) : "–",
+      job.nextDueMilliseconds ? ago(job.nextDueMilliseconds) : "–"];
+  }));
+  const result = (last) => (last ? span(last.outcome === "succeeded" ? "good" : "bad", `${last.outcome}, ${ago(last.endedMilliseconds)}`) : "none yet");
+  section("backups", "Backups", ["Database", "Last backup", "Last restore drill", "Now"],
+    cluster.status.databases.filter((database) => database.backup).map(({ name, backup }) => [
+      name, result(backup.lastBackup), result(backup.lastDrill), backup.running ? `${backup.running.kind}: ${backup.running.progress}` : "–",
+    ]));
+  section("history", "Intent log", ["Time", "By", "Intent"], [...cluster.history].reverse().map((record) => [
+    clock(record.wallClockMilliseconds), record.origin, [record.summary, record.reason && span("bad", ` (refused: ${record.reason})`)],
+  ]));
+}
+
+function draw() {
+  if (!cluster) return;
+  const { status, services } = cluster;
+  const moving = services.filter((service) => ["updating", "rollingBack"].includes(service.rollout?.phase));
+  byId("about").textContent = `cluster ${status.cluster} · answered by ${status.answeredBy}`;
+  if (!document.body.classList.contains("stale")) drawProblems(moving);
+  drawRollouts(moving);
+  drawZones();
+  drawPlots();
+  drawServices();
+  drawChecks();
+  drawWork();
+  choices("log-service", services.map((service) => service.name));
+}
+
+// --- Polling
+
+async function get(path) {
+  const response = await fetch(path).catch(() => Promise.reject(new Error("`tercet dashboard` does not answer; start it again")));
+  if (!response.ok) throw new Error(await response.text());
+  return response.json();
+}
+
+async function loadLogs() {
+  const service = byId("log-service").value;
+  if (!service) return;
+  const lines = await get(`logs?service=${encodeURIComponent(service)}`);
+  if (service !== byId("log-service").value) return;
+  const box = byId("logs");
+  const follows = box.scrollHeight - box.scrollTop - box.clientHeight < 20;
+  fill("logs", lines.length === 0 && span("muted", "No lines."), lines.map((line) =>
+    element("div", "", span("muted", `${clock(line.wallClockMilliseconds)} ${line.slot}@${line.node} `), line.text)));
+  if (follows) box.scrollTop = box.scrollHeight;
+}
+
+async function loadCluster() {
+  try {
+    cluster = await get("cluster");
+    document.body.classList.remove("stale");
+  } catch (error) {
+    document.body.classList.add("stale");
+    verdict("bad", "No answer", [error.message]);
+  }
+  draw();
+}
+
+async function loadMeasurements() {
+  measured = await get("measurements");
+  draw();
+}
+
+// loadCluster shows a lost connection, so the other errors only go to the console.
+async function repeat(load, milliseconds) {
+  for (;;) {
+    if (!document.hidden) await load().catch(console.warn);
+    await new Promise((resolve) => setTimeout(resolve, milliseconds));
+  }
+}
+
+byId("traffic-service").onchange = draw;
+byId("log-service").onchange = loadLogs;
+repeat(loadCluster, 1000);
+repeat(loadMeasurements, 2500);
+repeat(loadLogs, 2000);

@@ -1,0 +1,146 @@
+import APITransport
+import AsyncHTTPClient
+import Foundation
+import NIOCore
+import NIOHTTP1
+import NIOPosix
+import NIOSSL
+import Support
+
+/// What became of a request to a receiver.
+enum Delivery: Sendable {
+  case accepted
+  /// Worth another attempt, not before the time that the receiver has named.
+  case postponed(reason: String, retryAfter: Duration?)
+  case rejected(reason: String)
+}
+
+/// Requests to receivers and probed sites. It follows no redirect, and no reason that it gives holds a URL.
+struct HTTPSender: Sendable {
+  private let client: HTTPClient
+
+  init(authorityFile: String?) {
+    var tls = TLSConfiguration.makeClientConfiguration()
+    tls.additionalTrustRoots = authorityFile.map { [.file($0)] } ?? []
+    var configuration = HTTPClient.Configuration(
+      tlsConfiguration: tls, redirectConfiguration: .disallow, timeout: .init(connect: .seconds(5)))
+    configuration.httpVersion = .http1Only
+    configuration.connectionPool.retryConnectionEstablishment = false
+    client = HTTPClient(eventLoopGroupProvider: .singleton, configuration: configuration)
+  }
+
+  /// It only fails if it was shut down before.
+  func shutdown() async { try? await client.shutdown() }
+
+  /// A POST, or a GET if there is no body. It takes 10 s at most.
+  func send(_ body: [UInt8]?, to url: String, headers: [(String, String)] = []) async -> Delivery {
+    var request = HTTPClientRequest(url: url)
+    request.headers = HTTPHeaders(headers + [("user-agent", "tercet")])
+    if let body { (request.method, request.body) = (.POST, .bytes(body)) }
+    do {
+      return try await withDeadline(.seconds(10)) { [request] in
+        let response = try await client.execute(request, deadline: .distantFuture)
+        // Read only so that the connection can be used again.
+        _ = try? await response.body.collect(upTo: 64 << 10)
+        let reason = "it answers \(response.status.code)"
+        switch response.status.code {
+        case 200..<300: return .accepted
+        case 408, 429, 500...:
+          let seconds = response.headers.first(name: "retry-after").flatMap { Int($0) }
+          return .postponed(reason: reason, retryAfter: seconds.map { .seconds(min(max($0, 1), 600)) })
+        default: return .rejected(reason: reason)
+        }
+      }
+    } catch {
+      return .postponed(reason: Self.reason(error), retryAfter: nil)
+    }
+  }
+
+  /// Requests the URL on a new connection, and returns why that failed; nil for a status below 400.
+  func probe(_ url: String, timeoutSeconds: Int) async -> String? {
+    var request = HTTPClientRequest(url: url)
+    request.headers = ["user-agent": "tercet-uptime", "connection": "close"]
+    do {
+      let status = try await client.execute(request, timeout: .seconds(Int64(timeoutSeconds))).status.code
+      return status < 400 ? nil : "status \(status)"
+    } catch {
+      return Self.reason(error)
+    }
+  }
+
+  /// Whether the URL's host accepts a connection.
+  static func connects(to url: String) async -> Bool {
+    guard let (host, port) = endpoint(of: url),
+      let channel = try? await ClientBootstrap(group: MultiThreadedEventLoopGroup.singleton)
+        .connectTimeout(.seconds(3)).connect(host: host, port: port).get()
+    else { return false }
+    channel.close(promise: nil)
+    return true
+  }
+
+  /// The end of the certificate that an HTTPS URL's server shows, valid or not; milliseconds since 1970.
+  static func certificateExpiry(of url: String) async -> Int64? {
+    guard url.hasPrefix("https:"), let (host, port) = endpoint(of: url) else { return nil }
+    var tls = TLSConfiguration.makeClientConfiguration()
+    (tls.certificateVerification, tls.trustRoots) = (.noHostnameVerification, .certificates([]))
+    guard let context = try? NIOSSLContext(configuration: tls) else { return nil }
+    let name = (try? SocketAddress(ipAddress: host, port: port)) == nil ? host : nil
+    let (ends, continuation) = AsyncStream.makeStream(of: Int64.self)
+    let bootstrap = ClientBootstrap(group: MultiThreadedEventLoopGroup.singleton).connectTimeout(.seconds(5))
+      .channelInitializer { channel in
+        channel.eventLoop.makeCompletedFuture {
+          let handler = try NIOSSLClientHandler(context: context, serverHostname: name) {
+            (chain: [NIOSSLCertificate], verdict: EventLoopPromise<NIOSSLVerificationResult>) in
+            if let leaf = chain.first { continuation.yield(Int64(leaf.notValidAfter) * 1_000) }
+            verdict.succeed(.failed)
+          }
+          try channel.pipeline.syncOperations.addHandler(handler)
+        }
+      }
+    guard let channel = try? await bootstrap.connect(host: host, port: port).get() else { return nil }
+    defer { channel.close(promise: nil) }
+    channel.closeFuture.whenComplete { _ in continuation.finish() }
+    let timeout = channel.eventLoop.scheduleTask(in: .seconds(5)) { continuation.finish() }
+    defer { timeout.cancel() }
+    for await end in ends { return end }
+    return nil
+  }
+
+  private static func endpoint(of text: String) -> (host: String, port: Int)? {
+    guard let url = URLComponents(string: text), let host = url.host else { return nil }
+    return (host.filter { $0 != "[" && $0 != "]" }, url.port ?? (url.scheme == "https" ? 443 : 80))
+  }
+
+  private static func reason(_ error: any Error) -> String {
+    switch error {
+    case is DeadlineExceeded: "no answer in time"
+    case let error as HTTPClientError:
+      [.deadlineExceeded, .connectTimeout, .tlsHandshakeTimeout, .getConnectionFromPoolTimeout].contains(
+        error)
+        ? "no answer in time" : error.shortDescription
+    case let error as NIOConnectionError:
+      error.connectionErrors.first.map { reason($0.error) } ?? "its name does not resolve"
+    case let error as IOError: String(cString: strerror(error.errnoCode)).lowercased()
+    case is NIOSSLExtraError: "its certificate is for another name"
+    case NIOSSLError.handshakeFailed:
+      "\(error)".contains("CERTIFICATE_VERIFY_FAILED")
+        ? "its certificate has expired or is not trusted" : "the TLS handshake failed"
+    default: ConnectionTrouble.words(for: error)
+    }
+  }
+}
+
+/// The delay before the next attempt: it doubles from a second to half a minute, unless the receiver names one.
+struct Backoff {
+  private var seconds = 0
+
+  mutating func wait(atLeast retryAfter: Duration?) async {
+    seconds = min(max(1, seconds * 2), 30)
+    await pause(retryAfter ?? .seconds(seconds))
+  }
+
+  mutating func reset() { seconds = 0 }
+}
+
+/// Returns early when the task is cancelled; the caller's loop then ends.
+func pause(_ duration: Duration) async { try? await Task.sleep(for: duration) }

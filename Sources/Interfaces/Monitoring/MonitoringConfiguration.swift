@@ -1,0 +1,78 @@
+package import APIClient
+import Foundation
+import MonitoringLabels
+
+/// Where a manager sends alerts and telemetry: the section `monitoring` of its configuration.
+package struct Receivers: Sendable {
+  package struct Collector: Sendable {
+    /// Without `/v1/logs` and the like.
+    package var endpoint: String
+    package var headers: [(name: String, value: String)] = []
+    /// The endpoint that containers are given; nil for the same one.
+    package var containerEndpoint: String?
+    package var forwardsContainerLogs = true
+    package var metricsIntervalSeconds = 30
+
+    package init(endpoint: String) { self.endpoint = endpoint }
+  }
+
+  package var sentry: SentryDSN?
+  package var webhook: String?
+  package var collector: Collector?
+  /// A certificate authority in PEM that is trusted besides the system's.
+  package var authorityFile: String?
+
+  package init() {}
+
+  var hasAlertReceiver: Bool { sentry != nil || webhook != nil }
+
+  /// A header such as `Bearer TOKEN` gives both its value and the token.
+  var secrets: [String] {
+    let values = collector?.headers.map(\.value) ?? []
+    return [sentry?.key, webhook].compactMap(\.self) + values
+      + values.compactMap { $0.split(separator: " ").last.map(String.init) }
+  }
+}
+
+/// Sentry's `https://KEY@HOST/PROJECT`.
+package struct SentryDSN: Sendable {
+  let key: String
+  let envelopeURL: String
+
+  package init?(_ text: String) {
+    guard var url = URLComponents(string: text, encodingInvalidCharacters: false),
+      let key = url.percentEncodedUser,
+      !key.isEmpty, let slash = url.path.lastIndex(of: "/"), url.path[slash...].count > 1, url.query == nil
+    else { return nil }
+    (url.user, url.password) = (nil, nil)
+    url.path = "\(url.path[..<slash])/api\(url.path[slash...])/envelope/"
+    guard let envelopeURL = url.string, isHTTPURL(envelopeURL) else { return nil }
+    (self.key, self.envelopeURL) = (key, envelopeURL)
+  }
+}
+
+/// The manager that monitors.
+package struct MonitoredNode: Sendable {
+  package var name: String
+  package var zone: String
+  /// The cluster's managers from the configuration, and this manager's credentials.
+  package var client: OperatorClient.Configuration
+  /// The directories whose free space is watched, besides Docker's.
+  package var directories: [(use: String, path: String)]
+
+  package init(
+    name: String, zone: String, client: OperatorClient.Configuration,
+    directories: [(use: String, path: String)]
+  ) {
+    (self.name, self.zone, self.client, self.directories) = (name, zone, client, directories)
+  }
+
+  var cluster: String { client.cluster }
+}
+
+/// Milliseconds since 1970.
+func wallClock() -> Int64 { Int64(Date.now.timeIntervalSince1970 * 1_000) }
+
+func randomHex(bytes: Int) -> String {
+  String((0..<bytes * 2).map { _ in Character(String(Int.random(in: 0..<16), radix: 16)) })
+}

@@ -1,0 +1,77 @@
+import APIClient
+import APIDocuments
+import Cluster
+import NIOCore
+
+/// Asks the other managers what they have measured, over their operator API.
+actor PeerPoller {
+  /// An older answer says nothing about uptime or the quorum.
+  private static let freshFor = Duration.seconds(3)
+
+  private let node: MonitoredNode
+  /// One for each manager, so that a silent one delays no other.
+  private var clients: [OperatorClient.Manager: OperatorClient] = [:]
+  private var asking: Set<OperatorClient.Manager> = []
+  private var asked: Set<OperatorClient.Manager> = []
+  private var answers: [String: (at: ContinuousClock.Instant, document: NodeMonitoring)] = [:]
+
+  init(node: MonitoredNode) { self.node = node }
+
+  /// Whether each peer has answered or failed once. Until then, alerts that were sent already may be unknown here.
+  var hasAskedAll: Bool { clients.keys.allSatisfy(asked.contains) }
+
+  /// The last answer of each peer. A silent one's disks and failures still count, and its probes do not.
+  var documents: [NodeMonitoring] {
+    answers.values.map { at, document in
+      var aged = document
+      for index in aged.failures.indices {
+        aged.failures[index].ageMilliseconds += Int64((.now - at) / .milliseconds(1))
+      }
+      if .now - at > Self.freshFor { (aged.probes, aged.hasQuorum) = ([], false) }
+      return aged
+    }.sorted { $0.node < $1.node }
+  }
+
+  /// The peers that answer at present.
+  var answering: [String] { answers.filter { .now - $0.value.at <= Self.freshFor }.map(\.key) }
+
+  /// Starts a request to each of these managers that has none under way.
+  func poll(_ names: [String], joined: [ManagerMember]) {
+    let known =
+      joined.map {
+        OperatorClient.Manager(name: $0.name, zone: $0.zone, address: $0.address, port: $0.operatorsPort)
+      }
+      + node.client.managers
+    let peers = names.filter { $0 != node.name }.compactMap { name in known.first { $0.name == name } }
+    clients = clients.filter { peers.contains($0.key) }
+    answers = answers.filter { names.contains($0.key) }
+    for peer in peers {
+      if clients[peer] == nil {
+        var configuration = node.client
+        (configuration.managers, configuration.connectTimeouts) = ([peer], [.seconds(2)])
+        // The daemon has checked these credentials at its start.
+        clients[peer] = try? OperatorClient(configuration)
+      }
+      if asking.insert(peer).inserted {
+        _Concurrency.Task {
+          await ask(peer)
+          asking.remove(peer)
+        }
+      }
+    }
+  }
+
+  /// Asks all peers again, and waits for them.
+  func refresh() async {
+    await withDiscardingTaskGroup { group in
+      for peer in clients.keys { group.addTask { await self.ask(peer) } }
+    }
+  }
+
+  private func ask(_ peer: OperatorClient.Manager) async {
+    if let document = await clients[peer]?.monitoring().documents.first {
+      answers[peer.name] = (.now, document)
+    }
+    asked.insert(peer)
+  }
+}

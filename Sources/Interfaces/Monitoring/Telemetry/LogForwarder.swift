@@ -1,0 +1,53 @@
+import Cluster
+import DockerEngine
+
+/// Follows the log of each container on this node, and hands its lines to the export.
+actor LogForwarder {
+  private let engine: DockerEngine
+  private let telemetry: Telemetry
+  /// Lines from before were forwarded by the manager's earlier process, or are not forwarded.
+  private let startNanoseconds = wallClock() * 1_000_000
+  /// By container; an entry stays until its container is removed.
+  private var readers: [String: _Concurrency.Task<Void, Never>] = [:]
+  private var running: Set<String> = []
+
+  init(engine: DockerEngine, telemetry: Telemetry) { (self.engine, self.telemetry) = (engine, telemetry) }
+
+  func follow(_ containers: [ContainerObservation], in state: State) {
+    running = Set(containers.filter { $0.condition == .running }.map(\.container))
+    // A reader ends by itself with its container's last line.
+    readers = readers.filter { id, _ in containers.contains { $0.container == id } }
+    for container in containers where container.condition != .created && readers[container.container] == nil {
+      guard let task = state.tasks[container.task] else { continue }
+      readers[container.container] = _Concurrency.Task { await read(task, container: container.container) }
+    }
+  }
+
+  func stop() { for reader in readers.values { reader.cancel() } }
+
+  private nonisolated func read(_ task: Cluster.Task, container: String) async {
+    let resource = OTLP.resource(telemetry.attributes(of: task))
+    // The container keeps its secrets when the cluster has replaced or removed them.
+    let atStart = telemetry.redactor
+    var since = startNanoseconds
+    var backoff = Backoff()
+    repeat {
+      do {
+        for try await line in engine.logs(
+          LogQuery(scope: .task(task.id), sinceNanoseconds: since, follows: true))
+        {
+          let current = telemetry.redactor
+          let text = current === atStart ? line.text : atStart.apply(to: line.text)
+          let record = OTLP.logRecord(
+            current.apply(to: text), nanoseconds: line.nanoseconds, level: nil,
+            attributes: [("log.iostream", line.stream.rawValue)])
+          telemetry.add(logRecord: record, of: resource)
+          since = max(since, line.nanoseconds + 1)
+        }
+      } catch {
+        // The engine is away, or the container's log driver cannot be read. `tercet logs` reports either.
+      }
+      await backoff.wait(atLeast: nil)
+    } while await running.contains(container) && !_Concurrency.Task.isCancelled
+  }
+}

@@ -1,0 +1,135 @@
+import APIDocuments
+import Cluster
+import CoreMetrics
+import Foundation
+import Logging
+import MonitoringLabels
+import Support
+
+/// Runs this node's uptime probes, and sends heartbeats while its manager leads.
+actor Prober {
+  private struct Key: Hashable {
+    var service: String
+    var check: UptimeCheck
+  }
+
+  private struct Running {
+    var task: _Concurrency.Task<Void, Never>
+    var result: NodeMonitoring.Probe?
+    /// The last heartbeat; nil before the first.
+    var heartbeat: (at: ContinuousClock.Instant, isUp: Bool)?
+    var isPushing = false
+  }
+
+  private static let certificateInterval = Duration.seconds(600)
+
+  private let sender: HTTPSender
+  private let instruments: Instruments
+  private let notice: RareNotice
+  private lazy var heartbeats = instruments.destination("heartbeats")
+  private var services = SortedMap<ServiceName, ServiceState>()
+  private var running: [Key: Running] = [:]
+
+  init(sender: HTTPSender, instruments: Instruments, logger: Logger) {
+    (self.sender, self.instruments, notice) = (sender, instruments, RareNotice(logger))
+  }
+
+  var hasChecks: Bool { !running.isEmpty }
+
+  var results: [NodeMonitoring.Probe] {
+    running.values.compactMap(\.result).sorted { ($0.service, $0.name) < ($1.service, $1.name) }
+  }
+
+  /// Starts and stops probes as the services' labels say.
+  func update(from state: State) {
+    guard state.services != services else { return }
+    services = state.services
+    let keys = services.flatMap { name, service in
+      MonitoringLabels(service.specification.labels).checks.map { Key(service: name.description, check: $0) }
+    }
+    for key in running.keys where !keys.contains(key) { running.removeValue(forKey: key)?.task.cancel() }
+    for key in keys where running[key] == nil {
+      running[key] = Running(task: _Concurrency.Task { await probe(key) })
+    }
+  }
+
+  func stop() { for each in running.values { each.task.cancel() } }
+
+  private func probe(_ key: Key) async {
+    let check = key.check
+    var result = NodeMonitoring.Probe(service: key.service, name: check.name, url: check.displayURL)
+    var certificateReadAt: ContinuousClock.Instant?
+    var hasFailed = false
+    while !_Concurrency.Task.isCancelled {
+      let began = ContinuousClock.now
+      let failure = await sender.probe(check.url, timeoutSeconds: check.timeoutSeconds)
+      defer { hasFailed = failure != nil }
+      // One failure may be a lost packet.
+      if failure != nil, !hasFailed {
+        await pause(.seconds(1))
+        continue
+      }
+      let hasChanged = (result.failure == nil) != (failure == nil)
+      (result.failure, result.latencyMilliseconds) = (
+        failure, failure == nil ? Int((.now - began) / .milliseconds(1)) : nil
+      )
+      running[key]?.result = result
+      if hasChanged || certificateReadAt.map({ .now - $0 > Self.certificateInterval }) ?? true {
+        certificateReadAt = .now
+        if let end = await HTTPSender.certificateExpiry(of: check.url) {
+          result.certificateExpiresMilliseconds = end
+        }
+        running[key]?.result = result
+      }
+      await pause(max(.milliseconds(100), .seconds(check.intervalSeconds) - (.now - began)))
+    }
+  }
+
+  /// Pushes each check's verdict once an interval, and at once when it changes. One that is late is not queued.
+  func sendHeartbeats(for statuses: [UptimeStatus], secretsIn state: State) {
+    for (key, each) in running where !each.isPushing && (key.check.pushURL ?? key.check.pushSecret) != nil {
+      guard let status = statuses.first(where: { $0.service == key.service && $0.name == key.check.name })
+      else { continue }
+      let isUp = status.state != "down"
+      if let last = each.heartbeat, last.isUp == isUp, .now - last.at < .seconds(key.check.intervalSeconds) {
+        continue
+      }
+      running[key]?.heartbeat = (.now, isUp)
+      guard let url = Self.heartbeatURL(of: key.check, status, state) else {
+        notice.tell(
+          "uptime check \(key.check.name) of \(key.service): its push secret is missing or holds no URL")
+        continue
+      }
+      running[key]?.isPushing = true
+      _Concurrency.Task { await push(url, for: key) }
+    }
+  }
+
+  private func push(_ url: String, for key: Key) async {
+    switch await heartbeats.measure({ [sender] in await sender.send(nil, to: url) }) {
+    case .accepted: heartbeats.sent.increment()
+    case .postponed(let reason, _), .rejected(let reason):
+      heartbeats.dropped.increment()
+      notice.tell("uptime check \(key.check.name) of \(key.service): its heartbeat failed: \(reason)")
+    }
+    running[key]?.isPushing = false
+  }
+
+  /// Uptime Kuma's `?status=up|down&msg=…&ping=…`, in place of the values that its push URLs come with.
+  private static func heartbeatURL(of check: UptimeCheck, _ status: UptimeStatus, _ state: State) -> String? {
+    let secret = check.pushSecret.flatMap { state.secrets[SecretID(.secret, $0)] }.flatMap {
+      $0.content(of: $0.current)
+    }
+    let text =
+      check.pushURL ?? secret.map { String(decoding: $0.bytes, as: UTF8.self).filter { !$0.isWhitespace } }
+    guard let text, isHTTPURL(text), var url = URLComponents(string: text) else { return nil }
+    let items = [
+      URLQueryItem(name: "status", value: status.state == "down" ? "down" : "up"),
+      URLQueryItem(name: "msg", value: status.summary + (status.failure.map { ": \($0)" } ?? "")),
+      URLQueryItem(
+        name: "ping", value: status.zones.compactMap(\.latencyMilliseconds).max().map(String.init) ?? ""),
+    ]
+    url.queryItems = (url.queryItems ?? []).filter { own in !items.contains { $0.name == own.name } } + items
+    return url.string
+  }
+}

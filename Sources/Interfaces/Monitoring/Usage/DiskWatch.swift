@@ -1,0 +1,53 @@
+import APIDocuments
+import Dispatch
+import DockerEngine
+import Glibc
+import Synchronization
+
+/// Reads the free space of the node's disks every few seconds.
+final class DiskWatch: Sendable {
+  private let latest = Mutex<[NodeMonitoring.Disk]>([])
+
+  var disks: [NodeMonitoring.Disk] { latest.withLock { $0 } }
+
+  func run(_ directories: [(use: String, path: String)], engine: DockerEngine?) async {
+    // A stalled file system blocks this queue's thread, and none of those that run tasks.
+    let queue = DispatchQueue(label: "monitoring.disks")
+    let isReading = Flag()
+    var docker: String?
+    while !Task.isCancelled {
+      if docker == nil { docker = try? await engine?.rootDirectory() }
+      let all = directories + (docker.map { [("docker", $0)] } ?? [])
+      if !isReading.value.exchange(true, ordering: .acquiring) {
+        queue.async { [self] in
+          let disks = Self.read(all)
+          latest.withLock { $0 = disks }
+          isReading.value.store(false, ordering: .releasing)
+        }
+      }
+      await pause(.seconds(3))
+    }
+  }
+
+  private final class Flag: Sendable {
+    let value = Atomic(false)
+  }
+
+  private static func read(_ directories: [(use: String, path: String)]) -> [NodeMonitoring.Disk] {
+    var disks: [(device: dev_t, disk: NodeMonitoring.Disk)] = []
+    for (use, path) in directories {
+      var (file, system) = (stat(), statvfs())
+      guard stat(path, &file) == 0, statvfs(path, &system) == 0 else { continue }
+      if let index = disks.firstIndex(where: { $0.device == file.st_dev }) {
+        disks[index].disk.use += ",\(use)"
+        continue
+      }
+      // As in `df`, the blocks that are reserved for root count as neither used nor free.
+      let (free, used) = (UInt64(system.f_bavail), UInt64(system.f_blocks) &- UInt64(system.f_bfree))
+      let block = UInt64(system.f_frsize)
+      disks.append(
+        (file.st_dev, .init(use: use, freeBytes: free &* block, sizeBytes: (free &+ used) &* block)))
+    }
+    return disks.map(\.disk)
+  }
+}

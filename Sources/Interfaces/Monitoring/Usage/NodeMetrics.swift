@@ -1,0 +1,96 @@
+import APIDocuments
+import ServerSupport
+
+/// The metrics that each manager has for its own node. Queries add them up over all managers.
+enum NodeMetrics {
+  private typealias Samples = [MetricFamily.Sample]
+
+  static func families(_ usage: NodeUsage) -> [MetricFamily] {
+    let node = [MetricLabel("node", usage.node), MetricLabel("zone", usage.zone)]
+    func services(_ value: (NodeUsage.Service) -> Double?) -> Samples {
+      usage.services.compactMap { each in
+        value(each).map { .init($0, labels: [MetricLabel("service", each.name)] + node) }
+      }
+    }
+    func tasks(_ value: (NodeUsage.Task) -> Double?) -> Samples {
+      usage.tasks.compactMap { task in
+        let labels = [MetricLabel("service", task.service), MetricLabel("task", task.id)]
+        return value(task).map { .init($0, labels: labels + node) }
+      }
+    }
+    let requests: Samples = usage.services.flatMap { service in
+      service.responses.enumerated().map { index, count in
+        .init(
+          Double(count),
+          labels: [MetricLabel("service", service.name), MetricLabel("code", "\(index + 1)xx")] + node)
+      }
+    }
+    return [
+      .init(
+        "tercet_service_requests_total", .counter, help: "HTTP responses by status class.", samples: requests),
+      .init(
+        "tercet_service_connections_total", .counter, help: "Connections passed through as TCP.",
+        samples: services { Double($0.connections) }),
+      .init(
+        "tercet_service_response_seconds", .gauge,
+        help: "Mean response time of about the last 1,024 requests.",
+        samples: services { $0.responseMilliseconds.map { Double($0) / 1e3 } }),
+      .init(
+        "tercet_service_restarts_total", .counter,
+        help: "Tasks that ended or became unhealthy, and are replaced.",
+        samples: services { Double($0.restarts) }),
+      .init(
+        "tercet_service_oom_kills_total", .counter, help: "Tasks that the kernel killed for lack of memory.",
+        samples: services { Double($0.outOfMemoryKills) }),
+      .init(
+        "tercet_task_cpu_seconds_total", .counter, help: "Processor time of the task's container.",
+        samples: tasks { Double($0.cpuNanoseconds) / 1e9 }),
+      .init(
+        "tercet_task_cpu_limit_cores", .gauge, help: "The task's processor limit, if it has one.",
+        samples: tasks { $0.cpuLimit.map { Double($0) / 1e9 } }),
+      .init(
+        "tercet_task_memory_bytes", .gauge,
+        help: "Memory of the task's container, without inactive page cache.",
+        samples: tasks { Double($0.memoryBytes) }),
+      .init(
+        "tercet_task_memory_limit_bytes", .gauge, help: "The task's memory limit, if it has one.",
+        samples: tasks { $0.memoryLimitBytes.map { Double($0) } }),
+    ]
+  }
+
+  static func families(_ own: NodeMonitoring) -> [MetricFamily] {
+    let node = [MetricLabel("node", own.node), MetricLabel("zone", own.zone)]
+    func probes(_ value: (NodeMonitoring.Probe) -> Double?) -> Samples {
+      own.probes.compactMap { probe in
+        value(probe).map {
+          .init($0, labels: [MetricLabel("service", probe.service), MetricLabel("check", probe.name)] + node)
+        }
+      }
+    }
+    func disks(_ value: (NodeMonitoring.Disk) -> UInt64) -> Samples {
+      own.disks.map { .init(Double(value($0)), labels: [MetricLabel("use", $0.use)] + node) }
+    }
+    return [
+      .init(
+        "tercet_uptime_up", .gauge, help: "1 if this node reaches the check's URL.",
+        samples: probes { $0.failure == nil ? 1 : 0 }),
+      .init(
+        "tercet_uptime_latency_seconds", .gauge, help: "Time of the last probe that succeeded.",
+        samples: probes { $0.latencyMilliseconds.map { Double($0) / 1e3 } }),
+      .init(
+        "tercet_uptime_certificate_expiry_timestamp_seconds", .gauge,
+        help: "When the URL's certificate expires.",
+        samples: probes { $0.certificateExpiresMilliseconds.map { Double($0) / 1e3 } }),
+      .init(
+        "tercet_disk_free_bytes", .gauge, help: "Free space on a disk that Tercet uses.",
+        samples: disks(\.freeBytes)),
+      .init(
+        "tercet_disk_size_bytes", .gauge, help: "Size of a disk that Tercet uses.",
+        samples: disks(\.sizeBytes)),
+      .init(
+        "tercet_certificate_expiry_timestamp_seconds", .gauge,
+        help: "When the manager's certificate or its authority's expires.",
+        samples: own.certificateExpiresMilliseconds.map { [.init(Double($0) / 1e3, labels: node)] } ?? []),
+    ]
+  }
+}

@@ -1,0 +1,187 @@
+import APIDocuments
+import Cluster
+import DockerEngine
+import LoadBalancer
+import Manager
+import ServerSupport
+
+/// Counts this node's traffic and task failures, and reads its containers' resource use when someone asks.
+actor UsageSampler {
+  private static let historyMilliseconds: Int64 = 900_000
+  private static let failureWindow = Duration.seconds(300)
+  private static let maximumFailures = 100
+
+  private let node: MonitoredNode
+  private let gateway: any ManagerGateway
+  private let engine: DockerEngine?
+  private let balancer: LoadBalancer?
+  private var services: [String: NodeUsage.Service] = [:]
+  private var history: [NodeUsage.Interval] = []
+  private var traffic: Traffic?
+  private var isReadingTraffic = false
+  /// Nil before the first observation: failures from before the manager's start are not counted again.
+  private var containers: [ContainerObservation]?
+  private var failed: Set<String> = []
+  private var failures: [(at: ContinuousClock.Instant, failure: NodeMonitoring.TaskFailure)] = []
+  /// Callers within half a second share one sample.
+  private var sample: (at: ContinuousClock.Instant, usage: _Concurrency.Task<NodeUsage, Never>)?
+
+  init(node: MonitoredNode, gateway: any ManagerGateway, engine: DockerEngine?, balancer: LoadBalancer?) {
+    (self.node, self.gateway, self.engine, self.balancer) = (node, gateway, engine, balancer)
+  }
+
+  // MARK: Failures
+
+  /// - Parameter state: from before the cluster could react, so a task that it lacks was stopped on purpose.
+  func observe(_ observed: [ContainerObservation], in state: State) {
+    failed.formIntersection(observed.map(\.container))
+    for container in observed where container.hasExited || container.health == .unhealthy {
+      guard failed.insert(container.container).inserted, containers != nil,
+        let task = state.tasks[container.task],
+        let service = state.services[task.service]
+      else { continue }
+      var failure = NodeMonitoring.TaskFailure(
+        service: task.service.description, slot: task.slot, revision: task.revision)
+      var succeeded = false
+      failure.message = "its health check failed"
+      if case .exited(let code, let isOutOfMemory, let message) = container.condition {
+        (succeeded, failure.isOutOfMemory, failure.message) = (code == 0, isOutOfMemory, message)
+      }
+      let restarts = service.specification.job == nil && !service.specification.isOver(succeeded: succeeded)
+      guard restarts || failure.isOutOfMemory else { continue }
+      services[failure.service, default: .init(name: failure.service)].restarts += restarts ? 1 : 0
+      services[failure.service]?.outOfMemoryKills += failure.isOutOfMemory ? 1 : 0
+      failures = (failures + [(.now, failure)]).suffix(Self.maximumFailures)
+    }
+    containers = observed
+  }
+
+  var recentFailures: [NodeMonitoring.TaskFailure] {
+    failures.filter { .now - $0.at < Self.failureWindow }.map { at, failure in
+      var aged = failure
+      aged.ageMilliseconds = Int64((.now - at) / .milliseconds(1))
+      return aged
+    }
+  }
+
+  // MARK: Traffic
+
+  /// HAProxy's counts begin again at each reload, so they are read regularly and added up here.
+  func run() async {
+    while balancer != nil, !_Concurrency.Task.isCancelled {
+      await readTraffic(await gateway.view().state)
+      let length = NodeUsage.Interval.milliseconds
+      // Just before the end of each interval.
+      await pause(.milliseconds(length - (wallClock() + 100) % length))
+    }
+  }
+
+  private func readTraffic(_ state: State) async {
+    guard !isReadingTraffic else { return }
+    isReadingTraffic = true
+    defer { isReadingTraffic = false }
+    // `tercet status` reports an HAProxy that does not answer.
+    guard let latest = try? await balancer?.traffic() else { return }
+    defer { traffic = latest }
+    guard let previous = traffic else { return }
+    let now = wallClock()
+    history.removeAll { abs(now - $0.startMilliseconds) > Self.historyMilliseconds }
+    let owners = state.routeOwners
+    var latencies: [String: (total: UInt64, requests: UInt64)] = [:]
+    var added: [String: (requests: UInt64, errors: UInt64)] = [:]
+    for (name, backend) in latest.backends {
+      guard let service = owners[backend.route] else { continue }
+      let before = previous.process == latest.process ? previous.backends[name] : nil
+      func increase(_ now: UInt64, _ before: UInt64?) -> UInt64 {
+        now >= before ?? 0 ? now - (before ?? 0) : now
+      }
+      let responses = backend.responses.indices.map { increase(backend.responses[$0], before?.responses[$0]) }
+      var counts = services[service] ?? .init(name: service)
+      counts.responses = zip(counts.responses, responses).map(&+)
+      counts.connections &+= increase(backend.connections, before?.connections)
+      services[service] = counts
+      let requests = responses.reduce(0, &+)
+      guard requests > 0 else { continue }
+      latencies[service, default: (0, 0)].total &+= requests &* UInt64(backend.responseMilliseconds)
+      latencies[service]?.requests &+= requests
+      added[service, default: (0, 0)].requests &+= requests
+      added[service]?.errors &+= responses[4]
+    }
+    let start = now - now % NodeUsage.Interval.milliseconds
+    for (service, latency) in latencies {
+      let milliseconds = Int(clamping: latency.total / latency.requests)
+      services[service]?.responseMilliseconds = milliseconds
+      let index =
+        history.lastIndex { $0.service == service && $0.startMilliseconds == start } ?? history.count
+      if index == history.count { history.append(.init(service: service, startMilliseconds: start)) }
+      history[index].requests &+= added[service]?.requests ?? 0
+      history[index].errors &+= added[service]?.errors ?? 0
+      history[index].responseMilliseconds = milliseconds
+    }
+  }
+
+  // MARK: Samples
+
+  func usage(historySince since: Int64?) async -> NodeUsage {
+    if sample.map({ .now - $0.at > .milliseconds(500) }) ?? true {
+      sample = (.now, _Concurrency.Task { await takeSample() })
+    }
+    var usage = await sample?.usage.value ?? NodeUsage(node: node.name, zone: node.zone)
+    usage.history = history.filter { $0.startMilliseconds >= since ?? .max }
+    return usage
+  }
+
+  private func takeSample() async -> NodeUsage {
+    let state = await gateway.view().state
+    var usage = NodeUsage(node: node.name, zone: node.zone)
+    async let tasks = readTasks(state)
+    await readTraffic(state)
+    usage.sampledMilliseconds = wallClock()
+    usage.tasks = await tasks
+    let names = Set(state.services.keys.map(\.description))
+    services = services.filter { names.contains($0.key) }
+    // Counters start at zero, so that their first increase shows.
+    for task in usage.tasks where services[task.service] == nil {
+      services[task.service] = .init(name: task.service)
+    }
+    usage.services = services.values.sorted { $0.name < $1.name }
+    return usage
+  }
+
+  private func readTasks(_ state: State) async -> [NodeUsage.Task] {
+    guard let engine else { return [] }
+    return await withTaskGroup(of: NodeUsage.Task?.self) { group in
+      for container in containers ?? [] where container.condition == .running {
+        guard let task = state.tasks[container.task] else { continue }
+        let resources = state.services[task.service]?.template(of: task.revision)?.resources ?? Resources()
+        group.addTask {
+          // A container that has just ended has none.
+          guard let statistics = try? await engine.statistics(of: container.container) else { return nil }
+          var usage = NodeUsage.Task(
+            id: task.id.description, service: task.service.description, slot: task.slot)
+          (usage.cpuNanoseconds, usage.memoryBytes) = (statistics.cpuNanoseconds, statistics.memoryBytes)
+          usage.cpuLimit = resources.limitNanoCPUs > 0 ? resources.limitNanoCPUs : nil
+          usage.memoryLimitBytes = resources.limitMemoryBytes > 0 ? resources.limitMemoryBytes : nil
+          return usage
+        }
+      }
+      var tasks: [NodeUsage.Task] = []
+      for await case let task? in group { tasks.append(task) }
+      return tasks.sorted { ($0.service, $0.slot, $0.id) < ($1.service, $1.slot, $1.id) }
+    }
+  }
+}
+
+extension State {
+  /// The service behind each name that the reconciler gives a published port or service address.
+  fileprivate var routeOwners: [String: String] {
+    var owners: [String: String] = [:]
+    for (name, service) in services {
+      let ports = service.revisions.flatMap(\.template.ports).map { String($0.published) }
+      for suffix in ports + [network?.serviceAddresses[name]?.description].compactMap(\.self) {
+        owners["\(name.stack)_\(name.service)_\(suffix)"] = name.description
+      }
+    }
+    return owners
+  }
+}

@@ -1,0 +1,82 @@
+import APIClient
+import APIDocuments
+import ArgumentParser
+
+struct Top: ClusterCommand {
+  static let configuration = CommandConfiguration(
+    abstract: "Shows each service's requests, errors, latency, CPU and memory.",
+    discussion: """
+      On a terminal it refreshes every 2 s until Ctrl-C. Otherwise, and with --once or --json, it measures for 2 s and \
+      prints once. CPU is in percent of one core.
+
+      Examples:
+        tercet top
+        tercet top shop --tasks
+      """)
+
+  @Argument(help: "Only this stack's services.")
+  var stack: String?
+
+  @Flag(help: "Show a line for each task too.")
+  var tasks = false
+
+  @Flag(help: "Print once.")
+  var once = false
+
+  @OptionGroup var cluster: ClusterOptions
+
+  /// The output with `--json`.
+  private struct Document: Encodable {
+    let services: [ServiceLoad]
+    /// Why a manager did not answer, by its name.
+    let unreachable: [String: String]
+  }
+
+  func run(with client: OperatorClient) async throws {
+    let terminal = Terminal.standardOutput
+    let refreshes = terminal.isTerminal && !once && !cluster.json
+    if let stack, try await !client.status().stacks.contains(stack) {
+      throw CommandFailure(.error, "there is no stack \(stack)")
+    }
+    var before = await client.usage()
+    try before.requireOne()
+    repeat {
+      try await Task.sleep(for: .seconds(2))
+      let now = await client.usage()
+      let services = ServiceLoad.all(from: before.documents, to: now.documents)
+        .filter { load in stack.map { load.name.hasPrefix("\($0)/") } ?? true }
+      before = now
+      guard !cluster.json else {
+        return terminal.line(JSON.text(Document(services: services, unreachable: now.failures)))
+      }
+      // Home, and clear the screen.
+      terminal.line((refreshes ? "\u{1b}[H\u{1b}[2J" : "") + table(of: services).text)
+      now.warnOfFailures()
+    } while refreshes
+  }
+
+  private func table(of services: [ServiceLoad]) -> TextTable {
+    func tenths(_ value: Double) -> String { "\(Int(value * 10 + 0.5) / 10).\(Int(value * 10 + 0.5) % 10)" }
+    func cpu(_ use: ServiceLoad.Use) -> String {
+      "\(tenths(use.cpuCores * 100))%" + (use.cpuLimitCores.map { " of \(Int($0 * 100 + 0.5))%" } ?? "")
+    }
+    func memory(_ use: ServiceLoad.Use) -> String {
+      "\(use.memoryBytes >> 20)" + (use.memoryLimitBytes.map { " of \($0 >> 20)" } ?? "") + " MiB"
+    }
+    var table = TextTable([
+      "service", "tasks", "req/s", "5xx/s", "latency", "cpu", "memory", "restarts", "oom kills",
+    ])
+    for service in services {
+      table.add([
+        service.name, "\(service.tasks.count)", tenths(service.requestsPerSecond),
+        tenths(service.errorsPerSecond),
+        service.responseMilliseconds.map { "\($0) ms" } ?? "-", cpu(service.total), memory(service.total),
+        "\(service.restarts)", "\(service.outOfMemoryKills)",
+      ])
+      for task in service.tasks where tasks {
+        table.add(["  \(task.slot) on \(task.node)", "", "", "", "", cpu(task.use), memory(task.use), "", ""])
+      }
+    }
+    return table
+  }
+}

@@ -1,0 +1,134 @@
+import APIDocuments
+import Cluster
+import Monitoring
+import Testing
+
+@Suite("Alert rules")
+struct AlertRulesTests {
+  private static let day: Int64 = 86_400_000
+
+  private var status = ClusterStatus(
+    cluster: "c1", answeredBy: "c", isCurrent: true, unconfirmedMilliseconds: 0, term: 1, commitIndex: 1,
+    appliedIndex: 1,
+    managers: [],
+    nodes: ["a", "b", "c"].map {
+      .init(
+        name: $0, zone: $0, address: "", availability: "active", health: "ready", reportAgeMilliseconds: 0,
+        problems: [], version: "")
+    }, stacks: ["shop"], services: [.init(name: "shop/web", wanted: 2, serving: 2, converged: true)],
+    databases: [
+      DatabaseStatus(
+        name: "db", stack: "shop", zones: ["a", "b"], mode: "sync", summary: "", primary: "a", secondary: "b",
+        epoch: 1,
+        writable: true, replicated: true, servers: [])
+    ], caches: [], problems: [])
+  private var nodes = ["a", "b", "c"].map { NodeMonitoring(node: $0, zone: $0) }
+  private var causes: [String: DatabaseTransition] = [:]
+  private var open: Set<String> = []
+
+  /// Without those that wait for minutes.
+  private var findings: [Finding] {
+    AlertRules(status: status, causes: causes, nodes: nodes, open: open, now: 1_000 * Self.day).findings
+      .filter { $0.holdMilliseconds < 60_000 }
+  }
+
+  private mutating func degrade(_ mode: Database.Mode, _ reason: DatabaseTransition.Reason, primary: String) {
+    causes["db"] = DatabaseTransition(
+      index: 9, wallClockMilliseconds: 0, epoch: 2, mode: mode, reason: reason)
+    (status.databases[0].primary, status.databases[0].secondary, status.databases[0].replicated) = (
+      primary, nil, false
+    )
+  }
+
+  private mutating func fail(slot: Int = 1, outOfMemory: Bool = false, age: Int64 = 0) {
+    var failure = NodeMonitoring.TaskFailure(service: "shop/web", slot: slot, revision: 1)
+    (failure.isOutOfMemory, failure.ageMilliseconds) = (outOfMemory, age)
+    nodes[1].failures.append(failure)
+  }
+
+  @Test("a cut of the primary's zone is one incident, from the failover until the copy has caught up")
+  mutating func zoneCut() {
+    #expect(findings.isEmpty)
+    degrade(.promoting(primary: "b", from: "a"), .primaryLost, primary: "b")
+    #expect(
+      findings.map(\.summary) == [
+        "node a in zone a is unreachable; database db failed over from a to b and has no second copy"
+      ])
+    open = ["node:a"]
+    for health in ["lost", "ready"] {
+      status.nodes[0].health = health
+      #expect(findings.map(\.key) == ["node:a"])
+    }
+    status.databases[0].replicated = true
+    #expect(findings.isEmpty)
+  }
+
+  @Test("a server's crash is a failover, and a secondary's is lost redundancy unless its node is silent")
+  mutating func servers() {
+    degrade(.promoting(primary: "b", from: "a"), .primaryDown, primary: "b")
+    #expect(
+      findings.map(\.kind) == ["failover"] && findings[0].summary.hasSuffix("the primary's server is down"))
+    degrade(.solo(primary: "a"), .secondaryLost, primary: "a")
+    #expect(findings.map(\.kind) == ["redundancy_lost"])
+    status.nodes[1].reportAgeMilliseconds = 1_500
+    #expect(findings.map(\.key) == ["node:b"])
+  }
+
+  @Test("a drained node may be away")
+  mutating func drained() {
+    degrade(.solo(primary: "a"), .secondaryLost, primary: "a")
+    (status.nodes[1].availability, status.nodes[1].health) = ("drained", "lost")
+    #expect(findings.isEmpty)
+  }
+
+  @Test("three failures of one slot are a crash loop, and OOM kills are one incident with it")
+  mutating func crashes() {
+    for slot in [1, 2, 2] { fail(slot: slot, age: 100_000) }
+    fail(slot: 1)
+    #expect(findings.isEmpty)
+    fail(slot: 1)
+    #expect(findings.map(\.kind) == ["crash_loop"])
+    fail(outOfMemory: true)
+    #expect(findings.map(\.summary) == ["task 1 of shop/web on node b was killed: out of memory"])
+  }
+
+  @Test("an automatic rollback is an alert, and an operator's is none")
+  mutating func rollback() {
+    status.services[0].rollout = RolloutStatus(
+      phase: .rolledBack, from: 2, to: 1, failures: 1, reason: "exit code 1")
+    #expect(findings.map(\.kind) == ["rollback"])
+    status.services[0].rollout?.reason = Rollout.operatorReason
+    #expect(findings.isEmpty)
+  }
+
+  @Test(
+    "a site is down when most zones say so",
+    arguments: [(1, "down from zone a"), (2, "down from zones a, b"), (3, "down for everyone")])
+  mutating func site(failing: Int, summary: String) {
+    for index in nodes.indices {
+      nodes[index].probes = [.init(service: "shop/web", name: "home", url: "https://example.org")]
+      nodes[index].probes[0].failure = index < failing ? "status 503" : nil
+    }
+    #expect(UptimeStatus.all(from: nodes).map(\.summary) == [summary])
+    #expect(findings.map(\.summary) == (failing > 1 ? ["https://example.org is \(summary): status 503"] : []))
+  }
+
+  @Test("failed jobs and backups, full disks and expiring certificates")
+  mutating func others() {
+    status.jobs = [JobStatus(name: "shop/pack", kind: "cron", skipRunning: true)]
+    status.jobs?[0].last = .init(
+      run: 1, trigger: "schedule", state: "failed", dueMilliseconds: 0, lastDueMilliseconds: 0, count: 1)
+    status.databases[0].backup = BackupStatus(repository: "/backups")
+    status.databases[0].backup?.lastBackup = .init(
+      id: 1, node: "a", startedMilliseconds: 0, endedMilliseconds: 0, outcome: "failed",
+      message: "the disk is full")
+    nodes[0].disks = [
+      .init(use: "manager", freeBytes: 9, sizeBytes: 100),
+      .init(use: "docker", freeBytes: 11, sizeBytes: 100),
+    ]
+    (nodes[1].certificateExpiresMilliseconds, nodes[2].certificateExpiresMilliseconds) = (
+      1_029 * Self.day, 1_031 * Self.day
+    )
+    #expect(findings.map(\.key) == ["backup:db", "job:shop/pack", "disk:a:manager", "certificate:b"])
+  }
+}
