@@ -53,6 +53,14 @@ def load_plone() -> WSGIApplication:
     return plone
 
 
+def load_traced_plone() -> WSGIApplication:
+    # Its imports take a second, so only those who trace wait for them.
+    import tracing
+
+    tracing.start()
+    return tracing.traced(load_plone())
+
+
 def behind_proxy(plone: WSGIApplication) -> WSGIApplication:
     def application(environ: WSGIEnvironment, start_response: StartResponse) -> Iterable[bytes]:
         # The health check leaves the database out: restarting Plone does not help during a failover.
@@ -72,7 +80,7 @@ def main() -> None:
     signal.signal(signal.SIGTERM, lambda *_: sys.exit())
     logging.basicConfig(format="%(levelname)s %(name)s: %(message)s")
     log.setLevel(logging.INFO)
-    plone = load_plone()
+    plone = load_traced_plone() if "OTEL_EXPORTER_OTLP_ENDPOINT" in os.environ else load_plone()
     # The first page compiles dozens of templates, which no visitor should wait for.
     status = Request.blank("/Plone").get_response(plone).status
     if status.startswith("5"):

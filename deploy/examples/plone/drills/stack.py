@@ -5,6 +5,7 @@ import os
 import secrets
 import shlex
 import sys
+from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
@@ -19,7 +20,7 @@ IMAGES = ("backend", "solr", "traefik", "varnish")
 SOLR_LEADER_ZONE = "a"
 
 
-def start() -> None:
+def start(overrides: Sequence[str] = ()) -> None:
     """Starts whatever does not run yet. From then on this process is a visitor in zone c."""
     step("Three zones on this machine")
     lab.show("up")
@@ -30,7 +31,8 @@ def start() -> None:
     with ThreadPoolExecutor() as pool:
         list(pool.map(build_images, lab.DATA_ZONES))
     step("The stack (the first backend to start creates the site)")
-    lab.show("exec", "c", "tercet", "deploy", "--stack", "plone", FILE)
+    files = [FILE, *(os.path.relpath(lab.EXAMPLE / name) for name in overrides)]
+    lab.show("exec", "c", "tercet", "deploy", *(word for file in files for word in ("-c", file)), "plone")
     wait_until_healthy()
 
 

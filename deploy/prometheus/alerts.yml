@@ -1,0 +1,124 @@
+# Prometheus alert rules for one cluster. Facts about the whole cluster are taken from the leader, whose view is current.
+groups:
+  - name: tercet
+    rules:
+      - alert: TercetNoQuorum
+        expr: max(tercet_raft_is_leader) == 0
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "No manager leads, so nothing can be changed or fail over."
+      - alert: TercetManagerDown
+        expr: up{job="tercet"} == 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The manager at {{ $labels.instance }} does not answer."
+      - alert: TercetNodeLost
+        expr: max by (node, zone) (tercet_node_lost and on (instance) tercet_raft_is_leader == 1) == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Node {{ $labels.node }} in zone {{ $labels.zone }} is lost."
+      - alert: TercetSiteDown
+        expr: avg by (service, check) (tercet_uptime_up) < 0.5
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "Most zones cannot reach {{ $labels.check }} of {{ $labels.service }}."
+      - alert: TercetServiceDegraded
+        expr: |
+          max by (service) ((tercet_service_tasks_wanted - tercet_service_tasks_serving) and on (instance) tercet_raft_is_leader == 1) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.service }} lacks {{ $value }} tasks."
+      - alert: TercetServiceErrors
+        expr: |
+          sum by (service) (rate(tercet_service_requests_total{code="5xx"}[5m]))
+          / sum by (service) (rate(tercet_service_requests_total[5m])) > 0.05
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.service }} answers {{ $value | humanizePercentage }} of its requests with 5xx."
+      - alert: TercetCrashLoop
+        expr: sum by (service) (increase(tercet_service_restarts_total[5m])) >= 3
+        labels: {severity: warning}
+        annotations:
+          summary: "Tasks of {{ $labels.service }} keep failing."
+      - alert: TercetOutOfMemory
+        expr: sum by (service) (increase(tercet_service_oom_kills_total[10m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "A task of {{ $labels.service }} was killed for lack of memory."
+      - alert: TercetMemoryNearLimit
+        expr: max by (service) (tercet_task_memory_bytes / tercet_task_memory_limit_bytes) > 0.9
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "A task of {{ $labels.service }} uses {{ $value | humanizePercentage }} of its memory limit."
+      - alert: TercetDatabaseDown
+        expr: max by (database) (tercet_database_writable and on (instance) tercet_raft_is_leader == 1) == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Database {{ $labels.database }} takes no writes."
+      - alert: TercetRedundancyLost
+        expr: |
+          max by (database) (tercet_database_replicated and on (instance) tercet_raft_is_leader == 1) == 0
+          and max by (database) (max_over_time(tercet_database_replicated[7d])) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Database {{ $labels.database }} has no second copy."
+      - alert: TercetReplicationLag
+        expr: |
+          max by (database) (tercet_database_standby_lag_bytes and on (instance) tercet_raft_is_leader == 1) > 64 * 1024 * 1024
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The secondary of {{ $labels.database }} is {{ $value | humanize1024 }}B behind."
+      - alert: TercetBackupFailed
+        expr: |
+          max by (database) (tercet_backup_failed + tercet_backup_drill_failed + 1 - tercet_backup_archiving) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "A backup, a drill or WAL archiving of {{ $labels.database }} has failed."
+      - alert: TercetBackupOverdue
+        expr: min by (database) (tercet_backup_age_seconds) > 26 * 3600
+        labels: {severity: warning}
+        annotations:
+          summary: "The last backup of {{ $labels.database }} is {{ $value | humanizeDuration }} old."
+      - alert: TercetJobFailed
+        expr: max by (service) (tercet_job_problems and on (instance) tercet_raft_is_leader == 1) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Job {{ $labels.service }} has failed or missed a run."
+      - alert: TercetCacheStale
+        expr: max by (cache) (tercet_cache_stale_seconds and on (instance) tercet_raft_is_leader == 1) > 60
+        labels: {severity: warning}
+        annotations:
+          summary: "Cache {{ $labels.cache }} lacks purges."
+      - alert: TercetDiskFilling
+        expr: tercet_disk_free_bytes / tercet_disk_size_bytes < 0.1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The disk of {{ $labels.use }} on {{ $labels.node }} has {{ $value | humanizePercentage }} free."
+      - alert: TercetCertificateExpiring
+        expr: tercet_certificate_expiry_timestamp_seconds - time() < 30 * 86400
+        labels: {severity: warning}
+        annotations:
+          summary: "The certificate of manager {{ $labels.node }} expires within 30 days."
+      - alert: TercetSiteCertificateExpiring
+        expr: min by (service, check) (tercet_uptime_certificate_expiry_timestamp_seconds) - time() < 14 * 86400
+        labels: {severity: warning}
+        annotations:
+          summary: "The certificate of {{ $labels.check }} of {{ $labels.service }} expires within 14 days."
+      - alert: TercetExportDropping
+        expr: sum by (destination) (increase(tercet_export_dropped_total[10m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "Managers drop {{ $labels.destination }}; check the receiver."
