@@ -30,7 +30,7 @@ def leader_change(receivers):
     shop.deploy()
     leader = lab.status()["leader"]["name"]
     lab.run("stop", leader)
-    lab.run("start", leader)
+    shop.start_managers([leader])
     lab.tercet("job", "run", "shop/report")
     receivers.check_single(alert)
 
@@ -61,8 +61,7 @@ def quorum(receivers):
         lab.run("kill", zone)
     alert = receivers.await_alert("quorum_lost", since=time.monotonic())
     check(alert["summary"] == "manager c in zone c has no quorum: it cannot reach a and b", "it names them")
-    for zone in lab.DATA_ZONES:
-        lab.run("start", zone)
+    shop.start_managers(lab.DATA_ZONES)
     shop.wait_until_healthy()
     receivers.check_single(alert)
 

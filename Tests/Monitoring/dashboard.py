@@ -56,7 +56,8 @@ def start_visitors(stack):
 def check_guards(url):
     base = f"http://{urlsplit(url).netloc}"
     check(fetch(url + "cluster")[0] == 200, "the printed URL works")
-    wrong = [f"{base}/", f"{base}/cluster", f"{base}/{'0' * 32}/cluster", url[:-2] + "/cluster"]
+    wrong = [f"{base}/", f"{base}/cluster", url[:-2] + "/cluster"]
+    wrong += [f"{base}/{digit * 32}/cluster" for digit in "0123456789abcdef"]
     check({fetch(each)[0] for each in wrong} == {403}, "nothing is served without the token")
     check(fetch(url + "cluster", headers={"Host": "example.org"})[0] == 403, "nor for another Host")
     check(fetch(url + "cluster", b"{}")[0] == 405, "nothing can be posted")

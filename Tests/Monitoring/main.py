@@ -12,7 +12,7 @@ import lab
 import plone
 import shop
 import signals
-from checks import Failure, say
+from checks import Failure, check, say
 from receivers import Receivers
 
 SHOP = signals.CASES | dashboard.CASES | alerts.CASES
@@ -52,6 +52,7 @@ def run(names, site):
     try:
         with Receivers() as receivers:
             site.start(receivers)
+            check(not receivers.notices("firing"), "the first deploy raises no alert")
             while left:
                 name = left[0]
                 print(f"\n== {name}: {CASES[name].__doc__}", flush=True)

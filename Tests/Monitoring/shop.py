@@ -6,6 +6,7 @@ import re
 import ssl
 import subprocess
 import tempfile
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import lab
@@ -54,6 +55,11 @@ def repair(receivers):
         lab.run("start", zone)
     deploy()
     wait_until_healthy()
+
+
+def start_managers(zones):
+    with ThreadPoolExecutor() as pool:
+        list(pool.map(lambda zone: lab.run("manager", zone, "start"), zones))
 
 
 def deploy(*options, exit_codes=(0,), **variables):

@@ -74,6 +74,24 @@ struct AlertRulesTests {
     #expect(findings.map(\.key) == ["node:b"])
   }
 
+  @Test("a failover blames only the old primary's node, and a move for the outside is one too")
+  mutating func blame() {
+    status.nodes[2].zone = "a"
+    degrade(.promoting(primary: "b", from: "a"), .primaryLost, primary: "b")
+    #expect(findings.map(\.key) == ["node:a"])
+    degrade(.switching(from: "a", to: "b"), .outsideUnreachable, primary: "b")
+    #expect(findings.map(\.kind) == ["failover"])
+  }
+
+  @Test("a site that has never been up has time to start")
+  mutating func newSite() {
+    for index in nodes.indices {
+      nodes[index].probes = [.init(service: "shop/web", name: "home", url: "https://example.org")]
+      (nodes[index].probes[0].failure, nodes[index].probes[0].isNew) = ("status 503", true)
+    }
+    #expect(findings.isEmpty)
+  }
+
   @Test("a drained node may be away")
   mutating func drained() {
     degrade(.solo(primary: "a"), .secondaryLost, primary: "a")

@@ -10,7 +10,8 @@ struct RedactorTests {
     arguments: [
       ("pw=hunter2!", "pw=***!"), ("hunter2hunter2", "******"), ("hunter22 x", "*** x"),
       ("é hunter2 é", "é *** é"),
-      ("hunter2-key", "***"), ("key: second line", "key: ***"), ("abc hunter", "abc hunter"), ("", ""),
+      ("hunter2-key", "***"), ("key: second line", "key: ***"), ("cut: second l", "cut: ***"),
+      ("abc hunter", "abc hunter"), ("", ""),
     ])
   func hidden(_ text: String, _ expected: String) {
     let redactor = Redactor(["hunter2", "hunter22", "ter2-key", "first line\r\n  second line\n", "abc", ""])

@@ -24,6 +24,8 @@ public struct NodeMonitoring: Hashable, Codable, Sendable {
     public var url: String
     /// Why the last two attempts failed; missing while the URL is up.
     public var failure: String?
+    /// The check is under five minutes old and has never succeeded, as while its service starts for the first time.
+    public var isNew = false
     /// Until the response's header, on a new connection; missing while the URL is down.
     public var latencyMilliseconds: Int?
     public var certificateExpiresMilliseconds: Int64?

@@ -81,7 +81,7 @@ package struct DashboardServer: Sendable {
     let prefix = "/\(token)/"
     // In constant time.
     guard head.uri.utf8.count >= prefix.utf8.count,
-      zip(head.uri.utf8, prefix.utf8).reduce(0, { $0 | $1.0 ^ $1.1 }) == 0,
+      zip(head.uri.utf8, prefix.utf8).reduce(0, { $0 | ($1.0 ^ $1.1) }) == 0,
       let url = URLComponents(string: head.uri)
     else { return text(.forbidden, "use the URL that `tercet dashboard` printed") }
     do {

@@ -2,6 +2,7 @@ import APIClient
 import APIDocuments
 import Cluster
 import NIOCore
+import Support
 
 /// Asks the other managers what they have measured, over their operator API.
 actor PeerPoller {
@@ -69,7 +70,9 @@ actor PeerPoller {
   }
 
   private func ask(_ peer: OperatorClient.Manager) async {
-    if let document = await clients[peer]?.monitoring().documents.first {
+    guard let client = clients[peer] else { return }
+    // The request's own limit ends with the response's header.
+    if let document = try? await withDeadline(.seconds(5), { await client.monitoring().documents.first }) {
       answers[peer.name] = (.now, document)
     }
     asked.insert(peer)

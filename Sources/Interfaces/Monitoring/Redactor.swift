@@ -36,13 +36,18 @@ package final class Redactor: Sendable {
       for index in 0..<max(0, bytes.count - Self.minimumBytes + 1) {
         let key = Self.key(bytes, at: index)
         guard beginnings[Int(key >> 22)] & 1 << UInt64(key >> 16 & 63) != 0,
-          let secret = secrets[key]?.first(where: { bytes[index...].starts(with: $0) })
+          let secret = secrets[key]?.first(where: { Self.matches($0, bytes[index...]) })
         else { continue }
         if index >= done { result += Array(bytes[done..<index]) + "***".utf8 }
-        done = max(done, index + secret.count)
+        done = min(bytes.count, max(done, index + secret.count))
       }
       return done == 0 ? text : String(decoding: result + bytes[done...], as: UTF8.self)
     }
+  }
+
+  /// A text that was shortened may end within a secret.
+  private static func matches(_ secret: [UInt8], _ rest: Slice<UnsafeBufferPointer<UInt8>>) -> Bool {
+    rest.starts(with: secret) || rest.count >= 8 && secret.starts(with: rest)
   }
 
   private static func key(_ bytes: UnsafeBufferPointer<UInt8>, at index: Int) -> UInt32 {
@@ -68,7 +73,7 @@ extension State {
       for template in service.revisions.map(\.template) {
         if let login = login(forImage: template.image, ofStack: name.stack) { values.append(login.secret) }
         for variable in template.environment {
-          if Setting.soundsSecret(variable.name) { values.append(variable.value) }
+          if variable.isSecret { values.append(variable.value) }
           values += Redaction.passwords(in: variable.value)
         }
       }
@@ -80,5 +85,14 @@ extension State {
   func hasSameSecrets(as other: State) -> Bool {
     secrets == other.secrets && services == other.services
       && databases.values.map(\.specification) == other.databases.values.map(\.specification)
+  }
+}
+
+extension Setting {
+  /// Switches such as `ENABLE_AUTH=true` and paths such as `PASSWORD_FILE` sound secret too.
+  fileprivate var isSecret: Bool {
+    let words = ["true", "false", "none", "null", "auto", "enabled", "disabled", "default", "basic"]
+    return Self.soundsSecret(name) && !name.hasSuffix("_FILE") && !words.contains(value.lowercased())
+      && !(value.count < 6 && Int(value) != nil)
   }
 }

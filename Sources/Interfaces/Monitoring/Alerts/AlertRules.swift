@@ -53,7 +53,7 @@ package struct AlertRules {
   /// Whether the node explains why the database is degraded: it is silent, or was and has not caught up yet.
   private func explains(_ node: ClusterStatus.Node, _ database: DatabaseStatus) -> Bool {
     let cause = causes[database.name]
-    if case .promoting(let primary, _)? = cause?.mode, primary == node.name { return false }
+    if let move = cause?.move, move.from != node.name { return false }
     let isSilent =
       [.primaryLost, .primaryManagerLost].contains(cause?.reason)
       || cause != nil && node.reportAgeMilliseconds ?? .max > 900
@@ -64,17 +64,19 @@ package struct AlertRules {
     status.nodes.filter { $0.availability != "drained" }.compactMap { node in
       let affected = degraded.filter { absentees(of: $0).contains(node) && explains(node, $0) }
       guard node.health == "lost" || !affected.isEmpty else { return nil }
-      let effects = affected.map { "; " + effect(on: $0) }.joined()
+      let effects = affected.filter { causes[$0.name] != nil }.map { "; " + effect(on: $0) }.joined()
+      // A manager that only restarts is back by then.
       return Finding(
-        "node:\(node.name)", "node_lost", "node \(node.name) in zone \(node.zone) is unreachable\(effects)")
+        "node:\(node.name)", "node_lost", "node \(node.name) in zone \(node.zone) is unreachable\(effects)",
+        holdMilliseconds: effects.isEmpty ? 2_000 : 0)
     }
   }
 
   private func effect(on database: DatabaseStatus) -> String {
-    guard case .promoting(let primary, let old)? = causes[database.name]?.mode else {
+    guard let move = causes[database.name]?.move else {
       return "database \(database.name) has no second copy"
     }
-    return "database \(database.name) failed over from \(old) to \(primary) and has no second copy"
+    return "database \(database.name) failed over from \(move.from) to \(move.to) and has no second copy"
   }
 
   private var databases: [Finding] {
@@ -97,7 +99,7 @@ package struct AlertRules {
             key, "redundancy_lost", effect(on: database) + " after 10 minutes", holdMilliseconds: 600_000)
         }
         let summary = effect(on: database) + (cause.reason.map { ": \($0)" } ?? "")
-        if case .promoting = cause.mode { return Finding(key, "failover", summary) }
+        if cause.move != nil { return Finding(key, "failover", summary) }
         // The secondary's node may turn out to be lost.
         return Finding(key, "redundancy_lost", summary, holdMilliseconds: 1_500)
       }
@@ -132,7 +134,9 @@ package struct AlertRules {
   private var tasks: [Finding] {
     let all = nodes.flatMap { node in node.failures.map { (node: node.node, failure: $0) } }
       .sorted { $0.failure.ageMilliseconds < $1.failure.ageMilliseconds }
-    return status.services.compactMap { service in
+    // A job's failure has an alert of its own.
+    let jobs = Set((status.jobs ?? []).map(\.name))
+    return status.services.filter { !jobs.contains($0.name) }.compactMap { service in
       let key = "tasks:\(service.name)"
       let own = all.filter { $0.failure.service == service.name }
       let recent = own.filter { $0.failure.ageMilliseconds < Self.calmMilliseconds }
@@ -159,7 +163,9 @@ package struct AlertRules {
 
   private var jobs: [Finding] {
     (status.jobs ?? []).compactMap { job in
-      guard let last = job.last, last.state == "failed" || last.state == "missed" else { return nil }
+      guard let last = job.last, last.state != "succeeded",
+        ["failed", "missed", "replaced"].contains(last.state) || open.contains("job:\(job.name)")
+      else { return nil }
       return Finding("job:\(job.name)", "job_failed", "job \(job.name): \(last.summary)")
     }
   }
@@ -168,15 +174,11 @@ package struct AlertRules {
     UptimeStatus.all(from: nodes).flatMap { site -> [Finding] in
       var findings: [Finding] = []
       let subject = "\(site.service)/\(site.name)"
-      if site.state == "down" {
-        // By then the other zones have a result too. A site that is being deployed for the first time gets longer.
-        let isNew =
-          status.services.contains { $0.name == site.service && $0.rollout == nil && $0.serving == 0 }
-          && !nodes.contains { $0.failures.contains { $0.service == site.service } }
-        findings.append(
-          Finding(
-            "site:\(subject)", "site_down", "\(site.url) is \(site.summary): \(site.failure ?? "")",
-            holdMilliseconds: isNew ? 60_000 : 1_000))
+      let probes = nodes.flatMap(\.probes).filter { $0.service == site.service && $0.name == site.name }
+      if site.state == "down", probes.contains(where: { $0.failure != nil && !$0.isNew }) {
+        // By then the other zones have a result too.
+        let summary = "\(site.url) is \(site.summary): \(site.failure ?? "")"
+        findings.append(Finding("site:\(subject)", "site_down", summary, holdMilliseconds: 1_000))
       }
       if let days = days(until: site.certificateExpiresMilliseconds), days < Self.siteCertificateDays {
         findings.append(
@@ -215,6 +217,15 @@ package struct AlertRules {
 
   private func expiry(_ days: Int64) -> String {
     days < 0 ? "has expired" : days < 2 ? "expires within two days" : "expires in \(days) days"
+  }
+}
+
+extension DatabaseTransition {
+  fileprivate var move: (from: String, to: String)? {
+    switch mode {
+    case .promoting(let to, let from), .switching(let from, let to): (from, to)
+    default: nil
+    }
   }
 }
 

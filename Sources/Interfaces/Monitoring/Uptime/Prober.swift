@@ -60,6 +60,8 @@ actor Prober {
     var result = NodeMonitoring.Probe(service: key.service, name: check.name, url: check.displayURL)
     var certificateReadAt: ContinuousClock.Instant?
     var hasFailed = false
+    let startedAt = ContinuousClock.now
+    result.isNew = true
     while !_Concurrency.Task.isCancelled {
       let began = ContinuousClock.now
       let failure = await sender.probe(check.url, timeoutSeconds: check.timeoutSeconds)
@@ -69,6 +71,7 @@ actor Prober {
         await pause(.seconds(1))
         continue
       }
+      result.isNew = result.isNew && failure != nil && .now - startedAt < .seconds(300)
       let hasChanged = (result.failure == nil) != (failure == nil)
       (result.failure, result.latencyMilliseconds) = (
         failure, failure == nil ? Int((.now - began) / .milliseconds(1)) : nil
