@@ -330,11 +330,8 @@ let package = Package(
   swiftLanguageModes: [.v6]
 )
 
-// Tests that wait for servers or read files gain nothing from the optimizer, which costs CI minutes. Those of the core
-// calculate, and keep it.
-let optimizedTests = [
-  "WireFormat", "Raft", "Cluster", "Control", "Manager", "Simulation", "StoreSimulation", "LogStore",
-]
+// Most tests gain less time from the optimizer than it costs to compile them. These calculate for long, and keep it.
+let optimizedTests = ["Raft", "Simulation", "StoreSimulation", "LogStore"]
 for target in package.targets where target.isTest && !optimizedTests.contains(String(target.name.dropLast(5)))
 {
   target.swiftSettings =
