@@ -62,7 +62,8 @@ extension Suites {
         func open() throws -> LogStore {
           try LogStore.open(
             folder: managers.folder(1), identity: StoreIdentity(cluster: Managers.cluster, node: NodeID(1)),
-            founding: Membership(voters: Managers.all.map { NodeID(UInt64($0)) }), onCompletion: { _ in }
+            founding: Membership(voters: Managers.all.map { NodeID(UInt64($0)) }), key: managers.key(1),
+            onCompletion: { _ in }
           ).store
         }
         #expect(throws: LogStoreError.self) { try open() }

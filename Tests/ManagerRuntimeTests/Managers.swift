@@ -17,7 +17,8 @@ actor Managers {
 
   private let root: String
   private let ports: [Int]
-  private let authority: Authority
+  /// The same across restarts, because the log is encrypted with the manager's key.
+  private let credentials: [Credentials]
   private var running: [Int: ManagerRuntime] = [:]
 
   /// Runs `body` with three managers that agree on a leader and know each other's nodes, and ends them.
@@ -38,7 +39,10 @@ actor Managers {
 
   private init() throws {
     root = FileManager.default.temporaryDirectory.appendingPathComponent("managers-\(UUID().uuidString)").path
-    authority = try Authority.create(cluster: Self.cluster)
+    let authority = try Authority.create(cluster: Self.cluster)
+    credentials = try Self.all.map {
+      try authority.issueManager(name: Self.name($0), id: UInt64($0), addresses: ["127.0.0.1"])
+    }
     ports = try FreePorts.draw(Self.all.count)
     for number in Self.all {
       try FileManager.default.createDirectory(
@@ -50,13 +54,14 @@ actor Managers {
 
   nonisolated func folder(_ number: Int) -> String { "\(root)/\(number)" }
 
+  nonisolated func key(_ number: Int) throws -> StorageKey { try StorageKey(credentials[number - 1]) }
+
   subscript(number: Int) -> ManagerRuntime {
     get throws { try #require(running[number], "manager \(number) does not run") }
   }
 
   func start(_ number: Int) async throws {
-    let credentials = try authority.issueManager(
-      name: Self.name(number), id: UInt64(number), addresses: ["127.0.0.1"])
+    let credentials = credentials[number - 1]
     let port = ports[number - 1]
     let members = zip(Self.all, ports).map { number, port in
       Peers.Member(node: id(number), name: Self.name(number), host: "127.0.0.1", port: port)
