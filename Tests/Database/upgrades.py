@@ -121,6 +121,7 @@ def rollback(drill):
         servers.query("a", "SELECT lo_unlink(chunk) FROM blob_chunk")
         if loses_primary:
             drill.crash("a")
+            within(30, "its node is lost", lambda: cluster.status()["nodes"][0]["health"] == "lost")
         upgrade("--rollback", *CONFIRM)
         if loses_primary:
             lab.run("start", "a")

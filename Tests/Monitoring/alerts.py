@@ -51,7 +51,7 @@ def crash_loop(receivers):
     alert = receivers.await_alert("crash_loop")
     check("crash/app" in alert["summary"] and "exit code 7: oops" in alert["summary"], "it names service and cause")
     check(shop.metric('tercet_service_restarts_total{service="crash/app"') >= 3, "the restarts are counted")
-    lab.tercet("remove", "crash")
+    lab.tercet("remove", "crash", "-y")
     receivers.check_single(alert)
 
 

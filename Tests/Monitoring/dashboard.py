@@ -94,7 +94,7 @@ def dashboard(receivers):
         wait_until("markup in a log line is text", lambda: MARKUP in text("#logs"))
         wait_until("so is markup in a problem", lambda: MARKUP in text("#problems"))
         check(browser.execute_script("return document.querySelectorAll('#injected, img').length") == 0, "no element")
-        lab.tercet("remove", "markup")
+        lab.tercet("remove", "markup", "-y")
 
         shop.deploy("--detach", SHOP_VERSION="2", DELAY="8s")
         wait_until("it shows the rollout", lambda: "1 of 2 updated" in text("#rollouts"))

@@ -22,7 +22,7 @@ services:
         exec busybox sleep 86400
     environment: {API_TOKEN: token-77e1}
     secrets: [key]
-    tmpfs: ["/tmp:mode=1777"]
+    user: "0"
     labels: [tercet.otel=true]
     stop_grace_period: 1s
     deploy:

@@ -27,7 +27,8 @@ package final class Redactor: Sendable {
     (self.secrets, self.beginnings) = (secrets, beginnings)
   }
 
-  package func apply(to text: String) -> String {
+  /// - Parameter isWhole: otherwise the text may have been shortened within a secret, whose beginning is then hidden.
+  package func apply(to text: String, isWhole: Bool = false) -> String {
     var copy = text
     return copy.withUTF8 { bytes in
       var result: [UInt8] = []
@@ -36,7 +37,7 @@ package final class Redactor: Sendable {
       for index in 0..<max(0, bytes.count - Self.minimumBytes + 1) {
         let key = Self.key(bytes, at: index)
         guard beginnings[Int(key >> 22)] & 1 << UInt64(key >> 16 & 63) != 0,
-          let secret = secrets[key]?.first(where: { Self.matches($0, bytes[index...]) })
+          let secret = secrets[key]?.first(where: { Self.matches($0, bytes[index...], isWhole: isWhole) })
         else { continue }
         if index >= done { result += Array(bytes[done..<index]) + "***".utf8 }
         done = min(bytes.count, max(done, index + secret.count))
@@ -45,9 +46,10 @@ package final class Redactor: Sendable {
     }
   }
 
-  /// A text that was shortened may end within a secret.
-  private static func matches(_ secret: [UInt8], _ rest: Slice<UnsafeBufferPointer<UInt8>>) -> Bool {
-    rest.starts(with: secret) || rest.count >= 8 && secret.starts(with: rest)
+  private static func matches(_ secret: [UInt8], _ rest: Slice<UnsafeBufferPointer<UInt8>>, isWhole: Bool)
+    -> Bool
+  {
+    rest.starts(with: secret) || !isWhole && rest.count >= 8 && secret.starts(with: rest)
   }
 
   private static func key(_ bytes: UnsafeBufferPointer<UInt8>, at index: Int) -> UInt32 {

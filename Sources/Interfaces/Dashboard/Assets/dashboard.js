@@ -241,7 +241,7 @@ function draw() {
   drawServices();
   drawChecks();
   drawWork();
-  choices("log-service", services.map((service) => service.name));
+  choices("log-service", [...services].sort((a, b) => !!a.job - !!b.job).map((service) => service.name));
 }
 
 // --- Polling

@@ -37,9 +37,9 @@ actor LogForwarder {
           LogQuery(scope: .task(task.id), sinceNanoseconds: since, follows: true))
         {
           let current = telemetry.redactor
-          let text = current === atStart ? line.text : atStart.apply(to: line.text)
+          let text = current === atStart ? line.text : atStart.apply(to: line.text, isWhole: true)
           let record = OTLP.logRecord(
-            current.apply(to: text), nanoseconds: line.nanoseconds, level: nil,
+            current.apply(to: text, isWhole: true), nanoseconds: line.nanoseconds, level: nil,
             attributes: [("log.iostream", line.stream.rawValue)])
           telemetry.add(logRecord: record, of: resource)
           since = max(since, line.nanoseconds + 1)
