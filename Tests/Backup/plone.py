@@ -135,6 +135,7 @@ def all_zones_wiped():
     for zone in lab.DATA_ZONES:
         stack.build_images(zone)
     tercet("cluster", "import", f"{safe}/plone.export", "--authority", f"{safe}/authority")
+    wait_until("the empty database has a primary", lambda: stack.database().get("primary"))
     tercet("backup", "ls", "plone")
     tercet("backup", "restore", "plone", "--in-place", "--confirm", "plone")
     wait_for_site()
