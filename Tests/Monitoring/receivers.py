@@ -3,6 +3,7 @@
 Requests to the first two pass through that server, which can be made to fail.
 """
 
+import gzip
 import json
 import os
 import subprocess
@@ -104,6 +105,10 @@ class Receivers(ExitStack):
             return 429 if mode == "busy" else None
         if self.counts_only and request.path == "/v1/logs":
             return 200
+        if request.headers["content-encoding"] == "gzip":
+            # Traefik compresses, and oteltest does not expect that.
+            body = gzip.decompress(body)
+            del request.headers["content-encoding"], request.headers["content-length"]
         self.bodies.append(body)
         if request.path == "/hook":
             self.alerts.append(json.loads(body) | {"at": time.monotonic()})
