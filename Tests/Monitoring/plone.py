@@ -2,13 +2,13 @@
 
 import json
 import os
-import time
+from contextlib import suppress
 
 import lab
 import shop
 import stack
-from checks import check, wait_until
-from client import Visitor
+from checks import Failure, check, wait_until
+from client import Editor, Visitor, text_file
 from receivers import URL, fetch
 
 
@@ -52,9 +52,19 @@ def trace(receivers):
 def out_of_memory(receivers):
     """The kernel kills a backend: one alert names the cause."""
     (container,) = stack.containers("b", "backend")
-    # Plone needs three times as much.
-    lab.run("exec", "b", "docker", "update", "--memory", "64m", "--memory-swap", "64m", container, exit_codes=(0, 1))
-    alert = receivers.await_alert("out_of_memory", since=time.monotonic())
+    (task,) = [each for each in stack.tasks("backend") if each["zone"] == "b"]
+    used = shop.metric(f'tercet_task_memory_bytes{{service="plone/backend",task="{task["id"]}"', "b")
+    limit = str(int(used) + (20 << 20))
+    lab.docker("b", "update", "--memory", limit, "--memory-swap", limit, container)
+
+    def is_killed():
+        # Traefik takes turns between the backends, and an upload of 20 MB needs several times that.
+        with suppress(Failure):
+            Editor("b").create("", "File", title="Large", file=text_file("x" * (20 << 20)))
+        return container not in stack.containers("b", "backend")
+
+    wait_until("an upload has exceeded the backend's memory limit", is_killed)
+    alert = receivers.await_alert("out_of_memory")
     check("plone/backend on node b was killed: out of memory" in alert["summary"], "it names service, node and cause")
     check(shop.metric('tercet_service_oom_kills_total{service="plone/backend"') == 1, "the kill is counted")
     stack.wait_until_healthy()
