@@ -37,6 +37,16 @@ def fetch(url, body=None, headers=None):
         raise Failure(f"{url}: {error}") from error
 
 
+def read_body(request):
+    """Traefik sends chunks of gzip, and oteltest expects neither."""
+    body = request.rfile.read(int(request.headers.get("content-length", 0)))
+    if request.headers["transfer-encoding"] == "chunked":
+        while size := int(request.rfile.readline(), 16):
+            body += request.rfile.read(size + 2)[:-2]
+        request.rfile.readline()
+    return gzip.decompress(body) if request.headers["content-encoding"] == "gzip" else body
+
+
 def attributes(holder):
     return {each["key"]: next(iter(each["value"].values()), "") for each in holder.get("attributes", [])}
 
@@ -76,7 +86,7 @@ class Receivers(ExitStack):
 
         class Handler(BaseHTTPRequestHandler):
             def do_GET(self):
-                status = handle(self, self.rfile.read(int(self.headers.get("content-length", 0))))
+                status = handle(self, read_body(self))
                 if status:
                     with suppress(OSError):  # The sender has given up.
                         self.send_response(status)
@@ -105,18 +115,15 @@ class Receivers(ExitStack):
             return 429 if mode == "busy" else None
         if self.counts_only and request.path == "/v1/logs":
             return 200
-        if request.headers["content-encoding"] == "gzip":
-            # Traefik compresses, and oteltest does not expect that.
-            body = gzip.decompress(body)
-            del request.headers["content-encoding"], request.headers["content-length"]
         self.bodies.append(body)
         if request.path == "/hook":
             self.alerts.append(json.loads(body) | {"at": time.monotonic()})
         elif request.path.startswith("/api/push/"):
             self.heartbeats.append({key: value[0] for key, value in parse_qs(urlsplit(request.path).query).items()})
         else:
+            headers = {name: request.headers.get(name, "") for name in ("Content-Type", "X-Sentry-Auth")}
             port = OTLP_PORT if request.path.startswith("/v1/") else KENT_PORT
-            return fetch(f"http://127.0.0.1:{port}{request.path}", body, dict(request.headers))[0]
+            return fetch(f"http://127.0.0.1:{port}{request.path}", body, headers)[0]
         return 200
 
     # --- Alerts
