@@ -250,7 +250,9 @@ let package = Package(
         "YAMLReader", arguments, logging, nio, nioSSL, subprocess, system,
       ],
       // Its tests look inside, and are built in release too.
-      settings: strict + [.unsafeFlags(["-enable-testing"])]),
+      settings: strict + [.unsafeFlags(["-enable-testing"])],
+      // Only for `deploy/package`: the test program would inherit the flags.
+      linking: Context.environment["TERCET_PACKAGING"] == nil ? [] : selfContained),
     module("Simulation", ["WireFormat", "Manager", "Control", "Cluster", "Raft", "PlantedBugs", heap]),
     // libcurl and libpq instead of NIO: the simulator with planted bugs is a second build.
     module(
