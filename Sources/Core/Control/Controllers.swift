@@ -30,6 +30,7 @@ public struct Controllers: Hashable, Sendable {
     timers.begin(at: situation.now)
     var look = Look(nextLook: situation.now + .seconds(1))
     var situation = situation
+    situation.index = TaskIndex(situation.state, situation.reports)
     situation.engineless = situation.reports.keys.filter { node in
       situation.reports[node, \.lacksEngine] == true
         && timers.hasHeld(.engineAway(node: node), for: settings.engineAwayWithin, &look)

@@ -23,6 +23,8 @@ public struct Situation: Sendable {
   public var leader = ""
   /// Nodes whose container engine has been away for so long that their tasks count as lost.
   var engineless: [String] = []
+  /// Built at the start of a pass.
+  var index = TaskIndex()
 
   public init(
     state: State, reports: SortedMap<String, Report>, heard: SortedMap<String, Instant>,
@@ -61,7 +63,7 @@ public struct Situation: Sendable {
   /// How a task is, as its node last said; nil when the node has not spoken of it. What is done stays so.
   func phase(of task: Task) -> TaskReport.Phase? {
     if task.isDone { return .ended(succeeded: !task.hasFailed, message: "") }
-    return reports[task.node, \.tasks]?.first { $0.task == task.id }?.phase
+    return index.phase(of: task)
   }
 
   func database(_ name: String, on node: String) -> DatabaseObservation? {

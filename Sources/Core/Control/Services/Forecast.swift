@@ -46,7 +46,7 @@ public struct Forecast {
     var trial = scheduler
     trial.excludedZone = zone
     return services.compactMap { name, service in
-      let nodes = scheduler.placed.filter { $0.service == name }.map(\.node)
+      let nodes = scheduler.nodes(of: name)
       let lost = nodes.filter { state.nodes[$0, \.zone] == zone }
       guard let node = lost.first else { return nil }
       let impact: Impact =

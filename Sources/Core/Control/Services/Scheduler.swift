@@ -29,7 +29,7 @@ struct Scheduler {
   let settings: ControlSettings
   /// Tasks as they will be: the committed ones without those to be removed and those that are done, and the assignments
   /// made so far.
-  private(set) var placed: [(service: ServiceName, node: String)]
+  private var placed: Placements
   private(set) var setbacks: Setbacks
   /// How many new tasks each node was given; each needs an address.
   private var added = SortedMap<String, Int>()
@@ -41,8 +41,11 @@ struct Scheduler {
     self.settings = settings
     self.setbacks = setbacks
     self.setbacks.forget(at: situation.now)
-    placed = situation.state.tasks.values.compactMap { $0.isDone ? nil : ($0.service, $0.node) }
+    placed = Placements(situation.state)
   }
+
+  /// The node of each task of a service.
+  func nodes(of service: ServiceName) -> [String] { placed.nodes(of: service) }
 
   /// Whether a service's tasks go to the node only if there is no other.
   func avoids(_ node: String, for service: ServiceName) -> Bool { setbacks.contains(node, for: service) }
@@ -54,9 +57,7 @@ struct Scheduler {
   /// Takes a task out of the count: it is to be replaced.
   mutating func release(_ task: Task) {
     guard !task.isDone else { return }
-    if let place = placed.firstIndex(where: { $0.service == task.service && $0.node == task.node }) {
-      placed.remove(at: place)
-    }
+    placed.remove(task.service, on: task.node)
   }
 
   /// Counts a task whose node is given.
@@ -66,7 +67,7 @@ struct Scheduler {
   }
 
   /// Counts a released task again.
-  mutating func keep(_ service: ServiceName, on node: String) { placed.append((service, node)) }
+  mutating func keep(_ service: ServiceName, on node: String) { placed.add(service, on: node) }
 
   /// Finds a node and counts the task there, or says why nothing fits.
   mutating func place(_ name: ServiceName, _ service: ServiceState, slot: Int? = nil) -> Result<
@@ -82,7 +83,8 @@ struct Scheduler {
       }
     }
     let previous = slot.flatMap { situation.state.previousNode(of: name, slot: $0) }
-    guard let best = fitting.map({ rank($0, name, service, previous: previous) }).min() else {
+    let spread = Spread(of: nodes(of: name), over: service.specification.placement.spread, situation.state)
+    guard let best = fitting.map({ rank($0, name, service, spread, previous: previous) }).min() else {
       return .failure(Unplaceable(service: name, reasons: reasons))
     }
     count(name, on: best.name)
@@ -105,7 +107,8 @@ struct Scheduler {
 
   /// Why a node has no address for one more task; nil when it has.
   func addressShortage(on node: String) -> String? {
-    situation.state.addressShortage(on: node, adding: (added[node] ?? 0) + 1)
+    situation.state.addressShortage(
+      on: node, adding: (added[node] ?? 0) + 1, attached: placed.attachments(on: node))
   }
 
   /// The obstacles that also apply to a task that has its address already.
@@ -123,7 +126,7 @@ struct Scheduler {
     if let constraint = placement.constraints.first(where: { !node.satisfies([$0]) }) {
       return "does not fit \(constraint)"
     }
-    let here = placed.count { $0.service == name && $0.node == node.name }
+    var here: Int { nodes(of: name).count { $0 == node.name } }
     if placement.maximumPerNode > 0, here >= placement.maximumPerNode {
       return "has its \(placement.maximumPerNode) tasks of it"
     }
@@ -136,15 +139,9 @@ struct Scheduler {
   private func shortage(for service: ServiceState, on node: Node) -> String? {
     let wanted = service.specification.template.resources
     guard wanted.reservedMemoryBytes > 0 || wanted.reservedNanoCPUs > 0 else { return nil }
-    var memory = node.description.memoryBytes
-    var processors = node.description.nanoCPUs
-    for other in placed where other.node == node.name {
-      guard let reserved = situation.state.services[other.service]?.specification.template.resources else {
-        continue
-      }
-      memory -= reserved.reservedMemoryBytes
-      processors -= reserved.reservedNanoCPUs
-    }
+    let load = placed.load(of: node.name)
+    let memory = node.description.memoryBytes &- load.memoryBytes
+    let processors = node.description.nanoCPUs &- load.nanoCPUs
     if wanted.reservedMemoryBytes > memory { return "has not enough memory left" }
     if wanted.reservedNanoCPUs > processors { return "has not enough processors left" }
     return nil
@@ -158,26 +155,22 @@ struct Scheduler {
       guard otherName != name, other.isSingle, other.template.sharesVolume(with: service.template) else {
         return false
       }
-      let host = situation.state.pinnedNode(of: otherName) ?? placed.last { $0.service == otherName }?.node
+      let host = situation.state.pinnedNode(of: otherName) ?? nodes(of: otherName).last
       return host.map { $0 != node.name } ?? !node.satisfies(other.placement.constraints)
     }
   }
 
-  private func rank(_ node: Node, _ name: ServiceName, _ service: ServiceState, previous: String?) -> Rank {
-    let own = placed.filter { $0.service == name }
-    func count(where same: (Node) -> Bool) -> Int {
-      own.count { task in situation.state.nodes[task.node].map(same) ?? false }
-    }
-    return Rank(
+  private func rank(
+    _ node: Node, _ name: ServiceName, _ service: ServiceState, _ spread: Spread, previous: String?
+  ) -> Rank {
+    Rank(
       isAvoided: avoids(node.name, for: name) || situation.state.releasedNode(of: name) == node.name ? 1 : 0,
       separations: separations(of: name, service.specification, on: node),
-      zone: count { $0.zone == node.zone },
-      labels: service.specification.placement.spread.map { label in
-        count { $0.label(label) == node.label(label) }
-      },
-      node: count { $0.name == node.name },
+      zone: spread.zones[node.zone] ?? 0,
+      labels: spread.labels.map { $0.counts[node.label($0.name)] ?? 0 },
+      node: spread.nodes[node.name] ?? 0,
       isNew: node.name == previous ? 0 : 1,
-      all: placed.count { $0.node == node.name },
+      all: placed.load(of: node.name).tasks,
       name: node.name)
   }
 

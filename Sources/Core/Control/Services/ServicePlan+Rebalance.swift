@@ -10,14 +10,16 @@ extension ServicePlan {
       places.allSatisfy({ $0.tasks.count == 1 && isSettled($0.tasks[0]) })
     else { return }
     func zone(of node: String) -> String? { situation.state.nodes[node, \.zone] }
-    let counts = places.map { place in
-      places.count { zone(of: $0.tasks[0].task.node) == zone(of: place.tasks[0].task.node) }
-    }
+    let zones = places.map { zone(of: $0.tasks[0].task.node) ?? "" }
+    var totals = SortedMap<String, Int>()
+    for zone in zones { totals[zone] = (totals[zone] ?? 0) + 1 }
+    let counts = zones.map { totals[$0] ?? 0 }
     guard
       let fullest = places.indices.max(by: { (counts[$0], places[$0].slot) < (counts[$1], places[$1].slot) })
     else { return }
     let task = places[fullest].tasks[0].task
-    guard counts[fullest] >= 2 else { return }
+    // Trying a placement is the expensive part, and mostly no zone has two fewer.
+    guard situation.index.zones.contains(where: { counts[fullest] - (totals[$0] ?? 0) >= 2 }) else { return }
     var trial = scheduler
     trial.release(task)
     guard case .success(let node) = trial.place(name, service), zone(of: node) != zone(of: task.node) else {

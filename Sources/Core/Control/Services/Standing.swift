@@ -49,7 +49,7 @@ extension Situation {
       guard task.revision == service.revision else { return .outdated }
       return task.hasFailed ? .givenUp(message: "it failed") : .finished
     }
-    guard let node = state.nodes[task.node], node.health == .ready, !engineless.contains(task.node) else {
+    guard state.nodes[task.node, \.health] == .ready, !engineless.contains(task.node) else {
       // A global service has no other place for it to wait for.
       let isLeft =
         service.specification.mode == .global && state.nodes[task.node, \.availability] == .drained
@@ -69,9 +69,10 @@ extension Situation {
     case .serving?, .well?, .starting?, .preparing?, nil:
       break
     }
-    if !node.takesTasks || !node.satisfies(service.specification.placement.constraints) {
-      return .leaving
+    let fits = state.nodes[task.node] {
+      $0.takesTasks && $0.satisfies(service.specification.placement.constraints)
     }
+    if fits != true { return .leaving }
     if let pinned = state.pinnedNode(of: task.service), pinned != task.node { return .leaving }
     if task.revision != service.revision { return .outdated }
     return .good(serving: phase == .serving)
@@ -92,9 +93,11 @@ extension Situation {
   func places(of name: ServiceName, _ service: ServiceState) -> [Place] {
     let isGlobal = service.specification.mode == .global
     var places: [Place] = []
-    for task in state.tasks(of: name) {
+    for task in index.tasks(of: name) {
       let entry = (task: task, standing: standing(of: task, in: service))
-      let known = places.firstIndex { $0.slot == task.slot && (!isGlobal || $0.node == task.node) }
+      // The tasks come by slot.
+      let last = places.last?.slot == task.slot ? places.count - 1 : nil
+      let known = isGlobal ? places.firstIndex { $0.slot == task.slot && $0.node == task.node } : last
       if let known {
         places[known].tasks.append(entry)
       } else {
@@ -108,12 +111,8 @@ extension Situation {
   /// must have ended before a stop-first service starts the next. That Docker cannot remove it is no hindrance.
   func hasLeftover(of name: ServiceName, slot: Int, on fixed: String? = nil) -> Bool {
     let prefix = "\(name.stack)_\(name.service).\(slot)."
-    return reports.contains { node, report in
-      (fixed == nil || fixed == node)
-        && report.tasks.contains {
-          $0.name.hasPrefix(prefix) && !$0.phase.hasEnded && !state.tasks.has($0.task)
-        }
-        && state.nodes[node, \.health] == .ready
+    return index.orphans.contains { node, container in
+      (fixed == nil || fixed == node) && container.hasPrefix(prefix) && state.nodes[node, \.health] == .ready
     }
   }
 }

@@ -1,0 +1,68 @@
+import Cluster
+
+/// Which tasks are on which nodes, counted for the scheduler. The dictionaries are looked up only, never iterated.
+struct Placements {
+  struct Load {
+    var tasks = 0
+    /// Reserved.
+    var memoryBytes: Int64 = 0
+    var nanoCPUs: Int64 = 0
+  }
+
+  /// In the order of their placement.
+  private var nodesByService: [ServiceName: [String]] = [:]
+  private var loads: [String: Load] = [:]
+  private var resources: [ServiceName: Resources] = [:]
+  private var attached: [String: Int] = [:]
+
+  init(_ state: State) {
+    for (name, service) in state.services {
+      let own = service.specification.template.resources
+      if own.reservedMemoryBytes != 0 || own.reservedNanoCPUs != 0 { resources[name] = own }
+    }
+    for task in state.tasks.values where !task.isDone { add(task.service, on: task.node) }
+    for attachment in state.network?.attachments.values ?? [] { attached[attachment.node, default: 0] += 1 }
+  }
+
+  func nodes(of service: ServiceName) -> [String] { nodesByService[service] ?? [] }
+  func load(of node: String) -> Load { loads[node] ?? Load() }
+  /// The committed ones, those of ended tasks included.
+  func attachments(on node: String) -> Int { attached[node] ?? 0 }
+
+  mutating func add(_ service: ServiceName, on node: String) {
+    nodesByService[service, default: []].append(node)
+    count(1, of: service, on: node)
+  }
+
+  mutating func remove(_ service: ServiceName, on node: String) {
+    guard let place = nodesByService[service]?.firstIndex(of: node) else { return }
+    nodesByService[service]?.remove(at: place)
+    count(-1, of: service, on: node)
+  }
+
+  private mutating func count(_ change: Int, of service: ServiceName, on node: String) {
+    loads[node, default: Load()].tasks += change
+    guard !resources.isEmpty, let reserved = resources[service] else { return }
+    loads[node]?.memoryBytes &+= Int64(change) &* reserved.reservedMemoryBytes
+    loads[node]?.nanoCPUs &+= Int64(change) &* reserved.reservedNanoCPUs
+  }
+}
+
+/// How many tasks of one service each zone, label value and node has.
+struct Spread {
+  private(set) var zones: [String: Int] = [:]
+  private(set) var labels: [(name: String, counts: [String?: Int])]
+  private(set) var nodes: [String: Int] = [:]
+
+  init(of hosts: [String], over names: [String], _ state: State) {
+    labels = names.map { ($0, [:]) }
+    for host in hosts {
+      guard let zone = state.nodes[host, \.zone] else { continue }
+      zones[zone, default: 0] += 1
+      nodes[host, default: 0] += 1
+      for place in labels.indices {
+        labels[place].counts[state.nodes[host]?.label(names[place]), default: 0] += 1
+      }
+    }
+  }
+}
