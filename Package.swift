@@ -22,7 +22,7 @@ let arguments: Target.Dependency = .product(name: "ArgumentParser", package: "sw
 let nioFoundation: Target.Dependency = .product(name: "NIOFoundationCompat", package: "swift-nio")
 let nioTLS: Target.Dependency = .product(name: "NIOTLS", package: "swift-nio")
 let hummingbird: Target.Dependency = .product(name: "Hummingbird", package: "hummingbird")
-let hummingbirdTLS: Target.Dependency = .product(name: "HummingbirdTLS", package: "hummingbird")
+let hummingbirdCore: Target.Dependency = .product(name: "HummingbirdCore", package: "hummingbird")
 let httpTypes: Target.Dependency = .product(name: "HTTPTypes", package: "swift-http-types")
 let x509: Target.Dependency = .product(name: "X509", package: "swift-certificates")
 let crypto: Target.Dependency = .product(name: "Crypto", package: "swift-crypto")
@@ -169,7 +169,8 @@ let package = Package(
       ["Cluster", "Raft", nio, nioPosix, crypto, collections, subprocess, system, logging]),
     module("LoadBalancer", ["Cluster", "Raft", "Support", nio, nioPosix, subprocess, system, logging]),
     module(
-      "NodeNetwork", ["Cluster", "Raft", httpClient, nio, nioHTTP1, nioPosix, subprocess, system, logging]),
+      "NodeNetwork",
+      ["Cluster", "Raft", "Support", httpClient, nio, nioHTTP1, nioPosix, subprocess, system, logging]),
     // The shell.
     module("LogStore", ["Raft", "WireFormat", "CSQLite", "PlantedBugs"]),
     module("ClusterAuthority", ["Support", x509, crypto, asn1]),
@@ -199,8 +200,8 @@ let package = Package(
       "OperatorServer",
       [
         "ServerSupport", "APIDocuments", "APITransport", "Manager", "Cluster", "Raft", "ClusterAuthority",
-        "Support",
-        hummingbird, hummingbirdTLS, httpTypes, nio, nioSSL, nioTLS, asyncAlgorithms, logging, lifecycle,
+        "Support", "WireFormat",
+        hummingbird, hummingbirdCore, httpTypes, nio, nioSSL, nioTLS, asyncAlgorithms, logging, lifecycle,
       ]),
     module(
       "ZoneEndpoint",
@@ -240,7 +241,9 @@ let package = Package(
         "Control", "Cluster", "Raft", "Peers",
         "LogStore", "DockerEngine", "SwarmAPI", "Monitoring", "MonitoringLabels", "APIClient",
         "PostgresServer", "VarnishCache", "LoadBalancer", "NodeNetwork", "StandardStreams", "CMalloc",
-        "YAMLReader", nio, nioPosix, nioSSL, arguments, logging, lifecycle, unixSignals,
+        "YAMLReader", "APIDocuments", "Support", nio, nioPosix, nioSSL, arguments, logging, lifecycle,
+        unixSignals,
+        subprocess, system,
       ], linking: selfContained),
     program(
       "tercet",

@@ -22,6 +22,8 @@ public struct ClusterEvent: Hashable, Sendable, CustomStringConvertible {
     /// A peer runs on another disk than the one that the cluster knows.
     case diskReplaced
     case unknownManagerIgnored
+    /// A worker has lost touch with the leader, or has the cluster's state again.
+    case workerContact
     case frameIgnored
     case proposalsIgnored
   }
@@ -42,7 +44,7 @@ public struct ClusterEvent: Hashable, Sendable, CustomStringConvertible {
     case .actionFailed: .warning
     case .managerQuarantined, .diskReplaced: .error
     case .leadershipChanged, .managerAdmitted, .managerIntroduced, .unknownManagerIgnored, .frameIgnored,
-      .proposalsIgnored:
+      .proposalsIgnored, .workerContact:
       .info
     }
   }

@@ -62,6 +62,10 @@ public struct FeatureLevel: RawRepresentable, Hashable, Comparable, Codable, Sen
   public static let runsJobs = FeatureLevel(rawValue: 7)
   /// Upgrades, profiles and scheduled vacuums of databases: `MaintenanceChange`.
   public static let maintainsDatabases = FeatureLevel(rawValue: 7)
+  /// Roles, revocation, join tokens and workers: `Intent.access`.
+  public static let controlsAccess = FeatureLevel(rawValue: 7)
+  /// A node that shuts down is drained until it starts again: `Intent.shutdown`.
+  public static let drainsAtShutdown = FeatureLevel(rawValue: 7)
   /// The highest that this program understands.
   public static let current = FeatureLevel(rawValue: 7)
 
@@ -91,6 +95,8 @@ extension Intent {
     case .databaseChange: .operatesDatabases
     case .database(let step): step.reason != nil ? .operatesDatabases : .first
     case .secret: .storesSecrets
+    case .access: .controlsAccess
+    case .shutdown: .drainsAtShutdown
     case .deploy(let stack) where stack.hasSecrets: .storesSecrets
     case .deploy(let stack) where stack.needsFullFormat: .fullStackFormat
     case .deploy(let stack): stack.hasNetworkFields ? .clusterNetwork : .first

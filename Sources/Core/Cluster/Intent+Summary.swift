@@ -37,6 +37,9 @@ extension Intent {
     case .managers(let change): change.summary
     case .network(let change): change.summary
     case .secret(let change): change.summary
+    case .access(let change): change.summary
+    case .shutdown(let node, true): "node \(node) is shutting down"
+    case .shutdown(let node, false): "node \(node) has started again"
     case .job(let name, let change): "job \(name): \(change.summary)"
     case .managerStep(let step): step.summary
     case .recovery(let recovery): recovery.summary

@@ -22,6 +22,7 @@ public enum Intent: Hashable, Sendable {
   case managers(ManagerChange)
   case network(NetworkChange)
   case secret(SecretChange)
+  case access(AccessChange)
   /// An operator's request, or a step of the leader.
   case job(ServiceName, JobChange)
   /// Never proposed: it is written into the log of a stopped manager.
@@ -29,6 +30,8 @@ public enum Intent: Hashable, Sendable {
   // MARK: Decisions of the leader's controllers
   case register(NodeDescription)
   case health(node: String, Node.Health)
+  /// The node's machine shuts down, or has started again.
+  case shutdown(node: String, isShuttingDown: Bool)
   /// Tasks that are no longer wanted, and new ones in their place: all or nothing.
   case assign(remove: [TaskID], add: [Assignment])
   /// Tasks that ended with a success and are not to run again.

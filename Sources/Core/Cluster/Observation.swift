@@ -7,6 +7,8 @@ public enum Observation: Hashable, Sendable {
   case balancer(BalancerObservation)
   case network(NetworkObservation)
   case outside(OutsideReport)
+  /// The machine shuts down.
+  case shutdown
   /// The local service does not answer: what was seen last is no longer known to be so.
   case unavailable(LocalService, reason: String)
 }

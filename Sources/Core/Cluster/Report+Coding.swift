@@ -18,6 +18,7 @@ extension Report: WireCodable {
     writer.field(10, lacksEngine)
     writer.field(11, network)
     writer.field(58, outside)
+    writer.field(64, isShuttingDown)
   }
 
   public init(from reader: inout WireReader) throws(WireError) {
@@ -33,6 +34,7 @@ extension Report: WireCodable {
     var lacksEngine = false
     var network: NetworkReport?
     var outside: OutsideReport?
+    var isShuttingDown = false
     while let field = try reader.next() {
       switch field {
       case 1: description = try reader.record()
@@ -46,6 +48,7 @@ extension Report: WireCodable {
       case 9: images.append(try reader.record())
       case 10: lacksEngine = try reader.bool()
       case 11: network = try reader.record()
+      case 64: isShuttingDown = try reader.bool()
       case 58: outside = try reader.record()
       default: try reader.skip()
       }
@@ -62,6 +65,7 @@ extension Report: WireCodable {
     self.lacksEngine = lacksEngine
     self.network = network
     self.outside = outside
+    self.isShuttingDown = isShuttingDown
   }
 }
 

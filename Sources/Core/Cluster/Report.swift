@@ -23,6 +23,8 @@ public struct Report: Hashable, Sendable {
   public var network: NetworkReport?
   /// Nil if the node does not probe the outside, or has no result yet.
   public var outside: OutsideReport?
+  /// The machine shuts down, and asks to be drained.
+  public var isShuttingDown = false
 
   public init(description: NodeDescription, process: UInt64, sequence: UInt64, appliedIndex: Index) {
     self.description = description

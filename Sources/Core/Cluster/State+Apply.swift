@@ -47,6 +47,8 @@ extension State {
     switch proposal.intent {
     case .deploy(let stack): deployWithSecrets(stack, at: index, time: proposal.wallClockMilliseconds)
     case .secret(let change): self.change(change, at: index, time: proposal.wallClockMilliseconds)
+    case .access(let change): self.change(change, at: index, time: proposal.wallClockMilliseconds)
+    case .shutdown(let node, let isShuttingDown): setShutdown(node, isShuttingDown)
     case .remove(let stack): remove(stack: stack)
     case .scale(let service, let replicas): scale(service, to: replicas)
     case .rollBack(let service): rollBack(service)

@@ -41,6 +41,7 @@ extension State: WireCodable {
     writer.entries(20, removedDatabases) { $0.present(1, $1) }
     writer.repeated(30, secrets.values)
     writer.entries(40, registryLogins) { $0.present(1, $1) }
+    if access != Access() { writer.field(64, access) }
   }
 
   public init(from reader: inout WireReader) throws(WireError) {
@@ -73,6 +74,7 @@ extension State: WireCodable {
       case 14: managers = try reader.record()
       case 15: featureLevel = FeatureLevel(rawValue: try reader.uint())
       case 16: recoveries = try reader.uint()
+      case 64: access = try reader.record()
       case 17: network = try reader.record()
       case 18: try reader.entry(into: &purgers) { key throws(WireError) in try key.string() }
       case 34: try reader.entry(into: &jobs) { key throws(WireError) in try key.record() }

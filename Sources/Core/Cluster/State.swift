@@ -34,6 +34,7 @@ public struct State: Hashable, Sendable {
   public internal(set) var purgers = SortedMap<String, Purger>()
   /// Nil until an operator enables it.
   public internal(set) var network: ClusterNetwork?
+  public internal(set) var access = Access()
   public internal(set) var history = History()
   public internal(set) var requests = RequestLedger()
 

@@ -21,6 +21,10 @@ public struct ClusterView: Sendable {
   public var unconfirmedFor: Duration
   /// How long ago each of this node's caches lacked no purge, at most; missing while nobody has seen it so.
   public var cacheAges = SortedMap<String, Duration>()
+  /// This process has configured the node's load balancer, and it answers.
+  public var isBalancing = false
+  /// The view is a worker's, and shows only a part of the state.
+  public var isWorker = false
   /// This manager's wall clock, milliseconds since 1970.
   public var wallClockMilliseconds: Int64
 

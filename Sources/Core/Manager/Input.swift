@@ -74,7 +74,7 @@ extension Manager {
     indirect case perform(ActionID, Action)
     /// To the local drivers, whenever the settings change.
     indirect case configureDrivers(DriverSettings)
-    /// Where managers are found that joined after the beginning, and who is no manager any more.
+    /// Where workers and the managers that joined after the beginning are found, and who was removed.
     case managers(joined: [ManagerMember], removed: [NodeID])
     /// The committed state, just confirmed, lets this node serve the database: see `PrimaryFence`.
     case renewLease(database: String)

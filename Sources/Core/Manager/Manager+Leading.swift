@@ -116,6 +116,7 @@ extension Manager {
       isCurrent: contact.hasBeenCurrent && takesPart, unconfirmedFor: now - contact.confirmedAt,
       wallClockMilliseconds: wallClockMilliseconds)
     view.cacheAges = reconciler.caches.ages(at: now)
+    view.isBalancing = reconciler.isBalancing
     return view
   }
 }

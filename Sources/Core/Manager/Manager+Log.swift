@@ -107,7 +107,9 @@ extension Manager {
     if case .forget(let node) = proposal.intent, state.nodes[node] == nil { forgetSilent(node, at: now) }
     if proposal.intent.isPurge {
       reconciler.caches.cachesNeedLook = true
+      if !state.access.workers.isEmpty { leading?.workers.hurry() }
     } else {
+      leading?.workers.source.stateChanged()
       changes.needsLook = true
     }
     guard let request = proposal.request else {
@@ -187,7 +189,7 @@ extension Manager.Effect {
 extension Intent {
   fileprivate var changesManagers: Bool {
     switch self {
-    case .managers, .managerStep, .recovery: true
+    case .managers, .managerStep, .recovery, .access: true
     default: false
     }
   }

@@ -31,11 +31,17 @@ extension Manager {
     // What the log says of one that introduced itself may differ in its address.
     guard
       latest != managers.roster || introduced != managers.acquaintances.introduced
-        || removed != managers.refused
+        || removed != managers.refused || state.access.workers != managers.workers
     else { return }
+    // A removed worker counts as lost at once.
+    for (id, worker) in managers.workers where !state.access.workers.has(id) {
+      (reporting.reports[worker.name], contact.heard[worker.name]) = (nil, nil)
+    }
+    managers.workers = state.access.workers
     managers.roster = latest
     managers.refused = removed
-    effects.append(.managers(joined: members, removed: removed))
+    effects.append(
+      .managers(joined: members + managers.workers.values, removed: removed + state.access.removedWorkers))
   }
 
   /// A manager that joins takes part once the log has its disk.
@@ -200,7 +206,7 @@ extension Manager {
 }
 
 extension Manager.Peer {
-  fileprivate init(_ member: ManagerMember) {
+  init(_ member: ManagerMember) {
     self.init(id: member.node, name: member.name, zone: member.zone)
   }
 }

@@ -80,7 +80,7 @@ extension Manager {
     }
   }
 
-  private mutating func take(_ report: Report, from sender: Peer, at now: Instant) {
+  mutating func take(_ report: Report, from sender: Peer, at now: Instant) {
     guard report.description.name == sender.name else { return }
     // Another process may run another program: it says itself what that understands, behind its first report.
     if reporting.reports[sender.name, \.process] != report.process { contact.levels[sender.id] = nil }

@@ -28,10 +28,19 @@ extension Manager {
     if let complaint = complaintOfLevel(intent) { return complaint }
     return switch intent {
     case .managers(let change): refusal(of: change, at: now)
+    case .access(.redeem(let redemption)): refusal(of: redemption, at: now)
     case .purge(let purges): State.complaint(of: purges)
     case .takeOver(let database, let node): refusal(ofTakingOver: database, on: node)
     default: nil
     }
+  }
+
+  /// A manager that joins with a token has to pass the checks of any other.
+  private func refusal(of redemption: Redemption, at now: Instant) -> String? {
+    guard let token = state.access.tokens[redemption.tokenHash], token.usedBy == nil,
+      case .manager(let old) = token.purpose
+    else { return nil }
+    return refusal(of: ManagerChange(adding: redemption.node, removing: old), at: now)
   }
 
   /// The log does not know who holds what; the nodes' reports do.

@@ -79,9 +79,14 @@ public struct Manager: Sendable {
       return
     }
     notePause(at: now)
+    let firstEffect = effects.count
     switch input {
     case .timer: stepRaft(.timer, at: now, into: &effects)
     case .wallClock: break
+    case .received(let peer, _, let frames) where peer.isWorker:
+      receive(frames, fromWorker: peer, at: now, into: &effects)
+    // A worker's link has no say in who is a manager.
+    case .disconnected(let peer) where peer.isWorker, .dismissed(let peer) where peer.isWorker: break
     case .received(let peer, let disk, let frames):
       receive(frames, from: peer, disk: disk, at: now, into: &effects)
     case .disconnected(let peer):
@@ -104,6 +109,7 @@ public struct Manager: Sendable {
       if reconciler.observe(observation, at: now) { changes.needsLook = true }
     }
     finish(at: now, into: &effects)
+    if !clients.relayed.isEmpty { relayAnswers(from: firstEffect, into: &effects) }
   }
 
   /// When `step(.timer)` is due at the latest.
@@ -117,7 +123,7 @@ public struct Manager: Sendable {
     )
     deadline = min(deadline, reconciler.nextLook, reconciler.caches.nextCacheLook)
     deadline = min(deadline, clients.purges.nextDeadline(isUnderWay: clients.requests.purgeEntry != nil))
-    deadline = min(deadline, nextWord, nextIntroduction)
+    deadline = min(deadline, nextWord, nextIntroduction, nextWorkerPass)
     if raft.isLeader, raft.isCurrent, let nextLook = leading?.nextLook {
       deadline = min(deadline, max(nextLook, leaderBackoff.decideAfter))
     }
@@ -199,6 +205,7 @@ public struct Manager: Sendable {
       report(at: now, into: &effects)
     }
     if raft.isLeader { lead(at: now, into: &effects) }
+    if raft.isLeader { feedWorkers(at: now, into: &effects) }
     configureDrivers(into: &effects)
     if changes.needsLook || changes.hasNews || changes.isViewNew { effects.append(.changed) }
     changes = Changes()

@@ -14,6 +14,7 @@ package struct Reconciler: Sendable {
   package var caches: CacheReconciler
   /// Only reported: the leader acts on it.
   private var outside: OutsideReport?
+  private var isShuttingDown = false
 
   /// As the drivers were last told.
   private var driverSettings = DriverSettings()
@@ -90,6 +91,10 @@ package struct Reconciler: Sendable {
       defer { outside = result }
       return outside != result
     }
+    if case .shutdown = observation {
+      defer { isShuttingDown = true }
+      return !isShuttingDown
+    }
     // Each observation belongs to one resource; the others answer false.
     return caches.take(observation, at: now)
       || network.take(observation, at: now)
@@ -105,8 +110,12 @@ package struct Reconciler: Sendable {
     services.contribute(to: &report, &problems, state, facts)
     network.contribute(to: &report, &problems, state, facts)
     if state.featureLevel >= .passesOverUnknownFields { report.outside = outside }
+    report.isShuttingDown = isShuttingDown && state.featureLevel >= .drainsAtShutdown
     report.problems = problems.lines(on: report.description.name)
   }
+
+  /// Whether this process has configured the load balancer, and it answers.
+  package var isBalancing: Bool { services.balancing != nil && !services.isUnavailable("balancer") }
 
   /// The process stood still for so long: time-outs do not count it.
   package mutating func passOver(_ pause: Duration) { services.passOver(pause) }

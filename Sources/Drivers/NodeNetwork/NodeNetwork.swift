@@ -13,8 +13,14 @@ public actor NodeNetwork {
   /// Nil before the first plan and after a fault: the next plan is then carried out whole.
   private var applied: NetworkPlan?
   private var isChanging = false
+  private let wireGuard: WireGuard
+  private var publicKey: WireGuardKey?
 
-  public init(group: any EventLoopGroup) { self.group = group }
+  /// - Parameter keyFile: where the node's private WireGuard key is kept.
+  public init(group: any EventLoopGroup, keyFile: String) {
+    self.group = group
+    wireGuard = WireGuard(keyFile: keyFile)
+  }
 
   /// Brings a plan into force; nil removes the network from the node.
   public func perform(_ plan: NetworkPlan?) async -> ActionResult {
@@ -33,14 +39,15 @@ public actor NodeNetwork {
   private func apply(_ plan: NetworkPlan, after old: NetworkPlan?) async throws(NetworkError) {
     let isNewTopology = plan.topology != old?.topology
     if isNewTopology {
-      for tool in Tool.allCases { _ = try tool.path() }
+      for tool in Tool.required { _ = try tool.path() }
       let host = try await HostNetwork.read()
       // A route that somebody adds later must not stop a network that tasks are using.
       if plan.tasks.isEmpty || host.tunnel == nil { try host.check(plan.topology) }
       if plan.tasks.isEmpty { try await HostNetwork.checkContacts(plan.topology.range) }
       // The filter comes first: the tunnel is never open without it.
       try await PacketFilter(plan).load()
-      try await Tunnel(topology: plan.topology).configure(on: host)
+      try await Tunnel(topology: plan.topology, wireGuard: plan.isEncrypted ? wireGuard : nil).configure(
+        on: host)
       try await PacketFilter.openDockerChain()
     } else if PacketFilter(plan).text != old.map(PacketFilter.init)?.text {
       try await PacketFilter(plan).load()
@@ -61,8 +68,16 @@ public actor NodeNetwork {
     while !_Concurrency.Task.isCancelled {
       var isSettled = false
       if let topology = applied?.topology {
+        if topology.encryption != .off {
+          // The leader names the nodes that it waits for, and what they need.
+          if publicKey == nil { publicKey = try? await wireGuard.prepare() }
+          if let publicKey { report(.network(.publicKey(publicKey))) }
+        }
         let reached = await probe(topology.peers)
-        report(.network(.reached(reached, topology.settings)))
+        // An answer through the tunnel that was replaced meanwhile says nothing of the new one.
+        if topology.encryption == applied?.topology.encryption {
+          report(.network(.reached(reached, topology.settings)))
+        }
         isSettled = reached.count == topology.peers.count
       }
       if let plan = applied, !isChanging {

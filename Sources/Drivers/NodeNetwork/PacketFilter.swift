@@ -54,7 +54,8 @@ struct PacketFilter {
   }
 
   private var forward: [String] {
-    [
+    let clamp = "oifname \(tunnel) tcp flags syn tcp option maxseg size set rt mtu"
+    return (plan.isEncrypted ? [clamp] : []) + [
       // Masqueraded, a container's packet would pass for one of this node's tunnel.
       "\(underlay) daddr \(nodes) udp dport \(topology.settings.port) drop",
       "oifname != { \(bridge), \(tunnel) } accept",

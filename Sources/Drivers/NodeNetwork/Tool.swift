@@ -5,12 +5,18 @@ import SystemPackage
 /// The programs that the network is set up with.
 enum Tool: String, CaseIterable {
   case ip, bridge, ss, nft, iptables, conntrack, unbound
+  case wg
+  case wireguardGo = "wireguard-go"
+
+  /// Those that every node needs.
+  static var required: [Tool] { allCases.filter { $0 != .wg && $0 != .wireguardGo } }
 
   private var debianPackage: String {
     switch self {
     case .ip, .bridge, .ss: "iproute2"
     case .nft: "nftables"
-    case .iptables, .conntrack, .unbound: rawValue
+    case .iptables, .conntrack, .unbound, .wireguardGo: rawValue
+    case .wg: "wireguard-tools"
     }
   }
 

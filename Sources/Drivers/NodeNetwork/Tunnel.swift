@@ -1,9 +1,11 @@
 import Cluster
 import Foundation
 
-/// The VXLAN device and the routes through it. Nothing is learned: all entries follow from the list of nodes.
+/// The VXLAN or WireGuard device and the routes through it. Nothing is learned: all entries follow from the list of nodes.
 struct Tunnel {
   let topology: NetworkPlan.Topology
+  /// Nil for VXLAN.
+  let wireGuard: WireGuard?
 
   private static let device = ClusterNetwork.tunnelDevice
 
@@ -14,7 +16,11 @@ struct Tunnel {
   /// The settings that a change of needs a new device; kept as its alias.
   private var fingerprint: String {
     "\(topology.range),\(topology.local.subnet),\(topology.local.address),\(topology.settings.port)"
+      + (wireGuard == nil ? "" : ",wireguard")
   }
+
+  /// WireGuard adds 10 bytes more than VXLAN. Running containers keep their MTU, and TCP's segments are clamped.
+  private var mtu: Int { topology.settings.mtu - (wireGuard == nil ? 0 : 10) }
 
   /// Keeps a device that fits, so that a restart of the manager drops no packet.
   func configure(on host: HostNetwork) async throws(NetworkError) {
@@ -26,14 +32,16 @@ struct Tunnel {
       }
     } else {
       if host.tunnel != nil { try await Self.remove() }
-      try await create()
+      if let wireGuard { try await wireGuard.create() } else { try await create() }
     }
+    try await wireGuard?.configure(topology)
     let lines = commands + stale.map { "route delete \($0.dst) dev \(Self.device)" }
     do {
       try await Tool.ip.run(["-batch", "-"], input: lines.joined(separator: "\n") + "\n")
     } catch .programFailed(_, let output) where output.contains("Address already in use") {
       throw .portInUse(topology.settings.port)
     }
+    guard wireGuard == nil else { return }
     let entries = topology.peers.map {
       "fdb replace \(Self.mac(of: $0)) dev \(Self.device) dst \($0.address)\n"
     }
@@ -56,7 +64,7 @@ struct Tunnel {
   private var commands: [String] {
     let (device, gateway) = (Self.device, topology.local.subnet.gateway)
     return [
-      "link set \(device) alias \(fingerprint) mtu \(topology.settings.mtu) up",
+      "link set \(device) alias \(fingerprint) mtu \(mtu) up",
       // The bridge has this address too, but exists only once Docker has made it.
       "address replace \(gateway)/32 dev \(device)",
       // Service addresses need a route before they can be translated, and nothing in the range takes the default one.
@@ -66,7 +74,7 @@ struct Tunnel {
         [
           "neighbour replace \(peer.subnet.gateway) lladdr \(Self.mac(of: peer)) dev \(device) nud permanent",
           "route replace \(peer.subnet) via \(peer.subnet.gateway) dev \(device) onlink src \(gateway)",
-        ]
+        ].dropFirst(wireGuard == nil ? 0 : 1)
       }
   }
 

@@ -128,6 +128,7 @@ extension OperatorClient {
     for client in streamClients {
       do {
         let response = try await client.execute(request, timeout: limit)
+        learn(from: response.headers, of: manager)
         if response.status == .ok { return response.body }
         let failure = Self.failure(in: try await response.body.collect(upTo: 1 << 20))
         throw NodeFailure(failure?.message ?? "it answers \(response.status.code)", code: failure?.code)

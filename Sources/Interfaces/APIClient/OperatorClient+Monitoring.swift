@@ -12,15 +12,23 @@ package struct NodeAnswers<Document: Sendable>: Sendable {
 extension OperatorClient {
   /// Asks every manager at the same time.
   package func monitoring(within limit: TimeAmount = .seconds(2)) async -> NodeAnswers<NodeMonitoring> {
-    await askAll("/v1/monitoring", within: limit)
+    await ask(managers, "/v1/monitoring", within: limit)
   }
 
   /// - Parameter since: the history begins at this time, in milliseconds since 1970; nil for none.
   package func usage(historySince since: Int64? = nil) async -> NodeAnswers<NodeUsage> {
-    await askAll("/v1/usage" + Self.query([("since", since.map(String.init))]), within: .seconds(3))
+    let (path, known) = ("/v1/usage" + Self.query([("since", since.map(String.init))]), nodes)
+    let first: NodeAnswers<NodeUsage> = await ask(known, path, within: .seconds(3))
+    // The managers' answers may have listed more nodes.
+    let rest: NodeAnswers<NodeUsage> = await ask(
+      nodes.filter { !known.contains($0) }, path, within: .seconds(3))
+    return NodeAnswers(
+      documents: first.documents + rest.documents, failures: first.failures.merging(rest.failures) { $1 })
   }
 
-  private func askAll<Document: Decodable & Sendable>(_ path: String, within limit: TimeAmount) async
+  private func ask<Document: Decodable & Sendable>(
+    _ managers: [Manager], _ path: String, within limit: TimeAmount
+  ) async
     -> NodeAnswers<Document>
   {
     await withTaskGroup(of: (Int, Result<Document, any Error>).self) { group in

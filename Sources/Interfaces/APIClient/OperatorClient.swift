@@ -1,4 +1,4 @@
-import APIDocuments
+public import APIDocuments
 import APITransport
 import AsyncHTTPClient
 import Glibc
@@ -30,6 +30,19 @@ public final class OperatorClient: Sendable {
     public var connectTimeouts: [TimeAmount] = [.milliseconds(300), .seconds(3)]
     /// A manager that says nothing for so long is gone: streams carry something every few seconds.
     public var silence = TimeAmount.seconds(10)
+    /// Called with the cluster's managers, whenever an answer lists others than before.
+    public var onManagers: (@Sendable ([Manager]) -> Void)?
+    fileprivate var isJoining = false
+
+    /// For a machine without a certificate.
+    ///
+    /// - Parameter authorityPEM: nil accepts any server, to fetch the authority's certificate and nothing else.
+    public static func joining(_ managers: [Manager], authorityPEM: String?) -> Configuration {
+      var configuration = Configuration(
+        cluster: "", managers: managers, authorityPEM: authorityPEM ?? "", certificatePEM: "", keyPEM: "")
+      configuration.isJoining = true
+      return configuration
+    }
 
     public init(
       cluster: String, managers: [Manager], authorityPEM: String, certificatePEM: String, keyPEM: String
@@ -42,23 +55,7 @@ public final class OperatorClient: Sendable {
     }
   }
 
-  /// Where a manager is reached.
-  public struct Manager: Hashable, Sendable {
-    public var name: String
-    public var zone: String
-    /// An IP address.
-    public var address: String
-    public var port: Int
-
-    public init(name: String, zone: String, address: String, port: Int) {
-      self.name = name
-      self.zone = zone
-      self.address = address
-      self.port = port
-    }
-
-    var endpoint: String { address.contains(":") ? "[\(address)]:\(port)" : "\(address):\(port)" }
-  }
+  public typealias Manager = NodeEndpoint
 
   public let managers: [Manager]
   private let cluster: String
@@ -71,6 +68,17 @@ public final class OperatorClient: Sendable {
   private let favourite: Mutex<String?>
   /// The manager that the operator has named. Its own view is accepted even when stale.
   private let chosen: String?
+  /// Guards the nodes that the last answer listed.
+  private let listed = Mutex((managers: [Manager](), workers: [Manager]()))
+  private let onManagers: (@Sendable ([Manager]) -> Void)?
+
+  /// The managers, and the other nodes that answers have listed so far.
+  public var nodes: [Manager] {
+    managers
+      + listed.withLock { $0.managers + $0.workers }.filter { node in
+        !managers.contains { $0.name == node.name }
+      }
+  }
 
   /// A manager without a quorum gives a proposal up sooner than this.
   private static let patience = TimeAmount.seconds(8)
@@ -85,6 +93,7 @@ public final class OperatorClient: Sendable {
     managers = configuration.managers
     favourite = Mutex(manager)
     chosen = manager
+    onManagers = configuration.onManagers
     silence = configuration.silence
     do {
       let tls = try Self.tls(configuration)
@@ -113,8 +122,14 @@ public final class OperatorClient: Sendable {
   private static func tls(_ configuration: Configuration) throws -> TLSConfiguration {
     var tls = TLSConfiguration.makeClientConfiguration()
     tls.minimumTLSVersion = .tlsv13
+    let isJoining = configuration.isJoining
+    guard !isJoining || !configuration.authorityPEM.isEmpty else {
+      tls.certificateVerification = .none
+      return tls
+    }
     tls.trustRoots = .certificates(
       try NIOSSLCertificate.fromPEMBytes(Array(configuration.authorityPEM.utf8)))
+    guard !isJoining else { return tls }
     tls.certificateChain = try NIOSSLCertificate.fromPEMBytes(Array(configuration.certificatePEM.utf8))
       .map { .certificate($0) }
     tls.privateKey = .privateKey(
@@ -226,6 +241,7 @@ extension OperatorClient {
   ) async -> Answer {
     do {
       let response = try await client.execute(request(question, to: manager), timeout: patience)
+      learn(from: response.headers, of: manager)
       let body = try await response.body.collect(upTo: Self.maximumAnswerBytes)
       return Self.answer(response.status, body)
     } catch {
@@ -233,6 +249,21 @@ extension OperatorClient {
       if Self.neverConnected(error) { return .unreached(reason) }
       return Self.mayHaveArrived(error) ? .silent(reason) : .unable(reason, nil)
     }
+  }
+
+  /// Only a manager's list counts. An operator who reaches it through a tunnel or NAT has no use for the other managers'
+  /// own addresses.
+  func learn(from headers: HTTPHeaders, of sender: Manager) {
+    guard managers.contains(sender), let header = headers.first(name: NodeEndpoint.managersHeader) else {
+      return
+    }
+    let latest = NodeEndpoint.list(in: header)
+    let workers = NodeEndpoint.list(in: headers.first(name: NodeEndpoint.workersHeader) ?? "")
+    let isNews = listed.withLock { listed in
+      defer { listed = (latest, workers) }
+      return listed.managers != latest
+    }
+    if isNews, latest.contains(sender), Set(latest) != Set(managers) { onManagers?(latest) }
   }
 
   /// Whether the connection was lost, or the time was up, when the question may have been read already.
@@ -270,8 +301,10 @@ extension OperatorClient {
   }
 
   func request(_ question: Question, to manager: Manager) -> HTTPClientRequest {
-    let name = Self.name(of: manager, in: cluster)
-    var request = HTTPClientRequest(url: "https://\(name):\(manager.port)\(question.path)")
+    // Any other node proves who it is by the address in its certificate.
+    let isNamed = !cluster.isEmpty && managers.contains(manager)
+    let host = isNamed ? "\(Self.name(of: manager, in: cluster)):\(manager.port)" : manager.endpoint
+    var request = HTTPClientRequest(url: "https://\(host)\(question.path)")
     if let body = question.body {
       request.method = .POST
       request.headers.add(name: "content-type", value: "application/json")
@@ -343,6 +376,10 @@ extension OperatorClient {
     }
     throw .fruitless(attempts)
   }
+}
+
+extension NodeEndpoint {
+  var endpoint: String { address.contains(":") ? "[\(address)]:\(port)" : "\(address):\(port)" }
 }
 
 extension ClientError.Attempt {

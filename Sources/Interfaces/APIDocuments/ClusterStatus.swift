@@ -123,6 +123,8 @@ public struct ClusterStatus: Hashable, Codable, Sendable {
     public var version: String
     /// Whether its probe reaches the outside; missing without a probe or a recent report.
     public var reachesOutside: Bool?
+    /// True for a worker; missing for a manager.
+    public var isWorker: Bool?
 
     package init(
       name: String, zone: String, address: String, availability: String, health: String,

@@ -9,6 +9,8 @@ public struct NetworkStatus: Hashable, Codable, Sendable {
   public var services: [Service]
   /// The services whose tasks `tercet network join` would replace.
   public var notJoined: [String]
+  /// `preparing` while nodes make their keys, then `on`; missing without encryption.
+  public var encryption: String?
 
   package init(
     range: String, port: Int, mtu: Int, active: Bool, nodes: [Node], services: [Service], notJoined: [String]
@@ -31,6 +33,8 @@ public struct NetworkStatus: Hashable, Codable, Sendable {
     public var reaches: [String]
     /// Missing while the network works there.
     public var error: String?
+    /// True while its tunnel is WireGuard; otherwise missing.
+    public var encrypted: Bool?
 
     package init(name: String, subnet: String, tasks: Int, reaches: [String], error: String? = nil) {
       self.name = name

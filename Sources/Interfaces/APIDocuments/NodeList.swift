@@ -26,6 +26,8 @@ public struct NodeList: Hashable, Codable, Sendable {
     /// From its configuration and from `tercet node label`.
     public var labels: [String: String]
     public var version: String
+    /// True for a worker; missing for a manager.
+    public var isWorker: Bool?
   }
 
   package init(
@@ -43,7 +45,8 @@ public struct NodeList: Hashable, Codable, Sendable {
         health: node.health == .ready ? "ready" : "lost", isLeader: node.name == leader,
         runsContainers: node.description.runsContainers,
         tasks: state.tasks(on: node.name).count { !$0.isDone },
-        labels: Dictionary(node.labels.map { ($0.name, $0.value) }) { $1 }, version: node.description.version)
+        labels: Dictionary(node.labels.map { ($0.name, $0.value) }) { $1 }, version: node.description.version,
+        isWorker: node.description.isManager ? nil : true)
     }
   }
 

@@ -38,6 +38,13 @@ internal import Raft
 ///     {"replaceSecret": {…as in createSecret…}}
 ///     {"stageSecret": {…as in createSecret; for a deploy that names this version without its content…}}
 ///     {"removeSecret": {"kind": "config", "name": "site_vcl"}}
+///     {"encryptNetwork": {"enabled": true}}
+///     {"grantOperator": {"name": "ci", "grant": {"role": "deployer", "stacks": ["shop"], "isPrivileged": false}}}
+///     {"revokeOperator": {"name": "ci"}}
+///     {"removeToken": {"name": "0a1b2c3d"}}
+///     {"removeWorker": {"node": "w1"}}
+///     {"storeAuthority": {"key": "BASE64"}}
+///     {"certificateLifetime": {"seconds": 31536000}}
 public enum OperatorIntent: Hashable, Sendable {
   case deploy(Stack)
   case remove(stack: String)
@@ -71,6 +78,24 @@ public enum OperatorIntent: Hashable, Sendable {
   case createSecret(SecretDefinition, replaces: Bool)
   case stageSecret(SecretDefinition)
   case removeSecret(SecretID)
+  case encryptNetwork(Bool)
+  case grantOperator(GrantOrder)
+  case revokeOperator(String)
+  case removeToken(id: String)
+  case removeWorker(String)
+  case storeAuthority(key: SecretContent)
+  case certificateLifetime(seconds: Int)
+
+  public struct GrantOrder: Hashable, Codable, Sendable {
+    public var name: String
+    public var grant: Grant
+    /// The fingerprint of a public key to register.
+    public var key: String?
+
+    public init(name: String, grant: Grant, key: String?) {
+      (self.name, self.grant, self.key) = (name, grant, key)
+    }
+  }
 
   /// As it goes into the log.
   public var intent: Intent {
@@ -98,6 +123,13 @@ public enum OperatorIntent: Hashable, Sendable {
     case .stopJob(let job): .job(job, .stop)
     case .enableNetwork(let settings): .network(.enable(settings))
     case .joinNetwork: .network(.join)
+    case .encryptNetwork(let isOn): .network(.encrypt(isOn))
+    case .grantOperator(let order): .access(.grant(operator: order.name, order.grant, key: order.key))
+    case .revokeOperator(let name): .access(.revoke(operator: name))
+    case .removeToken(let id): .access(.removeToken(id: id))
+    case .removeWorker(let name): .access(.removeWorker(name))
+    case .storeAuthority(let key): .access(.storeAuthority(key: key))
+    case .certificateLifetime(let seconds): .access(.certificateLifetime(seconds: seconds))
     case .disableNetwork: .network(.disable)
     case .createSecret(let secret, let replaces): .secret(.create(secret, replaces: replaces))
     case .stageSecret(let secret): .secret(.stage(secret))
@@ -121,8 +153,14 @@ extension OperatorIntent: Codable {
     case createSecret, replaceSecret, stageSecret, removeSecret
     case upgradeDatabase
     case restartDatabase, reinitDatabase, pauseDatabase, resumeDatabase, removeDatabase
+    case encryptNetwork, grantOperator, revokeOperator, removeToken, removeWorker, storeAuthority
+    case certificateLifetime
   }
 
+  private struct Named: Codable { var name: String }
+  private struct Switch: Codable { var enabled: Bool }
+  private struct Key: Codable { var key: SecretContent }
+  private struct Lifetime: Codable { var seconds: Int }
   private struct Removal: Codable { var stack: String }
   private struct NamedService: Codable { var service: String }
   private struct NamedDatabase: Codable { var database: String }
@@ -197,6 +235,14 @@ extension OperatorIntent: Codable {
       self = kind == .runJob ? .runJob(job) : .stopJob(job)
     case .enableNetwork: self = .enableNetwork(try container.decode(NetworkSettings.self, forKey: kind))
     case .joinNetwork: self = .joinNetwork
+    case .encryptNetwork: self = .encryptNetwork(try container.decode(Switch.self, forKey: kind).enabled)
+    case .grantOperator: self = .grantOperator(try container.decode(GrantOrder.self, forKey: kind))
+    case .revokeOperator: self = .revokeOperator(try container.decode(Named.self, forKey: kind).name)
+    case .removeToken: self = .removeToken(id: try container.decode(Named.self, forKey: kind).name)
+    case .removeWorker: self = .removeWorker(try container.decode(NodeChange.self, forKey: kind).node)
+    case .storeAuthority: self = .storeAuthority(key: try container.decode(Key.self, forKey: kind).key)
+    case .certificateLifetime:
+      self = .certificateLifetime(seconds: try container.decode(Lifetime.self, forKey: kind).seconds)
     case .disableNetwork: self = .disableNetwork
     case .createSecret, .replaceSecret:
       self = .createSecret(
@@ -264,6 +310,14 @@ extension OperatorIntent: Codable {
     case .runJob(let job): try container.encode(NamedJob(service: job.description), forKey: .runJob)
     case .stopJob(let job): try container.encode(NamedJob(service: job.description), forKey: .stopJob)
     case .enableNetwork(let settings): try container.encode(settings, forKey: .enableNetwork)
+    case .encryptNetwork(let isOn): try container.encode(Switch(enabled: isOn), forKey: .encryptNetwork)
+    case .grantOperator(let order): try container.encode(order, forKey: .grantOperator)
+    case .revokeOperator(let name): try container.encode(Named(name: name), forKey: .revokeOperator)
+    case .removeToken(let id): try container.encode(Named(name: id), forKey: .removeToken)
+    case .removeWorker(let node): try container.encode(NodeChange(node: node), forKey: .removeWorker)
+    case .storeAuthority(let key): try container.encode(Key(key: key), forKey: .storeAuthority)
+    case .certificateLifetime(let seconds):
+      try container.encode(Lifetime(seconds: seconds), forKey: .certificateLifetime)
     case .joinNetwork: try container.encode([String: String](), forKey: .joinNetwork)
     case .disableNetwork: try container.encode([String: String](), forKey: .disableNetwork)
     case .createSecret(let secret, let replaces):

@@ -62,7 +62,7 @@ actor DashboardData {
       return []
     }
     return await withTaskGroup(of: [LogLine]?.self) { [client] group in
-      for manager in client.managers {
+      for manager in client.nodes {
         group.addTask {
           try? await withDeadline(.seconds(2)) {
             try await client.logs(

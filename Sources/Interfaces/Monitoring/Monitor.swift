@@ -12,6 +12,7 @@ import NIOSSL
 import Raft
 package import ServerSupport
 import ServiceLifecycle
+import Synchronization
 
 /// The monitoring of one manager.
 package final class Monitor: MonitoringGateway {
@@ -26,7 +27,8 @@ package final class Monitor: MonitoringGateway {
   private let peers: PeerPoller
   private let alerter: Alerter
   private let forwarder: LogForwarder?
-  private let certificateExpiry: Int64?
+  /// Guards the last certificate that was read, and when it or the authority expires.
+  private let lastExpiry = Mutex<(certificate: String, milliseconds: Int64?)>(("", nil))
   private let observations = AsyncStream.makeStream(
     of: (containers: [ContainerObservation], state: State).self, bufferingPolicy: .bufferingNewest(64))
 
@@ -43,9 +45,6 @@ package final class Monitor: MonitoringGateway {
     alerter = Alerter(telemetry: telemetry, peers: peers, logger: logger)
     let forwardsLogs = telemetry.receivers.collector?.forwardsContainerLogs == true
     forwarder = engine.flatMap { forwardsLogs ? LogForwarder(engine: $0, telemetry: telemetry) : nil }
-    let certificates = try? NIOSSLCertificate.fromPEMBytes(
-      Array((node.client.certificatePEM + "\n" + node.client.authorityPEM).utf8))
-    certificateExpiry = certificates?.map { Int64($0.notValidAfter) * 1_000 }.min()
     telemetry.registry.addCollector { [self] in
       NodeMetrics.families(await usage(historySince: nil)) + NodeMetrics.families(await monitoring())
     }
@@ -62,6 +61,18 @@ package final class Monitor: MonitoringGateway {
 
   package func usage(historySince since: Int64?) async -> NodeUsage {
     await sampler.usage(historySince: since)
+  }
+
+  private var certificateExpiry: Int64? {
+    let current = telemetry.node.certificatePEM()
+    return lastExpiry.withLock { last in
+      if last.certificate != current {
+        let all = try? NIOSSLCertificate.fromPEMBytes(
+          Array((current + "\n" + telemetry.node.client.authorityPEM).utf8))
+        last = (current, all?.map { Int64($0.notValidAfter) * 1_000 }.min())
+      }
+      return last.milliseconds
+    }
   }
 
   private func monitoring(hasQuorum: Bool) async -> NodeMonitoring {
@@ -116,11 +127,12 @@ package final class Monitor: MonitoringGateway {
         for trace in recorder.observe(reader, at: wallClock()) where isLeader { telemetry.add(trace) }
       }
       let hasChecks = await prober.hasChecks
-      if receivers.hasAlertReceiver || isLeader && hasChecks {
+      if receivers.hasAlertReceiver && !reader.view.isWorker || isLeader && hasChecks {
         if polledAt.map({ .now - $0 >= .seconds(1) }) ?? true {
           polledAt = .now
           await peers.poll(
-            reader.view.managers.map(\.name), joined: reader.state.managers.joined.values.map(\.member))
+            reader.view.managers.map(\.name), joined: reader.state.managers.joined.values.map(\.member),
+            workers: reader.state.access.workers.values)
         }
         if await peers.hasAskedAll {
           let nodes = await [monitoring(hasQuorum: reader.isCurrent)] + peers.documents

@@ -59,12 +59,15 @@ package struct MonitoredNode: Sendable {
   package var client: OperatorClient.Configuration
   /// The directories whose free space is watched, besides Docker's.
   package var directories: [(use: String, path: String)]
+  /// The node's current certificate, which replaces the client's after a renewal.
+  package var certificatePEM: @Sendable () -> String
 
   package init(
     name: String, zone: String, client: OperatorClient.Configuration,
     directories: [(use: String, path: String)]
   ) {
     (self.name, self.zone, self.client, self.directories) = (name, zone, client, directories)
+    certificatePEM = { client.certificatePEM }
   }
 
   var cluster: String { client.cluster }

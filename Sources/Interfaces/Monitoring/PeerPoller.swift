@@ -4,7 +4,7 @@ import Cluster
 import NIOCore
 import Support
 
-/// Asks the other managers what they have measured, over their operator API.
+/// Asks the other nodes what they have measured, over their operator API.
 actor PeerPoller {
   /// An older answer says nothing about uptime or the quorum.
   private static let freshFor = Duration.seconds(3)
@@ -15,6 +15,9 @@ actor PeerPoller {
   private var asking: Set<OperatorClient.Manager> = []
   private var asked: Set<OperatorClient.Manager> = []
   private var answers: [String: (at: ContinuousClock.Instant, document: NodeMonitoring)] = [:]
+  private var workers: Set<String> = []
+  /// The one that the clients were made with.
+  private var certificatePEM = ""
 
   init(node: MonitoredNode) { self.node = node }
 
@@ -29,17 +32,24 @@ actor PeerPoller {
         aged.failures[index].ageMilliseconds += Int64((.now - at) / .milliseconds(1))
       }
       if .now - at > Self.freshFor { (aged.probes, aged.hasQuorum) = ([], false) }
+      // A worker has no say in uptime, the quorum or alerts.
+      if workers.contains(document.node) { (aged.probes, aged.hasQuorum, aged.alerts) = ([], false, []) }
       return aged
     }.sorted { $0.node < $1.node }
   }
 
-  /// The peers that answer at present.
-  var answering: [String] { answers.filter { .now - $0.value.at <= Self.freshFor }.map(\.key) }
+  /// The managers that answer at present.
+  var answering: [String] {
+    answers.filter { .now - $0.value.at <= Self.freshFor && !workers.contains($0.key) }.map(\.key)
+  }
 
-  /// Starts a request to each of these managers that has none under way.
-  func poll(_ names: [String], joined: [ManagerMember]) {
+  /// Starts a request to each of these nodes that has none under way.
+  func poll(_ managers: [String], joined: [ManagerMember], workers: [ManagerMember]) {
+    let names = managers + workers.map(\.name)
+    self.workers = Set(workers.map(\.name))
+    if certificatePEM != node.certificatePEM() { (certificatePEM, clients) = (node.certificatePEM(), [:]) }
     let known =
-      joined.map {
+      (joined + workers).map {
         OperatorClient.Manager(name: $0.name, zone: $0.zone, address: $0.address, port: $0.operatorsPort)
       }
       + node.client.managers
@@ -50,6 +60,7 @@ actor PeerPoller {
       if clients[peer] == nil {
         var configuration = node.client
         (configuration.managers, configuration.connectTimeouts) = ([peer], [.seconds(2)])
+        configuration.certificatePEM = certificatePEM
         // The daemon has checked these credentials at its start.
         clients[peer] = try? OperatorClient(configuration)
       }
@@ -72,7 +83,9 @@ actor PeerPoller {
   private func ask(_ peer: OperatorClient.Manager) async {
     guard let client = clients[peer] else { return }
     // The request's own limit ends with the response's header.
-    if let document = try? await withDeadline(.seconds(5), { await client.monitoring().documents.first }) {
+    if let document = try? await withDeadline(.seconds(5), { await client.monitoring().documents.first }),
+      document.node == peer.name
+    {
       answers[peer.name] = (.now, document)
     }
     asked.insert(peer)

@@ -1,73 +1,66 @@
 import APIDocuments
-import ClusterAuthority
+import HTTPTypes
 import Hummingbird
+import Logging
 import NIOCore
-import NIOSSL
+import Support
+import Synchronization
 
 /// What belongs to one request of an operator.
 struct OperatorContext: RequestContext {
   var coreContext: CoreRequestContextStorage
   let channel: any Channel
   /// Who asks, by the connection's certificate; set by `CallerMiddleware` before any route is run.
-  var caller: PeerIdentity?
+  var caller: Caller?
+  /// For the log: also of a certificate that is refused.
+  var origin = "anonymous"
+  /// The caller was identified by a state that may be old.
+  var isStale = false
+  /// Where the other nodes are, for an operator's client.
+  var directory = HTTPFields()
 
   init(source: ApplicationRequestContextSource) {
     coreContext = .init(source: source)
     channel = source.channel
   }
-
-  /// Who asks, for what is not a manager's business: its key lies where others on its machine may read it.
-  ///
-  /// - Throws: `APIFailure` unless it is an operator.
-  @discardableResult
-  func requireOperator() throws -> PeerIdentity {
-    guard let caller, case .operator = caller else {
-      throw APIFailure(.forbidden, .forbidden, "this is for operators only")
-    }
-    return caller
-  }
 }
 
-/// Finds out who asks. TLS has checked that the cluster's authority made the certificate; that it names a
-/// manager or an operator of this very cluster is checked here.
+/// Finds out who asks, and logs every refusal.
 struct CallerMiddleware: RouterMiddleware {
-  let cluster: String
+  private final class Limiter: Sendable {
+    let lines = Mutex(LogLimiter(burst: 100, refill: .seconds(1)))
+  }
+
+  let gatekeeper: Gatekeeper
+  private let limiter = Limiter()
+
+  init(_ gatekeeper: Gatekeeper) { self.gatekeeper = gatekeeper }
 
   func handle(
     _ request: Request, context: OperatorContext,
     next: (Request, OperatorContext) async throws -> Response
   ) async throws -> Response {
     var context = context
-    context.caller = try await caller(on: context.channel)
-    return try await next(request, context)
+    do {
+      try await gatekeeper.identify(&context)
+      var response = try await next(request, context)
+      response.headers.append(contentsOf: context.directory)
+      return response
+    } catch let failure as APIFailure where failure.status == .forbidden {
+      log(failure, request, context)
+      throw failure
+    }
   }
 
-  private func caller(on channel: any Channel) async throws -> PeerIdentity {
-    let certificate = try await channel.eventLoop.submit {
-      try channel.pipeline.syncOperations.handler(type: NIOSSLServerHandler.self).peerCertificate?
-        .toDERBytes()
-    }.get()
-    guard let certificate else { throw APIFailure(.forbidden, .forbidden, "a client certificate is needed") }
-    let identity: PeerIdentity
-    do throws(AuthorityError) {
-      identity = try PeerIdentity(certificateDER: certificate)
-    } catch {
-      throw APIFailure(.forbidden, .forbidden, error.description)
-    }
-    guard identity.cluster == cluster else {
-      throw APIFailure(
-        .forbidden, .forbidden, "the certificate is for cluster \(identity.cluster); this is \(cluster)")
-    }
-    return identity
-  }
-}
-
-extension PeerIdentity {
-  /// As it stands in the history.
-  var origin: String {
-    switch self {
-    case .manager(_, _, let name): "manager/\(name)"
-    case .operator(_, let name): "operator/\(name)"
-    }
+  /// Each caller has a limit of its own, so that a flood hides no other refusal.
+  private func log(_ failure: APIFailure, _ request: Request, _ context: OperatorContext) {
+    guard let suppressed = limiter.lines.withLock({ $0.admit(context.origin, at: .now) }) else { return }
+    var metadata: Logger.Metadata = [
+      "origin": "\(context.origin)", "address": "\(context.channel.remoteAddress?.ipAddress ?? "unknown")",
+      "request": "\(request.method) \(request.uri.path.prefix(200))",
+      "reason": "\(failure.document.error.message)",
+    ]
+    if suppressed > 0 { metadata["suppressed"] = "\(suppressed)" }
+    context.logger.warning("a request was refused", metadata: metadata)
   }
 }

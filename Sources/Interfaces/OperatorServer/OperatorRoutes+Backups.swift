@@ -7,7 +7,6 @@ import ServerSupport
 extension OperatorRoutes {
   /// Only a node of the database reads its repository; the others answer 503, and the client asks the next.
   @Sendable func getBackups(_ request: Request, _ context: OperatorContext) async throws -> Response {
-    try context.requireOperator()
     let name = try context.parameters.require("name")
     let reader = await confirmedReader()
     guard let database = reader.state.databases[name], database.specification.backup != nil else {

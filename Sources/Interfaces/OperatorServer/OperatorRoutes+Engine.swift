@@ -15,18 +15,17 @@ import ServiceLifecycle
 
 extension OperatorRoutes {
   func addEngineRoutes(to router: Router<OperatorContext>) {
-    router.get("/v1/nodes", use: getNodes)
-    router.get("/v1/images", use: getImages)
-    router.post("/v1/images/inspect", use: inspectImages)
-    router.post("/v1/images/resolve", use: resolveImage)
-    router.post("/v1/images/load", use: loadImage)
-    router.post("/v1/images/prune", use: pruneImages)
-    router.post("/v1/exec", use: exec)
-    router.post("/v1/exec/{session}/input", use: execInput)
-    router.post("/v1/exec/{session}/resize", use: execResize)
+    route(router, .get, "/v1/images", for: .viewer, getImages)
+    route(router, .post, "/v1/images/inspect", for: .deployer, inspectImages)
+    route(router, .post, "/v1/images/resolve", for: .deployer, resolveImage)
+    route(router, .post, "/v1/images/load", for: .deployer, loadImage)
+    route(router, .post, "/v1/images/prune", for: .admin, pruneImages)
+    route(router, .post, "/v1/exec", for: .admin, exec)
+    route(router, .post, "/v1/exec/{session}/input", for: .admin, execInput)
+    route(router, .post, "/v1/exec/{session}/resize", for: .admin, execResize)
   }
 
-  @Sendable private func getNodes(_ request: Request, _ context: OperatorContext) async throws -> Response {
+  @Sendable func getNodes(_ request: Request, _ context: OperatorContext) async throws -> Response {
     let reader = await confirmedReader()
     return .json(
       NodeList(
@@ -37,15 +36,16 @@ extension OperatorRoutes {
   // MARK: Images
 
   @Sendable private func getImages(_ request: Request, _ context: OperatorContext) async throws -> Response {
-    let engine = try engine(for: context)
+    let engine = try requireEngine()
     return try await answer { try await engine.storedImages(in: await confirmedReader().state) }
   }
 
   @Sendable private func inspectImages(_ request: Request, _ context: OperatorContext) async throws
     -> Response
   {
-    let engine = try engine(for: context)
+    let engine = try requireEngine()
     let query = try await body(ImageQuery.self, of: request)
+    try context.require(stack: query.stack)
     // The current revisions tell which containers count.
     if query.stack != nil { try await gateway.barrier() }
     return try await answer { try await engine.images(query, in: await reader().state) }
@@ -53,25 +53,31 @@ extension OperatorRoutes {
 
   @Sendable private func resolveImage(_ request: Request, _ context: OperatorContext) async throws -> Response
   {
-    let engine = try engine(for: context)
+    let engine = try requireEngine()
     let query = try await body(DigestQuery.self, of: request)
+    try context.require(stack: query.stack)
     let stored = await reader().state.login(forImage: query.image, ofStack: query.stack)
     return .json(await engine.digest(of: query.image, login: query.login ?? stored))
   }
 
   @Sendable private func loadImage(_ request: Request, _ context: OperatorContext) async throws -> Response {
-    let engine = try engine(for: context)
+    let grant = try context.requireCaller().grant
+    // An archive can set any tag, also one of another stack.
+    guard grant?.role == .admin || grant?.isPrivileged == true else {
+      throw APIFailure.forbidden("pushing an image needs a privileged deployer or an admin; use a registry")
+    }
+    let engine = try requireEngine()
     guard let name = request.parameter("name"), !name.isEmpty else {
       throw APIFailure(.badRequest, .badRequest, "the parameter name is missing")
     }
-    let origin = try context.requireOperator().origin
+    let origin = context.origin
     context.logger.info("an operator pushes an image", metadata: ["origin": "\(origin)", "image": "\(name)"])
     return try await answer { try await engine.load(request.body, named: name) }
   }
 
   @Sendable private func pruneImages(_ request: Request, _ context: OperatorContext) async throws -> Response
   {
-    let engine = try engine(for: context)
+    let engine = try requireEngine()
     // An older state may lack the service that needs an image.
     try await gateway.barrier()
     return try await answer { try await engine.pruneImages(in: await reader().state) }
@@ -80,14 +86,14 @@ extension OperatorRoutes {
   // MARK: Exec
 
   @Sendable private func exec(_ request: Request, _ context: OperatorContext) async throws -> Response {
-    let engine = try engine(for: context)
+    let engine = try requireEngine()
     let order = try await body(ExecRequest.self, of: request)
     guard !order.command.isEmpty else { throw APIFailure(.badRequest, .badRequest, "the command is empty") }
     let view = await reader().view
     guard let task = view.state.tasks(on: view.node).first(where: { $0.id.description == order.task }) else {
       throw APIFailure(.notFound, .notFound, "node \(view.node) has no such task any more; see `tercet ps`")
     }
-    let origin = try context.requireOperator().origin
+    let origin = context.origin
     // Without the command: its arguments may hold secrets.
     context.logger.info(
       "an operator runs a command in a container",
@@ -109,7 +115,7 @@ extension OperatorRoutes {
   }
 
   @Sendable private func execInput(_ request: Request, _ context: OperatorContext) async throws -> Response {
-    let engine = try engine(for: context)
+    let engine = try requireEngine()
     let input = try await bytes(of: request, atMost: ExecRequest.maximumInputBytes)
     let session = try context.parameters.require("session")
     return try Self.answer(
@@ -117,7 +123,7 @@ extension OperatorRoutes {
   }
 
   @Sendable private func execResize(_ request: Request, _ context: OperatorContext) async throws -> Response {
-    let engine = try engine(for: context)
+    let engine = try requireEngine()
     guard let rows = try request.number("rows", as: UInt16.self),
       let columns = try request.number("columns", as: UInt16.self)
     else { throw APIFailure(.badRequest, .badRequest, "the parameters rows and columns are needed") }
@@ -128,8 +134,7 @@ extension OperatorRoutes {
 
   // MARK: Helpers
 
-  private func engine(for context: OperatorContext) throws -> any EngineGateway {
-    try context.requireOperator()
+  private func requireEngine() throws -> any EngineGateway {
     guard let engine else { throw APIFailure(.notFound, .notFound, "this node has no Docker engine") }
     return engine
   }

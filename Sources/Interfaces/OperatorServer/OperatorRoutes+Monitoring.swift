@@ -1,14 +1,20 @@
 import APIDocuments
+import HTTPTypes
 import Hummingbird
 import ServerSupport
 
 extension OperatorRoutes {
   /// Managers ask each other too, to agree on uptime and alerts.
   func addMonitoringRoutes(to router: Router<OperatorContext>) {
+    if let inspect = configuration.inspect {
+      route(router, .get, "/v1/inspection", for: .viewer) { request, _ in
+        .json(await inspect(request.flag("probe")))
+      }
+    }
     guard let monitoring else { return }
-    router.get("/v1/monitoring") { _, _ in Response.json(await monitoring.monitoring()) }
-    router.get("/v1/usage") { request, _ in
-      Response.json(await monitoring.usage(historySince: try request.number("since", as: Int64.self)))
+    route(router, .get, "/v1/monitoring", for: .observer) { _, _ in .json(await monitoring.monitoring()) }
+    route(router, .get, "/v1/usage", for: .observer) { request, _ in
+      .json(await monitoring.usage(historySince: try request.number("since", as: Int64.self)))
     }
   }
 }

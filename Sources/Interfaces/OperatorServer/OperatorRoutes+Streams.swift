@@ -40,8 +40,8 @@ extension OperatorRoutes {
 
   /// Containers write what they like, passwords too.
   @Sendable func getLogs(_ request: Request, _ context: OperatorContext) async throws -> Response {
-    try context.requireOperator()
     let parts = (try context.parameters.require("stack"), try context.parameters.require("service"))
+    try context.require(stack: parts.0)
     guard let service = ServiceName("\(parts.0)/\(parts.1)") else {
       throw APIFailure(.badRequest, .badRequest, "\(parts.0)/\(parts.1) is no name of a service")
     }

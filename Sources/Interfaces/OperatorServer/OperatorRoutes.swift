@@ -12,6 +12,7 @@ import Support
 /// The paths of the operators' API. What goes in and out is documented at the types in `APIDocuments`.
 struct OperatorRoutes {
   let gateway: any ManagerGateway
+  let gatekeeper: Gatekeeper
   let configuration: OperatorServer.Configuration
   let streams: StreamLimit
   /// Nil on a node without Docker.
@@ -19,28 +20,32 @@ struct OperatorRoutes {
   var monitoring: (any MonitoringGateway)?
 
   func add(to router: Router<OperatorContext>) {
-    router.post("/v1/intents", use: postIntent)
-    router.get("/v1/status", use: getStatus)
-    router.get("/v1/services", use: getServices)
-    router.get("/v1/stacks/{name}", use: getStack)
-    router.post("/v1/plan", use: postPlan)
-    router.get("/v1/secrets", use: getSecrets)
-    router.get("/v1/export", use: getExport)
-    router.get("/v1/history", use: getHistory)
-    router.get("/v1/databases/{name}/backups", use: getBackups)
-    router.get("/v1/databases/{name}/history", use: getDatabaseHistory)
-    router.get("/v1/jobs/{stack}/{service}/history", use: getJobHistory)
-    router.get("/v1/watch", use: watch)
-    router.get("/v1/logs/{stack}/{service}", use: getLogs)
+    route(router, .get, "/v1/logs/{stack}/{service}", for: .deployer, getLogs)
     addEngineRoutes(to: router)
     addMonitoringRoutes(to: router)
+    guard !configuration.isWorker else { return }
+    route(router, .post, "/v1/intents", for: .deployer, needsQuorum: true, postIntent)
+    route(router, .get, "/v1/status", for: .observer, getStatus)
+    route(router, .get, "/v1/services", for: .observer, getServices)
+    route(router, .get, "/v1/nodes", for: .observer, getNodes)
+    route(router, .get, "/v1/stacks/{name}", for: .deployer, needsQuorum: true, getStack)
+    route(router, .post, "/v1/plan", for: .deployer, needsQuorum: true, postPlan)
+    route(router, .get, "/v1/secrets", for: .deployer, needsQuorum: true, getSecrets)
+    route(router, .get, "/v1/export", for: .admin, needsQuorum: true, getExport)
+    route(router, .get, "/v1/history", for: .observer, getHistory)
+    route(router, .get, "/v1/databases/{name}/backups", for: .viewer, getBackups)
+    route(router, .get, "/v1/databases/{name}/history", for: .observer, getDatabaseHistory)
+    route(router, .get, "/v1/jobs/{stack}/{service}/history", for: .observer, getJobHistory)
+    route(router, .get, "/v1/watch", for: .observer, watch)
+    addAccessRoutes(to: router)
   }
 
   // MARK: Intents
 
   @Sendable private func postIntent(_ request: Request, _ context: OperatorContext) async throws -> Response {
-    let caller = try context.requireOperator()
+    let caller = try context.requireCaller()
     let wish = try await body(IntentRequest.self, of: request)
+    try await authorize(wish.intent, of: caller)
     let applied = try await gateway.submit(
       wish.intent.intent, request: wish.requestID, origin: caller.origin)
     let reply = IntentReply(applied)
@@ -53,9 +58,9 @@ struct OperatorRoutes {
   }
 
   func body<Document: Decodable & Sendable>(
-    _ type: Document.Type, of request: Request
+    _ type: Document.Type, of request: Request, atMost limit: Int? = nil
   ) async throws -> Document {
-    let bytes = try await bytes(of: request, atMost: configuration.maximumBodyBytes)
+    let bytes = try await bytes(of: request, atMost: limit ?? configuration.maximumBodyBytes)
     do {
       return try JSON.decode(type, from: bytes)
     } catch let error as DecodingError {
@@ -91,8 +96,8 @@ struct OperatorRoutes {
 
   /// With its passwords. After a barrier: a plan made from an older state would name changes that are made already.
   @Sendable private func getStack(_ request: Request, _ context: OperatorContext) async throws -> Response {
-    try context.requireOperator()
     let name = try context.parameters.require("name")
+    try context.require(stack: name)
     try await gateway.barrier()
     guard let stack = await reader().stack(named: name) else {
       throw APIFailure(.notFound, .notFound, "there is no stack \(name)")
@@ -102,8 +107,8 @@ struct OperatorRoutes {
 
   /// Changes nothing: the stack is too large for a query.
   @Sendable private func postPlan(_ request: Request, _ context: OperatorContext) async throws -> Response {
-    try context.requireOperator()
     let stack = try await body(Stack.self, of: request)
+    try context.require(stack: stack.name)
     try await gateway.barrier()
     return .json(await reader().forecast(for: stack))
   }

@@ -1,26 +1,32 @@
+public import APIDocuments
+public import Cluster
+public import ClusterAuthority
 import Hummingbird
 import HummingbirdCore
-import HummingbirdTLS
 public import Logging
 public import NIOCore
-import NIOSSL
 public import ServerSupport
 public import ServiceLifecycle
 import Support
 
 /// The operators' API: JSON over HTTPS. TLS 1.3 with a client certificate from the cluster's authority is the
-/// only way in. It runs until graceful shutdown, which ends its streams.
-public struct OperatorServer: Service {
+/// only way in, except to join with a token. It runs until graceful shutdown, which ends its streams.
+public struct OperatorServer: ServiceLifecycle.Service {
   public struct Configuration: Sendable {
     public var host: String
     /// 0 takes any that is free.
     public var port: Int
     /// The cluster's identity: certificates of another one are refused.
     public var cluster: String
-    /// Certificates and key in PEM.
-    public var authorityPEM: String
-    public var certificatePEM: String
-    public var keyPEM: String
+    public var credentials: CredentialStore
+    /// A worker answers only for its own containers and its own machine.
+    public var isWorker = false
+    /// The managers of the node's configuration.
+    public var managers: [ManagerMember] = []
+    /// Where the list of operators is kept over a restart.
+    public var accessFile: String?
+    /// Measures the node for `tercet doctor`.
+    public var inspect: (@Sendable (_ probes: Bool) async -> NodeInspection)?
     /// A larger body gets 413; stack files are far smaller.
     public var maximumBodyBytes = 4 << 20
     /// A body that takes longer gets 408.
@@ -47,9 +53,8 @@ public struct OperatorServer: Service {
       self.host = host
       self.port = port
       self.cluster = cluster
-      self.authorityPEM = authorityPEM
-      self.certificatePEM = certificatePEM
-      self.keyPEM = keyPEM
+      credentials = CredentialStore(
+        Credentials(authorityPEM: authorityPEM, certificatePEM: certificatePEM, keyPEM: keyPEM))
     }
   }
 
@@ -81,9 +86,16 @@ public struct OperatorServer: Service {
 
   /// - Throws: when a certificate cannot be read or the address cannot be bound.
   public func run() async throws {
+    let gatekeeper = Gatekeeper(configuration, gateway: gateway)
+    let contexts = ServerContexts(configuration.credentials, gatekeeper)
+    _ = try contexts.current()
+    let watch = _Concurrency.Task { await gatekeeper.run(logger: logger) }
+    defer { watch.cancel() }
     let application = Application(
-      router: router(),
-      server: try .tls(.http1(configuration: http), tlsConfiguration: try tls()),
+      router: router(gatekeeper),
+      server: HTTPServerBuilder { [http] in
+        RenewingTLSChannel(base: HTTP1Channel(responder: $0, configuration: http), contexts: contexts)
+      },
       configuration: .init(
         address: .hostname(configuration.host, port: configuration.port),
         availableConnectionsDelegate: .maximum(configuration.maximumConnections, logger: logger)),
@@ -94,36 +106,26 @@ public struct OperatorServer: Service {
     try await application.run()
   }
 
-  private func router() -> Router<OperatorContext> {
+  private func router(_ gatekeeper: Gatekeeper) -> Router<OperatorContext> {
     let router = Router(context: OperatorContext.self)
     router.add(middleware: FailureMiddleware(metrics: metrics))
-    router.add(middleware: CallerMiddleware(cluster: configuration.cluster))
+    router.add(middleware: CallerMiddleware(gatekeeper))
     OperatorRoutes(
-      gateway: gateway, configuration: configuration, streams: StreamLimit(configuration.maximumStreams),
+      gateway: gateway, gatekeeper: gatekeeper, configuration: configuration,
+      streams: StreamLimit(configuration.maximumStreams),
       engine: engine, monitoring: monitoring
     ).add(to: router)
     return router
   }
 
   private var http: HTTP1Channel.Configuration {
-    let notice = RareNotice(logger)
+    let (notice, anonymous) = (RareNotice(logger), StreamLimit(16))
     return .init(
-      additionalChannelHandlers: [HandshakeDeadline(configuration.handshakeTimeout), StrangerWatch(notice)],
+      additionalChannelHandlers: [
+        HandshakeDeadline(configuration.handshakeTimeout, anonymous: anonymous), StrangerWatch(notice),
+      ],
       idleTimeout: configuration.idleTimeout,
       httpDecoderConfiguration: .init(
         maxHeaderFieldSize: 16 << 10, maxHeaderListSize: 32 << 10, maxHeaderFieldCount: 100))
-  }
-
-  private func tls() throws -> TLSConfiguration {
-    let authority = try NIOSSLCertificate.fromPEMBytes(Array(configuration.authorityPEM.utf8))
-    let chain = try NIOSSLCertificate.fromPEMBytes(Array(configuration.certificatePEM.utf8))
-    let key = try NIOSSLPrivateKey(bytes: Array(configuration.keyPEM.utf8), format: .pem)
-    var tls = TLSConfiguration.makeServerConfiguration(
-      certificateChain: chain.map { .certificate($0) }, privateKey: .privateKey(key))
-    tls.minimumTLSVersion = .tlsv13
-    tls.trustRoots = .certificates(authority)
-    // Clients have no host name to verify; who they are stands in the certificate's URI.
-    tls.certificateVerification = .noHostnameVerification
-    return tls
   }
 }

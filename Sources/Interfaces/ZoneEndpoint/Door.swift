@@ -28,6 +28,9 @@ struct Door: Sendable {
     }
     switch request.path {
     case "/healthz": return health(ViewReader(await gateway.view()))
+    case "/serving":
+      let obstacle = ViewReader(await gateway.view()).obstacleToServing
+      return .text(obstacle == nil ? .ok : .serviceUnavailable, obstacle ?? "it takes visitors")
     case "/metrics": return await exposition()
     case "/v1/targets": return .json(.ok, ViewReader(await gateway.view()).scrapeTargets)
     case "/cache":

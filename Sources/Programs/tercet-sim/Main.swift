@@ -11,7 +11,7 @@ struct Main: AsyncParsableCommand {
     abstract: "Runs the whole manager in simulated worlds and looks for broken promises.",
     subcommands: [
       Run.self, Explore.self, RaftWorlds.self, Store.self, Replay.self, Shrink.self, Render.self, Check.self,
-      Mutants.self, Chaos.self,
+      Mutants.self, Chaos.self, Workers.self,
     ])
 
   #if PlantedBugs

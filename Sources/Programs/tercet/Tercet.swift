@@ -9,7 +9,7 @@ struct Tercet: AsyncParsableCommand {
     commandName: "tercet",
     abstract: "Runs a Tercet cluster: deploys stacks, moves databases, purges caches, shows what is.",
     discussion: """
-      Commands speak with any manager that can be reached, by the operator folder that `tercet bootstrap` made: \
+      Commands speak with any manager that can be reached, by the operator folder that `init`, `join` or `bootstrap` made: \
       --home, or TERCET_HOME, or ~/.tercet.
 
       Exit codes: 0 done; 1 error or refused; 2 (plan) there are changes; 3 rolled back; 4 not finished in time \
@@ -17,11 +17,12 @@ struct Tercet: AsyncParsableCommand {
       """,
     version: Release.version,
     subcommands: [
-      Bootstrap.self, PlanCommand.self, Deploy.self, Remove.self, Scale.self, Promote.self,
+      Init.self, Join.self, Bootstrap.self, PlanCommand.self, Deploy.self, Remove.self, Scale.self,
+      Promote.self,
       JobCommand.self,
       DatabaseCommand.self, BackupCommand.self, PurgeCommand.self,
       CacheCommand.self, Drain.self, Activate.self, Forget.self, ReleaseCommand.self, ManagerCommand.self,
-      OperatorCommand.self,
+      OperatorCommand.self, TokenCommand.self, AuthorityCommand.self, Doctor.self, Maintain.self,
       NetworkCommand.self, SecretCommand.self, ConfigCommand.self, ClusterStateCommand.self,
       Status.self, Ps.self, Top.self, Uptime.self, DashboardCommand.self,
       LogCommand.self, Logs.self,

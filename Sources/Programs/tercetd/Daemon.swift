@@ -1,4 +1,5 @@
 import ArgumentParser
+import ClusterAuthority
 import Foundation
 import Logging
 import ManagerRuntime
@@ -14,14 +15,16 @@ import UnixSignals
 import ZoneEndpoint
 
 import enum Cluster.Release
+import struct Raft.Incarnation
 
 struct Daemon: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "tercetd",
-    abstract: "The manager of one zone of a Tercet cluster.",
+    abstract: "A node of a Tercet cluster: a manager or a worker.",
     discussion: """
       Reads its configuration, joins the other managers, and runs the zone's containers, databases and cache \
-      as the cluster's log wants them. SIGTERM stops it cleanly; containers and database servers run on.
+      as the cluster's log wants them. SIGTERM stops it cleanly; containers and database servers run on. SIGUSR1 \
+      drains the node first, until its next start.
 
       Exit codes: 0 stopped by a signal, 1 failed, 64 usage, 78 the configuration is wrong.
       """,
@@ -67,12 +70,15 @@ struct Daemon: AsyncParsableCommand {
         Self.output.complaint("\(configurationFile): warning: \(warning)")
       }
       Self.output.line(
-        "\(configurationFile) is sound: manager \(configuration.name) of cluster \(configuration.cluster)")
+        "\(configurationFile) is sound: \(configuration.isWorker ? "worker" : "manager") \(configuration.name) of cluster \(configuration.cluster)"
+      )
       return
     }
     let level = configuration.logLevel
     let registry = MetricsRegistry()
-    let telemetry = Telemetry(configuration.monitoring, node: configuration.monitoredNode, registry: registry)
+    let (store, systemd) = (CredentialStore(configuration.credentials), Systemd())
+    let telemetry = Telemetry(
+      configuration.monitoring, node: configuration.monitoredNode(store), registry: registry)
     LoggingSystem.bootstrap { label in
       let own = LogfmtHandler(label: label, logLevel: level)
       guard let forwarding = telemetry.logHandler(level: level) else { return own }
@@ -87,7 +93,7 @@ struct Daemon: AsyncParsableCommand {
         "zone": "\(configuration.zone)",
       ])
     do {
-      try await serve(configuration, registry, telemetry, logger: logger)
+      try await serve(configuration, registry, telemetry, store, systemd, logger: logger)
     } catch {
       logger.critical("stopped", metadata: ["reason": "\(error)"])
       // Started again at once, as on a full disk, it would be heard often enough to be given work that it cannot do.
@@ -98,7 +104,8 @@ struct Daemon: AsyncParsableCommand {
   }
 
   private func serve(
-    _ configuration: DaemonConfiguration, _ registry: MetricsRegistry, _ telemetry: Telemetry, logger: Logger
+    _ configuration: DaemonConfiguration, _ registry: MetricsRegistry, _ telemetry: Telemetry,
+    _ store: CredentialStore, _ systemd: Systemd, logger: Logger
   ) async throws {
     let group = MultiThreadedEventLoopGroup.singleton
     try makeFolder(configuration.dataFolder, permissions: 0o700)
@@ -113,22 +120,30 @@ struct Daemon: AsyncParsableCommand {
     drivers.localize = telemetry.addingVariables
     let runtime: ManagerRuntime
     do {
-      runtime = try await ManagerRuntime.start(
-        configuration.manager(), dataFolder: configuration.dataFolder,
-        key: try StorageKey(configuration.credentials),
-        peers: { configuration.peers(incarnation: $0) }, drivers: drivers, logger: logger)
+      if configuration.isWorker {
+        // It has no log that another disk could lack.
+        runtime = try await ManagerRuntime.startWorker(
+          configuration.manager(), peers: configuration.peers(incarnation: Incarnation(high: 0, low: 1)),
+          drivers: drivers, logger: logger)
+      } else {
+        runtime = try await ManagerRuntime.start(
+          configuration.manager(), dataFolder: configuration.dataFolder,
+          key: try StorageKey(configuration.credentials),
+          peers: { configuration.peers(incarnation: $0) }, drivers: drivers, logger: logger)
+      }
     } catch {
       await drivers.close()
       throw error
     }
     let monitor = Monitor(
       telemetry, gateway: runtime, engine: drivers.containers, balancer: drivers.balancer, logger: logger)
+    let inspector = Inspector(configuration: configuration, store: store, gateway: runtime, monitor: monitor)
     var services: [any Service] = [
       RuntimeService(runtime: runtime, monitor: monitor), monitor,
       OperatorServer(
-        configuration: try configuration.operatorServer(), gateway: runtime, registry: registry,
+        configuration: configuration.operatorServer(inspector), gateway: runtime, registry: registry,
         logger: logger, engine: drivers.containers.map { NodeEngine($0, node: configuration.name) },
-        monitoring: monitor),
+        monitoring: monitor, onListening: { _ in systemd.notify("READY=1") }),
       DoorServer(
         configuration: configuration.doorServer(), gateway: runtime, registry: registry, logger: logger,
         group: group),
@@ -140,6 +155,11 @@ struct Daemon: AsyncParsableCommand {
       services.append(pruner)
     }
     services += configuration.purgerServices(gateway: runtime, registry: registry, logger: logger)
+    services +=
+      [
+        CertificateRenewal(configuration: configuration, store: store, runtime: runtime, logger: logger),
+        ShutdownDrain(runtime: runtime, logger: logger), Systemd.Watchdog(systemd: systemd, runtime: runtime),
+      ] as [any Service]
     var whole = ServiceGroupConfiguration(
       services: services.map { .init(service: $0, failureTerminationBehavior: .gracefullyShutdownGroup) },
       gracefulShutdownSignals: [.sigterm, .sigint],

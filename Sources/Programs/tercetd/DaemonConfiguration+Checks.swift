@@ -1,5 +1,6 @@
 import ClusterAuthority
 import Foundation
+import Raft
 
 // What is checked of a configuration as a whole, and on the machine it is for.
 
@@ -30,6 +31,21 @@ extension DaemonConfiguration {
         + "(listen.peers): give both the same, at all managers")
   }
 
+  /// The managers ignore what a worker may not say of itself, so it is refused here, where it can be explained.
+  func checkWorker(_ root: Section) {
+    if managers.isEmpty { root.complain("managers", "a worker needs the list of managers") }
+    if postgres != nil { root.complain("postgres", "a worker holds no databases; remove the section") }
+    if !labels.isEmpty {
+      root.complain("labels", "a worker cannot label itself; use `tercet node label \(name)`")
+    }
+    if let varnish, varnish.name != name {
+      root.complain("varnish", "a worker's varnish.name must be its own, \(name)")
+    }
+    if (try? credentials.identity) != .worker(cluster: cluster, id: id.rawValue, name: name) {
+      root.complain("certificates", "the certificate is not that of worker \(name) with this id; join again")
+    }
+  }
+
   /// Certificate, key and authority belong together.
   func checkCredentials(_ root: Section) {
     let parts = [credentials.authorityPEM, credentials.certificatePEM, credentials.keyPEM]
@@ -49,7 +65,7 @@ extension DaemonConfiguration {
       case .authority:
         "set the clock if it is wrong; an authority has to be made anew, with all its certificates"
       case .certificate, .key:
-        "set the clock if it is wrong, or replace the manager: `tercet manager replace`"
+        "set the clock if it is wrong, or renew it: `tercet authority renew`"
       }
     complain(section, of: expiry.part, "\(expiry.reason); \(remedy)")
   }

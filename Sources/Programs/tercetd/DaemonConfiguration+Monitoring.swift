@@ -1,4 +1,5 @@
 import APIClient
+import APIDocuments
 import ClusterAuthority
 import Foundation
 import Monitoring
@@ -69,14 +70,16 @@ extension Section {
 }
 
 extension DaemonConfiguration {
-  var monitoredNode: MonitoredNode {
+  func monitoredNode(_ store: CredentialStore) -> MonitoredNode {
     let client = OperatorClient.Configuration(
       cluster: cluster,
       managers: managers.map { .init(name: $0.name, zone: $0.zone, address: $0.address, port: $0.operators) },
       authorityPEM: credentials.authorityPEM, certificatePEM: credentials.certificatePEM,
       keyPEM: credentials.keyPEM)
-    return MonitoredNode(
+    var node = MonitoredNode(
       name: name, zone: zone, client: client,
       directories: [("manager", dataFolder)] + (postgres.map { [("postgres", $0.dataFolder)] } ?? []))
+    node.certificatePEM = { store.current.certificatePEM }
+    return node
   }
 }

@@ -47,10 +47,22 @@ extension DaemonConfiguration {
       })
   }
 
-  func operatorServer() throws -> OperatorServer.Configuration {
-    OperatorServer.Configuration(
+  var members: [ManagerMember] {
+    managers.map {
+      ManagerMember(
+        id: $0.id.rawValue, name: $0.name, zone: $0.zone, address: $0.address, peersPort: $0.peers,
+        operatorsPort: $0.operators)
+    }
+  }
+
+  func operatorServer(_ inspector: Inspector) -> OperatorServer.Configuration {
+    var configuration = OperatorServer.Configuration(
       host: operators.host, port: operators.port, cluster: cluster, authorityPEM: credentials.authorityPEM,
       certificatePEM: credentials.certificatePEM, keyPEM: credentials.keyPEM)
+    (configuration.credentials, configuration.isWorker) = (inspector.store, isWorker)
+    (configuration.managers, configuration.accessFile) = (members, "\(dataFolder)/access")
+    configuration.inspect = { await inspector.inspect(probes: $0) }
+    return configuration
   }
 
   func doorServer() -> DoorServer.Configuration {
@@ -90,7 +102,8 @@ extension DaemonConfiguration {
       balancer: haproxy.map {
         LoadBalancer(configuration: $0.driverConfiguration, group: group, logger: logger)
       },
-      network: docker != nil || haproxy != nil ? NodeNetwork(group: group) : nil)
+      network: docker != nil || haproxy != nil
+        ? NodeNetwork(group: group, keyFile: "\(dataFolder)/wireguard.key") : nil)
     drivers.outside = outside.map { OutsideProbe(configuration: $0, group: group, logger: logger) }
     return drivers
   }

@@ -15,6 +15,7 @@ struct DaemonConfiguration: Sendable {
   var id: NodeID
   /// Whether it joins a cluster that exists.
   var isJoining: Bool
+  var isWorker: Bool
   var zone: String
   var address: String
   var dataFolder: String
@@ -53,6 +54,8 @@ struct DaemonConfiguration: Sendable {
     var authority: String
     var certificate: String
     var key: String
+    /// To be imported if the log lacks it.
+    var authorityKey: String?
   }
 
   struct ManagerEntry: Sendable {
@@ -121,7 +124,7 @@ extension DaemonConfiguration {
       "cluster", "node", "id", "joining", "zone", "address", "dataFolder", "labels", "listen", "certificates",
       "managers",
       "door", "purge", "docker", "postgres", "varnish", "caches", "haproxy", "outside", "timings", "log",
-      "monitoring",
+      "monitoring", "role",
     ])
     let listen = root.section("listen")
     listen?.expect(["operators", "peers", "door"])
@@ -134,10 +137,12 @@ extension DaemonConfiguration {
     let files = certificateFiles(root, folder: folder)
     let timings = readTimings(root)
     let networks = networks(root)
+    let isWorker = root.choice("role", [("manager", false), ("worker", true)], default: false)
+    let ids = isWorker ? Int(NodeID.firstWorker)...Int(NodeID.firstWorker) * 2 : 1...1_000_000
     let configuration = DaemonConfiguration(
       cluster: root.text("cluster"), name: readName(root, "node"),
-      id: NodeID(UInt64(root.integer("id", in: 1...1_000_000))),
-      isJoining: root.choice("joining", [("yes", true), ("no", false)], default: false),
+      id: NodeID(UInt64(root.integer("id", in: ids))),
+      isJoining: root.choice("joining", [("yes", true), ("no", false)], default: false), isWorker: isWorker,
       zone: readName(root, "zone"),
       address: address,
       dataFolder: root.text("dataFolder"), labels: labels(root), operators: listener("operators", 7443),
@@ -149,7 +154,7 @@ extension DaemonConfiguration {
       outside: root.section("outside").map(OutsideProbe.Configuration.init),
       monitoring: root.section("monitoring").map { Receivers($0, folder: folder) } ?? Receivers(),
       raft: timings.raft, control: timings.control, logLevel: logLevel(root))
-    configuration.checkMembership(root)
+    isWorker ? configuration.checkWorker(root) : configuration.checkMembership(root)
     configuration.checkCredentials(root)
     configuration.checkListeners(listen ?? root)
     configuration.checkPorts(root)
@@ -250,12 +255,14 @@ extension DaemonConfiguration {
       root.complain("certificates", "the key certificates is missing")
       return CertificateFiles(authority: "", certificate: "", key: "")
     }
-    section.expect(["authority", "certificate", "key"])
+    section.expect(["authority", "certificate", "key", "authorityKey"])
     func path(_ key: String) -> String {
       let text = section.text(key)
       return text.hasPrefix("/") || text.isEmpty ? text : "\(folder)/\(text)"
     }
-    return CertificateFiles(authority: path("authority"), certificate: path("certificate"), key: path("key"))
+    return CertificateFiles(
+      authority: path("authority"), certificate: path("certificate"), key: path("key"),
+      authorityKey: section.has("authorityKey") ? path("authorityKey") : nil)
   }
 
   private static func credentials(_ files: CertificateFiles, _ root: Section) -> Credentials {

@@ -55,6 +55,9 @@ struct Recover: AsyncParsableCommand {
   func run() async throws {
     let file = daemon.configurationFile
     let configuration = try DaemonConfiguration.read(file: file)
+    guard !configuration.isWorker else {
+      throw RecoveryRefusal(description: "a worker has no log; run this on a manager")
+    }
     let log = try StoppedLog(
       folder: configuration.dataFolder,
       identity: StoreIdentity(cluster: configuration.cluster, node: configuration.id),

@@ -3,7 +3,7 @@
 ///
 /// `tercet bootstrap` makes one authority a cluster and issues a certificate to each manager and operator,
 /// and to each node's Postgres.
-/// The authority's key is needed only to issue; it stays with the operator and never lies on a manager.
+/// The authority's key is needed only to issue; managers hold it only after `tercet init` or `tercet authority import`.
 /// All keys are P-256: the one curve that TLS 1.3, Postgres 15 and every other tool of the cluster speaks.
 import Crypto
 import FoundationEssentials
@@ -14,7 +14,7 @@ import X509
 public struct Authority: Sendable {
   /// The cluster's identity, as it stands in every certificate.
   public let cluster: String
-  private let certificate: Certificate
+  let certificate: Certificate
   private let key: P256.Signing.PrivateKey
 
   /// Makes a new authority, valid for 20 years.
@@ -79,7 +79,7 @@ public struct Authority: Sendable {
   }
 
   /// The authority's private key in PKCS #8. Whoever holds it can make managers and operators: write it with
-  /// `SecretFile` and keep it off the managers.
+  /// `SecretFile`.
   public var keyPEM: String { key.pemRepresentation + "\n" }
 
   /// Makes a manager's certificate, valid as server and as client, with a new key.
@@ -98,18 +98,7 @@ public struct Authority: Sendable {
   public func issueManager(
     name: String, id: UInt64, addresses: [String], validity: Validity = .years(10)
   ) throws(AuthorityError) -> Credentials {
-    try Name.check(name, is: .manager)
-    var names: [GeneralName] = [.dnsName(name), .dnsName("\(name).\(cluster).tercet")]
-    for address in addresses {
-      let name = try GeneralName(address: address)
-      if !names.contains(name) { names.append(name) }
-    }
-    return try issue(
-      commonName: "tercet-manager-\(name)",
-      uri: PeerIdentity.manager(cluster: cluster, id: id, name: name).uri,
-      names: names,
-      usages: [.serverAuth, .clientAuth],
-      validity: validity)
+    try issue(try profile(of: .manager(cluster: cluster, id: id, name: name), addresses: addresses), validity)
   }
 
   /// Makes the certificate of a node's Postgres servers, valid as server and as client, with a new key.
@@ -129,20 +118,7 @@ public struct Authority: Sendable {
   public func issuePostgres(
     node: String, addresses: [String], validity: Validity = .years(10)
   ) throws(AuthorityError) -> Credentials {
-    try Name.check(node, is: .manager)
-    var hosts = [node]
-    for address in addresses {
-      for host in try GeneralName.spellings(of: address) where !hosts.contains(host) { hosts.append(host) }
-    }
-    if let host = hosts.first(where: { $0.lowercased().hasSuffix(".\(cluster.lowercased()).tercet") }) {
-      throw .reservedName(host)
-    }
-    return try issue(
-      commonName: "tercet-postgres-\(node)",
-      uri: PostgresIdentity(cluster: cluster, node: node).uri,
-      names: hosts.map { .dnsName($0) },
-      usages: [.serverAuth, .clientAuth],
-      validity: validity)
+    try issue(try postgresProfile(node: node, addresses: addresses), validity)
   }
 
   /// Makes an operator's certificate, valid as client, with a new key. The common name is
@@ -151,49 +127,107 @@ public struct Authority: Sendable {
   /// - Parameters:
   ///   - name: the operator's name, 1 to 48 letters, digits and inner hyphens, dots and underscores.
   ///   - validity: two years unless told otherwise, never longer than the authority's.
+  ///   - needsRecord: it is valid only while the cluster lists its key.
   /// - Throws: `AuthorityError.badName`.
   public func issueOperator(
-    name: String, validity: Validity = .years(2)
+    name: String, validity: Validity = .years(2), needsRecord: Bool = false
   ) throws(AuthorityError) -> Credentials {
-    try Name.check(name, is: .operator)
-    return try issue(
-      commonName: "tercet-operator-\(name)",
-      uri: PeerIdentity.operator(cluster: cluster, name: name).uri,
-      names: [],
-      usages: [.clientAuth],
-      validity: validity)
+    var profile = try profile(of: .operator(cluster: cluster, name: name), addresses: [])
+    profile.needsRecord = needsRecord
+    return try issue(profile, validity)
   }
 
-  private func issue(
-    commonName: String, uri: String, names: [GeneralName], usages: [ExtendedKeyUsage.Usage],
+  /// What a certificate says of its holder.
+  struct Profile {
+    var commonName: String
+    var uri: String
+    var names: [GeneralName] = []
+    var usages: [ExtendedKeyUsage.Usage] = [.serverAuth, .clientAuth]
+    var needsRecord = false
+  }
+
+  func profile(of identity: PeerIdentity, addresses: [String]) throws(AuthorityError) -> Profile {
+    try identity.checkName()
+    let name = identity.name
+    if case .operator = identity {
+      return Profile(commonName: "tercet-operator-\(name)", uri: identity.uri, usages: [.clientAuth])
+    }
+    var profile = Profile(commonName: "tercet-worker-\(name)", uri: identity.uri)
+    // A worker chooses its own name, so only its address stands for it.
+    if case .manager = identity {
+      profile.commonName = "tercet-manager-\(name)"
+      profile.names = [.dnsName(name), .dnsName("\(name).\(cluster).tercet")]
+    }
+    for address in addresses {
+      let name = try GeneralName(address: address)
+      if !profile.names.contains(name) { profile.names.append(name) }
+    }
+    return profile
+  }
+
+  func postgresProfile(node: String, addresses: [String]) throws(AuthorityError) -> Profile {
+    try Name.check(node, is: .manager)
+    var hosts = [node]
+    for address in addresses {
+      for host in try GeneralName.spellings(of: address) where !hosts.contains(host) { hosts.append(host) }
+    }
+    if let host = hosts.first(where: { $0.lowercased().hasSuffix(".\(cluster.lowercased()).tercet") }) {
+      throw .reservedName(host)
+    }
+    return Profile(
+      commonName: "tercet-postgres-\(node)", uri: PostgresIdentity(cluster: cluster, node: node).uri,
+      names: hosts.map { .dnsName($0) })
+  }
+
+  private func issue(_ profile: Profile, _ validity: Validity) throws(AuthorityError) -> Credentials {
+    let pair = KeyPair()
+    return Credentials(
+      authorityPEM: try certificatePEM,
+      certificatePEM: try sign(
+        profile, for: try Certificate.PublicKey(reading: pair.publicKeyPEM), validity: validity),
+      keyPEM: pair.keyPEM)
+  }
+
+  func sign(_ profile: Profile, for key: Certificate.PublicKey, validity: Validity) throws(AuthorityError)
+    -> String
+  {
+    let (subject, extensions) = try Authority.rethrowing {
+      (
+        try DistinguishedName {
+          if profile.needsRecord { OrganizationalUnitName(CertificateDetails.listedUnit) }
+          CommonName(profile.commonName)
+        },
+        try Certificate.Extensions {
+          Critical(BasicConstraints.notCertificateAuthority)
+          Critical(KeyUsage(digitalSignature: true))
+          try ExtendedKeyUsage(profile.usages)
+          SubjectAlternativeNames(profile.names + [.uniformResourceIdentifier(profile.uri)])
+          SubjectKeyIdentifier(hash: key)
+          try AuthorityKeyIdentifier(
+            keyIdentifier: certificate.extensions.subjectKeyIdentifier?.keyIdentifier)
+        }
+      )
+    }
+    return try sign(subject: subject, extensions: extensions, for: key, validity: validity)
+  }
+
+  func sign(
+    subject: DistinguishedName, extensions: Certificate.Extensions, for publicKey: Certificate.PublicKey,
     validity: Validity
-  ) throws(AuthorityError) -> Credentials {
-    let authorityPEM = try certificatePEM
-    return try Authority.rethrowing {
-      let leafKey = P256.Signing.PrivateKey()
-      let leaf = try Certificate(
+  ) throws(AuthorityError) -> String {
+    try Authority.rethrowing {
+      try Certificate(
         version: .v3,
         serialNumber: Certificate.SerialNumber(),
-        publicKey: Certificate.PublicKey(leafKey.publicKey),
+        publicKey: publicKey,
         notValidBefore: max(Validity.start, certificate.notValidBefore),
         notValidAfter: min(validity.end, certificate.notValidAfter),
         issuer: certificate.subject,
-        subject: DistinguishedName { CommonName(commonName) },
+        subject: subject,
         signatureAlgorithm: .ecdsaWithSHA256,
-        extensions: Certificate.Extensions {
-          Critical(BasicConstraints.notCertificateAuthority)
-          Critical(KeyUsage(digitalSignature: true))
-          try ExtendedKeyUsage(usages)
-          SubjectAlternativeNames(names + [.uniformResourceIdentifier(uri)])
-          SubjectKeyIdentifier(hash: Certificate.PublicKey(leafKey.publicKey))
-          try AuthorityKeyIdentifier(
-            keyIdentifier: certificate.extensions.subjectKeyIdentifier?.keyIdentifier)
-        },
-        issuerPrivateKey: Certificate.PrivateKey(key))
-      return Credentials(
-        authorityPEM: authorityPEM,
-        certificatePEM: try leaf.serializeAsPEM().pemString + "\n",
-        keyPEM: leafKey.pemRepresentation + "\n")
+        extensions: extensions,
+        issuerPrivateKey: Certificate.PrivateKey(key)
+      ).serializeAsPEM().pemString + "\n"
     }
   }
 
@@ -213,7 +247,7 @@ public struct Authority: Sendable {
     )
   }
 
-  private static func reading<Value>(
+  static func reading<Value>(
     _ what: String, _ body: () throws -> Value
   ) throws(AuthorityError) -> Value {
     do {

@@ -3,19 +3,32 @@ public import X509
 
 /// Who stands behind a certificate of the cluster's authority.
 ///
-/// The identity is the certificate's one URI of the scheme `tercet`: `tercet://CLUSTER/manager/ID/NAME` or
-/// `tercet://CLUSTER/operator/NAME`. Reading it says nothing about whether the certificate is genuine: that is
+/// The identity is the certificate's one URI of the scheme `tercet`: `tercet://CLUSTER/manager/ID/NAME`,
+/// `tercet://CLUSTER/worker/ID/NAME` or `tercet://CLUSTER/operator/NAME`. Reading it says nothing about whether the certificate is genuine: that is
 /// TLS's part, against the authority's certificate.
 public enum PeerIdentity: Hashable, Sendable, CustomStringConvertible {
   /// A machine that runs `tercetd`. `id` is its number in the cluster.
   case manager(cluster: String, id: UInt64, name: String)
+  /// A machine that runs tasks and does not vote.
+  case worker(cluster: String, id: UInt64, name: String)
   /// A person, or a program that acts for one.
   case `operator`(cluster: String, name: String)
+
+  /// No worker's certificate can name a manager's number. The core has the same bound, `NodeID.firstWorker`.
+  public static let firstWorkerID: UInt64 = 1 << 48
+
+  /// - Throws: `AuthorityError.badName` unless the name can stand in a certificate.
+  public func checkName() throws(AuthorityError) {
+    switch self {
+    case .manager, .worker: try Name.check(name, is: .manager)
+    case .operator: try Name.check(name, is: .operator)
+    }
+  }
 
   /// The cluster whose authority issued the certificate.
   public var cluster: String {
     switch self {
-    case .manager(let cluster, _, _): cluster
+    case .manager(let cluster, _, _), .worker(let cluster, _, _): cluster
     case .operator(let cluster, _): cluster
     }
   }
@@ -23,7 +36,7 @@ public enum PeerIdentity: Hashable, Sendable, CustomStringConvertible {
   /// The name of the manager or operator.
   public var name: String {
     switch self {
-    case .manager(_, _, let name): name
+    case .manager(_, _, let name), .worker(_, _, let name): name
     case .operator(_, let name): name
     }
   }
@@ -32,6 +45,7 @@ public enum PeerIdentity: Hashable, Sendable, CustomStringConvertible {
   public var uri: String {
     switch self {
     case .manager(let cluster, let id, let name): "tercet://\(cluster)/manager/\(id)/\(name)"
+    case .worker(let cluster, let id, let name): "tercet://\(cluster)/worker/\(id)/\(name)"
     case .operator(let cluster, let name): "tercet://\(cluster)/operator/\(name)"
     }
   }
@@ -39,6 +53,7 @@ public enum PeerIdentity: Hashable, Sendable, CustomStringConvertible {
   public var description: String {
     switch self {
     case .manager(let cluster, let id, let name): "manager \(name) (n\(id)) of \(cluster)"
+    case .worker(let cluster, _, let name): "worker \(name) of \(cluster)"
     case .operator(let cluster, let name): "operator \(name) of \(cluster)"
     }
   }
@@ -109,6 +124,9 @@ public enum PeerIdentity: Hashable, Sendable, CustomStringConvertible {
     case ("manager", 4):
       guard let id = UInt64(parts[2]), Name.manager.allows(parts[3]) else { return nil }
       return .manager(cluster: cluster, id: id, name: parts[3])
+    case ("worker", 4):
+      guard let id = UInt64(parts[2]), id >= firstWorkerID, Name.manager.allows(parts[3]) else { return nil }
+      return .worker(cluster: cluster, id: id, name: parts[3])
     case ("operator", 3):
       guard Name.operator.allows(parts[2]) else { return nil }
       return .operator(cluster: cluster, name: parts[2])

@@ -2,12 +2,15 @@ import FoundationEssentials
 
 /// How long a certificate is valid, from now on.
 public struct Validity: Hashable, Sendable {
+  public let seconds: Int
+
   /// At least one.
-  public let days: Int
+  public static func days(_ days: Int) -> Validity { Validity(seconds: max(1, days) * 86_400) }
+  public static func years(_ years: Int) -> Validity { .days(years * 365) }
+  public static func seconds(_ seconds: Int) -> Validity { Validity(seconds: seconds) }
 
-  public static func days(_ days: Int) -> Validity { Validity(days: max(1, days)) }
-  public static func years(_ years: Int) -> Validity { Validity(days: max(1, years * 365)) }
-
+  /// Long, because a running server loads a renewed one only when it is next configured.
+  public static let postgres = Validity.years(10)
   static let authority = Validity.years(20)
 
   private static let secondsADay = 86_400.0
@@ -15,5 +18,5 @@ public struct Validity: Hashable, Sendable {
   /// A day ago: bootstrapping must not fail because another machine's clock is behind.
   static var start: Date { Date().addingTimeInterval(-secondsADay) }
 
-  var end: Date { Date().addingTimeInterval(Double(days) * Validity.secondsADay) }
+  var end: Date { Date().addingTimeInterval(Double(seconds)) }
 }

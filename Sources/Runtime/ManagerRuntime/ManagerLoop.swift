@@ -8,21 +8,22 @@ internal import PostgresServer
 internal import Raft
 internal import ServerSupport
 
-/// The one loop that steps the manager. It lives on an event loop and is used there alone.
-final class ManagerLoop {
-  /// Whoever carries effects out.
-  struct Surroundings: Sendable {
-    var store: LogStore
-    var peers: Peers
-    /// The peers that the configuration names.
-    var configured: [Peers.Member]
-    var drivers: Drivers
-    var watchers: Watchers
-    var halt: AsyncStream<String>.Continuation
-    var logger: Logger
-  }
+/// Whoever carries effects out.
+struct Surroundings: Sendable {
+  /// Nil on a worker.
+  var store: LogStore?
+  var peers: Peers
+  /// The peers that the configuration names.
+  var configured: [Peers.Member]
+  var drivers: Drivers
+  var watchers: Watchers
+  var halt: AsyncStream<String>.Continuation
+  var logger: Logger
+}
 
-  private var manager: Manager
+/// The one loop that steps the manager, or the worker. It lives on an event loop and is used there alone.
+final class ManagerLoop<Core: NodeCore> {
+  private var manager: Core
   private var waiters: [UInt64: @Sendable (Manager.Answer) -> Void] = [:]
   private var effects: [Manager.Effect] = []
   private let mailbox: Mailbox
@@ -34,7 +35,7 @@ final class ManagerLoop {
   private var hasEnded = false
   private var hasRequestedEncryption = false
 
-  init(_ manager: Manager, mailbox: Mailbox, surroundings: Surroundings, eventLoop: any EventLoop) {
+  init(_ manager: Core, mailbox: Mailbox, surroundings: Surroundings, eventLoop: any EventLoop) {
     self.manager = manager
     self.mailbox = mailbox
     self.surroundings = surroundings
@@ -98,7 +99,7 @@ final class ManagerLoop {
 
   /// Read as a property of this object, the whole manager would be copied first, because it might change meanwhile.
   @inline(never)
-  private static func nextDeadline(of manager: inout Manager) -> Instant { manager.nextDeadline }
+  private static func nextDeadline(of manager: inout Core) -> Instant { manager.nextDeadline }
 
   private func carryOut() {
     var frames: [(to: NodeID, frames: [[UInt8]])] = []
@@ -138,7 +139,7 @@ final class ManagerLoop {
     for (peer, frames) in frames { surroundings.peers.send(to: peer, frames: frames) }
     encryptLogIfDue()
     // After the messages: the way to the others' disks is the longer one.
-    for write in writes { surroundings.store.submit(write) }
+    for write in writes { surroundings.store?.submit(write) }
     if let settings { surroundings.drivers.configure(settings) }
     if hasChanged { surroundings.watchers.tick() }
   }
@@ -147,11 +148,11 @@ final class ManagerLoop {
   private func encryptLogIfDue() {
     guard !hasRequestedEncryption, Self.featureLevel(of: &manager) >= .storesSecrets else { return }
     hasRequestedEncryption = true
-    surroundings.store.encrypt()
+    surroundings.store?.encrypt()
   }
 
   @inline(never)
-  private static func featureLevel(of manager: inout Manager) -> FeatureLevel { manager.state.featureLevel }
+  private static func featureLevel(of manager: inout Core) -> FeatureLevel { manager.state.featureLevel }
 
   private func log(_ event: ClusterEvent) {
     switch event.severity {

@@ -1,5 +1,6 @@
 public import APIDocuments
 public import Cluster
+public import ClusterAuthority
 internal import LogStore
 public import Logging
 public import Manager
@@ -21,7 +22,7 @@ public final class ManagerRuntime: Sendable {
   private let mailbox: Mailbox
   private let node: String
   private let drivers: Drivers
-  private let store: LogStore
+  private let store: LogStore?
   private let peers: Peers
   private let watchers = Watchers()
   private let group: MultiThreadedEventLoopGroup
@@ -59,12 +60,36 @@ public final class ManagerRuntime: Sendable {
         let link = try peersConfiguration(store.incarnation)
         let peers = try await connect(link, on: group, mailbox, logger)
         return ManagerRuntime(
-          configuration, restored: restored, store: store, peers: peers, configured: link.members,
-          drivers: drivers, mailbox: mailbox, group: group, logger: logger)
+          node: configuration.node.name, store: store, peers: peers, configured: link.members,
+          drivers: drivers, mailbox: mailbox, group: group, logger: logger
+        ) {
+          Manager(
+            configuration: configuration, restored: restored, disk: store.incarnation, nonce: $0,
+            at: Clock.now)
+        }
       } catch {
         await store.close()
         throw error
       }
+    } catch {
+      try? await group.shutdownGracefully()
+      throw error
+    }
+  }
+
+  /// Connects a worker to the managers, and starts its loop. It has no log.
+  ///
+  /// - Throws: `PeersError`; nothing is left running then.
+  public static func startWorker(
+    _ configuration: Manager.Configuration, peers link: Peers.Configuration, drivers: Drivers, logger: Logger
+  ) async throws -> ManagerRuntime {
+    let mailbox = Mailbox()
+    let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
+    do {
+      return ManagerRuntime(
+        node: configuration.node.name, store: nil, peers: try await connect(link, on: group, mailbox, logger),
+        configured: link.members, drivers: drivers, mailbox: mailbox, group: group, logger: logger
+      ) { Worker(configuration: configuration, nonce: $0, at: Clock.now) }
     } catch {
       try? await group.shutdownGracefully()
       throw error
@@ -87,12 +112,12 @@ public final class ManagerRuntime: Sendable {
       })
   }
 
-  private init(
-    _ configuration: Manager.Configuration, restored: Restored, store: LogStore, peers: Peers,
-    configured: [Peers.Member], drivers: Drivers, mailbox: Mailbox, group: MultiThreadedEventLoopGroup,
-    logger: Logger
+  private init<Core: NodeCore>(
+    node: String, store: LogStore?, peers: Peers, configured: [Peers.Member], drivers: Drivers,
+    mailbox: Mailbox,
+    group: MultiThreadedEventLoopGroup, logger: Logger, core: @escaping @Sendable (_ nonce: UInt64) -> Core
   ) {
-    node = configuration.node.name
+    self.node = node
     self.drivers = drivers
     self.store = store
     self.peers = peers
@@ -101,15 +126,12 @@ public final class ManagerRuntime: Sendable {
     (halted, halt) = AsyncStream.makeStream()
     var generator = SystemRandomNumberGenerator()
     let nonce: UInt64 = generator.next()
-    let surroundings = ManagerLoop.Surroundings(
+    let surroundings = Surroundings(
       store: store, peers: peers, configured: configured, drivers: drivers, watchers: watchers, halt: halt,
       logger: logger)
     let eventLoop = group.next()
     eventLoop.execute {
-      let manager = Manager(
-        configuration: configuration, restored: restored, disk: store.incarnation, nonce: nonce,
-        at: Clock.now)
-      ManagerLoop(manager, mailbox: mailbox, surroundings: surroundings, eventLoop: eventLoop).begin()
+      ManagerLoop(core(nonce), mailbox: mailbox, surroundings: surroundings, eventLoop: eventLoop).begin()
     }
   }
 
@@ -126,6 +148,14 @@ public final class ManagerRuntime: Sendable {
     }
   }
 
+  /// The machine shuts down: asks the leader to drain this node until its next start.
+  public func announceShutdown() { mailbox.put(.observed(.shutdown)) }
+
+  /// Uses a renewed certificate for new connections to peers.
+  public func setCredentials(_ credentials: Credentials) throws(PeersError) {
+    try peers.setCredentials(credentials)
+  }
+
   /// Answers whoever waits, makes the log durable, and closes everything. Containers and servers run on. To be called
   /// again does nothing.
   public func shutdown() async {
@@ -134,7 +164,7 @@ public final class ManagerRuntime: Sendable {
     guard !isShutDown.exchange(true, ordering: .relaxed) else { return }
     await drivers.close()
     await peers.shutdown()
-    await store.close()
+    await store?.close()
     // It can only fail when it is shut down already.
     try? await group.shutdownGracefully()
     halt.finish()

@@ -26,11 +26,16 @@ package struct MemberTable: Sendable {
   /// joined meanwhile (Raft thesis 4.1).
   package func takes(_ node: NodeID) -> Bool { !removed.contains(node) }
 
-  /// The manager to whom a verified certificate belongs.
+  /// The node to which a verified certificate belongs.
   package func manager(presenting identity: PeerIdentity) throws(LinkFailure) -> NodeID {
     guard identity.cluster == cluster else { throw .foreignCluster(identity.cluster) }
-    guard case .manager(_, let id, _) = identity else { throw .notAManager(identity) }
-    let node = NodeID(id)
+    let node: NodeID
+    switch identity {
+    case .manager(_, let id, _): node = NodeID(id)
+    // Workers talk only to managers.
+    case .worker(_, let id, _) where own.rawValue < PeerIdentity.firstWorkerID: node = NodeID(id)
+    case .worker, .operator: throw .notAManager(identity)
+    }
     guard node != own else { throw .ourselves }
     guard takes(node) else { throw .removed(node) }
     return node

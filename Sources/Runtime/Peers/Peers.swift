@@ -1,4 +1,4 @@
-import ClusterAuthority
+public import ClusterAuthority
 /// Peers: the link between managers. It carries opaque frames, fast and without promise: a frame arrives
 /// once and in order, or it is lost with its connection or its place in the queue. Consensus repeats itself.
 ///
@@ -129,6 +129,12 @@ public final class Peers: Sendable {
     }
   }
 
+  /// New connections use a renewed certificate of the same identity; open ones stay.
+  public func setCredentials(_ credentials: Credentials) throws(PeersError) {
+    let tls = try TLSContexts(credentials)
+    eventLoop.execute { [board] in board.value.tls = tls }
+  }
+
   /// How each link fares, in ascending order of the peers' numbers.
   public func status() -> [PeerStatus] {
     let (members, mailboxes) = directory.withLock { ($0.members.sorted, $0.mailboxes) }
@@ -147,12 +153,13 @@ extension Hello {
   /// This manager's hello, as its certificate and configuration have it.
   fileprivate init(_ configuration: Peers.Configuration) throws(PeersError) {
     do {
-      guard case .manager(let cluster, let id, _) = try configuration.credentials.identity else {
-        throw PeersError.badCredentials("it is an operator's")
+      switch try configuration.credentials.identity {
+      case .operator: throw PeersError.badCredentials("it is an operator's")
+      case .manager(let cluster, let id, _), .worker(let cluster, let id, _):
+        self.init(
+          node: NodeID(id), incarnation: configuration.incarnation, cluster: cluster,
+          software: configuration.softwareVersion)
       }
-      self.init(
-        node: NodeID(id), incarnation: configuration.incarnation, cluster: cluster,
-        software: configuration.softwareVersion)
     } catch let error as PeersError {
       throw error
     } catch {

@@ -8,7 +8,7 @@ import Support
 /// the way to the log and to the user's handler.
 final class Switchboard {
   let eventLoop: any EventLoop
-  let tls: TLSContexts
+  var tls: TLSContexts
   let timings: Peers.Timings
   var random = SystemRandomNumberGenerator()
   private(set) var members: MemberTable

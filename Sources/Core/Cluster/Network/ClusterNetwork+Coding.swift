@@ -52,6 +52,8 @@ extension NetworkReport: WireCodable {
     writer.repeated(2, reached)
     writer.packed(3, unused.map(\.rawValue))
     writer.optional(4, error)
+    writer.field(5, publicKey)
+    writer.field(6, isEncrypted)
   }
 
   public init(from reader: inout WireReader) throws(WireError) {
@@ -62,9 +64,23 @@ extension NetworkReport: WireCodable {
       case 2: reached.append(try reader.string())
       case 3: unused = try reader.packed().map { TaskID($0) }
       case 4: error = try reader.string()
+      case 5: publicKey = try reader.record()
+      case 6: isEncrypted = try reader.bool()
       default: try reader.skip()
       }
     }
+  }
+}
+
+extension WireGuardKey: WireCodable {
+  public func encode(into writer: inout WireWriter) { writer.field(1, text) }
+
+  public init(from reader: inout WireReader) throws(WireError) {
+    guard try reader.next() == 1, let key = WireGuardKey(try reader.string()) else {
+      throw .malformed("a WireGuard key is missing or invalid")
+    }
+    self = key
+    try reader.end()
   }
 }
 
@@ -103,6 +119,13 @@ extension NetworkChange: WireCodable {
     case .disable: writer.bare(2)
     case .join: writer.bare(3)
     case .activate(let settings): writer.field(4, settings)
+    case .encrypt(let isOn): writer.bare(isOn ? 6 : 7)
+    case .startEncryption: writer.bare(8)
+    case .publicKey(let node, let key):
+      writer.record(9) {
+        $0.present(1, node)
+        $0.field(2, key)
+      }
     case .release(let tasks): writer.record(5) { $0.packed(1, tasks.map(\.rawValue)) }
     }
   }
@@ -114,6 +137,13 @@ extension NetworkChange: WireCodable {
     case 3: self = try reader.bare(.join)
     case 4: self = .activate(try reader.record())
     case 5: self = .release(try Intent.tasks(reader.nested()))
+    case 6: self = try reader.bare(.encrypt(true))
+    case 7: self = try reader.bare(.encrypt(false))
+    case 8: self = try reader.bare(.startEncryption)
+    case 9:
+      var keys = SortedMap<String, WireGuardKey>()
+      try reader.entry(into: &keys) { key throws(WireError) in try key.string() }
+      self = .publicKey(node: keys.keys[0], keys.values[0])
     case let other: throw reader.unknownKind(other)
     }
     try reader.end()
@@ -128,6 +158,8 @@ extension ClusterNetwork: WireCodable {
     writer.entries(4, nodes) { $0.present(1, $1) }
     writer.entries(5, serviceAddresses) { $0.field(1, $1) }
     writer.entries(6, attachments) { $0.present(1, $1.rawValue) }
+    writer.field(7, encryption)
+    writer.entries(8, publicKeys) { $0.present(1, $1) }
   }
 
   public init(from reader: inout WireReader) throws(WireError) {
@@ -138,6 +170,8 @@ extension ClusterNetwork: WireCodable {
     while let field = try reader.next() {
       switch field {
       case 2: isActive = try reader.bool()
+      case 7: encryption = try reader.enumeration()
+      case 8: try reader.entry(into: &publicKeys) { key throws(WireError) in try key.string() }
       case 3: servicePool = try reader.record()
       case 4: try reader.entry(into: &nodes) { key throws(WireError) in try key.string() }
       case 5: try reader.entry(into: &serviceAddresses) { key throws(WireError) in try key.record() }

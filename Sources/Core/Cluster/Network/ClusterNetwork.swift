@@ -38,8 +38,8 @@ public struct ClusterNetwork: Hashable, Sendable {
   public static let resolverPort = 7453
   /// The bridge of each node's containers.
   public static let bridgeDevice = "tercet0"
-  /// The VXLAN device of each node.
-  public static let tunnelDevice = "tercet-vxlan"
+  /// The VXLAN or WireGuard device of each node.
+  public static let tunnelDevice = "tercet-tunnel"
   /// The `resolv.conf` that each node keeps for its containers.
   public static let resolverFile = "/run/tercet/resolv.conf"
   public static let maximumNodes = 63
@@ -48,6 +48,9 @@ public struct ClusterNetwork: Hashable, Sendable {
   public let range: Subnet
   /// Every node has set the network up and reached the others. Tasks get addresses only from then on.
   public internal(set) var isActive = false
+  public internal(set) var encryption = Encryption.off
+  /// By node, from the request for encryption on.
+  public internal(set) var publicKeys = SortedMap<String, WireGuardKey>()
   /// By node.
   public internal(set) var nodes = SortedMap<String, AddressPool>()
   public internal(set) var servicePool: AddressPool
@@ -74,6 +77,33 @@ public struct ClusterNetwork: Hashable, Sendable {
   }
 }
 
+extension ClusterNetwork {
+  public enum Encryption: UInt64, Hashable, Sendable {
+    case off = 0
+    /// Nodes make their keys. Traffic still uses VXLAN.
+    case preparing = 1
+    /// Traffic uses WireGuard.
+    case on = 2
+  }
+}
+
+/// A node's public key, in Base64.
+public struct WireGuardKey: Hashable, Sendable {
+  public let text: String
+
+  /// Nil for any other text: keys go into the other nodes' configuration as they are.
+  public init?(_ text: String) {
+    let isBase64 = text.unicodeScalars.dropLast().allSatisfy {
+      $0.isASCII && ($0.properties.isAlphabetic || "0123456789+/".unicodeScalars.contains($0))
+    }
+    // The last letter holds four bits, and `wg` refuses a key whose other two are set.
+    guard text.utf8.count == 44, isBase64, text.hasSuffix("="),
+      text.utf8.dropLast().last.map("AEIMQUYcgkosw048".utf8.contains) == true
+    else { return nil }
+    self.text = text
+  }
+}
+
 /// A task's place on the cluster network.
 public struct NetworkAttachment: Hashable, Sendable {
   public var address: IPv4
@@ -92,7 +122,11 @@ public enum NetworkChange: Hashable, Sendable {
   case disable
   /// Starts a rolling replacement of the tasks that have not fully joined.
   case join
+  case encrypt(Bool)
   // MARK: The leader's controller
+  case publicKey(node: String, WireGuardKey)
+  /// All nodes have a key.
+  case startEncryption
   case activate(NetworkSettings)
   /// These tasks' containers are gone.
   case release([TaskID])
@@ -102,6 +136,9 @@ public enum NetworkChange: Hashable, Sendable {
     case .enable(let settings): "enable the cluster network \(settings.range)"
     case .disable: "disable the cluster network"
     case .join: "move running tasks to the cluster network"
+    case .encrypt(let isOn): "\(isOn ? "encrypt" : "stop encrypting") the cluster network"
+    case .publicKey(let node, _): "node \(node) has a WireGuard key"
+    case .startEncryption: "the cluster network is encrypted"
     case .activate: "the cluster network is active"
     case .release(let tasks): "release \(tasks.count) task addresses"
     }

@@ -6,6 +6,7 @@ public struct NetworkPlan: Hashable, Sendable {
     /// Outside the cluster network.
     public var address: String
     public var subnet: Subnet
+    public var publicKey: WireGuardKey?
   }
 
   /// The tunnels between the nodes; changes rarely.
@@ -15,6 +16,7 @@ public struct NetworkPlan: Hashable, Sendable {
     public var serviceRange: Subnet
     public var local: Host
     public var peers: [Host]
+    public var encryption = ClusterNetwork.Encryption.off
   }
 
   public struct ServiceAddress: Hashable, Sendable {
@@ -41,6 +43,8 @@ public struct NetworkPlan: Hashable, Sendable {
   public var views: [NameView]
   /// Containers with name servers of their own (`dns:`), which answer all other names.
   public var clientsWithNameServers: [IPv4]
+
+  public var isEncrypted: Bool { topology.encryption == .on }
 }
 
 /// A container's interface on the cluster network.
@@ -65,6 +69,8 @@ public enum NetworkObservation: Hashable, Sendable {
   case reached([String], NetworkSettings)
   /// A part of the last plan is no longer in force, as after a firewall reload.
   case drifted
+  /// The node is ready for WireGuard.
+  case publicKey(WireGuardKey)
 }
 
 /// A node's part of the cluster network, in its report.
@@ -77,6 +83,9 @@ public struct NetworkReport: Hashable, Sendable {
   public var unused: [TaskID] = []
   /// Why the network does not work here, with the remedy.
   public var error: String?
+  public var publicKey: WireGuardKey?
+  /// The node's tunnel is WireGuard.
+  public var isEncrypted = false
 
   public init() {}
 }

@@ -25,7 +25,7 @@ struct NetworkPlanner {
   var plan: NetworkPlan? {
     let hosts = network.nodes.compactMap { name, pool in
       state.nodes[name, \.description.address].map {
-        NetworkPlan.Host(name: name, address: $0, subnet: pool.subnet)
+        NetworkPlan.Host(name: name, address: $0, subnet: pool.subnet, publicKey: network.publicKeys[name])
       }
     }
     guard let own = hosts.first(where: { $0.name == node }) else { return nil }
@@ -36,7 +36,7 @@ struct NetworkPlanner {
       topology: .init(
         settings: network.settings, range: network.range, serviceRange: network.servicePool.subnet,
         local: own,
-        peers: hosts.filter { $0.name != node }),
+        peers: hosts.filter { $0.name != node }, encryption: network.encryption),
       tasks: local.map(\.0), segments: segments(of: clients),
       services: targets.map {
         .init(

@@ -16,6 +16,21 @@ extension State {
         return .refused(reason: "the network settings have changed")
       }
       network?.isActive = true
+    case .encrypt(let isOn):
+      guard let encryption = network?.encryption else {
+        return .refused(reason: "the cluster network is not enabled; run `tercet network enable` first")
+      }
+      guard isOn == (encryption == .off) else { return .unchanged }
+      network?.encryption = isOn ? .preparing : .off
+      network?.publicKeys = SortedMap()
+    case .publicKey(let node, let key):
+      guard let known = network, known.encryption != .off, known.nodes.has(node),
+        !known.publicKeys.contains(where: { $0 != node && $1 == key })
+      else { return .refused(reason: "node \(node) needs no key, or has another node's") }
+      network?.publicKeys[node] = key
+    case .startEncryption:
+      guard network?.encryption == .preparing else { return .unchanged }
+      network?.encryption = .on
     case .release(let released):
       for task in released where !tasks.has(task) { network?.attachments[task] = nil }
     }
@@ -26,7 +41,11 @@ extension State {
     guard network?.settings != settings else { return .unchanged }
     guard let new = ClusterNetwork(settings) else { return .refused(reason: settings.error ?? "") }
     if let reason = networkUse ?? conflict(with: new) { return .refused(reason: reason) }
+    // New settings must not turn encryption off.
+    let old = network
     network = new
+    network?.encryption = old?.encryption ?? .off
+    network?.publicKeys = old?.publicKeys ?? SortedMap()
     allocateAddresses()
     return .accepted
   }
@@ -91,6 +110,7 @@ extension State {
   mutating func allocateAddresses() {
     guard var network else { return }
     network.nodes.removeAll { name, _ in !nodes.has(name) }
+    network.publicKeys.removeAll { name, _ in !nodes.has(name) }
     network.attachments.removeAll { !nodes.has($1.node) }
     for (name, node) in nodes where !network.nodes.has(name) {
       guard node.description.runsContainers || node.description.runsBalancer else { continue }
@@ -105,12 +125,14 @@ extension State {
   }
 
   /// Why a node cannot address so many more tasks, to follow its name; nil if it can.
-  public func addressShortage(on node: String, adding count: Int) -> String? {
+  ///
+  /// - Parameter attached: the number of the node's attachments, if the caller has counted them.
+  public func addressShortage(on node: String, adding count: Int, attached: Int? = nil) -> String? {
     guard let network, network.isActive else { return nil }
     guard let capacity = network.nodes[node, \.capacity] else {
       return "has no subnet: the cluster network holds \(ClusterNetwork.maximumNodes) nodes"
     }
-    let used = network.attachments.values.count { $0.node == node }
+    let used = attached ?? network.attachments.values.count { $0.node == node }
     return used + count > capacity ? "has used all \(capacity) addresses of its subnet" : nil
   }
 

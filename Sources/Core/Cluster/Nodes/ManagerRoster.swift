@@ -114,6 +114,7 @@ extension State {
     if managers.removed.contains(member.node) || managers.joined[member.node] != nil {
       return "the identity \(member.id) was used before; a manager that joins has one of its own"
     }
+    if access.worker(named: member.name) != nil { return "a worker is called \(member.name) already" }
     let namesake = managers.joined.values.first { $0.member.name == member.name && $0.member.node != old }
     return namesake.map { "manager \($0.member.id) is called \(member.name) already" }
   }

@@ -52,6 +52,7 @@ extension Node: WireCodable {
     writer.field(2, availability)
     writer.field(3, health)
     writer.repeated(40, assignedLabels ?? [])
+    writer.optional(64, isDrainedForShutdown)
   }
 
   public init(from reader: inout WireReader) throws(WireError) {
@@ -59,11 +60,13 @@ extension Node: WireCodable {
     var availability = Availability.active
     var health = Health.ready
     var labels: [Setting] = []
+    var isDrainedForShutdown: Bool?
     while let field = try reader.next() {
       switch field {
       case 1: description = try reader.record()
       case 2: availability = try reader.enumeration()
       case 3: health = try reader.enumeration()
+      case 64: isDrainedForShutdown = try reader.bool()
       case 40: labels.append(try reader.record())
       default: throw reader.unknown(field)
       }
@@ -72,5 +75,6 @@ extension Node: WireCodable {
       description: try description.required("a node's description"), availability: availability,
       health: health)
     assignedLabels = labels.isEmpty ? nil : labels.sortedByName()
+    self.isDrainedForShutdown = isDrainedForShutdown
   }
 }

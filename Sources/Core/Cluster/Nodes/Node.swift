@@ -63,6 +63,8 @@ public struct Node: Hashable, Codable, Sendable {
   public var health: Health
   /// Set by `tercet node label`, sorted by name; nil if there are none. See `labels`.
   public var assignedLabels: [Setting]?
+  /// True while it is drained only because its machine shut down; otherwise nil.
+  public var isDrainedForShutdown: Bool?
 
   public init(
     description: NodeDescription, availability: Availability = .active, health: Health = .ready

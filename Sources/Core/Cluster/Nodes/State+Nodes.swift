@@ -31,8 +31,20 @@ extension State {
 
   mutating func setAvailability(_ name: String, _ availability: Node.Availability) -> Outcome {
     guard let node = nodes[name] else { return .refused(reason: "there is no node \(name)") }
-    guard node.availability != availability else { return .unchanged }
-    nodes.update(name) { $0.availability = availability }
+    guard node.availability != availability || node.isDrainedForShutdown == true else { return .unchanged }
+    nodes.update(name) { ($0.availability, $0.isDrainedForShutdown) = (availability, nil) }
+    return .accepted
+  }
+
+  /// A start undoes only the drain of a shutdown, never an operator's.
+  mutating func setShutdown(_ name: String, _ isShuttingDown: Bool) -> Outcome {
+    guard let node = nodes[name] else { return .refused(reason: "there is no node \(name)") }
+    guard isShuttingDown ? node.availability == .active : node.isDrainedForShutdown == true else {
+      return .unchanged
+    }
+    nodes.update(name) {
+      ($0.availability, $0.isDrainedForShutdown) = isShuttingDown ? (.drained, true) : (.active, nil)
+    }
     return .accepted
   }
 

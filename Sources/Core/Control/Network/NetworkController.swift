@@ -8,6 +8,27 @@ extension Controllers {
       situation.report(of: node, within: settings.nodeLostAfter)?.network
     }
     let nodes = network.nodes.keys
+    if network.encryption != .off {
+      for node in nodes {
+        guard let key = report(of: node)?.publicKey, key != network.publicKeys[node] else { continue }
+        if network.publicKeys.values.contains(key) {
+          look.note(
+            "node \(node) has another node's WireGuard key; delete wireguard.key in its data directory")
+        } else {
+          look.propose(.network(.publicKey(node: node, key)))
+        }
+      }
+    }
+    if network.encryption == .preparing {
+      let waiting = nodes.filter { !network.publicKeys.has($0) }
+      if waiting.isEmpty {
+        look.propose(.network(.startEncryption))
+      } else {
+        look.note(
+          "the cluster network is not encrypted yet: waiting for \(waiting.joined(separator: ", ")); nodes need "
+            + "wireguard-tools, and wireguard-go if their kernel lacks WireGuard")
+      }
+    }
     guard network.isActive else {
       let waiting = nodes.filter { node in
         guard let report = report(of: node), report.settings == network.settings, report.error == nil else {

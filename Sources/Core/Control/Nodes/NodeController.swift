@@ -25,6 +25,7 @@ extension Controllers {
       if node.takesTasks, situation.reports[name, \.lacksEngine] != true {
         _ = timers.duration(of: .takesTasks(node: name))
       }
+      if health == .ready { followShutdown(of: node, situation, &look) }
       if node.health != health {
         look.propose(.health(node: name, health))
       } else if health == .ready {
@@ -35,5 +36,14 @@ extension Controllers {
         look.note("node \(name) in zone \(node.zone) is lost")
       }
     }
+  }
+
+  /// Drains a node whose machine shuts down, and activates it when its next process reports.
+  private func followShutdown(of node: Node, _ situation: Situation, _ look: inout Look) {
+    guard situation.state.featureLevel >= .drainsAtShutdown, situation.hasHeard(node.name),
+      let isShuttingDown = situation.reports[node.name, \.isShuttingDown],
+      isShuttingDown ? node.availability == .active : node.isDrainedForShutdown == true
+    else { return }
+    look.propose(.shutdown(node: node.name, isShuttingDown: isShuttingDown))
   }
 }

@@ -1,3 +1,4 @@
+import Cluster
 import Raft
 
 /// The cluster's managers and their disks, as far as this process knows them.
@@ -6,6 +7,8 @@ struct KnownManagers: Sendable {
   var roster: [Manager.Peer]
   /// Managers that are not let in any more, as it was last told to the link.
   var refused: [NodeID] = []
+  /// As they were last told to the link.
+  var workers = SortedMap<NodeID, ManagerMember>()
   var acquaintances = Acquaintances()
   /// Why a change of the managers does not go on; nil if nothing hinders it.
   var membershipProblem: String?

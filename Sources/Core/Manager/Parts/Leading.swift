@@ -11,6 +11,7 @@ struct Leading: Sendable {
   var preferredSince = Instant.never
   /// Since when a change of the managers waits for a majority of those that would stay.
   var membershipWaitsSince = Instant.never
+  var workers = WorkerFeeds()
 
   init(since: Instant, settings: ControlSettings) {
     self.since = since

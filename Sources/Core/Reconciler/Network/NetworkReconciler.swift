@@ -9,6 +9,7 @@ struct NetworkMemory: Sendable {
   private(set) var needsRepair = false
   private(set) var failure: String?
   private(set) var reached: [String] = []
+  private(set) var publicKey: WireGuardKey?
   /// Each other node's serving tasks, as it last reported them.
   fileprivate var serving = SortedMap<String, [TaskID]>()
   /// Peers whose manager is heard while their tunnel does not answer, with when that began.
@@ -17,7 +18,10 @@ struct NetworkMemory: Sendable {
   fileprivate(set) var problem: String?
 
   mutating func didApply(_ plan: NetworkPlan?) {
-    if plan?.topology.settings != applied?.topology.settings { reached = [] }
+    if plan?.topology.settings != applied?.topology.settings || plan?.isEncrypted != applied?.isEncrypted {
+      reached = []
+    }
+    if plan?.topology.encryption ?? .off == .off { publicKey = nil }
     (applied, needsRepair, failure) = (plan, false, nil)
   }
 
@@ -28,6 +32,9 @@ struct NetworkMemory: Sendable {
     switch observation {
     case .drifted:
       needsRepair = true
+    case .publicKey(let key):
+      guard key != publicKey else { return false }
+      publicKey = key
     case .reached(let peers, let settings):
       guard settings == applied?.topology.settings, peers != reached else { return false }
       reached = peers
@@ -87,8 +94,8 @@ struct NetworkReconciler: Sendable {
     let blocked = silent.filter { now - $1 >= Self.tunnelTimeout }.map(\.0)
     guard !blocked.isEmpty else { return nil }
     return
-      "no answer over VXLAN from \(blocked.joined(separator: ", ")); allow UDP port \(topology.settings.port) "
-      + "between the nodes, and input from the interfaces \(ClusterNetwork.tunnelDevice) and "
+      "no answer over \(topology.encryption == .on ? "WireGuard" : "VXLAN") from \(blocked.joined(separator: ", ")); "
+      + "allow UDP port \(topology.settings.port) between the nodes, and input from the interfaces \(ClusterNetwork.tunnelDevice) and "
       + "\(ClusterNetwork.bridgeDevice) in each node's firewall"
   }
 
@@ -97,6 +104,7 @@ struct NetworkReconciler: Sendable {
     var report = NetworkReport()
     report.settings = network.applied?.topology.settings
     report.reached = network.reached
+    (report.publicKey, report.isEncrypted) = (network.publicKey, network.applied?.isEncrypted == true)
     report.error = network.failure ?? network.problem
     if let containers = facts.containers {
       report.unused = cluster.attachments.filter { task, attachment in

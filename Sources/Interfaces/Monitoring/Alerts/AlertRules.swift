@@ -208,7 +208,7 @@ package struct AlertRules {
       findings.append(
         Finding(
           "certificate:\(node.node)", "certificate_expiring",
-          "the certificate of manager \(node.node) \(expiry(days))"))
+          "the certificate of node \(node.node) \(expiry(days))"))
     }
     return findings
   }

@@ -1,3 +1,5 @@
+import Manager
+
 /// One metric with all its samples, as a scrape finds it.
 package struct MetricFamily: Sendable {
   package struct Sample: Sendable {
@@ -25,7 +27,9 @@ extension PrometheusText {
   /// Everything that a manager exports.
   package init(scraping gateway: any ManagerGateway, registry: MetricsRegistry, version: String) async {
     self.init()
-    ClusterMetrics(reader: ViewReader(await gateway.view()), version: version).write(to: &self)
+    let view = await gateway.view()
+    // A worker knows too little of the cluster.
+    if !view.isWorker { ClusterMetrics(reader: ViewReader(view), version: version).write(to: &self) }
     ProcessMetrics.write(to: &self)
     registry.write(to: &self)
     for collected in await registry.collect() where !collected.samples.isEmpty {

@@ -6,14 +6,18 @@ extension ViewReader {
     guard let network = state.network else { return nil }
     let nodes = network.nodes.map { name, pool in
       let report = freshReport(of: name)?.network
-      return NetworkStatus.Node(
+      var node = NetworkStatus.Node(
         name: name, subnet: "\(pool.subnet)", tasks: network.attachments.values.count { $0.node == name },
         reaches: report?.reached ?? [], error: report?.error)
+      if report?.isEncrypted == true { node.encrypted = true }
+      return node
     }
-    return NetworkStatus(
+    var status = NetworkStatus(
       range: "\(network.range)", port: network.settings.port, mtu: network.settings.mtu,
       active: network.isActive,
       nodes: nodes, services: network.serviceAddresses.map { .init(name: "\($0)", address: "\($1)") },
       notJoined: state.servicesOutsideNetwork.map(\.description))
+    if network.encryption != .off { status.encryption = network.encryption == .on ? "on" : "preparing" }
+    return status
   }
 }

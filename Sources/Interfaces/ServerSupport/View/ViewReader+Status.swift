@@ -79,6 +79,7 @@ extension ViewReader {
       health: node.health == .ready ? "ready" : "lost",
       reportAgeMilliseconds: received?.age.milliseconds, problems: received?.report.problems ?? [],
       version: node.description.version)
+    if !node.description.isManager { status.isWorker = true }
     status.reachesOutside = freshReport(of: node.name)?.outside?.isReachable
     return status
   }

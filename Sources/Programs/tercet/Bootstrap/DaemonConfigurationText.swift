@@ -1,5 +1,6 @@
 import APIClient
 import APIDocuments
+import Foundation
 
 /// `tercetd.yaml` as bootstrap writes it: what it knows, and examples of what it cannot know.
 struct DaemonConfigurationText {
@@ -11,6 +12,16 @@ struct DaemonConfigurationText {
   var ids: [UInt64]?
   /// Whether the cluster exists already.
   var isJoining = false
+  /// The managers' ports, in their order; the usual ones when nil.
+  var ports: [(peers: Int, operators: Int)]?
+  /// Set for a worker, which is not among the managers.
+  var workerID: UInt64?
+  /// The file from which the manager imports the authority's key.
+  var authorityKey: String?
+  /// Of the programs that are managed.
+  var sections: [String] = []
+  /// Who may use the zone endpoint besides loopback; the managers when nil.
+  var networks: [String]?
 
   static let operatorsPort = 7443
   static let peersPort = 7444
@@ -18,12 +29,12 @@ struct DaemonConfigurationText {
 
   var text: String {
     """
-    # Manager \(manager.name) of the Tercet cluster \(cluster), made by `tercet bootstrap`.
+    # \(role.capitalized) \(manager.name) of the Tercet cluster \(cluster), made by `tercet`.
     # Relative paths start from this file's folder. Check changes with `tercetd --check`.
 
     cluster: \(cluster)
     node: \(manager.name)
-    id: \(id)\(isJoining ? "\n# It joins a cluster that exists, and waits to be taken in.\njoining: yes" : "")
+    id: \(id)\(isJoining ? "\n# It joins a cluster that exists, and waits to be taken in.\njoining: yes" : "")\(workerID == nil ? "" : "\nrole: worker")
     zone: \(manager.zone)
     # Where other nodes, and this node's containers, reach it.
     address: "\(manager.address)"
@@ -32,7 +43,7 @@ struct DaemonConfigurationText {
 
     listen: {operators: "\(endpoint(Self.operatorsPort))", peers: "\(endpoint(Self.peersPort))", \
     door: "\(endpoint(Self.doorPort))"}
-    certificates: {authority: authority.pem, certificate: manager.pem, key: manager.key}
+    certificates: {authority: authority.pem, certificate: \(role).pem, key: \(role).key\(authorityKey.map { ", authorityKey: \($0)" } ?? "")}
 
     # Alike at all managers.
     managers:
@@ -47,6 +58,7 @@ struct DaemonConfigurationText {
     # be taken out of service: /cache at the door answers 503.
     # purge: {sites: [www.example.org], hosts: [plone=www.example.org], maximumStalenessSeconds: 30}
 
+    \(sections.isEmpty ? "" : "# Found on this machine.\n" + sections.joined(separator: "\n") + "\n\n")\
     # What is not named here is not managed on this node. A manager without any of it only decides, and is
     # where the leader likes to be.
     # docker: {socket: /var/run/docker.sock}
@@ -78,7 +90,9 @@ struct DaemonConfigurationText {
     """
   }
 
-  private var id: UInt64 { identity(managers.firstIndex(of: manager) ?? 0) }
+  private var role: String { workerID == nil ? "manager" : "worker" }
+
+  private var id: UInt64 { workerID ?? identity(managers.firstIndex(of: manager) ?? 0) }
 
   private func identity(_ ordinal: Int) -> UInt64 { ids?[ordinal] ?? UInt64(ordinal + 1) }
 
@@ -87,12 +101,13 @@ struct DaemonConfigurationText {
   private var members: String {
     managers.enumerated().map { ordinal, member in
       "  - {name: \(member.name), id: \(identity(ordinal)), zone: \(member.zone), address: \"\(member.address)\", "
-        + "peers: \(Self.peersPort), operators: \(Self.operatorsPort)}"
+        + "peers: \(ports?[ordinal].peers ?? Self.peersPort), operators: \(ports?[ordinal].operators ?? Self.operatorsPort)}"
     }.joined(separator: "\n")
   }
 
   private var allowed: String {
-    (["127.0.0.0/8", "::1/128"] + managers.map(\.network)).map { "\"\($0)\"" }.joined(separator: ", ")
+    (["127.0.0.0/8", "::1/128"] + (networks ?? managers.map(\.network))).map { "\"\($0)\"" }.joined(
+      separator: ", ")
   }
 }
 

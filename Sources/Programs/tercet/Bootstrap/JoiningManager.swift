@@ -62,7 +62,7 @@ struct JoiningManager {
           stop tercetd, and move /etc/tercet and the old data folder \(dataFolder) away if they are there;
           copy \(path)/ to /etc/tercet/, and take over from the old tercetd.yaml what is managed there;
           start tercetd.
-        `tercet manager ls` shows how it catches up and takes its place. Name it in each operator's operator.yaml, too.
+        `tercet manager ls` shows how it catches up and takes its place.
         If some managers are not upgraded yet, leave out postgres.pem and postgres.key until they are: older managers
         refuse replication with that certificate.
         """)

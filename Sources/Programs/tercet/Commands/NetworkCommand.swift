@@ -12,7 +12,8 @@ struct NetworkCommand: AsyncParsableCommand {
         tercet network enable
         tercet network ls
       """,
-    subcommands: [List.self, Enable.self, Join.self, Disable.self], defaultSubcommand: List.self)
+    subcommands: [List.self, Enable.self, Join.self, Encrypt.self, Disable.self], defaultSubcommand: List.self
+  )
 
   struct List: ClusterCommand {
     static let configuration = CommandConfiguration(

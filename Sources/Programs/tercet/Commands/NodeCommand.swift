@@ -5,8 +5,8 @@ import Cluster
 
 struct NodeCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "node", abstract: "Lists the nodes and sets their labels.",
-    subcommands: [List.self, Label.self])
+    commandName: "node", abstract: "Lists the nodes, sets their labels and removes workers.",
+    subcommands: [List.self, Label.self, Remove.self])
 
   struct List: ClusterCommand {
     static let configuration = CommandConfiguration(
@@ -24,7 +24,8 @@ struct NodeCommand: ParsableCommand {
       for node in list.nodes {
         table.add([
           node.name, node.zone, node.address, node.health, node.availability,
-          node.isLeader ? "leader" : "follower", node.runsContainers ? "\(node.tasks)" : "-",
+          node.isWorker == true ? "-" : node.isLeader ? "leader" : "follower",
+          node.runsContainers ? "\(node.tasks)" : "-",
           node.labels.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }.joined(separator: ", "),
         ])
       }

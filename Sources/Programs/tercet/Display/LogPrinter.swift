@@ -16,12 +16,12 @@ struct LogPrinter {
   var shows: @Sendable (TaskID) -> Bool = { _ in true }
 
   private var managers: [OperatorClient.Manager] {
-    client.managers.filter { nodes?.contains($0.name) ?? true }
+    client.nodes.filter { nodes?.contains($0.name) ?? true }
   }
 
   /// - Throws: `CommandFailure` if lines are missing.
   func run() async throws {
-    if let node = nodes?.first(where: { node in !client.managers.contains { $0.name == node } }) {
+    if let node = nodes?.first(where: { node in !client.nodes.contains { $0.name == node } }) {
       throw CommandFailure(.error, "the output is on node \(node), which is not among the managers to ask")
     }
     if follow {

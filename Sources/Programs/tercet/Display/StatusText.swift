@@ -8,7 +8,8 @@ struct StatusText {
   var text: String {
     ([head]
       + [
-        managers, services, JobText.overview(status.jobs ?? []), databases, status.databases.backupTable(),
+        managers, workers, services, JobText.overview(status.jobs ?? []), databases,
+        status.databases.backupTable(),
         caches,
       ].filter { !$0.isEmpty })
       .joined(separator: "\n")
@@ -38,6 +39,19 @@ struct StatusText {
           ?? "-",
       ]
       table.add(cells + (hasProbes ? [outside] : []))
+    }
+    return table.text + "\n"
+  }
+
+  private var workers: String {
+    let workers = status.nodes.filter { $0.isWorker == true }
+    guard !workers.isEmpty else { return "" }
+    var table = TextTable(["worker", "zone", "state"])
+    for node in workers {
+      table.add([
+        node.name, node.zone,
+        node.availability == "drained" && node.health == "ready" ? "drained" : node.health,
+      ])
     }
     return table.text + "\n"
   }

@@ -73,8 +73,8 @@ extension OperatorClient {
   }
 
   func manager(on node: String) throws(NodeFailure) -> Manager {
-    guard let manager = managers.first(where: { $0.name == node }) else {
-      throw NodeFailure("your operator.yaml does not list its manager; add it there")
+    guard let manager = nodes.first(where: { $0.name == node }) else {
+      throw NodeFailure("it is lost, or your operator.yaml does not list its manager")
     }
     return manager
   }

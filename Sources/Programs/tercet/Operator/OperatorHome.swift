@@ -44,16 +44,21 @@ struct OperatorHome {
         .error,
         "\(path)/operator.yaml: managers[\(place)].operators must be a port from 1 to 65535, not \(port)")
     }
-    return OperatorClient.Configuration(
+    let written = file.managers.map {
+      NodeEndpoint(
+        name: $0.name, zone: $0.zone, address: $0.address,
+        port: $0.operators ?? DaemonConfigurationText.operatorsPort)
+    }
+    var configuration = OperatorClient.Configuration(
       cluster: file.cluster,
-      managers: file.managers.map {
-        .init(
-          name: $0.name, zone: $0.zone, address: $0.address,
-          port: $0.operators ?? DaemonConfigurationText.operatorsPort)
-      },
+      managers: LearnedManagers.read(in: path, of: file.cluster, order: written.map(\.name)) ?? written,
       authorityPEM: try text(of: file.certificates.authority),
       certificatePEM: try text(of: file.certificates.certificate), keyPEM: try text(of: file.certificates.key)
     )
+    configuration.onManagers = { [path, cluster = file.cluster] in
+      LearnedManagers(cluster: cluster, managers: $0).save(in: path)
+    }
+    return configuration
   }
 
   private func decode(_ text: String) throws -> File {

@@ -10,6 +10,12 @@ struct WaitOptions: ParsableArguments {
       "How long to wait, such as 90s, 10m or 1h; then the exit code is 4, and the cluster goes on.",
       valueName: "time"))
   var timeout = TimeLimit.tenMinutes
+
+  static func until(_ timeout: TimeLimit) -> WaitOptions {
+    var options = WaitOptions()
+    (options.detach, options.timeout) = (false, timeout)
+    return options
+  }
 }
 
 /// A length of time as people write it.
@@ -25,7 +31,7 @@ struct TimeLimit: ExpressibleByArgument, Equatable, CustomStringConvertible {
   }
 
   init?(argument: String) {
-    let units = ["s": 1, "m": 60, "h": 3_600]
+    let units = ["s": 1, "m": 60, "h": 3_600, "d": 86_400]
     let unit = argument.last.flatMap { units[String($0)] }
     let digits = unit == nil ? Substring(argument) : argument.dropLast()
     guard let count = Int(digits), (1...100_000).contains(count) else { return nil }

@@ -1,0 +1,139 @@
+import Raft
+
+/// The part of the state that workers are told. Every worker learns where services run and how they are reached. Secrets,
+/// environments, commands and registry logins go only to the workers that need them for a task.
+///
+/// Both parts are built from lists of what may be shared, so a new field of the state stays on the managers.
+public struct WorkerProjection: Sendable {
+  private let full: State
+  private let shared: State
+  /// Looked up only, never iterated.
+  private let tasksByNode: [String: [Task]]
+  /// The services whose update waits until the nodes have the new image.
+  private let awaitingImages: [ServiceName]
+
+  public init(_ state: State) {
+    var shared = State(cluster: state.cluster)
+    (shared.featureLevel, shared.recoveries) = (state.featureLevel, state.recoveries)
+    (shared.managers, shared.access) = (state.managers, state.access.withoutSecrets)
+    (shared.nodes, shared.stacks, shared.tasks) = (state.nodes, state.stacks, state.tasks)
+    (shared.jobs, shared.volumeRecords) = (state.jobs, state.volumeRecords)
+    (shared.caches, shared.purgers, shared.network) = (state.caches, state.purgers, state.network)
+    for (name, service) in state.services {
+      shared.services[name] = service.routingPart(withImage: !state.registryLogins.has(name.stack))
+    }
+    for (name, database) in state.databases { shared.databases[name] = database.routingPart }
+    self.shared = shared
+    full = state
+    tasksByNode = Dictionary(grouping: state.tasks.values.filter { !$0.isDone }, by: \.node)
+    awaitingImages = state.services.keys.filter { state.awaitedImage(of: $0) != nil }
+  }
+
+  /// Without purges and without the applied index, which `StateDelta` adds.
+  public func state(for node: String) -> State {
+    var result = shared
+    var servesSwarmAPI = false
+    for task in tasksByNode[node] ?? [] {
+      guard let service = full.services[task.service], let template = service.template(of: task.revision)
+      else { continue }
+      result.services.update(task.service) { $0.reveal(task.revision, of: service) }
+      for file in full.secretFiles(of: template) { result.add(file) }
+      addLogin(for: template.image, of: task.service.stack, to: &result)
+      servesSwarmAPI = servesSwarmAPI || template.mounts.contains(where: \.isEngineSocket)
+    }
+    for name in awaitingImages {
+      guard let service = full.services[name, \.specification],
+        full.nodes[node, { $0.satisfies(service.placement.constraints) }] == true
+      else { continue }
+      result.services.update(name) {
+        $0.specification.template.image = service.template.image
+        $0.specification.template.imagePin = service.template.imagePin
+      }
+      addLogin(for: service.template.image, of: name.stack, to: &result)
+    }
+    // Traefik routes by the labels of all services.
+    for (name, service) in full.services where servesSwarmAPI {
+      result.services.update(name) { $0.specification.labels = service.specification.labelsForWorkers }
+    }
+    return result
+  }
+
+  private func addLogin(for image: String, of stack: String, to result: inout State) {
+    let known = result.logins(ofStack: stack)
+    guard let login = full.login(forImage: image, ofStack: stack), !known.contains(login) else { return }
+    result.registryLogins[stack] = StackLogins(logins: (known + [login]).sorted { $0.registry < $1.registry })
+  }
+}
+
+extension State {
+  /// The state of a worker that was removed: it has the node, and nothing for it to run.
+  public init(cluster: String, emptying node: NodeDescription) {
+    self.init(cluster: cluster)
+    nodes[node.name] = Node(description: node, availability: .drained)
+  }
+
+  fileprivate mutating func add(_ file: SecretFileContent) {
+    var secret = secrets[file.mount.id] ?? StoredSecret(file.mount.id)
+    guard let version = file.mount.version, secret.content(of: version) == nil else { return }
+    secret.versions.append(.init(version: version, content: file.content))
+    secrets[file.mount.id] = secret
+  }
+}
+
+extension ServiceState {
+  /// - Parameter withImage: false for a private image, which the node would try to fetch in advance.
+  fileprivate func routingPart(withImage: Bool) -> ServiceState {
+    var result = self
+    result.specification.template = specification.template.routingPart(withImage: withImage)
+    result.specification.labels = specification.labelsForWorkers.filter {
+      let name = $0.name.lowercased()
+      return name.hasPrefix("tercet.") || name.hasSuffix(".loadbalancer.server.port")
+        || name.hasSuffix(".loadbalancer.server.scheme")
+    }
+    result.revisions = revisions.map {
+      Revision(number: $0.number, template: $0.template.routingPart(withImage: withImage))
+    }
+    return result
+  }
+
+  fileprivate mutating func reveal(_ number: UInt64, of service: ServiceState) {
+    specification.labels = service.specification.labelsForWorkers
+    if number == revision { specification.template = service.specification.template }
+    for place in revisions.indices where revisions[place].number == number {
+      revisions[place] = service.revisions[place]
+    }
+  }
+}
+
+extension Service {
+  /// Managers probe the uptime URLs, which may hold tokens.
+  fileprivate var labelsForWorkers: [Setting] { labels.filter { !$0.name.hasPrefix("tercet.uptime.") } }
+}
+
+extension TaskTemplate {
+  fileprivate func routingPart(withImage: Bool) -> TaskTemplate {
+    var result = TaskTemplate(image: withImage ? image : "private")
+    result.imagePin = withImage ? imagePin : nil
+    (result.hostname, result.networks, result.ports) = (hostname, networks, ports)
+    result.stopGracePeriod = stopGracePeriod
+    // Having one makes the service a server: see `Service.isOver`.
+    result.healthcheck = healthcheck.map { _ in Healthcheck(test: ["NONE"]) }
+    return result
+  }
+}
+
+extension Mount {
+  fileprivate var isEngineSocket: Bool { kind == .bind && source.hasSuffix("docker.sock") }
+}
+
+extension Database {
+  fileprivate var routingPart: Database {
+    var shared = DatabaseSpecification(
+      name: specification.name, zones: specification.zones, port: specification.port,
+      owner: specification.owner)
+    shared.service = specification.service
+    var result = Database(specification: shared, stack: stack, epoch: epoch, mode: mode)
+    result.backups.stoppedAt = backups.stoppedAt
+    return result
+  }
+}

@@ -1,0 +1,58 @@
+public import APIDocuments
+import NIOCore
+
+extension OperatorClient {
+  public func access() async throws(ClientError) -> AccessList {
+    try await recent(AccessList.self, Question("/v1/access"))
+  }
+
+  public func createToken(_ request: TokenRequest) async throws(ClientError) -> TokenReply {
+    try await recent(TokenReply.self, Self.post("/v1/tokens", request))
+  }
+
+  /// The answer is worth nothing until it is compared with a token's pin.
+  public func authority() async throws(ClientError) -> AuthorityDocument {
+    try await document(AuthorityDocument.self, Question("/v1/authority"))
+  }
+
+  /// Safe to repeat with the same keys.
+  public func join(_ request: JoinRequest) async throws(ClientError) -> JoinReply {
+    try await document(JoinReply.self, Self.post("/v1/join", request))
+  }
+
+  /// For nodes.
+  public func membership() async throws(ClientError) -> NodeMembership {
+    try await document(NodeMembership.self, Question("/v1/membership"))
+  }
+
+  /// For workers.
+  public func renewCertificate() async throws(ClientError) -> RenewedCertificate {
+    try await document(RenewedCertificate.self, Self.post("/v1/certificate", [String: String]()))
+  }
+
+  /// - Parameter probes: whether the node measures its disks and its links, which takes seconds.
+  /// - Throws: `NodeFailure`.
+  public func inspect(_ node: Manager, probes: Bool) async throws -> NodeInspection {
+    try await document(
+      "/v1/inspection" + (probes ? "?probe=1" : ""), nil, at: node, within: .seconds(probes ? 60 : 5))
+  }
+
+  private static func post(_ path: String, _ document: some Encodable) -> Question {
+    var question = Question(path, body: ByteBuffer(string: JSON.text(document)))
+    // Nothing is left for the operator to look up in the log.
+    question.isReadOnly = true
+    return question
+  }
+
+  private func recent<Document: Decodable>(_ type: Document.Type, _ question: Question)
+    async throws(ClientError)
+    -> Document
+  {
+    do throws(ClientError) {
+      return try await document(type, question)
+    } catch {
+      guard case .rejected(.notFound, _) = error else { throw error }
+      throw .rejected(.notFound, message: "the managers are too old for this command; upgrade them")
+    }
+  }
+}

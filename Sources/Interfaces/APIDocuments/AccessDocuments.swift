@@ -1,0 +1,175 @@
+public import Cluster
+
+// Property names are the JSON keys.
+
+/// `GET /v1/access`.
+public struct AccessList: Hashable, Codable, Sendable {
+  /// The operator who asked.
+  public var caller: String
+  /// Whether the managers hold the authority's key, which tokens and renewals need.
+  public var issuesCertificates: Bool
+  public var certificateSeconds: Int
+  /// Those whom the log knows by name. Any other certificate from `bootstrap` or `--authority` is an admin's.
+  public var operators: [Operator]
+  public var tokens: [Token]
+
+  public struct Operator: Hashable, Codable, Sendable {
+    public var name: String
+    public var grant: Grant
+    public var revoked: Bool
+  }
+
+  public struct Token: Hashable, Codable, Sendable {
+    public var id: String
+    /// In words.
+    public var purpose: String
+    public var creator: String
+    public var expiresMilliseconds: Int64
+    public var used: Bool
+  }
+
+  package init(_ access: Access, caller: String) {
+    self.caller = caller
+    (issuesCertificates, certificateSeconds) = (access.authorityKey != nil, access.certificateSeconds)
+    operators = access.operators.map { Operator(name: $0, grant: $1.grant, revoked: $1.isRevoked) }
+    tokens = access.tokens.values.sorted { $0.expiresMilliseconds < $1.expiresMilliseconds }.map {
+      Token(
+        id: $0.id, purpose: $0.purpose.summary, creator: $0.creator,
+        expiresMilliseconds: $0.expiresMilliseconds,
+        used: $0.usedBy != nil)
+    }
+  }
+}
+
+/// `POST /v1/tokens`.
+public struct TokenRequest: Hashable, Codable, Sendable {
+  public var kind: TokenText.Kind
+  public var seconds: Int
+  /// The operator, or the manager that is replaced.
+  public var name: String?
+  /// An operator's.
+  public var grant: Grant?
+
+  public static let possibleSeconds = 1...30 * 86_400
+
+  public init(_ kind: TokenText.Kind, seconds: Int, name: String? = nil, grant: Grant? = nil) {
+    (self.kind, self.seconds, self.name, self.grant) = (kind, seconds, name, grant)
+  }
+}
+
+public struct TokenReply: Hashable, Codable, Sendable {
+  public var token: String
+  public var id: String
+  public var expiresMilliseconds: Int64
+
+  package init(token: String, id: String, expiresMilliseconds: Int64) {
+    (self.token, self.id, self.expiresMilliseconds) = (token, id, expiresMilliseconds)
+  }
+}
+
+/// A join token as people copy it: `tercet1_KIND_ADDRESS@PORT,…_PIN_SECRET`.
+public struct TokenText: Hashable, Sendable, CustomStringConvertible {
+  public enum Kind: String, Hashable, Codable, CaseIterable, Sendable {
+    case manager, worker, `operator`
+  }
+
+  public var kind: Kind
+  /// Their names are their addresses.
+  public var managers: [NodeEndpoint]
+  /// The SHA-256 of the authority's certificate in PEM.
+  public var pin: String
+  public var secret: String
+
+  package init(kind: Kind, managers: [NodeEndpoint], pin: String, secret: String) {
+    (self.kind, self.managers, self.pin, self.secret) = (kind, managers, pin, secret)
+  }
+
+  public init?(_ text: String) {
+    let parts = text.split(separator: "_", omittingEmptySubsequences: false).map(String.init)
+    guard parts.count == 5, parts[0] == "tercet1", let kind = Kind(rawValue: parts[1]),
+      parts[3].utf8.count == 64,
+      parts[4].utf8.count == 32, (parts[3] + parts[4]).allSatisfy(\.isHexDigit)
+    else { return nil }
+    var managers: [NodeEndpoint] = []
+    for word in parts[2].split(separator: ",", omittingEmptySubsequences: false) {
+      let halves = word.split(separator: "@")
+      guard halves.count == 2, let endpoint = NodeEndpoint(line: "\(halves[0]) - \(halves[0]) \(halves[1])")
+      else {
+        return nil
+      }
+      managers.append(endpoint)
+    }
+    self.init(kind: kind, managers: managers, pin: parts[3], secret: parts[4])
+  }
+
+  public var text: String {
+    let addresses = managers.map { "\($0.address)@\($0.port)" }.joined(separator: ",")
+    return ["tercet1", kind.rawValue, addresses, pin, secret].joined(separator: "_")
+  }
+
+  /// Without the secret.
+  public var description: String { "a token for a \(kind.rawValue)" }
+}
+
+/// `GET /v1/authority`, which needs no certificate.
+public struct AuthorityDocument: Hashable, Codable, Sendable {
+  public var certificate: String
+
+  package init(certificate: String) { self.certificate = certificate }
+}
+
+/// `POST /v1/join`, which needs no certificate. Keys are public keys in PEM.
+public struct JoinRequest: Hashable, Codable, Sendable {
+  public struct Node: Hashable, Codable, Sendable {
+    public var name: String
+    public var zone: String
+    public var address: String
+    /// A manager's key for its Postgres servers.
+    public var postgresKey: String?
+
+    public init(name: String, zone: String, address: String, postgresKey: String?) {
+      (self.name, self.zone, self.address, self.postgresKey) = (name, zone, address, postgresKey)
+    }
+  }
+
+  public var secret: String
+  public var key: String
+  /// Nil for an operator.
+  public var node: Node?
+
+  public init(secret: String, key: String, node: Node?) {
+    (self.secret, self.key, self.node) = (secret, key, node)
+  }
+}
+
+public struct JoinReply: Hashable, Codable, Sendable {
+  public var cluster: String
+  public var name: String
+  /// A node's.
+  public var id: UInt64?
+  public var certificate: String
+  public var postgresCertificate: String?
+  /// Those that the cluster has or will have, without one that is replaced.
+  public var managers: [ManagerMember]
+
+  package init(cluster: String, name: String, id: UInt64?, certificate: String, managers: [ManagerMember]) {
+    (self.cluster, self.name, self.id, self.certificate, self.managers) = (
+      cluster, name, id, certificate, managers
+    )
+  }
+}
+
+/// `GET /v1/membership`, for the node that asks.
+public struct NodeMembership: Hashable, Codable, Sendable {
+  /// It reports, and votes if it is a manager.
+  public var isMember: Bool
+
+  package init(isMember: Bool) { self.isMember = isMember }
+}
+
+/// The answer to `POST /v1/certificate`, which renews the certificate that the worker connects with.
+public struct RenewedCertificate: Hashable, Codable, Sendable {
+  public var certificate: String
+
+  package init(certificate: String) { self.certificate = certificate }
+}

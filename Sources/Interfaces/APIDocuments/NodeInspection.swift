@@ -1,0 +1,48 @@
+/// `GET /v1/inspection`: what one node measures for `tercet doctor`. Property names are the JSON keys.
+public struct NodeInspection: Hashable, Codable, Sendable {
+  public var node: String
+  public var version: String
+  /// Another one after each boot of the machine.
+  public var boot: String
+  /// The wall clock when the answer was made, in milliseconds since 1970.
+  public var clockMilliseconds: Int64 = 0
+  public var certificateExpiresMilliseconds: Int64?
+  public var postgresCertificateExpiresMilliseconds: Int64?
+  public var authorityExpiresMilliseconds: Int64?
+  /// The lifetime of a renewed certificate; missing if certificates are not renewed.
+  public var renewalSeconds: Int?
+  /// The following are empty unless the request has `probe=1`.
+  public var disks: [NodeMonitoring.Disk] = []
+  public var syncs: [Sync] = []
+  public var links: [Link] = []
+
+  public struct Sync: Hashable, Codable, Sendable {
+    public var directory: String
+    /// The median of a few small writes, each followed by `fdatasync`; missing if they failed.
+    public var milliseconds: Double?
+    public var error: String?
+
+    package init(directory: String) { self.directory = directory }
+  }
+
+  /// The path to another node.
+  public struct Link: Hashable, Codable, Sendable {
+    public var node: String
+    public var address: String
+    /// TCP ports that should be open.
+    public var openPorts: [Int] = []
+    public var closedPorts: [Int] = []
+    /// The size of packets that has to pass unfragmented.
+    public var neededMTU: Int
+    /// The largest size up to that which does; missing if no ping is answered.
+    public var mtu: Int?
+
+    package init(node: String, address: String, neededMTU: Int) {
+      (self.node, self.address, self.neededMTU) = (node, address, neededMTU)
+    }
+  }
+
+  package init(node: String, version: String, boot: String) {
+    (self.node, self.version, self.boot) = (node, version, boot)
+  }
+}

@@ -1,0 +1,103 @@
+import APIDocuments
+import Cluster
+import ClusterAuthority
+import HTTPTypes
+import Hummingbird
+import Logging
+import ServerSupport
+
+/// Who may use a route. Every route names one.
+enum Audience {
+  /// Also without a certificate.
+  case anyone
+  /// Managers and workers.
+  case node
+  /// Operators of any role, and managers: a manager's key lies where others on its machine may read it.
+  case observer
+  case viewer
+  /// The route checks the stack.
+  case deployer
+  case admin
+
+  func admits(_ caller: Caller?) -> Bool {
+    switch (self, caller?.identity, caller?.grant?.role) {
+    case (.anyone, _, _), (.node, .worker?, _), (.node, .manager?, _), (.observer, .manager?, _): true
+    case (.node, _, _): false
+    case (_, _, .admin?), (.deployer, _, .deployer?): true
+    case (.observer, _, _?), (.viewer, _, _?): true
+    default: false
+    }
+  }
+}
+
+/// The holder of a certificate that is not revoked.
+struct Caller: Hashable {
+  var identity: PeerIdentity
+  var certificate: CertificateDetails
+  /// Nil for a node.
+  var grant: Grant?
+
+  /// As it stands in the history.
+  var origin: String { identity.origin }
+
+  func mayDeploy(_ stack: String) -> Bool { grant?.role == .admin || grant?.stacks.contains(stack) == true }
+}
+
+extension PeerIdentity {
+  var origin: String {
+    switch self {
+    case .manager(_, _, let name): "manager/\(name)"
+    case .worker(_, _, let name): "worker/\(name)"
+    case .operator(_, let name): "operator/\(name)"
+    }
+  }
+}
+
+extension OperatorRoutes {
+  typealias Handler = @Sendable (Request, OperatorContext) async throws -> Response
+
+  /// - Parameter needsQuorum: the route changes the cluster or gives out secrets. A manager that has been out of touch
+  ///   may have missed a revocation, and catches up first.
+  func route(
+    _ router: Router<OperatorContext>, _ method: HTTPRequest.Method, _ path: String, for audience: Audience,
+    needsQuorum: Bool = false, _ handler: @escaping Handler
+  ) {
+    router.on(RouterPath(path), method: method) { [gatekeeper] request, context -> Response in
+      var context = context
+      if needsQuorum, audience.admits(context.caller), context.isStale {
+        try await gateway.barrier()
+        try await gatekeeper.identify(&context)
+      }
+      guard audience.admits(context.caller) else { throw context.refusal(for: audience) }
+      return try await handler(request, context)
+    }
+  }
+}
+
+extension OperatorContext {
+  fileprivate func refusal(for audience: Audience) -> APIFailure {
+    guard let caller else { return .forbidden("a client certificate is needed") }
+    guard audience != .node else { return .forbidden("this is for nodes only") }
+    guard let grant = caller.grant else { return .forbidden("this is for operators only") }
+    let needed = audience == .admin ? "an admin" : "a deployer or an admin"
+    return .forbidden("this needs \(needed), and \(caller.identity.name) is \(grant.summary)")
+  }
+
+  /// For routes whose audience has certificates.
+  func requireCaller() throws -> Caller {
+    guard let caller else { throw APIFailure.forbidden("a client certificate is needed") }
+    return caller
+  }
+
+  func require(stack: String?) throws {
+    let caller = try requireCaller()
+    guard caller.grant?.role != .admin, stack.map(caller.mayDeploy) != true else { return }
+    throw APIFailure.forbidden(
+      "\(caller.identity.name) is \(caller.grant?.summary ?? "no operator"), and may not use "
+        + (stack.map { "stack \($0.prefix(63))" } ?? "other stacks"))
+  }
+}
+
+extension APIFailure {
+  static func forbidden(_ message: String) -> APIFailure { APIFailure(.forbidden, .forbidden, message) }
+}

@@ -1,0 +1,151 @@
+import APIDocuments
+import Cluster
+import ClusterAuthority
+import Foundation
+import HTTPTypes
+import Logging
+import Manager
+import NIOCore
+import NIOSSL
+import Raft
+import ServerSupport
+import Support
+import Synchronization
+import WireFormat
+
+/// Decides whether a certificate still counts, and closes the connections of those that no longer do. TLS has checked
+/// that the cluster's authority made it.
+final class Gatekeeper: Sendable {
+  private struct Connection {
+    let channel: any Channel
+    var caller: Caller
+  }
+
+  private struct Guarded {
+    var connections: [ObjectIdentifier: Connection] = [:]
+    /// The list as it was last saved. After a start a node knows nothing newer until it has heard a leader.
+    var remembered: Access?
+    var issuesCertificates = false
+  }
+
+  private let configuration: OperatorServer.Configuration
+  private let gateway: any ManagerGateway
+  private let guarded = Mutex(Guarded())
+
+  init(_ configuration: OperatorServer.Configuration, gateway: any ManagerGateway) {
+    (self.configuration, self.gateway) = (configuration, gateway)
+    let saved = configuration.accessFile.flatMap(FileManager.default.contents(atPath:))
+    guarded.withLock { $0.remembered = saved.flatMap { try? Access(decoding: Array($0)) } }
+  }
+
+  /// Only then may a client connect without a certificate, to join.
+  var issuesCertificates: Bool { guarded.withLock { $0.issuesCertificates } }
+
+  /// - Throws: `APIFailure` for a certificate that does not count.
+  func identify(_ context: inout OperatorContext) async throws {
+    let channel = context.channel
+    let presented = try await channel.eventLoop.submit {
+      try channel.pipeline.syncOperations.handler(type: NIOSSLServerHandler.self).peerCertificate?
+        .toDERBytes()
+    }.get()
+    guard let presented else { return }
+    let (identity, certificate): (PeerIdentity, CertificateDetails)
+    do throws(AuthorityError) {
+      (identity, certificate) = (
+        try PeerIdentity(certificateDER: presented), try CertificateDetails(der: presented)
+      )
+    } catch {
+      throw APIFailure.forbidden(error.description)
+    }
+    context.origin = identity.origin
+    let view = await gateway.view()
+    let caller = try caller(identity, certificate, in: view)
+    (context.caller, context.isStale) = (
+      caller, !view.isCurrent || view.unconfirmedFor > view.maximumReportAge
+    )
+    if caller.grant != nil, !context.isStale, !view.isWorker { context.directory = directory(in: view) }
+    let id = ObjectIdentifier(channel)
+    let isNew = guarded.withLock {
+      $0.connections.updateValue(Connection(channel: channel, caller: caller), forKey: id) == nil
+    }
+    if isNew {
+      channel.closeFuture.whenComplete { [self] _ in guarded.withLock { $0.connections[id] = nil } }
+    }
+  }
+
+  private func caller(_ identity: PeerIdentity, _ certificate: CertificateDetails, in view: ClusterView)
+    throws -> Caller
+  {
+    guard identity.cluster == configuration.cluster else {
+      throw APIFailure.forbidden(
+        "the certificate is for cluster \(identity.cluster); this is \(configuration.cluster)")
+    }
+    let remembered = view.isCurrent ? nil : guarded.withLock { $0.remembered }
+    guard view.isCurrent || !view.isWorker || remembered != nil else {
+      throw GatewayError.unavailable(reason: "this worker has not heard from a leader yet")
+    }
+    let access = remembered ?? view.state.access
+    var caller = Caller(identity: identity, certificate: certificate)
+    switch identity {
+    case .operator(_, let name):
+      caller.grant = access.grant(of: name, key: certificate.key, needsRecord: certificate.needsRecord)
+      guard caller.grant == nil else { return caller }
+      // A manager that is behind has not heard of a new operator; the client asks the next one.
+      guard access.operators.has(name) || view.isCurrent && view.unconfirmedFor <= view.maximumReportAge
+      else {
+        throw GatewayError.noQuorum
+      }
+    case .manager(_, let id, _):
+      if !view.state.managers.removed.contains(NodeID(id)) { return caller }
+    case .worker(_, let id, _):
+      if !access.removedWorkers.contains(NodeID(id)) { return caller }
+    }
+    throw APIFailure.forbidden("the certificate of \(identity) is revoked; ask an admin for a new token")
+  }
+
+  private func directory(in view: ClusterView) -> HTTPFields {
+    let reader = ViewReader(view)
+    let lists = [
+      (NodeEndpoint.managersHeader, reader.managerEndpoints(configured: configuration.managers)),
+      (NodeEndpoint.workersHeader, reader.workerEndpoints),
+    ]
+    var fields = HTTPFields()
+    for (header, nodes) in lists where !nodes.isEmpty {
+      if let name = HTTPField.Name(header) { fields[name] = NodeEndpoint.header(nodes) }
+    }
+    return fields
+  }
+
+  /// Follows the state until it is cancelled.
+  func run(logger: Logger) async {
+    let notice = RareNotice(logger)
+    repeat {
+      let view = await gateway.view()
+      guard view.isCurrent else { continue }
+      guarded.withLock { $0.issuesCertificates = view.state.access.authorityKey != nil }
+      for connection in guarded.withLock({ Array($0.connections.values) }) {
+        let old = connection.caller
+        guard (try? caller(old.identity, old.certificate, in: view)) != old else { continue }
+        logger.notice(
+          "a connection is closed: its rights have changed", metadata: ["origin": "\(old.origin)"])
+        // Below TLS, which would wait for the client to agree.
+        connection.channel.eventLoop.execute {
+          try? connection.channel.pipeline.syncOperations.context(handlerType: NIOSSLServerHandler.self)
+            .close(promise: nil)
+        }
+      }
+      remember(view.state.access.withoutSecrets, notice)
+    } while (try? await _Concurrency.Task.sleep(for: .milliseconds(500))) != nil
+  }
+
+  private func remember(_ access: Access, _ notice: RareNotice) {
+    guard let path = configuration.accessFile, guarded.withLock({ $0.remembered ?? Access() }) != access
+    else { return }
+    do throws(AtomicFile.Failure) {
+      try AtomicFile(path).write(access.encoded(), mode: 0o600)
+      guarded.withLock { $0.remembered = access }
+    } catch {
+      notice.tell("cannot save \(path): \(error)")
+    }
+  }
+}

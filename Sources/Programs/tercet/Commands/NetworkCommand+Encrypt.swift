@@ -1,0 +1,52 @@
+import APIClient
+import APIDocuments
+import ArgumentParser
+
+extension NetworkCommand {
+  struct Encrypt: ClusterCommand {
+    static let configuration = CommandConfiguration(
+      abstract: "Carries the traffic between nodes' containers over WireGuard instead of VXLAN.",
+      discussion: """
+        Each node needs wireguard-tools, and wireguard-go if its kernel lacks WireGuard. The nodes switch together once \
+        all have made a key; packets are lost for about a second.
+
+        Examples:
+          tercet network encrypt
+          tercet network encrypt --off
+        """)
+
+    @Flag(help: "Go back to VXLAN.")
+    var off = false
+
+    @Option(help: ArgumentHelp("How long to wait for the nodes.", valueName: "time"))
+    var timeout = TimeLimit(duration: .seconds(60), description: "1m")
+
+    @OptionGroup var cluster: ClusterOptions
+
+    func run(with client: OperatorClient) async throws {
+      _ = try await client.submit(.encryptNetwork(!off))
+      Interrupt.announce("the nodes go on; see `tercet network ls`")
+      let deadline = ContinuousClock.now + timeout.duration
+      while true {
+        let status = try await client.status(isCurrent: true)
+        guard let network = status.network else {
+          throw CommandFailure(.error, "the cluster network was disabled")
+        }
+        let ready = status.nodes.filter { $0.health == "ready" }.map(\.name)
+        let nodes = network.nodes.filter { ready.contains($0.name) }
+        let isDone = nodes.allSatisfy { node in
+          (node.encrypted == true) != off
+            && nodes.allSatisfy { $0.name == node.name || node.reaches.contains($0.name) }
+        }
+        if isDone, network.encryption != "preparing" {
+          return Terminal.standardOutput.line(cluster.json ? JSON.text(network) : network.text)
+        }
+        guard ContinuousClock.now < deadline else {
+          let lines = ["not finished within \(timeout); the nodes go on"] + status.problems
+          throw CommandFailure(.unfinished, lines.joined(separator: "\n  "))
+        }
+        try await Task.sleep(for: .milliseconds(200))
+      }
+    }
+  }
+}

@@ -1,0 +1,61 @@
+import APIClient
+import APIDocuments
+import ArgumentParser
+import Cluster
+import Foundation
+
+struct Doctor: ClusterCommand {
+  static let configuration = CommandConfiguration(
+    abstract: "Checks the machines: ports, MTU, clocks, disks, versions and certificates.",
+    discussion: """
+      Each node measures itself and its paths to the others. Every finding comes with a remedy. Exit code 1 if there is \
+      an error; warnings leave it 0.
+      """)
+
+  @OptionGroup var cluster: ClusterOptions
+
+  func run(with client: OperatorClient) async throws {
+    // Without it the nodes may still say why they cannot reach each other.
+    let status = try? await client.status()
+    var checkup = Checkup(status: status, clientVersion: Release.version, now: Self.now)
+    await withTaskGroup(of: (String, Result<Checkup.Sample, any Error>).self) { group in
+      for node in client.nodes {
+        group.addTask {
+          do { return (node.name, .success(try await Self.sample(node, client))) } catch {
+            return (node.name, .failure(error))
+          }
+        }
+      }
+      for await (node, result) in group {
+        switch result {
+        case .success(let sample): checkup.samples.append(sample)
+        case .failure(let error): checkup.failures[node] = error as? NodeFailure ?? NodeFailure("\(error)")
+        }
+      }
+    }
+    let findings = checkup.findings
+    Terminal.standardOutput.line(cluster.json ? JSON.text(["findings": findings]) : Self.text(findings))
+    if findings.contains(where: { $0.level == .error }) { throw CommandFailure(.error, nil) }
+  }
+
+  private static var now: Int64 { Int64(Date().timeIntervalSince1970 * 1_000) }
+
+  private static func sample(_ node: NodeEndpoint, _ client: OperatorClient) async throws -> Checkup.Sample {
+    let inspection = try await client.inspect(node, probes: true)
+    // A second, quick request on the open connection reads the clock.
+    let sent = now
+    let clock = try await client.inspect(node, probes: false).clockMilliseconds
+    let half = (now - sent) / 2
+    return .init(inspection: inspection, clockOffset: clock - sent - half, uncertainty: half)
+  }
+
+  private static func text(_ findings: [Checkup.Finding]) -> String {
+    let terminal = Terminal.standardOutput
+    return findings.map { finding in
+      let level = finding.level.rawValue.padding(toLength: 8, withPad: " ", startingAt: 0)
+      let check = finding.check.rawValue.padding(toLength: 13, withPad: " ", startingAt: 0)
+      let line = terminal.paint(level, finding.level == .ok ? .green : .red) + check + finding.message
+      return line + (finding.remedy.map { "\n" + String(repeating: " ", count: 21) + "remedy: \($0)" } ?? "")
+    }.joined(separator: "\n")
+  }
+}

@@ -1,0 +1,121 @@
+import APIClient
+import APIDocuments
+import ArgumentParser
+import ClusterAuthority
+import Foundation
+
+struct Init: AsyncParsableCommand {
+  static let configuration = CommandConfiguration(
+    abstract: "Starts a new cluster on this machine.",
+    discussion: """
+      Makes the certificate authority, this manager's configuration for the Docker, Postgres, HAProxy and Varnish that \
+      it finds, and the first admin's directory. Then it starts tercetd and prints the commands for the other two \
+      managers. Run it as root.
+
+      Example:
+        tercet init --cluster shop --zone a
+      """)
+
+  @Option(help: "The cluster's name; eight hexadecimal digits are added to make it unique.")
+  var cluster: String
+
+  @OptionGroup var node: NodeOptions
+
+  @Option(name: .customLong("operator"), help: "The name of the first admin.")
+  var operatorName = "admin"
+
+  @Option(
+    help: ArgumentHelp(
+      "The admin's directory; otherwise TERCET_HOME, otherwise ~/.tercet.", valueName: "folder"))
+  var home: String?
+
+  @Flag(help: "Print JSON.")
+  var json = false
+
+  @concurrent
+  func run() async throws {
+    let home = OperatorHome.find(home, environment: ProcessInfo.processInfo.environment)
+    var report = try write(home)
+    report.started = try await node.start()
+    if report.started { report.tokens = try await tokens(from: try OperatorClient(try home.read())) }
+    guard !json else { return Terminal.standardOutput.line(JSON.text(report)) }
+    let next =
+      report.tokens.map { tokens in
+        "Within an hour, run one of these on each of the other two machines; add --witness on one that only votes:\n\n"
+          + tokens.map { "  tercet join \($0) --zone ZONE" }.joined(separator: "\n")
+      }
+      ?? "Start it with `\(node.startAdvice)`. Then `tercet token create manager` prints a token for another machine."
+    Terminal.standardOutput.line(
+      """
+      \(report.text)
+
+      \(operatorName)'s certificate is in \(home.path). Move \(node.directory)/authority/ to a safe place once the cluster
+      runs: it opens exports and renews expired certificates.
+
+      \(next)
+      """)
+  }
+
+  private func write(_ home: OperatorHome) throws -> SetupReport {
+    let identity = "\(cluster)-\(randomSecret().prefix(8))"
+    let (authority, admin) = try CommandFailure.wrapping {
+      let authority = try Authority.create(cluster: identity)
+      return (authority, try authority.issueOperator(name: operatorName))
+    }
+    let own = try node.prepare(toward: nil)
+    let folder = node.directory + "/authority"
+    try NewFiles.prepare(folder, for: ["authority.pem", "authority.key"], remedy: "move it away")
+    try home.prepare()
+    let programs = node.detect(own, isWorker: false)
+    var configuration = DaemonConfigurationText(
+      cluster: identity, manager: own, managers: [own], dataFolder: node.dataFolder)
+    configuration.authorityKey = "authority/authority.key"
+    var files = NewFiles()
+    try CommandFailure.wrapping {
+      let postgres = try authority.issuePostgres(node: own.name, addresses: [own.address])
+      let manager = try authority.issueManager(
+        name: own.name, id: 1, addresses: [own.address], validity: .years(1))
+      files.add(manager.authorityPEM, at: folder + "/authority.pem")
+      files.add(authority.keyPEM, at: folder + "/authority.key")
+      files.add(manager, as: "manager", in: node.directory)
+      files.addPostgres(certificate: postgres.certificatePEM, key: postgres.keyPEM, in: node.directory)
+    }
+    files.add(admin, as: "operator", in: home.path)
+    files.add(
+      OperatorConfigurationText(cluster: identity, operatorName: operatorName, managers: [.init(own)]).text,
+      at: home.path + "/operator.yaml")
+    files.add(node.completed(configuration, with: programs), at: node.directory + "/tercetd.yaml")
+    try files.write()
+    return SetupReport(
+      cluster: identity, role: "manager", name: own.name, zone: own.zone, address: own.address,
+      directory: node.directory, programs: programs)
+  }
+
+  /// The new manager needs a moment to elect itself and to store the authority's key.
+  private func tokens(from client: OperatorClient) async throws -> [String] {
+    let deadline = ContinuousClock.now + .seconds(60)
+    var tokens: [String] = []
+    while tokens.count < 2 {
+      do throws(ClientError) {
+        tokens.append(try await client.createToken(TokenRequest(.manager, seconds: 3_600)).token)
+      } catch {
+        guard ContinuousClock.now < deadline else {
+          throw CommandFailure(
+            .unfinished,
+            "tercetd runs, but makes no tokens: \(error)\nsee `journalctl -u tercetd`, then run `tercet token create manager`"
+          )
+        }
+        try await Task.sleep(for: .milliseconds(250))
+      }
+    }
+    return tokens
+  }
+}
+
+extension CommandFailure {
+  static func wrapping<Value>(_ body: () throws -> Value) throws -> Value {
+    do { return try body() } catch let error as AuthorityError {
+      throw CommandFailure(.error, error.description)
+    }
+  }
+}

@@ -1,0 +1,187 @@
+import APIClient
+import APIDocuments
+import ArgumentParser
+import Cluster
+import ClusterAuthority
+import Foundation
+
+struct Join: AsyncParsableCommand {
+  static let configuration = CommandConfiguration(
+    abstract: "Joins a cluster with a token, as a manager, a worker or an operator.",
+    discussion: """
+      The token says as what. The private key is made here and never leaves this machine. For a node, run it as root: \
+      it writes the configuration for the Docker, Postgres, HAProxy and Varnish that it finds, starts tercetd, and \
+      waits until the cluster has taken the node in.
+
+      Examples:
+        tercet join TOKEN --zone b
+        tercet join TOKEN --zone c --witness
+        tercet join - < token.txt
+      """)
+
+  @Argument(help: "From `tercet token create` or `tercet operator add`; - reads it from standard input.")
+  var token: String
+
+  @OptionGroup var node: NodeOptions
+
+  @Option(
+    help: ArgumentHelp(
+      "An operator's directory; otherwise TERCET_HOME, otherwise ~/.tercet.", valueName: "folder"))
+  var home: String?
+
+  @Option(help: ArgumentHelp("How long to wait for the cluster.", valueName: "time"))
+  var timeout = TimeLimit(duration: .seconds(120), description: "2m")
+
+  @Flag(help: "Print JSON.")
+  var json = false
+
+  @concurrent
+  func run() async throws {
+    let text = (token == "-" ? readLine() ?? "" : token).trimmingCharacters(in: .whitespacesAndNewlines)
+    guard let token = TokenText(text) else {
+      throw CommandFailure(.error, "that is no token, or only a part of one; a token begins with tercet1_")
+    }
+    do {
+      let report = token.kind == .operator ? try await joinOperator(token) : try await joinNode(token)
+      let advice = report.started || token.kind == .operator ? "" : "\n\nStart it with `\(node.startAdvice)`."
+      Terminal.standardOutput.line(json ? JSON.text(report) : report.text + advice)
+    } catch let error as ClientError {
+      throw CommandFailure(error)
+    }
+    Foundation.exit(0)
+  }
+
+  private func joinOperator(_ token: TokenText) async throws -> SetupReport {
+    let home = OperatorHome.find(home, environment: ProcessInfo.processInfo.environment)
+    try home.prepare()
+    let key = KeyPair()
+    let (reply, credentials) = try await redeem(token, key, node: nil)
+    var files = NewFiles()
+    files.add(credentials, as: "operator", in: home.path)
+    files.add(
+      OperatorConfigurationText(cluster: reply.cluster, operatorName: reply.name, managers: reply.endpoints)
+        .text,
+      at: home.path + "/operator.yaml")
+    try files.write()
+    return SetupReport(cluster: reply.cluster, role: "operator", name: reply.name, directory: home.path)
+  }
+
+  private func joinNode(_ token: TokenText) async throws -> SetupReport {
+    let isWorker = token.kind == .worker
+    guard !isWorker || !node.witness else {
+      throw ValidationError("a worker does not vote, and cannot be a witness")
+    }
+    let own = try node.prepare(toward: token.managers.first?.address)
+    let programs = node.detect(own, isWorker: isWorker)
+    if isWorker, let docker = programs.first, docker.section == nil {
+      throw CommandFailure(
+        .error, "nothing was changed: a worker needs a running Docker (apt install docker.io haproxy)")
+    }
+    let (key, postgresKey) = (KeyPair(), KeyPair())
+    let (reply, credentials) = try await redeem(
+      token, key,
+      node: .init(
+        name: own.name, zone: own.zone, address: own.address,
+        postgresKey: isWorker ? nil : postgresKey.publicKeyPEM))
+    var configuration = DaemonConfigurationText(
+      cluster: reply.cluster, manager: own,
+      managers: reply.managers.map { ManagerArgument(name: $0.name, zone: $0.zone, address: $0.address) },
+      dataFolder: node.dataFolder)
+    (configuration.ids, configuration.ports) = (
+      reply.managers.map(\.id), reply.managers.map { ($0.peersPort, $0.operatorsPort) }
+    )
+    (configuration.isJoining, configuration.workerID) = (!isWorker, isWorker ? reply.id : nil)
+    var files = NewFiles()
+    files.add(credentials, as: token.kind.rawValue, in: node.directory)
+    if let certificate = reply.postgresCertificate {
+      files.addPostgres(certificate: certificate, key: postgresKey.keyPEM, in: node.directory)
+    }
+    files.add(node.completed(configuration, with: programs), at: node.directory + "/tercetd.yaml")
+    try files.write()
+    let started = try await node.start()
+    if started { try await awaitMembership(reply, credentials) }
+    return SetupReport(
+      cluster: reply.cluster, role: token.kind.rawValue, name: own.name, zone: own.zone, address: own.address,
+      directory: node.directory, programs: programs, started: started)
+  }
+
+  /// The secret goes only to a server that the pinned authority has certified for a manager's address.
+  private func redeem(_ token: TokenText, _ key: KeyPair, node: JoinRequest.Node?) async throws -> (
+    JoinReply, Credentials
+  ) {
+    let authority = try await pinnedAuthority(of: token)
+    let client = try OperatorClient(.joining(token.managers, authorityPEM: authority))
+    let request = JoinRequest(secret: token.secret, key: key.publicKeyPEM, node: node)
+    let deadline = ContinuousClock.now + timeout.duration
+    var hasSaidWhy = false
+    while true {
+      do throws(ClientError) {
+        let reply = try await client.join(request)
+        return (
+          reply, Credentials(authorityPEM: authority, certificatePEM: reply.certificate, keyPEM: key.keyPEM)
+        )
+      } catch {
+        if case .rejected = error { throw error }
+        guard ContinuousClock.now < deadline else { throw error }
+        if !hasSaidWhy { StandardError.line("tercet: trying again for \(timeout): \(error)") }
+        hasSaidWhy = true
+      }
+      try await _Concurrency.Task.sleep(for: .seconds(1))
+    }
+  }
+
+  private func pinnedAuthority(of token: TokenText) async throws -> String {
+    var reasons: [String] = []
+    for _ in 0..<3 {
+      reasons = []
+      for manager in token.managers {
+        do throws(ClientError) {
+          let certificate = try await OperatorClient(.joining([manager], authorityPEM: nil)).authority()
+            .certificate
+          if fingerprint(of: certificate) == token.pin { return certificate }
+          reasons.append(
+            "\(manager.address): its authority is not the token's; is the token from another cluster?")
+        } catch {
+          reasons.append("\(manager.address): \(error.reasons)")
+        }
+      }
+      try await _Concurrency.Task.sleep(for: .milliseconds(500))
+    }
+    throw CommandFailure(
+      .error,
+      (["nothing was changed: no manager of the token can be used"] + reasons).joined(separator: "\n  "))
+  }
+
+  private func awaitMembership(_ reply: JoinReply, _ own: Credentials) async throws {
+    let client = try OperatorClient(
+      .init(
+        cluster: reply.cluster, managers: reply.endpoints.filter { $0.name != reply.name },
+        authorityPEM: own.authorityPEM, certificatePEM: own.certificatePEM, keyPEM: own.keyPEM))
+    let deadline = ContinuousClock.now + timeout.duration
+    while (try? await client.membership())?.isMember != true {
+      guard ContinuousClock.now < deadline else {
+        throw CommandFailure(
+          .unfinished,
+          "tercetd runs, but the cluster has not taken \(reply.name) in within \(timeout); allow TCP ports 7443 and 7444 "
+            + "between this machine and the managers, in both directions, and see `journalctl -u tercetd`")
+      }
+      try await _Concurrency.Task.sleep(for: .milliseconds(250))
+    }
+  }
+}
+
+extension JoinReply {
+  fileprivate var endpoints: [NodeEndpoint] {
+    managers.map { NodeEndpoint(name: $0.name, zone: $0.zone, address: $0.address, port: $0.operatorsPort) }
+  }
+}
+
+extension ClientError {
+  /// Without the names of the managers.
+  fileprivate var reasons: String {
+    switch self {
+    case .noQuorum(let attempts), .unable(_, let attempts): attempts.map(\.reason).joined(separator: "; ")
+    default: description
+    }
+  }
+}

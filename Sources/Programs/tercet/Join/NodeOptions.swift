@@ -1,0 +1,163 @@
+import APIDocuments
+import ArgumentParser
+import Cluster
+import ClusterAuthority
+import Foundation
+import NIOCore
+import Subprocess
+import SystemPackage
+
+/// How `init` and `join` set this machine up.
+struct NodeOptions: ParsableArguments {
+  private static let usualDirectory = "/etc/tercet"
+
+  @Option(help: "The machine's zone.")
+  var zone: String?
+
+  @Option(help: "The node's name. (default: the host name)")
+  var name: String?
+
+  @Option(
+    help: ArgumentHelp("The address at which other nodes reach it, if it has several.", valueName: "ip"))
+  var address: String?
+
+  @Flag(help: "Manage no programs here: the node only votes.")
+  var witness = false
+
+  @Option(
+    help: ArgumentHelp(
+      "A network that may purge and read health checks and metrics on port 7480; may be repeated.",
+      valueName: "cidr"))
+  var allow: [String] = []
+
+  @Option(help: ArgumentHelp("Where the configuration and the certificates go.", valueName: "path"))
+  var directory = usualDirectory
+
+  @Option(help: ArgumentHelp("Where the node keeps its data.", valueName: "path"))
+  var dataFolder = "/var/lib/tercet"
+
+  @Flag(help: "Only write the files.")
+  var noStart = false
+
+  func validate() throws {
+    if let zone, !isValidName(zone) {
+      throw ValidationError("--zone takes 1 to 63 letters, digits, -, _ or .")
+    }
+    if let address, Self.canonical(address) == nil {
+      throw ValidationError("--address must be an IP address")
+    }
+    guard dataFolder.hasPrefix("/"), !dataFolder.hasSuffix("/"), !dataFolder.contains(where: \.isWhitespace)
+    else {
+      throw ValidationError("--data-folder must be an absolute path without spaces or a slash at its end")
+    }
+    for network in allow {
+      let parts = network.split(separator: "/", omittingEmptySubsequences: false).map(String.init)
+      guard parts.count == 2, Self.canonical(parts[0]) != nil,
+        UInt8(parts[1]).map({ $0 <= (parts[0].contains(":") ? 128 : 32) }) == true
+      else { throw ValidationError("--allow takes a network such as 10.0.9.0/24, not \(network)") }
+    }
+  }
+
+  private static func canonical(_ address: String) -> String? {
+    (try? SocketAddress(ipAddress: address, port: 0))?.ipAddress
+  }
+
+  /// Checks everything that can be checked before a change.
+  ///
+  /// - Parameter peer: a manager's address, if there is a cluster already.
+  /// - Throws: `CommandFailure`, `ValidationError`.
+  func prepare(toward peer: String?) throws -> ManagerArgument {
+    guard let zone else { throw ValidationError("name the machine's zone with --zone") }
+    let node = name ?? String(ProcessInfo.processInfo.hostName.prefix { $0 != "." })
+    do throws(AuthorityError) {
+      try PeerIdentity.manager(cluster: "", id: 0, name: node).checkName()
+    } catch {
+      throw CommandFailure(.error, "\(error); choose one with --name")
+    }
+    let known = LocalAddress.candidates
+    guard
+      let own = address.flatMap(Self.canonical) ?? peer.flatMap(LocalAddress.toward)
+        ?? (known.count == 1 ? known[0] : nil)
+    else {
+      let list = known.isEmpty ? "none was found" : "it has " + known.joined(separator: ", ")
+      throw CommandFailure(
+        .error, "name the address at which other nodes reach this machine with --address; \(list)")
+    }
+    guard LocalAddress.isOwn(own) else {
+      throw CommandFailure(.error, "no interface of this machine has the address \(own); correct --address")
+    }
+    guard !FileManager.default.fileExists(atPath: dataFolder + "/raft.sqlite") else {
+      throw CommandFailure(
+        .error,
+        "nothing was changed: \(dataFolder) holds a manager's log; move it away, or name another --data-folder"
+      )
+    }
+    try NewFiles.prepare(
+      directory,
+      for: ["tercetd.yaml", "authority.pem"]
+        + ["manager", "worker", "postgres"].flatMap { ["\($0).pem", "\($0).key"] },
+      remedy: "this machine is set up already. To start over, stop tercetd and move \(directory) away")
+    return ManagerArgument(name: node, zone: zone, address: own)
+  }
+
+  func detect(_ node: ManagerArgument, isWorker: Bool) -> [LocalPrograms.Found] {
+    witness
+      ? [] : LocalPrograms.onThisMachine.detect(node: node.name, dataFolder: isWorker ? nil : dataFolder)
+  }
+
+  /// With the sections of the programs that were found.
+  func completed(_ text: DaemonConfigurationText, with programs: [LocalPrograms.Found]) -> String {
+    var text = text
+    text.sections = programs.compactMap(\.section)
+    // Tasks purge from their addresses on the cluster network.
+    let hasDocker = programs.contains { $0.program == "Docker" && $0.section != nil }
+    text.networks = [text.manager.network] + (hasDocker ? [NetworkSettings().range] : []) + allow
+    return text.text
+  }
+
+  /// Starts the unit, if systemd runs and the unit reads this directory. Returns whether it did.
+  ///
+  /// - Throws: `CommandFailure`.
+  func start() async throws -> Bool {
+    guard !noStart, directory == Self.usualDirectory,
+      FileManager.default.fileExists(atPath: "/run/systemd/system")
+    else { return false }
+    let result = try? await Subprocess.run(
+      .name("systemctl"), arguments: ["enable", "--now", "--quiet", "tercetd"], output: .discarded,
+      error: .string(limit: 1 << 16))
+    guard result?.terminationStatus.isSuccess == true else {
+      throw CommandFailure(
+        .error,
+        "\(directory) is written, but tercetd did not start: see `tercetd --check` and `journalctl -u tercetd`, then "
+          + "run `systemctl enable --now tercetd`\n\(result?.standardError ?? "")")
+    }
+    return true
+  }
+
+  var startAdvice: String {
+    directory == Self.usualDirectory
+      ? "systemctl enable --now tercetd" : "tercetd --configuration \(directory)/tercetd.yaml"
+  }
+}
+
+/// What `init` and `join` print. Property names are the JSON keys.
+struct SetupReport: Encodable {
+  var cluster: String
+  var role: String
+  var name: String
+  var zone: String?
+  var address: String?
+  var directory: String
+  var programs: [LocalPrograms.Found] = []
+  var started = false
+  var tokens: [String]?
+
+  var text: String {
+    var table = TextTable(["program", "found"])
+    for each in programs { table.add([each.program, each.remark]) }
+    let place = zone.map { " in zone \($0), at \(address ?? "")" } ?? ""
+    return
+      "\(name) is \(role == "operator" ? "an" : "a") \(role) of cluster \(cluster)\(place). Its files are in \(directory)."
+      + (programs.isEmpty ? "" : "\n\n" + table.text)
+  }
+}

@@ -1,0 +1,112 @@
+import APIClient
+import APIDocuments
+import ArgumentParser
+import Foundation
+
+struct Maintain: ClusterCommand {
+  static let configuration = CommandConfiguration(
+    abstract:
+      "Takes the nodes one at a time: drains it, runs your command, waits until it is healthy, activates it.",
+    discussion: """
+      The command runs on this machine in /bin/sh, with TERCET_NODE, TERCET_ZONE and TERCET_ADDRESS set. The next node \
+      waits until the whole cluster is healthy. Workers go first, and nodes with a primary database last. The first \
+      failure ends the run; --resume continues it.
+
+      Examples:
+        tercet maintain --reboot --run 'ssh root@$TERCET_ADDRESS "apt-get -y upgrade && reboot"'
+        tercet maintain --resume
+      """)
+
+  @Option(name: .customLong("run"), help: ArgumentHelp("The command for each node.", valueName: "command"))
+  var command: String?
+
+  @Option(
+    name: .customLong("node"), help: ArgumentHelp("Only this node; may be repeated.", valueName: "name"))
+  var nodes: [String] = []
+
+  @Flag(help: "The command reboots the machine: wait for a new boot, and accept ssh's exit code 255.")
+  var reboot = false
+
+  @Flag(help: "Go on when a task or a database has no other place, and is down while its node is.")
+  var allowDowntime = false
+
+  @Option(
+    help: ArgumentHelp(
+      "The time for load balancers to see that a node is drained or back.", valueName: "time"))
+  var settle = TimeLimit(duration: .seconds(10), description: "10s")
+
+  @Option(help: ArgumentHelp("The limit of each wait; the command has none.", valueName: "time"))
+  var timeout = TimeLimit(duration: .seconds(900), description: "15m")
+
+  @Flag(help: "Continue the run that has stopped. A command that failed runs again; --run replaces it.")
+  var resume = false
+
+  @Flag(help: "With --resume: you have finished the current node by hand, so its command does not run again.")
+  var skip = false
+
+  @OptionGroup var cluster: ClusterOptions
+
+  func validate() throws {
+    guard resume || command?.isEmpty == false else {
+      throw ValidationError("give a command with --run, or --resume")
+    }
+    guard resume || !skip else { throw ValidationError("--skip goes with --resume") }
+    guard !resume || nodes.isEmpty else {
+      throw ValidationError("--resume continues with the nodes of the stopped run")
+    }
+  }
+
+  func run(with client: OperatorClient) async throws {
+    let file =
+      OperatorHome.find(cluster.home, environment: ProcessInfo.processInfo.environment).path
+      + "/maintain.json"
+    var record = try await record(at: file, client)
+    (record.reboots, record.allowsDowntime) = (
+      record.reboots || reboot, record.allowsDowntime || allowDowntime
+    )
+    var run = MaintenanceRun(
+      client: client, record: record, file: file, settle: settle, timeout: timeout, isSilent: cluster.json)
+    Interrupt.announce("stopped; a node may be left drained. Continue with `tercet maintain --resume`")
+    do {
+      try await run.finish()
+    } catch {
+      let failure =
+        error as? CommandFailure ?? (error as? ClientError).map(CommandFailure.init)
+        ?? CommandFailure(.error, "\(error)")
+      if cluster.json {
+        Terminal.standardOutput.line(JSON.text(["done": run.record.done, "remaining": run.record.remaining]))
+      }
+      let node = run.record.remaining.first ?? ""
+      let place = run.record.step.isDrained ? "\(node) stays drained" : "stopped at \(node)"
+      throw CommandFailure(
+        failure.code, "\(failure.message ?? "failed")\n\(place); continue with `tercet maintain --resume`")
+    }
+    let done = run.record.done
+    Terminal.standardOutput.line(
+      cluster.json ? JSON.text(["done": done, "remaining": []]) : "done: \(done.joined(separator: ", "))")
+  }
+
+  private func record(at file: String, _ client: OperatorClient) async throws -> MaintenanceRecord {
+    let status = try await client.status()
+    let saved = try MaintenanceRecord.read(file)
+    guard !resume else {
+      guard var record = saved, record.cluster == status.cluster else {
+        throw CommandFailure(.error, "there is no stopped run in \(file); start one with --run")
+      }
+      record.command = command ?? record.command
+      if skip, record.step == .command { (record.step, record.boot) = (.recover, nil) }
+      return record
+    }
+    if let saved {
+      throw CommandFailure(
+        .error,
+        "a run has stopped at \(saved.remaining.first ?? "its end"); continue it with --resume, or delete \(file)"
+      )
+    }
+    if let unknown = nodes.first(where: { name in !status.nodes.contains { $0.name == name } }) {
+      throw CommandFailure(.error, "there is no node \(unknown); see `tercet node ls`")
+    }
+    let order = status.maintenanceOrder.filter { nodes.isEmpty || nodes.contains($0) }
+    return MaintenanceRecord(cluster: status.cluster, command: command ?? "", remaining: order)
+  }
+}

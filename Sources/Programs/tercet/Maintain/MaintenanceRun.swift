@@ -1,0 +1,151 @@
+import APIClient
+import APIDocuments
+import Foundation
+import Subprocess
+import SystemPackage
+
+/// Carries the steps of `tercet maintain` out. Each may be repeated.
+struct MaintenanceRun {
+  let client: OperatorClient
+  private(set) var record: MaintenanceRecord
+  let file: String
+  let settle: TimeLimit
+  let timeout: TimeLimit
+  let isSilent: Bool
+
+  mutating func finish() async throws {
+    try record.save(to: file)
+    while let node = record.remaining.first {
+      switch record.step {
+      case .check:
+        try await wait("the cluster is healthy") { try await client.status().obstaclesToMaintenance }
+        record.step = .drain
+      case .drain:
+        try await drain(node)
+        record.step = .command
+      case .command:
+        // Also after a pause, in which somebody may have activated it or another node may have failed.
+        try await checkOthers(besides: node)
+        if record.reboots { record.boot = try await boot(of: node) }
+        try await runCommand(on: node)
+        record.step = .recover
+      case .recover:
+        try await awaitReturn(of: node)
+        record.step = .activate
+      case .activate:
+        say("\(node): activating")
+        _ = try await client.submit(.activate(node: node))
+        try await wait("the cluster is healthy", for: settle.duration) {
+          try await client.status().obstaclesToMaintenance
+        }
+        record.done.append(record.remaining.removeFirst())
+        (record.step, record.boot) = (.check, nil)
+      }
+      try record.save(to: file)
+    }
+  }
+
+  private mutating func drain(_ node: String) async throws {
+    say("\(node): draining")
+    let goal = DrainGoal(
+      index: try await client.submit(.drain(node: node)).index, node: node,
+      handsLeadershipOn: try await client.status().managers.count > 1)
+    let deadline = ContinuousClock.now + timeout.duration
+    do {
+      _ = try await Waiting(client: client, options: .until(timeout), isSilent: isSilent).wait(for: goal)
+    } catch let failure as CommandFailure where failure.code == .unfinished {
+      let reason = failure.message ?? ""
+      let hasNoPlace = ContinuousClock.now < deadline
+      guard hasNoPlace, record.allowsDowntime else {
+        // Nothing was done to the machine yet.
+        _ = try await client.submit(.activate(node: node))
+        record.step = .check
+        try record.save(to: file)
+        throw CommandFailure(
+          .unfinished, reason + (hasNoPlace ? "; add --allow-downtime to accept that" : ""))
+      }
+      StandardError.line("tercet: warning: \(reason)")
+    }
+    try await Task.sleep(for: settle.duration)
+  }
+
+  private func checkOthers(besides node: String) async throws {
+    let status = try await client.status(isCurrent: true)
+    guard status.nodes.contains(where: { $0.name == node && $0.availability == "drained" }) else {
+      throw CommandFailure(
+        .error, "\(node) is not drained any more; run `tercet drain \(node)`, or resume with --skip")
+    }
+    let others = status.nodes.filter { $0.name != node }.flatMap { status.obstacles(toUsing: $0.name) }
+    guard others.isEmpty else { throw CommandFailure(.unfinished, others.joined(separator: "; ")) }
+  }
+
+  private func runCommand(on name: String) async throws {
+    guard let node = try await client.status().nodes.first(where: { $0.name == name }) else {
+      throw CommandFailure(.error, "there is no node \(name) any more")
+    }
+    say("\(name): running the command")
+    let environment = Environment.inherit.updating([
+      "TERCET_NODE": node.name, "TERCET_ZONE": node.zone, "TERCET_ADDRESS": node.address,
+    ])
+    let result = try await Subprocess.run(
+      .path("/bin/sh"), arguments: ["-c", record.command], environment: environment,
+      input: .fileDescriptor(.standardInput, closeAfterSpawningProcess: false),
+      // Standard output is for the result.
+      output: .fileDescriptor(isSilent ? .standardError : .standardOutput, closeAfterSpawningProcess: false),
+      error: .fileDescriptor(.standardError, closeAfterSpawningProcess: false))
+    switch result.terminationStatus {
+    case .exited(0): break
+    // The reboot may end the connection first. A command that never ran shows in the missing reboot.
+    case .exited(255) where record.reboots: break
+    case let other: throw CommandFailure(.error, "the command failed for \(name): \(other)")
+    }
+  }
+
+  private mutating func awaitReturn(of node: String) async throws {
+    if let old = record.boot {
+      do {
+        try await wait("\(node) has rebooted") {
+          try await boot(of: node) == old ? ["it has not gone down yet"] : []
+        }
+      } catch {
+        // It never went down, so the command has to run again.
+        if (try? await boot(of: node)) == old { record.step = .command }
+        try record.save(to: file)
+        throw error
+      }
+    }
+    try await wait("\(node) is back", for: settle.duration) {
+      try await client.status().obstacles(toUsing: node)
+    }
+  }
+
+  private func boot(of name: String) async throws -> String {
+    // It also tells the client where the workers are.
+    _ = try await client.status()
+    guard let node = client.nodes.first(where: { $0.name == name }) else { throw NodeFailure("it is lost") }
+    return try await client.inspect(node, probes: false).boot
+  }
+
+  /// Until there has been no obstacle for a while. A failed request is one.
+  private func wait(_ goal: String, for steady: Duration = .zero, _ obstacles: () async throws -> [String])
+    async throws
+  {
+    let deadline = ContinuousClock.now + timeout.duration
+    var lastObstacle = ContinuousClock.now
+    var shown: [String] = []
+    while true {
+      var found: [String]
+      do { found = try await obstacles() } catch { found = ["\(error)"] }
+      if !found.isEmpty { lastObstacle = .now }
+      if found.isEmpty, ContinuousClock.now - lastObstacle >= steady { return }
+      if !found.isEmpty, found != shown { say("waiting until \(goal): \(found.joined(separator: "; "))") }
+      if !found.isEmpty { shown = found }
+      guard ContinuousClock.now < deadline else {
+        throw CommandFailure(.unfinished, "waited \(timeout) until \(goal): \(shown.joined(separator: "; "))")
+      }
+      try await Task.sleep(for: .milliseconds(500))
+    }
+  }
+
+  private func say(_ text: String) { if !isSilent { Terminal.standardOutput.line(text) } }
+}

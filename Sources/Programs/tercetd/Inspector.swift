@@ -1,0 +1,134 @@
+import APIDocuments
+import Cluster
+import ClusterAuthority
+import Foundation
+import Manager
+import Monitoring
+import NIOCore
+import NIOPosix
+import Raft
+import ServerSupport
+import Subprocess
+import SystemPackage
+
+/// Measures this node, and its paths to the cluster's other nodes, for `tercet doctor`.
+struct Inspector: Sendable {
+  let configuration: DaemonConfiguration
+  let store: CredentialStore
+  let gateway: any ManagerGateway
+  let monitor: Monitor
+
+  func inspect(probes: Bool) async -> NodeInspection {
+    let view = await gateway.view()
+    var result = NodeInspection(node: configuration.name, version: Release.version, boot: Self.boot)
+    func expiry(_ pem: String?) -> Int64? {
+      pem.flatMap { try? CertificateDetails(pem: $0) }.map { Int64($0.expiry.timeIntervalSince1970 * 1_000) }
+    }
+    result.certificateExpiresMilliseconds = expiry(store.current.certificatePEM)
+    result.authorityExpiresMilliseconds = expiry(store.current.authorityPEM)
+    result.postgresCertificateExpiresMilliseconds = expiry(
+      configuration.postgres?.certificate.flatMap {
+        try? String(contentsOfFile: $0.certificate, encoding: .utf8)
+      })
+    if view.isWorker || view.state.access.authorityKey != nil {
+      result.renewalSeconds = view.state.access.certificateSeconds
+    }
+    if probes {
+      result.disks = await monitor.monitoring().disks
+      let directories = view.isWorker ? [] : [configuration.dataFolder, configuration.postgres?.dataFolder]
+      for case let directory? in directories { result.syncs.append(await Self.sync(in: directory)) }
+      result.links = await links(in: view)
+    }
+    result.clockMilliseconds = Int64(Date().timeIntervalSince1970 * 1_000)
+    return result
+  }
+
+  /// With the start time of process 1: containers and namespaces share the kernel's boot ID.
+  private static var boot: String {
+    func read(_ path: String) -> String { (try? String(contentsOfFile: path, encoding: .utf8)) ?? "" }
+    let fields = read("/proc/1/stat").split(separator: ")").last?.split(separator: " ") ?? []
+    return read("/proc/sys/kernel/random/boot_id").trimmingCharacters(in: .newlines) + "/"
+      + (fields.dropFirst(19).first ?? "")
+  }
+
+  // MARK: Disks
+
+  private static func sync(in directory: String) async -> NodeInspection.Sync {
+    await withCheckedContinuation { continuation in
+      // A stalled disk blocks a thread of Dispatch, and none of those that run tasks.
+      DispatchQueue.global().async { continuation.resume(returning: timeSyncs(in: directory)) }
+    }
+  }
+
+  private static func timeSyncs(in directory: String) -> NodeInspection.Sync {
+    var result = NodeInspection.Sync(directory: directory)
+    let path = "\(directory)/.doctor-\(randomSecret())"
+    do {
+      let file = try FileDescriptor.open(
+        path, .writeOnly, options: [.create, .exclusiveCreate, .closeOnExec], permissions: .ownerReadWrite)
+      unlink(path)
+      let times = try file.closeAfter {
+        try (0..<9).map { _ in
+          try ContinuousClock().measure {
+            try file.writeAll([UInt8](repeating: 1, count: 8_192))
+            guard fdatasync(file.rawValue) == 0 else { throw Errno(rawValue: errno) }
+          }
+        }
+      }
+      result.milliseconds = times.sorted()[times.count / 2] / .milliseconds(1)
+    } catch {
+      result.error = "\(error)"
+    }
+    return result
+  }
+
+  // MARK: Links
+
+  private func links(in view: ClusterView) async -> [NodeInspection.Link] {
+    let state = view.state
+    let members =
+      ViewReader(view).managerMembers(configured: configuration.members) + state.access.workers.values
+    return await withTaskGroup(of: NodeInspection.Link.self) { group in
+      for member in members where member.name != configuration.name {
+        var ports = view.isWorker && member.node.isWorker ? [] : [member.operatorsPort, member.peersPort]
+        if configuration.docker != nil || configuration.postgres != nil {
+          ports += state.databases.values.filter { $0.members.contains(member.name) }.map(
+            \.specification.port)
+        }
+        let overhead = member.address.contains(":") ? 70 : 50
+        let needed = state.network.map { $0.settings.mtu + overhead } ?? 1_500
+        group.addTask { [ports] in await Self.probe(member, ports: ports, mtu: needed) }
+      }
+      return await group.reduce(into: []) { $0.append($1) }.sorted { $0.node < $1.node }
+    }
+  }
+
+  private static func probe(_ node: ManagerMember, ports: [Int], mtu: Int) async -> NodeInspection.Link {
+    var link = NodeInspection.Link(node: node.name, address: node.address, neededMTU: mtu)
+    let client = { ClientBootstrap(group: MultiThreadedEventLoopGroup.singleton).connectTimeout(.seconds(2)) }
+    for port in ports {
+      let channel = try? await client().connect(host: node.address, port: port).get()
+      channel?.close(promise: nil)
+      if channel == nil { link.closedPorts.append(port) } else { link.openPorts.append(port) }
+    }
+    if await pings(node.address, size: mtu) {
+      link.mtu = mtu
+    } else if await pings(node.address, size: 576) {
+      var (passing, failing) = (576, mtu)
+      while failing - passing > 1 {
+        let middle = (passing + failing) / 2
+        if await pings(node.address, size: middle) { passing = middle } else { failing = middle }
+      }
+      link.mtu = passing
+    }
+    return link
+  }
+
+  /// - Parameter size: of the whole packet, which may not be fragmented.
+  private static func pings(_ address: String, size: Int) async -> Bool {
+    let payload = size - (address.contains(":") ? 48 : 28)
+    let arguments = ["-nq", "-c", "2", "-i", "0.2", "-W", "1", "-M", "do", "-s", "\(payload)", "--", address]
+    let result = try? await Subprocess.run(.name("ping"), arguments: Arguments(arguments), output: .discarded)
+    return result?.terminationStatus.isSuccess == true
+  }
+}

@@ -1,0 +1,41 @@
+public import Foundation
+import SwiftASN1
+import X509
+
+/// What authorization and renewal need to know of a certificate. Reading it does not check who issued it.
+public struct CertificateDetails: Hashable, Sendable {
+  /// The fingerprint of its public key.
+  public let key: String
+  /// It is valid only while the cluster lists its key.
+  public let needsRecord: Bool
+  public let expiry: Date
+  public let pem: String
+
+  /// The organizational unit that marks such a certificate.
+  static let listedUnit = "listed"
+
+  public init(der: [UInt8]) throws(AuthorityError) {
+    try self.init(try Authority.reading("certificate") { try Certificate(derEncoded: der) })
+  }
+
+  public init(pem: String) throws(AuthorityError) {
+    try self.init(try Authority.reading("certificate") { try Certificate(pemEncoded: pem) })
+  }
+
+  private init(_ certificate: Certificate) throws(AuthorityError) {
+    key = certificate.publicKey.fingerprint
+    needsRecord = certificate.subject.joined().contains {
+      $0.type == .RDNAttributeType.organizationalUnitName && String($0.value) == Self.listedUnit
+    }
+    expiry = certificate.notValidAfter
+    pem = try Authority.reading("certificate") { try certificate.serializeAsPEM().pemString + "\n" }
+  }
+
+  /// Whether it should be renewed: when 50 to 65 percent of its life are over, by its key, so that the nodes' dates drift
+  /// apart; or when it would outlive a new one, because the lifetime was shortened.
+  public func isDue(lifetime: Validity, at now: Date = Date()) -> Bool {
+    let (left, seconds) = (expiry.timeIntervalSince(now), Double(lifetime.seconds))
+    let jitter = Double(Int(key.prefix(2), radix: 16) ?? 0) / 255 * 0.15
+    return left < seconds * (0.5 - jitter) || left > seconds * 1.1 + 60
+  }
+}

@@ -1,0 +1,233 @@
+import Cluster
+import Control
+import Manager
+import Raft
+
+/// A cluster with workers through random faults, or at a size to be measured.
+public struct WorkerRun: Sendable {
+  /// Between all nodes.
+  public struct Traffic: Sendable {
+    public var frames: Int
+    public var bytes: Int
+  }
+
+  private var cluster: WorkerCluster
+  private let services: Int
+  private let replicas: Int
+  private var release = 0
+  private var removed: [Int] = []
+
+  /// The first broken invariant.
+  public var failure: String? { cluster.failure }
+
+  /// Joins the workers, enables the network, deploys the services and waits until all tasks run.
+  public init(workers: Int, services: Int, replicas: Int, seed: UInt64) {
+    cluster = WorkerCluster(workers: workers, seed: seed)
+    (self.services, self.replicas) = (services, replicas)
+    cluster.run(for: .seconds(6))
+    cluster.submit(.access(.storeAuthority(key: SecretContent(Array(WorkerCluster.confidential.utf8)))))
+    for host in cluster.hosts.dropFirst(3) {
+      let node = host.configuration.node
+      let member = ManagerMember(
+        id: host.configuration.id.rawValue, name: node.name, zone: node.zone, address: node.address)
+      let token = JoinToken(hash: node.name, purpose: .worker, expiresMilliseconds: 1, creator: "test")
+      cluster.submit(.access(.addToken(token)))
+      cluster.submit(.access(.redeem(Redemption(tokenHash: node.name, request: "", key: "", node: member))))
+    }
+    cluster.run(for: .seconds(1))
+    cluster.submit(.network(.enable(NetworkSettings())))
+    cluster.run(for: .seconds(2))
+    deploy()
+    settle()
+  }
+
+  /// Each revision has a secret and an environment of its own. One service and the database stay on the managers.
+  private mutating func deploy() {
+    release += 1
+    var stack = Stack(name: "site")
+    stack.secrets = []
+    for number in 0...services {
+      let name = ServiceName(stack: "site", service: number == 0 ? "admin" : "web\(number)")
+      var template = TaskTemplate(image: number == 0 ? "private:1" : "web:\(number == 1 ? release : 1)")
+      let text = "\(name) \(template.image)"
+      let id = SecretID(.secret, "site_\(number)")
+      stack.secrets?.append(
+        SecretDefinition(id, version: template.image, content: SecretContent(Array(text.utf8))))
+      template.secrets = [SecretMount(id, target: "/run/secrets/token")]
+      template.environment = [Setting("TOKEN", text)]
+      var service = Service(
+        name: name.service, template: template, mode: .replicated(number == 0 ? 1 : replicas))
+      service.update = UpdatePolicy(
+        parallelism: 0, monitor: .seconds(1), order: release % 2 == 0 ? .startFirst : .stopFirst)
+      if number == 0 {
+        service.template.command = [WorkerCluster.confidential]
+        service.labels = [Setting("note", WorkerCluster.confidential)]
+        service.placement.constraints = [Constraint(attribute: .role, isEqual: true, value: "manager")]
+      }
+      stack.services.append(service)
+    }
+    stack.services.sort { $0.name < $1.name }
+    stack.secrets?.sort { $0.id < $1.id }
+    stack.databases = [
+      DatabaseSpecification(name: "db", zones: ["a", "b"], owner: "db", password: WorkerCluster.confidential)
+    ]
+    cluster.submit(.deploy(stack))
+  }
+
+  // MARK: Faults
+
+  /// Cuts, restarts, shutdowns, deploys, purges and a removal on an unreliable network; then checks that all comes right.
+  public mutating func runFaults(steps: Int = 30) {
+    var purges: [(token: UInt64, path: String)] = []
+    cluster.isUnreliable = true
+    cluster.submit(.network(.encrypt(true)))
+    for step in 0..<steps {
+      let place = cluster.random.int(0...cluster.hosts.count - 1)
+      switch cluster.random.int(0...8) {
+      case 0, 1: cluster.hosts[place].isCut.toggle()
+      case 2: cluster.restart(place)
+      case 3: cluster.restart(cluster.leader ?? place)
+      case 4: deploy()
+      case 5: cluster.tell(place, .observed(.shutdown))
+      case 6 where place >= 3 && removed.isEmpty:
+        removed = [place]
+      default:
+        let (token, path) = (cluster.drawToken(), "/page\(step)")
+        for other in cluster.hosts.indices where other != 2 { cluster.hosts[other].pages.append(path) }
+        cluster.tell(
+          place, .purge([.init(token: token, origin: "door", purges: [.address(host: nil, path: path)])]))
+        purges.append((token, path))
+      }
+      cluster.run(for: .milliseconds(cluster.random.int(50...1_500)))
+    }
+    heal()
+    settle()
+    for (token, path) in purges where cluster.answers[token] == .purged {
+      for (place, host) in cluster.hosts.enumerated()
+      where host.pages.contains(path) && !removed.contains(place) {
+        cluster.fail("the cache of \(host.name) keeps \(path), whose purge was acknowledged")
+      }
+    }
+    if cluster.state?.network?.encryption != .on { cluster.fail("the network is not encrypted") }
+  }
+
+  private mutating func heal() {
+    cluster.isUnreliable = false
+    for place in cluster.hosts.indices { cluster.hosts[place].isCut = false }
+    cluster.run(for: .seconds(5))
+    // The machines that shut down start again.
+    let reports = cluster.leader.flatMap { cluster.hosts[$0].manager?.view(at: cluster.now).reports } ?? []
+    for place in cluster.hosts.indices {
+      let name = cluster.hosts[place].name
+      guard reports.contains(where: { $0.report.description.name == name && $0.report.isShuttingDown }) else {
+        continue
+      }
+      if cluster.state?.nodes[name, \.availability] != .drained {
+        cluster.fail("\(name) shuts down and is not drained")
+      }
+      cluster.restart(place)
+      cluster.run(for: .seconds(3))
+    }
+    cluster.submit(.network(.encrypt(true)))
+    cluster.run(for: .seconds(3))
+    for place in removed {
+      cluster.submit(.access(.removeWorker(cluster.hosts[place].name)))
+      cluster.run(for: .seconds(1))
+      // As the managers' links tell it.
+      cluster.tell(place, .dismissed(by: NodeID(1)))
+    }
+    // A rollout may have been paused by the faults.
+    deploy()
+  }
+
+  private mutating func settle() {
+    for _ in 0..<120 where cluster.failure == nil {
+      cluster.run(for: .seconds(1))
+      if shortfall == nil { return }
+    }
+    cluster.fail("it does not converge: \(shortfall ?? "")")
+  }
+
+  private var shortfall: String? {
+    guard let state = cluster.state else { return "there is no leader" }
+    guard state.tasks.count == services * replicas + 1 else { return "there are \(state.tasks.count) tasks" }
+    if let (name, _) = state.services.first(where: { $1.rollout?.isMoving == true }) {
+      return "\(name) is being updated"
+    }
+    let projection = WorkerProjection(state)
+    for (place, host) in cluster.hosts.enumerated() {
+      guard host.containers.map(\.task).sorted() == state.tasks(on: host.name).map(\.id) else {
+        return "\(host.name) does not run its tasks"
+      }
+      guard !removed.contains(place) else { continue }
+      guard state.nodes[host.name, { $0.availability == .active && $0.health == .ready }] == true else {
+        return "\(host.name) is drained or lost"
+      }
+      guard let own = host.worker?.state else { continue }
+      let expected = projection.state(for: host.name)
+      guard
+        (own.nodes, own.services, own.tasks, own.secrets) == (
+          expected.nodes, expected.services, expected.tasks, expected.secrets
+        ),
+        (own.network, own.databases, own.access, own.caches) == (
+          expected.network, expected.databases, expected.access, expected.caches
+        )
+      else { return "the state of \(host.name) is not its part of the leader's" }
+    }
+    return nil
+  }
+
+  // MARK: Measures
+
+  /// For one second at rest.
+  public mutating func trafficAtRest() -> Traffic {
+    cluster.run(for: .seconds(2))
+    let traffic = self.traffic { $0.cluster.run(for: .seconds(3)) }
+    return Traffic(frames: traffic.frames / 3, bytes: traffic.bytes / 3)
+  }
+
+  /// For the three seconds in which one service gets one more task.
+  public mutating func trafficOfScaling() -> Traffic {
+    traffic { run in
+      run.cluster.submit(.scale(ServiceName(stack: "site", service: "web1"), replicas: run.replicas + 1))
+      run.cluster.run(for: .seconds(3))
+    }
+  }
+
+  private mutating func traffic(of work: (inout WorkerRun) -> Void) -> Traffic {
+    let before = (frames: cluster.frames, bytes: cluster.bytes)
+    work(&self)
+    return Traffic(frames: cluster.frames - before.frames, bytes: cluster.bytes - before.bytes)
+  }
+
+  /// One pass of the leader's controllers over the present state, for the caller to time. It returns the number of tasks
+  /// that it places. Nil without a leader.
+  ///
+  /// - Parameter losesWorker: the first worker has just been declared lost.
+  public func schedulingPass(losesWorker: Bool) -> (() -> Int)? {
+    guard let view = cluster.leader.flatMap({ cluster.hosts[$0].manager?.view(at: cluster.now) }) else {
+      return nil
+    }
+    var (state, reports, heard) = (view.state, SortedMap<String, Report>(), SortedMap<String, Instant>())
+    for received in view.reports {
+      (reports[received.report.description.name], heard[received.report.description.name]) = (
+        received.report, cluster.now
+      )
+    }
+    if losesWorker {
+      let lost = Proposal(
+        request: nil, origin: "", wallClockMilliseconds: 0, intent: .health(node: "w1", .lost))
+      _ = state.apply(lost, at: state.appliedIndex + 1)
+      heard["w1"] = .origin
+    }
+    let situation = Situation(
+      state: state, reports: reports, heard: heard, listeningSince: .origin, leadingSince: .origin,
+      now: cluster.now)
+    var controllers = Controllers()
+    return {
+      controllers.decide(situation).reduce(0) { count, intent in
+        if case .assign(_, let add) = intent { count + add.count } else { count }
+      }
+    }
+  }
+}
