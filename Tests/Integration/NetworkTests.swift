@@ -89,7 +89,7 @@ extension ThreeZones {
     }
 
     private func checkRepair(_ client: ProbeStack.Client) async throws {
-      try await Lab.bash(in: .a, "nft delete table inet tercet && ip link delete tercet-vxlan")
+      try await Lab.bash(in: .a, "nft delete table inet tercet && ip link delete tercet-tunnel")
       try await eventually("the node has repaired its network", within: .seconds(30)) {
         try await client.get("far", seconds: 1) == "one_far@b"
       }

@@ -9,6 +9,7 @@ from functools import partial
 
 import garbage
 import lab
+import maintenance
 import stack
 import walkthrough
 import zone_loss
@@ -164,6 +165,7 @@ CASES = {
     "cut-during-commit": partial(lose_zone, cut_during_commit, "b", "secondary"),
     "rolling-update": partial(fails_no_request, update_backends),
     "drain": partial(fails_no_request, drain_secondary),
+    "maintain": maintenance.reboot_all_zones,
     "managers-killed": managers_killed,
 }
 

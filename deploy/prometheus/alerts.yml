@@ -111,7 +111,7 @@ groups:
         expr: tercet_certificate_expiry_timestamp_seconds - time() < 30 * 86400
         labels: {severity: warning}
         annotations:
-          summary: "The certificate of manager {{ $labels.node }} expires within 30 days."
+          summary: "The certificate of node {{ $labels.node }} expires within 30 days."
       - alert: TercetSiteCertificateExpiring
         expr: min by (service, check) (tercet_uptime_certificate_expiry_timestamp_seconds) - time() < 14 * 86400
         labels: {severity: warning}

@@ -20,7 +20,7 @@ CLONE_NEWNET = 0x40000000
 
 
 def address(zone: str) -> str:
-    return f"{os.environ.get('TERCET_LAB_NET', '10.201')}.0.{11 + 'abc'.index(zone)}"
+    return f"{os.environ.get('TERCET_LAB_NET', '10.201')}.0.{11 + 'abcdef'.index(zone)}"
 
 
 def other(zone: str) -> str:
@@ -48,6 +48,18 @@ def show(*arguments: str) -> None:
 
 def tercet(*arguments: str, exit_codes: tuple[int, ...] = (0,)) -> str:
     return run("exec", "c", "tercet", *arguments, exit_codes=exit_codes)
+
+
+def tercet_outside(*arguments: str, exit_codes: tuple[int, ...] = (0,)) -> str:
+    """In the calling thread's network and outside all zones, so that it can power them off."""
+    program = Path(os.environ.get("TERCET_BIN", EXAMPLE.parents[2] / ".build/release")) / "tercet"
+    command = [str(program), *arguments, "--home", str(DIRECTORY / "cluster/operator")]
+    result = subprocess.run(
+        command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False
+    )
+    if result.returncode not in exit_codes:
+        raise Failure(f"'tercet {arguments[0]}' ended with {result.returncode}:\n{result.stdout}")
+    return result.stdout
 
 
 def docker(zone: str, *arguments: str) -> str:
