@@ -15,6 +15,7 @@ from wsgiref.types import StartResponse, WSGIApplication, WSGIEnvironment
 
 import psycopg2
 import waitress
+from retry import repeating_reads
 from webob import Request
 from Zope2.Startup.run import make_wsgi_app
 from ZPublisher.httpexceptions import HTTPExceptionHandler
@@ -86,7 +87,7 @@ def main() -> None:
     if status.startswith("5"):
         sys.exit(f"the front page answers {status}")
     log.info("ready")
-    waitress.serve(behind_proxy(plone), listen="0.0.0.0:8080", threads=4)
+    waitress.serve(behind_proxy(repeating_reads(plone)), listen="0.0.0.0:8080", threads=4)
 
 
 if __name__ == "__main__":
