@@ -10,7 +10,9 @@ extension RandomValues {
 
   mutating func intent() -> Intent {
     if below(9) == 0 { return serviceOperation() }
-    return switch below(25) {
+    return switch below(29) {
+    case 25, 26, 27: .access(accessChange())
+    case 28: .shutdown(node: text(), isShuttingDown: bool())
     case 0: .deploy(stack())
     case 1: .remove(stack: text())
     case 2: .scale(serviceName(), replicas: int())

@@ -6,7 +6,10 @@ extension RandomValues {
   }
 
   mutating func networkChange() -> NetworkChange {
-    switch below(5) {
+    switch below(8) {
+    case 5: .encrypt(bool())
+    case 6: .startEncryption
+    case 7: .publicKey(node: text(), wireGuardKey())
     case 0: .enable(networkSettings())
     case 1: .disable
     case 2: .join
@@ -21,7 +24,12 @@ extension RandomValues {
     report.reached = texts()
     report.unused = list { $0.taskID() }
     report.error = optional { $0.text() }
+    (report.publicKey, report.isEncrypted) = (optional { $0.wireGuardKey() }, bool())
     return report
+  }
+
+  private mutating func wireGuardKey() -> WireGuardKey {
+    WireGuardKey(String(repeating: "k", count: 41) + "\(below(10))A=")!
   }
 
   mutating func serviceEndpoint() -> ServiceEndpoint {

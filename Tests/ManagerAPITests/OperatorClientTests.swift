@@ -186,8 +186,7 @@ struct OperatorClientTests {
       : try cluster.authority.issueOperator(name: "b")
     try await RunningServer.run { onListening in
       try cluster.server(FakeManager(), name: "b") {
-        $0.certificatePEM = credentials.certificatePEM
-        $0.keyPEM = credentials.keyPEM
+        $0.credentials = CredentialStore(credentials)
       } onListening: {
         onListening($0)
       }

@@ -29,8 +29,7 @@ struct PostgresCertificateAPITests {
     let cluster = try TestCluster()
     let credentials = try cluster.authority.issuePostgres(node: "a", addresses: ["127.0.0.1"])
     try await cluster.run(FakeManager(), name: "a") {
-      $0.certificatePEM = credentials.certificatePEM
-      $0.keyPEM = credentials.keyPEM
+      $0.credentials = CredentialStore(credentials)
     } _: { client, _ async throws in
       let error = await #expect(throws: ClientError.self) { try await client.status() }
       #expect(error?.description.contains("TLS failed") == true, "\(String(describing: error))")

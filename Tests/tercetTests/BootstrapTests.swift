@@ -1,4 +1,5 @@
 import APIClient
+import APIDocuments
 import ClusterAuthority
 import Foundation
 import Testing

@@ -93,7 +93,7 @@ struct ManagerFolder: Sendable {
   private static func issue(_ identity: PeerIdentity) throws -> Credentials {
     let authority = try Authority.create(cluster: identity.cluster)
     return switch identity {
-    case .manager(_, let id, let name):
+    case .manager(_, let id, let name), .worker(_, let id, let name):
       try authority.issueManager(name: name, id: id, addresses: ["127.0.0.1"])
     case .operator(_, let name): try authority.issueOperator(name: name)
     }

@@ -5,6 +5,8 @@ import Raft
 enum Condition: Hashable, Comparable, Sendable {
   case engineAway(node: String)
   case takesTasks(node: String)
+  /// A worker says something new of itself.
+  case workerChanged(node: String)
 
   case well(TaskID)
   case notServing(TaskID)
@@ -67,6 +69,8 @@ struct Timers: Hashable, Sendable {
     look.wait(until: now + Duration(nanoseconds: duration.nanoseconds - held.nanoseconds))
     return false
   }
+
+  mutating func forget(_ condition: Condition) { timers[condition] = nil }
 
   mutating func forgetUnused() { timers.removeAll { _, timer in !timer.wasAsked } }
 }

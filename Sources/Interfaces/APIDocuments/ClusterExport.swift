@@ -6,6 +6,8 @@ public struct ClusterExport: Hashable, Codable, Sendable {
   public var appliedIndex: UInt64
   /// Missing if the cluster network is not enabled.
   public var network: NetworkSettings?
+  /// True if the cluster network uses WireGuard; otherwise missing.
+  public var encrypted: Bool?
   /// With the content of the secrets and configs that they define.
   public var stacks: [Stack]
   /// The secrets and configs that no stack defines.

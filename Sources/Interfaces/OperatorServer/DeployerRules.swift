@@ -114,7 +114,11 @@ package struct DeployerRules {
   }
 
   private func owns(_ id: SecretID, _ stack: String) -> Bool {
-    state.secrets[id]?.stack.map { $0 == stack } ?? isOwn(id.name, stack)
+    if let owner = state.secrets[id]?.stack { return owner == stack }
+    let users =
+      state.services(using: id).map(\.stack)
+      + state.databases(using: id).compactMap { state.databases[$0, \.stack] }
+    return isOwn(id.name, stack) && users.allSatisfy(grant.stacks.contains)
   }
 
   private func mayMount(_ id: SecretID, _ stack: String) -> Bool {

@@ -151,7 +151,7 @@ extension OperatorRoutes {
     case .operator: throw GatewayError.refused(reason: "the token is for an operator")
     case .worker: member.id = NodeID.firstWorker + (UInt64(key.prefix(12), radix: 16) ?? 0)
     case .manager where token.usedBy != nil:
-      member.id = reader.state.managers.joined.values.last { $0.member.name == node.name }?.member.id ?? 0
+      member.id = token.admitted?.rawValue ?? 0
     case .manager(let replaced):
       if let old = reader.view.managers.first(where: { $0.id == replaced }),
         (old.name, old.zone) != (node.name, node.zone)

@@ -22,14 +22,24 @@ struct CertificateRenewal: ServiceLifecycle.Service {
   func run() async throws {
     await cancelWhenGracefulShutdown {
       var notBefore = ContinuousClock.now
+      var unsaved: String?
+      var lifetime = 0
       repeat {
         let view = await runtime.view()
+        if view.state.access.certificateSeconds != lifetime {
+          (lifetime, notBefore) = (view.state.access.certificateSeconds, .now)
+        }
         guard view.isCurrent, ContinuousClock.now >= notBefore else { continue }
         // Not again at once: with a wrong clock, a new certificate is due too.
-        let pause = Swift.Duration.seconds(min(view.state.access.certificateSeconds / 12, 3_600))
+        let pause = Swift.Duration.seconds(min(lifetime / 12, 3_600))
         do {
           try await importAuthority(view)
-          if try await renew(view) { notBefore = .now + pause }
+          if try await renew(view, unsaved: &unsaved) { notBefore = .now + pause }
+          if let certificate = unsaved {
+            try SecretFile.write(
+              certificate, to: configuration.certificateFiles.certificate, overwriting: true)
+            unsaved = nil
+          }
         } catch {
           logger.warning("cannot renew the node's certificate", metadata: ["reason": "\(error)"])
           notBefore = .now + min(pause, .seconds(60))
@@ -51,13 +61,17 @@ struct CertificateRenewal: ServiceLifecycle.Service {
   }
 
   /// Returns whether a certificate was renewed.
-  private func renew(_ view: ClusterView) async throws -> Bool {
+  ///
+  /// - Parameter unsaved: receives the new certificate, which is in use even if the disk is full.
+  private func renew(_ view: ClusterView, unsaved: inout String?) async throws -> Bool {
     let (access, old) = (view.state.access, store.current)
     guard view.isWorker || access.authorityKey != nil, !view.state.managers.removed.contains(configuration.id)
     else {
       return false
     }
-    let lifetime = Validity.seconds(access.certificateSeconds)
+    // Postgres reads its copy of a shared certificate only when it is configured, so that one has to last.
+    let isShared = configuration.postgres.map { $0.certificate == nil } ?? false
+    let lifetime = isShared ? .postgres : Validity.seconds(access.certificateSeconds)
     func authority() throws -> Authority {
       try Authority(bundle: old.authorityPEM, keyPEM: access.authorityKey?.text ?? "")
     }
@@ -66,10 +80,9 @@ struct CertificateRenewal: ServiceLifecycle.Service {
       view.isWorker ? try await ask(view) : try authority().renew(old.certificatePEM, validity: lifetime)
     let renewed = Credentials(authorityPEM: old.authorityPEM, certificatePEM: certificate, keyPEM: old.keyPEM)
     if let misfit = renewed.misfit() { throw misfit.reason }
-    // In use even if the disk is full.
     try runtime.setCredentials(renewed)
     store.replace(with: renewed)
-    try SecretFile.write(certificate, to: configuration.certificateFiles.certificate, overwriting: true)
+    unsaved = certificate
     let expiry = try CertificateDetails(pem: certificate).expiry
     logger.info("the node's certificate was renewed", metadata: ["until": "\(expiry.ISO8601Format())"])
     if let file = configuration.postgres?.certificate?.certificate {

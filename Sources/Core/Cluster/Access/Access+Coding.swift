@@ -57,6 +57,7 @@ extension JoinToken: WireCodable {
       writer.field(7, name)
       writer.field(8, grant)
     }
+    if let admitted { writer.present(9, admitted.rawValue) }
   }
 
   public init(from reader: inout WireReader) throws(WireError) {
@@ -72,6 +73,7 @@ extension JoinToken: WireCodable {
       case 6: purpose = .manager(replacing: NodeID(try reader.uint()))
       case 7: name = try reader.string()
       case 8: purpose = .operator(name: name, try reader.record())
+      case 9: admitted = NodeID(try reader.uint())
       default: throw reader.unknown(field)
       }
     }

@@ -67,6 +67,8 @@ public struct JoinToken: Hashable, Sendable {
   public var creator: String
   /// The fingerprint of the request that used it, which may be repeated if its answer was lost.
   public var usedBy: String?
+  /// The node that joined with it. A repeated request gets this identity, not that of a later node of the same name.
+  public var admitted: NodeID?
 
   public init(hash: String, purpose: Purpose, expiresMilliseconds: Int64, creator: String) {
     self.hash = hash

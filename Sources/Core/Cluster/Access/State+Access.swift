@@ -39,6 +39,12 @@ extension State {
     return access == before ? .unchanged : .accepted
   }
 
+  /// Such a node stays in `nodes` while it has a pinned volume or a task, but is no peer on the cluster network.
+  public func isRemovedWorker(_ node: String) -> Bool {
+    !access.removedWorkers.isEmpty && nodes[node, \.description.isManager] == false
+      && access.worker(named: node) == nil
+  }
+
   private func refusal(of grant: Grant, for name: String) -> String? {
     guard isValidName(name) else { return "an operator's name has letters, digits, -, _ or ." }
     guard access.operators.has(name) || access.operators.count < Access.maximumOperators else {
@@ -121,7 +127,9 @@ extension State {
     default:
       return .refused(reason: "the token is for \(token.purpose.summary)")
     }
-    access.tokens.update(token.hash) { $0.usedBy = redemption.request }
+    access.tokens.update(token.hash) {
+      ($0.usedBy, $0.admitted) = (redemption.request, redemption.node?.node)
+    }
     return .accepted
   }
 

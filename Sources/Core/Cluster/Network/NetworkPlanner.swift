@@ -23,7 +23,7 @@ struct NetworkPlanner {
   }
 
   var plan: NetworkPlan? {
-    let hosts = network.nodes.compactMap { name, pool in
+    let hosts = network.nodes.filter { !state.isRemovedWorker($0.0) }.compactMap { name, pool in
       state.nodes[name, \.description.address].map {
         NetworkPlan.Host(name: name, address: $0, subnet: pool.subnet, publicKey: network.publicKeys[name])
       }

@@ -18,6 +18,7 @@ public struct WorkerProjection: Sendable {
     (shared.managers, shared.access) = (state.managers, state.access.withoutSecrets)
     (shared.nodes, shared.stacks, shared.tasks) = (state.nodes, state.stacks, state.tasks)
     (shared.jobs, shared.volumeRecords) = (state.jobs, state.volumeRecords)
+    shared.jobs.updateAll { $0.removeMessages() }
     (shared.caches, shared.purgers, shared.network) = (state.caches, state.purgers, state.network)
     for (name, service) in state.services {
       shared.services[name] = service.routingPart(withImage: !state.registryLogins.has(name.stack))
@@ -90,6 +91,13 @@ extension ServiceState {
       return name.hasPrefix("tercet.") || name.hasSuffix(".loadbalancer.server.port")
         || name.hasSuffix(".loadbalancer.server.scheme")
     }
+    // A reason may quote a task's settings.
+    switch rollout?.phase {
+    case .paused: result.rollout?.phase = .paused(reason: "")
+    case .rollingBack: result.rollout?.phase = .rollingBack(reason: "")
+    case .rolledBack: result.rollout?.phase = .rolledBack(reason: "")
+    case .updating, .completed, nil: break
+    }
     result.revisions = revisions.map {
       Revision(number: $0.number, template: $0.template.routingPart(withImage: withImage))
     }
@@ -101,6 +109,16 @@ extension ServiceState {
     if number == revision { specification.template = service.specification.template }
     for place in revisions.indices where revisions[place].number == number {
       revisions[place] = service.revisions[place]
+    }
+  }
+}
+
+extension JobState {
+  /// They may quote a task's settings.
+  fileprivate mutating func removeMessages() {
+    for run in runs.indices {
+      runs[run].reason = ""
+      for task in runs[run].tasks.indices { runs[run].tasks[task].message = "" }
     }
   }
 }

@@ -2,19 +2,18 @@ import Cluster
 
 extension Controllers {
   /// Activates the cluster network once it works between all nodes, and releases addresses that no container has.
-  func decideNetwork(_ situation: Situation, _ look: inout Look) {
+  mutating func decideNetwork(_ situation: Situation, _ look: inout Look) {
     guard let network = situation.state.network else { return }
-    func report(of node: String) -> NetworkReport? {
-      situation.report(of: node, within: settings.nodeLostAfter)?.network
-    }
-    let nodes = network.nodes.keys
+    let limit = settings.nodeLostAfter
+    func report(of node: String) -> NetworkReport? { situation.report(of: node, within: limit)?.network }
+    let nodes = network.nodes.keys.filter { !situation.state.isRemovedWorker($0) }
     if network.encryption != .off {
       for node in nodes {
         guard let key = report(of: node)?.publicKey, key != network.publicKeys[node] else { continue }
         if network.publicKeys.values.contains(key) {
           look.note(
             "node \(node) has another node's WireGuard key; delete wireguard.key in its data directory")
-        } else {
+        } else if mayRecordChange(of: node, situation, &look) {
           look.propose(.network(.publicKey(node: node, key)))
         }
       }

@@ -11,7 +11,7 @@ extension Controllers {
       guard situation.silence(of: name) < settings.nodeLostAfter, situation.hasHeard(name) else { continue }
       if let complaint = situation.state.complaint(of: report.description) {
         look.note(complaint)
-      } else {
+      } else if mayRecordChange(of: name, situation, &look) {
         look.propose(.register(report.description))
       }
     }
@@ -38,11 +38,21 @@ extension Controllers {
     }
   }
 
+  /// What a worker says of itself is recorded twice a second at most: a worker that kept changing would fill the log,
+  /// and hold up the other controllers, which wait for the nodes.
+  mutating func mayRecordChange(of node: String, _ situation: Situation, _ look: inout Look) -> Bool {
+    guard situation.state.nodes[node, \.description.isManager] == false else { return true }
+    guard timers.hasHeld(.workerChanged(node: node), for: .milliseconds(500), &look) else { return false }
+    timers.forget(.workerChanged(node: node))
+    return true
+  }
+
   /// Drains a node whose machine shuts down, and activates it when its next process reports.
-  private func followShutdown(of node: Node, _ situation: Situation, _ look: inout Look) {
+  private mutating func followShutdown(of node: Node, _ situation: Situation, _ look: inout Look) {
     guard situation.state.featureLevel >= .drainsAtShutdown, situation.hasHeard(node.name),
       let isShuttingDown = situation.reports[node.name, \.isShuttingDown],
-      isShuttingDown ? node.availability == .active : node.isDrainedForShutdown == true
+      isShuttingDown ? node.availability == .active : node.isDrainedForShutdown == true,
+      mayRecordChange(of: node.name, situation, &look)
     else { return }
     look.propose(.shutdown(node: node.name, isShuttingDown: isShuttingDown))
   }

@@ -6,10 +6,11 @@ extension ServicePlan {
   /// ends by itself stays: it would have to begin anew.
   mutating func rebalance(_ timers: inout Timers, _ look: inout Look) {
     guard isQuiet, service.specification.mode != .global, !service.specification.isOver(succeeded: true),
-      service.rollout?.isMoving != true,
-      places.allSatisfy({ $0.tasks.count == 1 && isSettled($0.tasks[0]) })
+      service.rollout?.isMoving != true
     else { return }
-    func zone(of node: String) -> String? { situation.state.nodes[node, \.zone] }
+    // A closure that captures the plan copies it for each call.
+    let nodes = situation.state.nodes
+    func zone(of node: String) -> String? { nodes[node, \.zone] }
     let zones = places.map { zone(of: $0.tasks[0].task.node) ?? "" }
     var totals = SortedMap<String, Int>()
     for zone in zones { totals[zone] = (totals[zone] ?? 0) + 1 }
@@ -20,6 +21,7 @@ extension ServicePlan {
     let task = places[fullest].tasks[0].task
     // Trying a placement is the expensive part, and mostly no zone has two fewer.
     guard situation.index.zones.contains(where: { counts[fullest] - (totals[$0] ?? 0) >= 2 }) else { return }
+    guard places.allSatisfy({ $0.tasks.count == 1 && isSettled($0.tasks[0]) }) else { return }
     var trial = scheduler
     trial.release(task)
     guard case .success(let node) = trial.place(name, service), zone(of: node) != zone(of: task.node) else {

@@ -8,6 +8,10 @@ import WireFormat
 
 extension Manager {
   private static let rosterInterval = Duration.seconds(1)
+  /// Parts of a report go into the log, whose entries are limited too.
+  private static let maximumReportBytes = 512 << 10
+  /// So that one worker cannot use up the capacity for readers. It asks again.
+  private static let barriersPerWorker = 64
 
   // MARK: From workers
 
@@ -18,7 +22,12 @@ extension Manager {
     contact.heard[worker.name] = now
     for frame in frames {
       do {
-        take(try WorkerMessage(decoding: frame), from: worker, at: now, into: &effects)
+        let message = try WorkerMessage(decoding: frame)
+        if case .report = message, frame.count > Self.maximumReportBytes {
+          effects.append(.event(.frameIgnored, .cluster, "a report of worker \(worker.name) is too large"))
+        } else {
+          take(message, from: worker, at: now, into: &effects)
+        }
       } catch {
         effects.append(
           .event(.frameIgnored, .cluster, "a frame from worker \(worker.name) was ignored: \(error)"))
@@ -50,6 +59,8 @@ extension Manager {
       purge(
         [PurgeRequest(token: token, origin: "door/\(worker.name)", purges: purges)], at: now, into: &effects)
     case .barrier(let request):
+      let waiting = clients.barriers.count { clients.relayed[$0.token]?.worker == worker.node }
+      guard waiting < Self.barriersPerWorker else { break }
       ask(clients.relay(request, of: worker.node), at: now, into: &effects)
     case .chunk, .answer, .managers:
       break
@@ -143,6 +154,10 @@ extension Report {
     (report.description.name, report.description.zone) = (worker.name, worker.zone)
     (report.description.address, report.description.labels) = (worker.address, [])
     (report.description.isManager, report.description.runsDatabases) = (false, false)
+    for text in [\NodeDescription.version, \.operatingSystem, \.architecture] {
+      report.description[keyPath: text] = String(
+        decoding: description[keyPath: text].utf8.prefix(64), as: UTF8.self)
+    }
     if description.cache != worker.name { report.description.cache = nil }
     report.tasks.removeAll { state.tasks[$0.task, { $0.node != worker.name }] == true }
     report.caches.removeAll { state.caches[$0.cache, \.node] != worker.name }

@@ -9,7 +9,8 @@ extension ServiceReconciler {
       return nil
     }
     let peers = network.nodes.compactMap { name, pool -> ServiceRouting.Peer? in
-      guard name != node, state.nodes[name, \.description.runsBalancer] == true else { return nil }
+      guard name != node, state.nodes[name, \.description.runsBalancer] == true, !state.isRemovedWorker(name)
+      else { return nil }
       return .init(
         name: name, gateway: pool.subnet.gateway.description,
         isInSameZone: state.nodes[name, \.zone] == state.nodes[node, \.zone])

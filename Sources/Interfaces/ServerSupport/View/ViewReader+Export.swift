@@ -23,6 +23,7 @@ extension ViewReader {
     var export = ClusterExport(
       appliedIndex: state.appliedIndex, network: state.network?.settings, stacks: stacks, secrets: created,
       earlierSecrets: Set(earlier).sorted { ($0.id, $0.version) < ($1.id, $1.version) })
+    if let network = state.network, network.encryption != .off { export.encrypted = true }
     export.labels = state.nodes.values.compactMap { node in
       node.assignedLabels.map { LabelChange(node: node.name, set: $0) }
     }

@@ -24,8 +24,16 @@ extension NetworkCommand {
     @OptionGroup var cluster: ClusterOptions
 
     func run(with client: OperatorClient) async throws {
-      _ = try await client.submit(.encryptNetwork(!off))
       Interrupt.announce("the nodes go on; see `tercet network ls`")
+      let network = try await Self.change(to: !off, client, timeout: timeout)
+      Terminal.standardOutput.line(cluster.json ? JSON.text(network) : network.text)
+    }
+
+    /// Returns when all nodes have switched.
+    static func change(to isOn: Bool, _ client: OperatorClient, timeout: TimeLimit) async throws
+      -> NetworkStatus
+    {
+      _ = try await client.submit(.encryptNetwork(isOn))
       let deadline = ContinuousClock.now + timeout.duration
       while true {
         let status = try await client.status(isCurrent: true)
@@ -35,12 +43,10 @@ extension NetworkCommand {
         let ready = status.nodes.filter { $0.health == "ready" }.map(\.name)
         let nodes = network.nodes.filter { ready.contains($0.name) }
         let isDone = nodes.allSatisfy { node in
-          (node.encrypted == true) != off
+          (node.encrypted == true) == isOn
             && nodes.allSatisfy { $0.name == node.name || node.reaches.contains($0.name) }
         }
-        if isDone, network.encryption != "preparing" {
-          return Terminal.standardOutput.line(cluster.json ? JSON.text(network) : network.text)
-        }
+        if isDone, network.encryption != "preparing" { return network }
         guard ContinuousClock.now < deadline else {
           let lines = ["not finished within \(timeout); the nodes go on"] + status.problems
           throw CommandFailure(.unfinished, lines.joined(separator: "\n  "))

@@ -18,24 +18,33 @@ struct Doctor: ClusterCommand {
     // Without it the nodes may still say why they cannot reach each other.
     let status = try? await client.status()
     var checkup = Checkup(status: status, clientVersion: Release.version, now: Self.now)
-    await withTaskGroup(of: (String, Result<Checkup.Sample, any Error>).self) { group in
-      for node in client.nodes {
-        group.addTask {
-          do { return (node.name, .success(try await Self.sample(node, client))) } catch {
-            return (node.name, .failure(error))
-          }
-        }
-      }
-      for await (node, result) in group {
-        switch result {
-        case .success(let sample): checkup.samples.append(sample)
-        case .failure(let error): checkup.failures[node] = error as? NodeFailure ?? NodeFailure("\(error)")
+    await withTaskGroup(of: Answer.self) { group in
+      for node in client.nodes { group.addTask { await Self.ask(node, client) } }
+      for await answer in group {
+        switch answer {
+        case .sample(let sample): checkup.samples.append(sample)
+        case .failure(let node, let failure): checkup.failures[node] = failure
         }
       }
     }
     let findings = checkup.findings
     Terminal.standardOutput.line(cluster.json ? JSON.text(["findings": findings]) : Self.text(findings))
     if findings.contains(where: { $0.level == .error }) { throw CommandFailure(.error, nil) }
+  }
+
+  /// Not a tuple of name and result: Swift 6.3 miscompiles one that a child task fills across an `await`.
+  private enum Answer: Sendable {
+    case sample(Checkup.Sample)
+    case failure(node: String, NodeFailure)
+  }
+
+  private static func ask(_ node: NodeEndpoint, _ client: OperatorClient) async -> Answer {
+    do {
+      let sample = try await sample(node, client)
+      return .sample(sample)
+    } catch {
+      return .failure(node: node.name, error as? NodeFailure ?? NodeFailure("\(error)"))
+    }
   }
 
   private static var now: Int64 { Int64(Date().timeIntervalSince1970 * 1_000) }

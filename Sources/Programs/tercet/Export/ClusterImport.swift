@@ -39,6 +39,10 @@ struct ClusterImport {
       _ = try await NetworkCommand.Enable.waitUntilActive(
         client, limit: .tenMinutes, detach: false, isSilent: true)
     }
+    if export.encrypted == true {
+      progress("encrypting the cluster network")
+      _ = try await NetworkCommand.Encrypt.change(to: true, client, timeout: .tenMinutes)
+    }
     for secret in export.secrets { _ = try await client.submit(.createSecret(secret, replaces: replaces)) }
     for secret in export.earlierSecrets { _ = try await client.submit(.stageSecret(secret)) }
     for stack in inDependencyOrder() {

@@ -94,6 +94,10 @@ struct Maintain: ClusterCommand {
         throw CommandFailure(.error, "there is no stopped run in \(file); start one with --run")
       }
       record.command = command ?? record.command
+      let isDrained = status.nodes.contains {
+        $0.name == record.remaining.first && $0.availability == "drained"
+      }
+      if record.step == .drain, !isDrained { record.step = .check }
       if skip, record.step == .command { (record.step, record.boot) = (.recover, nil) }
       return record
     }

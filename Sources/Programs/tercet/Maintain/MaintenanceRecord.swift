@@ -71,6 +71,14 @@ extension ClusterStatus {
     ].compactMap(\.self) + stale.map { "cache \($0.name) is not up to date" }
   }
 
+  /// What has moved back to a drained node, or has not left it.
+  func obstacles(toStopping name: String, allowingDowntime: Bool) -> [String] {
+    let primaries = databases.filter { $0.primary == name && ($0.zones.count > 1 || !allowingDowntime) }
+    let short = services.filter { $0.serving < $0.wanted && !allowingDowntime }
+    return primaries.map { "the primary of database \($0.name) is on \(name)" }
+      + short.map { "service \($0.name): \($0.serving) of \($0.wanted) tasks are ready" }
+  }
+
   /// Why the cluster could not spare a node now; empty if it could.
   var obstaclesToMaintenance: [String] {
     var result = nodes.flatMap { obstacles(toUsing: $0.name) }

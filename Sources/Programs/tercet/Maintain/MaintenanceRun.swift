@@ -75,7 +75,8 @@ struct MaintenanceRun {
       throw CommandFailure(
         .error, "\(node) is not drained any more; run `tercet drain \(node)`, or resume with --skip")
     }
-    let others = status.nodes.filter { $0.name != node }.flatMap { status.obstacles(toUsing: $0.name) }
+    var others = status.nodes.filter { $0.name != node }.flatMap { status.obstacles(toUsing: $0.name) }
+    others += status.obstacles(toStopping: node, allowingDowntime: record.allowsDowntime)
     guard others.isEmpty else { throw CommandFailure(.unfinished, others.joined(separator: "; ")) }
   }
 

@@ -173,7 +173,8 @@ struct WorkerCluster: Sendable {
   private mutating func send(_ frame: [UInt8], from: Int, to: Int) {
     (frames, bytes) = (frames + 1, bytes + frame.count)
     if from >= 3, to >= 3 { fail("\(hosts[from].name) sends to another worker") }
-    if to >= 3, frame.indices.contains(where: { frame[$0...].starts(with: Self.confidentialBytes) }) {
+    let word = Self.confidentialBytes
+    if to >= 3, frame.indices.contains(where: { frame[$0] == word[0] && frame[$0...].starts(with: word) }) {
       fail("\(hosts[to].name) is sent something confidential")
     }
     guard !hosts[from].isCut, !hosts[to].isCut, !isUnreliable || !random.chance(3) else { return }

@@ -1,0 +1,34 @@
+import Cluster
+import Raft
+
+extension RandomValues {
+  mutating func accessChange() -> AccessChange {
+    switch below(8) {
+    case 0: .grant(operator: text(), grant(), key: optional { $0.text() })
+    case 1: .revoke(operator: text())
+    case 2: .addToken(joinToken())
+    case 3: .removeToken(id: text())
+    case 4: .redeem(Redemption(tokenHash: text(), request: text(), key: text(), node: managerChange().adding))
+    case 5: .removeWorker(text())
+    case 6: .storeAuthority(key: SecretContent(Array(name().utf8)))
+    default: .certificateLifetime(seconds: int())
+    }
+  }
+
+  private mutating func grant() -> Grant {
+    Grant(Grant.Role.allCases[below(3)], stacks: texts(), isPrivileged: bool())
+  }
+
+  private mutating func joinToken() -> JoinToken {
+    let purpose: JoinToken.Purpose =
+      switch below(3) {
+      case 0: .worker
+      case 1: .manager(replacing: optional { NodeID($0.uint()) })
+      default: .operator(name: text(), grant())
+      }
+    var token = JoinToken(hash: text(), purpose: purpose, expiresMilliseconds: Int64(int()), creator: text())
+    token.usedBy = optional { $0.text() }
+    token.admitted = optional { _ in NodeID(4) }
+    return token
+  }
+}

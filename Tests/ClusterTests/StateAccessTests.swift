@@ -1,0 +1,125 @@
+import Cluster
+import Raft
+import Testing
+import WireFormat
+
+@Suite("Tokens, roles and workers in the state")
+struct StateAccessTests {
+  private static let worker = ManagerMember(
+    id: NodeID.firstWorker + 1, name: "w", zone: "a", address: "10.0.0.9")
+
+  /// The log's clock stands at 1,000.
+  private func replica(with purpose: JoinToken.Purpose, expires: Int64 = 2_000) -> Replica {
+    var replica = Replica()
+    replica.accept(
+      .raise(.current), .register(described("a")), .access(.storeAuthority(key: SecretContent([1]))),
+      .access(.addToken(JoinToken(hash: "t", purpose: purpose, expiresMilliseconds: expires, creator: "ana")))
+    )
+    return replica
+  }
+
+  private func redeem(_ node: ManagerMember?, request: String = "first") -> Intent {
+    .access(.redeem(Redemption(tokenHash: "t", request: request, key: "key", node: node)))
+  }
+
+  @Test("a token serves one request, which may be repeated, and survives a snapshot")
+  func once() throws {
+    var replica = replica(with: .worker)
+    replica.accept(redeem(Self.worker))
+    #expect(replica.apply(redeem(Self.worker)) == .unchanged)
+    #expect(
+      replica.apply(redeem(Self.worker, request: "second")) == .refused(reason: "the token was used already"))
+    #expect(replica.state.access.workers.values == [Self.worker])
+    #expect(try State(decoding: replica.state.encoded()) == replica.state)
+  }
+
+  @Test("an expired token is refused")
+  func expiry() {
+    var replica = replica(with: .worker, expires: 1_000)
+    #expect(replica.apply(redeem(Self.worker)) == .refused(reason: "the token has expired"))
+  }
+
+  @Test(
+    "a worker gets no other node's name or address, nor a manager's number, and its token stays valid",
+    arguments: [
+      ManagerMember(id: worker.id, name: "A", zone: "a", address: "10.0.0.9"),
+      ManagerMember(id: worker.id, name: "w", zone: "a", address: "10.0.0.1"),
+      ManagerMember(id: 4, name: "w", zone: "a", address: "10.0.0.9"), nil,
+    ])
+  func conflicts(node: ManagerMember?) {
+    var replica = replica(with: .worker)
+    #expect(replica.apply(redeem(node)).isRefused)
+    #expect(replica.apply(redeem(Self.worker)) == .accepted)
+  }
+
+  @Test("a removed worker's number is never used again")
+  func removal() {
+    var replica = replica(with: .worker)
+    replica.accept(redeem(Self.worker), .access(.removeWorker("w")))
+    #expect(replica.state.access.removedWorkers == [Self.worker.node])
+    #expect(replica.state.refusal(ofJoining: Self.worker, asWorker: true, replacing: nil) != nil)
+  }
+
+  @Test("a removed worker is no peer on the cluster network, even before it is forgotten")
+  func removedPeer() {
+    var replica = replica(with: .worker)
+    var (manager, worker) = (described("a"), NodeDescription(name: "w", zone: "a", address: "10.0.0.9"))
+    (manager.runsContainers, worker.runsContainers, worker.isManager) = (true, true, false)
+    replica.accept(redeem(Self.worker), .register(worker), .network(.enable(NetworkSettings())))
+    _ = replica.apply(.register(manager))
+    func peers() -> [String]? {
+      replica.state.networkPlan(for: "a") { _, _ in true }?.topology.peers.map(\.name)
+    }
+    #expect(peers() == ["w"])
+    replica.accept(.access(.removeWorker("w")))
+    #expect(peers() == [])
+  }
+
+  @Test("a manager's token starts a change of the managers")
+  func manager() {
+    var replica = replica(with: .manager(replacing: NodeID(1)))
+    let node = ManagerMember(id: 4, name: "a", zone: "a", address: "10.0.0.1")
+    replica.accept(redeem(node))
+    #expect(replica.state.managers.change?.change == ManagerChange(adding: node, removing: NodeID(1)))
+    #expect(replica.state.access.tokens["t"]?.admitted == node.node)
+  }
+
+  @Test("an unlisted certificate is an admin's until its name is revoked; a listed one needs its key")
+  func grants() {
+    var replica = replica(with: .operator(name: "ben", Grant(.viewer)))
+    func rights() -> [Grant.Role?] {
+      [("old", false), ("key", true), ("new", true)].map {
+        replica.state.access.grant(of: "ben", key: $0, needsRecord: $1)?.role
+      }
+    }
+    #expect(rights() == [.admin, nil, nil])
+    replica.accept(redeem(nil))
+    #expect(rights() == [.viewer, .viewer, nil])
+    replica.accept(.access(.revoke(operator: "ben")), .access(.grant(operator: "ben", .admin, key: nil)))
+    #expect(rights() == [nil, nil, nil])
+    replica.accept(.access(.grant(operator: "ben", .admin, key: "new")))
+    #expect(rights() == [nil, nil, .admin])
+  }
+
+  @Test(
+    "revoking or demoting an admin removes the tokens that the admin made",
+    arguments: [AccessChange.revoke(operator: "ana"), .grant(operator: "ana", Grant(.viewer), key: nil)])
+  func pendingTokens(change: AccessChange) {
+    var replica = replica(with: .worker)
+    replica.accept(.access(change))
+    #expect(replica.apply(redeem(Self.worker)).isRefused)
+  }
+
+  @Test("a start undoes the drain of a shutdown, but not an operator's")
+  func shutdown() throws {
+    var replica = replica(with: .worker)
+    let (down, up) = (
+      Intent.shutdown(node: "a", isShuttingDown: true), Intent.shutdown(node: "a", isShuttingDown: false)
+    )
+    replica.accept(down)
+    #expect(try State(decoding: replica.state.encoded()).nodes["a"]?.isDrainedForShutdown == true)
+    replica.accept(up, down, .drain(node: "a"))
+    #expect(replica.apply(up) == .unchanged)
+    #expect(replica.state.nodes["a"]?.availability == .drained)
+  }
+}
