@@ -60,7 +60,7 @@ def worker():
     wait_until("zone b has the page cached", lambda: "HIT" in fetch("b", 6081, "/")[2].get("X-Cache", "").upper())
     fetch("d", 8080, f"/add?text={word}", "POST")
     for machine in "b", "d":
-        wait_until(f"its task's edit is purged in {machine}", lambda machine=machine: word in fetch(machine, 6081, "/")[1])
+        wait_until(f"its task's edit is purged in {machine}", lambda at=machine: word in fetch(at, 6081, "/")[1])
     check('"node":"d"' in "".join(lab.tercet("top", "--json").split()), "top shows its task")
     lab.tercet("logs", "shop/web")
     check_secrets()
@@ -76,7 +76,7 @@ def worker():
 
     lab.run("cut", "d")
     wait_until("it is lost", lambda: node("d")["health"] == "lost")
-    wait_until("a and b run all four tasks", lambda: len(containers("a", "shop_web") + containers("b", "shop_web")) == 4)
+    wait_until("a and b run four tasks", lambda: len(containers("a", "shop_web") + containers("b", "shop_web")) == 4)
     lab.run("heal")
     wait_until("it is back and stops what was replaced", lambda: node("d")["health"] == "ready" and not containers("d"))
     lab.tercet("scale", "shop/web=6")
