@@ -1,4 +1,5 @@
 public import APIClient
+import APIDocuments
 public import ClusterAuthority
 public import NIOCore
 public import OperatorServer

@@ -35,7 +35,8 @@ extension OperatorClient {
       for (index, manager) in managers.enumerated() {
         group.addTask {
           do {
-            return (index, .success(try await self.document(path, nil, at: manager, within: limit)))
+            let document: Document = try await self.document(path, nil, at: manager, within: limit)
+            return (index, .success(document))
           } catch {
             return (index, .failure(error))
           }

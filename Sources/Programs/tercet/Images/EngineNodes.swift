@@ -40,7 +40,8 @@ struct EngineNodes {
           do {
             guard node.health == "ready" else { throw NodeFailure("it is lost") }
             let manager = try client.manager(on: node.name)
-            return (node.name, .success((manager, try await question(manager))))
+            let answer = try await question(manager)
+            return (node.name, .success((manager, answer)))
           } catch {
             return (node.name, .failure(error))
           }
