@@ -11,6 +11,7 @@ extension RandomValues {
     report.problems = texts()
     report.images = list { $0.imageReport() }
     report.lacksEngine = bool()
+    report.isShuttingDown = bool()
     report.network = optional { $0.networkReport() }
     report.outside = optional { OutsideReport(isReachable: $0.bool(), detectionTime: $0.duration()) }
     return report

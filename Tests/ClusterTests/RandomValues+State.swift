@@ -41,6 +41,7 @@ extension RandomValues {
   mutating func node() -> Node {
     var node = Node(description: nodeDescription(), availability: raw(2), health: raw(2))
     node.assignedLabels = optional { [Setting($0.name(), $0.text())] }
+    node.isDrainedForShutdown = optional { _ in true }
     return node
   }
 

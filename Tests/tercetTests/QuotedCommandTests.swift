@@ -63,13 +63,14 @@ struct QuotedCommandTests {
           $ SHOP_VERSION=2 tercet plan --stack example stack.yml   # a remark
           for zone in a b; do deploy/lab exec $zone tercet status; done
           tercet drain a && ssh a reboot; tercet activate a
+          tercet maintain --run 'a && b' && tercet join - < token
           #   tercet purge 'a b' \\
                 /c
       """
     #expect(
       Quoted.commands(in: text) == [
         ["plan", "--stack", "example", "stack.yml"], ["status"], ["drain", "a"], ["activate", "a"],
-        ["purge", "a b", "/c"],
+        ["maintain", "--run", "a && b"], ["join", "-"], ["purge", "a b", "/c"],
       ])
   }
 }
@@ -81,7 +82,9 @@ private enum Quoted {
     let lines = whole.split(separator: "\n").filter {
       $0.hasPrefix("  ") || $0.hasPrefix("#  ") || $0.hasPrefix("$ ")
     }
-    return lines.flatMap { $0.split(separator: #/;|&&|\|/#) }.compactMap { command(in: String($0)) }
+    return lines.flatMap { $0.matches(of: #/(?:'[^']*'|"[^"]*"|(?!&&|\s<\s)[^;|])+/#) }.compactMap {
+      command(in: String($0.0.trimmingPrefix("&")))
+    }
   }
 
   /// The words after `tercet`, if that is what the command runs: only a prompt, settings, or `deploy/lab exec` and
