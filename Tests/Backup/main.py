@@ -1,6 +1,5 @@
 """Runs each case on a new lab and counts them."""
 
-import argparse
 import signal
 import sys
 import time
@@ -12,6 +11,7 @@ import lab
 import plone
 import repositories
 import restores
+from case_selection import select_cases
 from checks import Failure, say
 from runner import show_cluster
 
@@ -20,19 +20,13 @@ SHORT = ["restore"]
 
 
 def parse():
-    parser = argparse.ArgumentParser(
-        prog="Tests/Backup/run",
-        description="Needs root, the programs in TERCET_BIN and 'deploy/install database';\n"
+    return select_cases(
+        "Tests/Backup/run",
+        "Needs root, the programs in TERCET_BIN and 'deploy/install database';\n"
         "with --full also 'site s3 postgres18'.",
-        epilog="cases:\n" + "\n".join(f"  {name:<22}{case.__doc__}" for name, case in CASES.items()),
-        formatter_class=argparse.RawDescriptionHelpFormatter,
+        CASES,
+        SHORT,
     )
-    parser.add_argument("cases", nargs="*", metavar="CASE", help=f"default: {' '.join(SHORT)}")
-    parser.add_argument("--full", action="store_true", help="run all cases")
-    arguments = parser.parse_args()
-    if unknown := [name for name in arguments.cases if name not in CASES]:
-        parser.error(f"there is no case '{unknown[0]}'; --help lists them")
-    return list(CASES) if arguments.full else arguments.cases or SHORT
 
 
 def run(name):

@@ -1,6 +1,5 @@
 """Runs the shop's cases on one lab and Plone's on another, and counts them."""
 
-import argparse
 import signal
 import sys
 import traceback
@@ -12,6 +11,7 @@ import lab
 import plone
 import shop
 import signals
+from case_selection import select_cases
 from checks import Failure, check, say
 from receivers import Receivers
 
@@ -21,19 +21,13 @@ SHORT = ["metrics", "telemetry", "zone-cut"]
 
 
 def parse():
-    parser = argparse.ArgumentParser(
-        prog="Tests/Monitoring/run",
-        description="Needs root, the programs in TERCET_BIN and 'deploy/install monitoring';\n"
+    return select_cases(
+        "Tests/Monitoring/run",
+        "Needs root, the programs in TERCET_BIN and 'deploy/install monitoring';\n"
         "with --full also 'browser site'. The dashboard's screenshots go to TERCET_SCREENSHOTS, if it is set.",
-        epilog="cases:\n" + "\n".join(f"  {name:<16}{case.__doc__}" for name, case in CASES.items()),
-        formatter_class=argparse.RawDescriptionHelpFormatter,
+        CASES,
+        SHORT,
     )
-    parser.add_argument("cases", nargs="*", metavar="CASE", help=f"default: {' '.join(SHORT)}")
-    parser.add_argument("--full", action="store_true", help="run all cases")
-    arguments = parser.parse_args()
-    if unknown := [name for name in arguments.cases if name not in CASES]:
-        parser.error(f"there is no case '{unknown[0]}'; --help lists them")
-    return list(CASES) if arguments.full else arguments.cases or SHORT
 
 
 def report(error):

@@ -1,6 +1,5 @@
 """Runs cases on one lab with the example shop. Each finds it healthy and leaves it so."""
 
-import argparse
 import signal
 import sys
 import traceback
@@ -11,6 +10,7 @@ import cluster
 import lab
 import operations
 import workers
+from case_selection import select_cases
 from checks import Failure
 
 CASES = access.CASES | workers.CASES | operations.CASES
@@ -18,19 +18,13 @@ SHORT = ["tokens", "roles", "revocation", "worker"]
 
 
 def parse():
-    parser = argparse.ArgumentParser(
-        prog="Tests/Nodes/run",
-        description="Needs root, the programs in TERCET_BIN and 'deploy/install lab'; with --full also 'wireguard'.\n"
+    return select_cases(
+        "Tests/Nodes/run",
+        "Needs root, the programs in TERCET_BIN and 'deploy/install lab'; with --full also 'wireguard'.\n"
         "A lab that was running before is used and left running.",
-        epilog="cases:\n" + "\n".join(f"  {name:<12}{case.__doc__}" for name, case in CASES.items()),
-        formatter_class=argparse.RawDescriptionHelpFormatter,
+        CASES,
+        SHORT,
     )
-    parser.add_argument("cases", nargs="*", metavar="CASE", help=f"default: {' '.join(SHORT)}")
-    parser.add_argument("--full", action="store_true", help="run all cases")
-    arguments = parser.parse_args()
-    if unknown := [name for name in arguments.cases if name not in CASES]:
-        parser.error(f"there is no case '{unknown[0]}'; --help lists them")
-    return list(CASES) if arguments.full else arguments.cases or SHORT
 
 
 def main():
