@@ -12,10 +12,10 @@ struct AppendLoad {
   /// After so many entries the log is compacted, as a manager does.
   private static let entriesPerSnapshot: UInt64 = 10_000
 
-  func run(in folder: String, seconds: Double) throws -> AppendResult {
+  func run(in directory: String, seconds: Double) throws -> AppendResult {
     let completions = Completions()
     let (store, _) = try LogStore.open(
-      folder: folder, identity: StoreIdentity(cluster: "benchmark", node: NodeID(1)),
+      directory: directory, identity: StoreIdentity(cluster: "benchmark", node: NodeID(1)),
       founding: Membership(voters: [NodeID(1)])
     ) { completions.took($0) }
     var result = drive(store, completions, seconds: seconds)

@@ -13,7 +13,7 @@ struct LogStoreBenchmark: ParsableCommand {
       """)
 
   @Option(help: "Where the files are made and removed again: the disk to measure.")
-  var folder = NSTemporaryDirectory()
+  var directory = NSTemporaryDirectory()
 
   @Option(help: "Seconds a measurement takes; there are nine.")
   var seconds = 2.0
@@ -27,13 +27,13 @@ struct LogStoreBenchmark: ParsableCommand {
   }
 
   func run() throws {
-    let workspace = try Workspace(in: folder)
+    let workspace = try Workspace(in: directory)
     defer { workspace.remove() }
-    print("log store: \(payload)-byte commands, \(seconds) s each, in \(folder)")
+    print("log store: \(payload)-byte commands, \(seconds) s each, in \(directory)")
     print(Row.title)
     for entries in [1, 16, 256, 1024] {
       let load = AppendLoad(entriesPerWrite: entries, writesInFlight: 1, payloadBytes: payload)
-      let measured = try load.run(in: workspace.subfolder("batch-\(entries)"), seconds: seconds)
+      let measured = try load.run(in: workspace.subdirectory("batch-\(entries)"), seconds: seconds)
       let floor = try syncFloor(
         in: workspace.path, bytesPerSync: entries * payload, seconds: seconds)
       print(Row(name: "\(entries)", measured: measured, floor: floor * Double(entries)))
@@ -41,7 +41,7 @@ struct LogStoreBenchmark: ParsableCommand {
     let grouped = AppendLoad(entriesPerWrite: 1, writesInFlight: 64, payloadBytes: payload)
     print(
       Row(
-        name: "64 × 1", measured: try grouped.run(in: workspace.subfolder("group"), seconds: seconds),
+        name: "64 × 1", measured: try grouped.run(in: workspace.subdirectory("group"), seconds: seconds),
         floor: nil))
   }
 }
@@ -71,19 +71,19 @@ private struct Row: CustomStringConvertible {
   }
 }
 
-/// A folder that is removed with all it holds.
+/// A directory that is removed with all it holds.
 struct Workspace {
   let path: String
 
-  init(in folder: String) throws {
-    path = URL(fileURLWithPath: folder).appendingPathComponent("benchmark-\(UUID().uuidString)").path
+  init(in directory: String) throws {
+    path = URL(fileURLWithPath: directory).appendingPathComponent("benchmark-\(UUID().uuidString)").path
     try FileManager.default.createDirectory(atPath: path, withIntermediateDirectories: true)
   }
 
-  func subfolder(_ name: String) throws -> String {
-    let folder = path + "/" + name
-    try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: false)
-    return folder
+  func subdirectory(_ name: String) throws -> String {
+    let directory = path + "/" + name
+    try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: false)
+    return directory
   }
 
   func remove() {

@@ -3,8 +3,8 @@ import Glibc
 
 /// How often a second the disk takes `bytesPerSync` bytes and confirms them: `write` and `fdatasync` on a
 /// plain file that is overwritten from its beginning every 4 MiB, as a write-ahead log is.
-func syncFloor(in folder: String, bytesPerSync: Int, seconds: Double) throws -> Double {
-  let path = folder + "/floor"
+func syncFloor(in directory: String, bytesPerSync: Int, seconds: Double) throws -> Double {
+  let path = directory + "/floor"
   let descriptor = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
   guard descriptor >= 0 else { throw BenchmarkFailure("open", path) }
   defer {

@@ -59,7 +59,7 @@ public struct BanExpression: Hashable, Sendable {
       let condition = Condition(
         field: Self.kept[words[start]] ?? words[start], comparison: words[start + 1],
         argument: words[start + 2])
-      if let reason = condition.complaint { throw refuse(reason) }
+      if let reason = condition.diagnostic { throw refuse(reason) }
       conditions.append(condition)
     }
   }
@@ -100,7 +100,7 @@ public struct BanExpression: Hashable, Sendable {
 
 extension BanExpression.Condition {
   /// Why Varnish would not take it, or never be done with it; nil when it makes sense.
-  fileprivate var complaint: String? {
+  fileprivate var diagnostic: String? {
     guard let comparisons else {
       return
         "'\(field)' is not obj.status, obj.http.NAME, obj.age, obj.ttl, obj.grace or obj.keep"

@@ -163,10 +163,10 @@ struct RegularExpressionReader {
     let start = place
     place += 1
     if peek == "*" { throw flaw("a group that begins with (* is not taken") }
-    var isLook = false
+    var isLookaround = false
     if skip("?") {
-      isLook = peek == "=" || peek == "!"
-      guard isLook || peek == ":" else {
+      isLookaround = peek == "=" || peek == "!"
+      guard isLookaround || peek == ":" else {
         throw Flaw(
           place: start + 1, reason: "of the groups with (? only (?:, (?=, (?! and (?i) at the start are taken"
         )
@@ -183,8 +183,8 @@ struct RegularExpressionReader {
     depth -= 1
     guard skip(")") else { throw Flaw(place: start + 1, reason: "this ( is not closed") }
     part.size = limited(part.size + 12)
-    part.isAssertion = isLook
-    if isLook { (part.first, part.canBeEmpty, part.isAnchored) = (.all, true, false) }
+    part.isAssertion = isLookaround
+    if isLookaround { (part.first, part.canBeEmpty, part.isAnchored) = (.all, true, false) }
     return part
   }
 }

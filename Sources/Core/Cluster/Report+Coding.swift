@@ -121,7 +121,7 @@ extension TaskReport.Phase: WireCodable {
     switch self {
     case .preparing: writer.bare(1)
     case .starting: writer.bare(2)
-    case .well: writer.bare(3)
+    case .healthy: writer.bare(3)
     case .serving: writer.bare(4)
     case .unhealthy: writer.bare(5)
     case .ended(let succeeded, let message):
@@ -136,7 +136,7 @@ extension TaskReport.Phase: WireCodable {
     switch try reader.kind(of: "a task's phase") {
     case 1: self = try reader.bare(.preparing)
     case 2: self = try reader.bare(.starting)
-    case 3: self = try reader.bare(.well)
+    case 3: self = try reader.bare(.healthy)
     case 4: self = try reader.bare(.serving)
     case 5: self = try reader.bare(.unhealthy)
     case 6: self = try Self.ended(reader.nested())

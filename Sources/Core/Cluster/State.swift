@@ -68,7 +68,7 @@ extension State {
   }
 
   /// How many tasks a service should keep running, on the nodes there are. A job keeps none.
-  public func wantedTasks(of service: ServiceState) -> Int {
+  public func desiredTasks(of service: ServiceState) -> Int {
     switch service.specification.mode {
     case _ where service.specification.job != nil: 0
     case .replicated(let count): count

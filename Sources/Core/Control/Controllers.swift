@@ -11,7 +11,7 @@ public struct Controllers: Hashable, Sendable {
   /// What cannot be done at the moment and why, for people; sorted.
   public private(set) var problems: [String] = []
   /// When to look again though nothing has changed.
-  public private(set) var nextLook: Instant = .origin
+  public private(set) var nextPass: Instant = .origin
   var timers = Timers()
   /// Where the caches were when what they had come to began to settle.
   var cacheMarks = SortedMap<String, CacheMark>()
@@ -26,39 +26,39 @@ public struct Controllers: Hashable, Sendable {
 
   /// The intents that bring the cluster nearer to what is wanted, in the order to be proposed; none when there
   /// is nothing to do but wait.
-  public mutating func decide(_ situation: Situation) -> [Intent] {
-    timers.begin(at: situation.now)
-    var look = Look(nextLook: situation.now + .seconds(1))
-    var situation = situation
-    situation.index = TaskIndex(situation.state, situation.reports)
-    situation.engineless = situation.reports.keys.filter { node in
-      situation.reports[node, \.lacksEngine] == true
-        && timers.hasHeld(.engineAway(node: node), for: settings.engineAwayWithin, &look)
+  public mutating func decide(_ input: ControllerInput) -> [Intent] {
+    timers.begin(at: input.now)
+    var pass = ControllerPass(nextPass: input.now + .seconds(1))
+    var input = input
+    input.index = TaskIndex(input.state, input.reports)
+    input.engineless = input.reports.keys.filter { node in
+      input.reports[node, \.lacksEngine] == true
+        && timers.hasHeld(.engineAway(node: node), for: settings.engineAwayWithin, &pass)
     }
-    decideNodes(situation, &look)
+    decideNodes(input, &pass)
     // The rest is decided on a state that knows its nodes.
-    if look.intents.isEmpty {
-      decideDatabases(situation, &look)
-      decideBackups(situation, &look)
-      decideNetwork(situation, &look)
-      decideServices(situation, &look)
-      decideCaches(situation, &look)
+    if pass.intents.isEmpty {
+      decideDatabases(input, &pass)
+      decideBackups(input, &pass)
+      decideNetwork(input, &pass)
+      decideServices(input, &pass)
+      decideCaches(input, &pass)
       // Only now has everything been asked about: a node that comes or goes must not start anew what others wait for.
       timers.forgetUnused()
     }
-    problems = look.problems.sorted()
-    nextLook = look.nextLook
-    return look.intents
+    problems = pass.problems.sorted()
+    nextPass = pass.nextPass
+    return pass.intents
   }
 }
 
 /// What one look brings.
-struct Look {
+struct ControllerPass {
   var intents: [Intent] = []
   var problems: [String] = []
-  var nextLook: Instant
+  var nextPass: Instant
 
   mutating func propose(_ intent: Intent) { intents.append(intent) }
   mutating func note(_ problem: String) { problems.append(problem) }
-  mutating func wait(until instant: Instant) { nextLook = min(nextLook, instant) }
+  mutating func wait(until instant: Instant) { nextPass = min(nextPass, instant) }
 }

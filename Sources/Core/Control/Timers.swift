@@ -8,7 +8,7 @@ enum Condition: Hashable, Comparable, Sendable {
   /// A worker says something new of itself.
   case workerChanged(node: String)
 
-  case well(TaskID)
+  case healthy(TaskID)
   case notServing(TaskID)
   case failed(TaskID)
   case done(TaskID)
@@ -66,10 +66,11 @@ struct Timers: Hashable, Sendable {
   }
 
   /// Whether the condition has held for so long; if not, the look is repeated when it will have.
-  mutating func hasHeld(_ condition: Condition, for duration: Duration, _ look: inout Look) -> Bool {
+  mutating func hasHeld(_ condition: Condition, for duration: Duration, _ pass: inout ControllerPass) -> Bool
+  {
     let held = self.duration(of: condition)
     guard held < duration else { return true }
-    look.wait(until: now + Duration(nanoseconds: duration.nanoseconds - held.nanoseconds))
+    pass.wait(until: now + Duration(nanoseconds: duration.nanoseconds - held.nanoseconds))
     return false
   }
 

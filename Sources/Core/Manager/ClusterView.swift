@@ -37,7 +37,7 @@ public struct ClusterView: Sendable {
     /// As it last reported; nil before it ever did.
     public var appliedIndex: Index?
     /// Why it takes no part though it runs, and what to do; nil if nothing is known against it.
-    public var complaint: String?
+    public var diagnostic: String?
     /// Whether it decides with others, or only learns what they decide.
     public var isVoter: Bool
     /// Where it is, if it joined after the beginning.
@@ -45,7 +45,7 @@ public struct ClusterView: Sendable {
 
     public init(
       id: NodeID, name: String, zone: String, isReachable: Bool, appliedIndex: Index?,
-      complaint: String? = nil,
+      diagnostic: String? = nil,
       isVoter: Bool = true, address: String? = nil
     ) {
       self.id = id
@@ -53,7 +53,7 @@ public struct ClusterView: Sendable {
       self.zone = zone
       self.isReachable = isReachable
       self.appliedIndex = appliedIndex
-      self.complaint = complaint
+      self.diagnostic = diagnostic
       self.isVoter = isVoter
       self.address = address
     }

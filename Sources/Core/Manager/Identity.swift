@@ -52,7 +52,7 @@ struct Acquaintances: Sendable {
   /// Who belongs to a cluster that does not know this disk.
   var unaware: [NodeID] = []
   /// Managers heard from disks that are not those by which they are known, and when.
-  var strangers = SortedMap<NodeID, Stranger>()
+  var strangers = SortedMap<NodeID, UnrecognizedManager>()
   /// Managers that the log does not tell of yet, as they say themselves.
   var introduced = SortedMap<NodeID, Introduced>()
   /// Others that the log does not tell of, and why they are not heard, as it was last told.
@@ -67,7 +67,7 @@ struct Acquaintances: Sendable {
     var disk: Incarnation
   }
 
-  struct Stranger: Hashable, Sendable {
+  struct UnrecognizedManager: Hashable, Sendable {
     var disk: Incarnation
     var lastHeard: Instant
   }

@@ -84,9 +84,9 @@ extension Manager {
       return introduction
     }
     if let theirs = introductions.first?.applied, isForgottenBy(peer, whoHasApplied: theirs) {
-      standAside(
+      quarantine(
         because: "manager \(peer) belongs to a cluster that this disk knows nothing of: "
-          + Self.complaint(about: configuration.node.name), into: &effects)
+          + Self.diagnostic(about: configuration.node.name), into: &effects)
       return
     }
     let doubt = introductions.first.map { self.doubt($0, from: peer) } ?? "it has not introduced itself"
@@ -106,21 +106,21 @@ extension Manager {
         .managerIntroduced, .manager(introduction.member.name),
         "manager \(introduction.member.name) (\(peer)) joined while this one was away"))
     adoptRoster(into: &effects)
-    changes.needsLook = true
+    changes.needsPass = true
   }
 
   /// Whether this manager began the cluster alone, took others in, and has lost its disk since: with a new one it would
   /// begin another cluster. What it had decided before, nobody else can know better.
   private func isForgottenBy(_ peer: NodeID, whoHasApplied theirs: Position) -> Bool {
-    raft.membership.voters == [configuration.id] && raft.admission?.givenUp.isEmpty ?? true
-      && state.managers.givenUp.isEmpty && !state.managers.removed.contains(peer)
+    raft.membership.voters == [configuration.id] && raft.admission?.excluded.isEmpty ?? true
+      && state.managers.excluded.isEmpty && !state.managers.removed.contains(peer)
       && (theirs.term, theirs.index) > (appliedPosition.term, appliedPosition.index)
   }
 
   /// Why the log will not say so; nil if it may.
   private func doubt(_ introduction: Introduction, from peer: NodeID) -> String? {
     let (member, theirs, own) = (introduction.member, introduction.applied, appliedPosition)
-    if let complaint = member.complaint { return complaint }
+    if let diagnostic = member.diagnostic { return diagnostic }
     if member.node != peer { return "it speaks of \(member.node)" }
     if state.managers.removed.contains(peer) { return "it was removed" }
     if !raft.isAdmitted, !configuration.isJoining { return "this manager takes no part yet" }

@@ -52,7 +52,7 @@ public struct LostMajority: Sendable {
   public func recovered(
     by origin: String, because reason: String, wallClockMilliseconds: Int64
   ) throws(RecoveryError) -> Restored {
-    let recovery = Recovery(survivor: node, givenUp: others, reason: reason)
+    let recovery = Recovery(survivor: node, excluded: others, reason: reason)
     let record = Proposal(
       request: nil, origin: origin, wallClockMilliseconds: wallClockMilliseconds, intent: .recovery(recovery))
     return try restored.recovered(at: node, voters: [node], record: record.encoded())

@@ -25,8 +25,8 @@ extension Manager {
     stranger disk: Incarnation, of peer: Peer, at now: Instant, into effects: inout [Effect]
   ) {
     if managers.acquaintances.strangers[peer.id]?.disk != disk {
-      effects.append(.event(.diskReplaced, .manager(peer.name), Self.complaint(about: peer.name)))
-      changes.needsLook = true
+      effects.append(.event(.diskReplaced, .manager(peer.name), Self.diagnostic(about: peer.name)))
+      changes.needsPass = true
     }
     managers.acquaintances.strangers[peer.id] = .init(disk: disk, lastHeard: now)
     introduce(to: peer.id, wantsAnswer: false, into: &effects)
@@ -63,10 +63,10 @@ extension Manager {
     managers.acquaintances.unaware.removeAll { $0 == peer.id }
     if identity.isAdmitted, identity.known == nil { managers.acquaintances.unaware.append(peer.id) }
     if identity.isAdmitted, let known = identity.known, known != self.disk {
-      standAside(
+      quarantine(
         because:
           "manager \(peer.name) knows \(configuration.node.name) by disk \(known), and this is disk \(self.disk): "
-          + Self.complaint(about: configuration.node.name), into: &effects)
+          + Self.diagnostic(about: configuration.node.name), into: &effects)
     } else {
       beAdmittedIfAllAgree(at: now, into: &effects)
     }
@@ -83,10 +83,10 @@ extension Manager {
       .event(
         .managerAdmitted, .manager(configuration.node.name),
         "all managers know this one's disk: it takes part"))
-    changes.needsLook = true
+    changes.needsPass = true
   }
 
-  mutating func standAside(because reason: String, into effects: inout [Effect]) {
+  mutating func quarantine(because reason: String, into effects: inout [Effect]) {
     managers.acquaintances.refusal = reason
     clients.dismissAll(because: reason, into: &effects)
     effects.append(.event(.managerQuarantined, .manager(configuration.node.name), reason))
@@ -94,22 +94,22 @@ extension Manager {
     effects.append(.changed)
   }
 
-  static func complaint(about manager: String) -> String {
+  static func diagnostic(about manager: String) -> String {
     "its disk was replaced, and with it what it had promised and stored is gone; it takes no part. "
       + "Bring the old disk itself back, never a copy, or replace the manager: `tercet manager replace \(manager)`"
   }
 
   /// Why a manager takes no part; nil if nothing is known against it.
-  func complaint(about manager: Peer, at now: Instant) -> String? {
-    if manager.id == configuration.id { return ownComplaint }
-    if isGivenUp(manager.id) { return Self.farewell(to: manager.name) }
+  func diagnostic(about manager: Peer, at now: Instant) -> String? {
+    if manager.id == configuration.id { return ownDiagnostic }
+    if isExcluded(manager.id) { return Self.farewell(to: manager.name) }
     guard let stranger = managers.acquaintances.strangers[manager.id],
       now - stranger.lastHeard < Self.idleInterval * 2
     else { return nil }
-    return Self.complaint(about: manager.name)
+    return Self.diagnostic(about: manager.name)
   }
 
-  private var ownComplaint: String? {
+  private var ownDiagnostic: String? {
     if let refusal = managers.acquaintances.refusal { return refusal }
     if state.managers.removed.contains(configuration.id) { return "it was removed from the cluster: stop it" }
     guard !raft.isAdmitted else { return nil }
@@ -134,16 +134,16 @@ extension Manager {
 
   private var lacksWords: Bool {
     guard let admission = raft.admission else { return !others.isEmpty }
-    return others.contains { admission[$0.id] == nil || isGivenUp($0.id) }
+    return others.contains { admission[$0.id] == nil || isExcluded($0.id) }
   }
 
   mutating func speakUp(at now: Instant, into effects: inout [Effect]) {
     guard now >= managers.acquaintances.nextWord, lacksWords else { return }
     // One that was given up has to know before it elects a leader with others of its kind.
     let isUrgent =
-      managers.acquaintances.refusal == nil && (!raft.isAdmitted || others.contains { isGivenUp($0.id) })
+      managers.acquaintances.refusal == nil && (!raft.isAdmitted || others.contains { isExcluded($0.id) })
     managers.acquaintances.nextWord = now + (isUrgent ? Self.urgentInterval : Self.idleInterval)
-    for peer in others where raft.admission?[peer.id] == nil || isGivenUp(peer.id) {
+    for peer in others where raft.admission?[peer.id] == nil || isExcluded(peer.id) {
       introduce(to: peer.id, wantsAnswer: true, into: &effects)
     }
   }
@@ -151,7 +151,7 @@ extension Manager {
   func introduce(to peer: NodeID, wantsAnswer: Bool, into effects: inout [Effect]) {
     let known = raft.isAdmitted ? knownDisk(of: peer) : managers.acquaintances.disks[peer]
     let identity = Identity(
-      isAdmitted: raft.isAdmitted, known: known, wantsAnswer: wantsAnswer, isFarewell: isGivenUp(peer))
+      isAdmitted: raft.isAdmitted, known: known, wantsAnswer: wantsAnswer, isFarewell: isExcluded(peer))
     effects.append(.send(to: peer, PeerMessage.identity(identity).encoded()))
   }
 

@@ -21,16 +21,17 @@ extension Manager {
     let awaitsDecision = isAwaitingDecision && !planted(.decidesOnOldState) && !planted(.databaseEpochIgnored)
     // The steps above may have ended its leadership.
     guard raft.isCurrent, !awaitsDecision, now >= leaderBackoff.decideAfter, let since = leading?.since,
-      changes.needsLook || changes.hasNews || now >= leading?.controllers.nextLook ?? .never
+      changes.needsPass || changes.hasChanges || now >= leading?.controllers.nextPass ?? .never
     else { return }
-    var situation = Situation(
+    var controllerInput = ControllerInput(
       state: state, reports: reporting.reports, heard: contact.heard, listeningSince: contact.listeningSince,
       leadingSince: since, now: now)
     if wallClockMilliseconds > 0 {
-      situation.wallClockMilliseconds = wallClockMilliseconds + Int64((now - wallClockReadAt).milliseconds)
+      controllerInput.wallClockMilliseconds =
+        wallClockMilliseconds + Int64((now - wallClockReadAt).milliseconds)
     }
-    situation.leader = configuration.node.name
-    guard let intents = leading?.controllers.decide(situation), !intents.isEmpty else { return }
+    controllerInput.leader = configuration.node.name
+    guard let intents = leading?.controllers.decide(controllerInput), !intents.isEmpty else { return }
     let origin = "controller/\(configuration.node.name)"
     let commands = intents.map { propose($0, request: nil, origin: origin).encoded() }
     stepRaft(.propose(token: 0, commands: commands), isDecision: true, at: now, into: &effects)
@@ -84,7 +85,7 @@ extension Manager {
 
   /// The lower, the better a place for the leader.
   private func rank(_ node: String) -> Int {
-    state.nodes[node, { $0.availability == .drained ? 2 : $0.description.onlyDecides ? 0 : 1 }] ?? 1
+    state.nodes[node, { $0.availability == .drained ? 2 : $0.description.isWitness ? 0 : 1 }] ?? 1
   }
 }
 
@@ -100,7 +101,7 @@ extension Manager {
         isReachable: isSelf
           || (contact.heard[peer.name] != nil && silence < configuration.control.nodeLostAfter),
         appliedIndex: isSelf ? state.appliedIndex : reporting.reports[peer.name]?.appliedIndex,
-        complaint: complaint(about: peer, at: now), isVoter: raft.membership.isVoter(peer.id),
+        diagnostic: diagnostic(about: peer, at: now), isVoter: raft.membership.isVoter(peer.id),
         address: state.managers.joined[peer.id]?.member.address)
     }
     let received = reporting.reports.map { name, report in

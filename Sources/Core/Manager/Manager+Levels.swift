@@ -65,7 +65,7 @@ extension Manager {
   }
 
   /// Why an intent may not stand in the log yet; nil when it may.
-  func complaintOfLevel(_ intent: Intent) -> String? {
+  func diagnosticForLevel(_ intent: Intent) -> String? {
     guard intent.requiredLevel > state.featureLevel, !planted(.newIntentsEarly) else { return nil }
     return
       "\(intent.summary): not before all managers are heard and understand feature level "
@@ -73,7 +73,7 @@ extension Manager {
   }
 
   /// Why an entry, or a state, is beyond this program; nil when it is not.
-  func complaint(aboutLevel level: FeatureLevel) -> String? {
+  func diagnostic(aboutLevel level: FeatureLevel) -> String? {
     guard level > configuration.featureLevel else { return nil }
     return "the cluster is at feature level \(level.rawValue), and this program understands up to "
       + "\(configuration.featureLevel.rawValue): upgrade this manager"

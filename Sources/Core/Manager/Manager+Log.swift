@@ -96,8 +96,8 @@ extension Manager {
       halt("entry \(index) cannot be applied: \(error)", into: &effects)
       return
     }
-    if let complaint = complaint(aboutLevel: proposal.intent.understoodFrom) {
-      halt("entry \(index) cannot be applied: \(complaint)", into: &effects)
+    if let diagnostic = diagnostic(aboutLevel: proposal.intent.understoodFrom) {
+      halt("entry \(index) cannot be applied: \(diagnostic)", into: &effects)
       return
     }
     let applied = state.apply(proposal, at: index)
@@ -106,11 +106,11 @@ extension Manager {
     }
     if case .forget(let node) = proposal.intent, state.nodes[node] == nil { forgetSilent(node, at: now) }
     if proposal.intent.isPurge {
-      reconciler.caches.cachesNeedLook = true
+      reconciler.caches.cachesNeedPass = true
       if !state.access.workers.isEmpty { leading?.workers.hurry() }
     } else {
       leading?.workers.source.stateChanged()
-      changes.needsLook = true
+      changes.needsPass = true
     }
     guard let request = proposal.request else {
       if applied.outcome.isRefused, index <= leading?.decidedThrough ?? 0 {
@@ -119,13 +119,13 @@ extension Manager {
       return
     }
     // The door is only told that it stands; an operator is told where, and whether it was refused.
-    let isOfDoor = request == clients.requests.purgeEntry
-    let answer = isOfDoor && !applied.outcome.isRefused ? Answer.purged : .applied(applied)
+    let isEndpointPurge = request == clients.requests.purgeEntry
+    let answer = isEndpointPurge && !applied.outcome.isRefused ? Answer.purged : .applied(applied)
     for token in clients.requests.remove(request) { effects.append(.answer(token, answer)) }
   }
 
   private mutating func restore(_ snapshot: Snapshot, into effects: inout [Effect]) {
-    changes.needsLook = true
+    changes.needsPass = true
     guard !snapshot.state.isEmpty else { return }
     snapshots.didRestore(bytes: snapshot.state.count)
     do {
@@ -134,8 +134,8 @@ extension Manager {
       halt("the snapshot at \(snapshot.position.index) cannot be read: \(error)", into: &effects)
       return
     }
-    if let complaint = complaint(aboutLevel: state.featureLevel) {
-      halt("the snapshot at \(snapshot.position.index) cannot be used: \(complaint)", into: &effects)
+    if let diagnostic = diagnostic(aboutLevel: state.featureLevel) {
+      halt("the snapshot at \(snapshot.position.index) cannot be used: \(diagnostic)", into: &effects)
     } else if state.cluster != configuration.cluster {
       halt("the snapshot is of cluster \(state.cluster), not \(configuration.cluster)", into: &effects)
     } else if state.appliedIndex != snapshot.position.index {
@@ -163,7 +163,7 @@ extension Manager {
   // MARK: Leadership
 
   private mutating func follow(_ leadership: Leadership, at now: Instant, into effects: inout [Effect]) {
-    changes.needsLook = true
+    changes.needsPass = true
     if !leadership.isLeader {
       leading = nil
     } else if leading == nil {

@@ -65,7 +65,7 @@ extension Manager {
         + "\(Self.identities.upperBound)"
     }
     guard let old = change.removing else { return nil }
-    let isKnown = membership.isMember(old) || manager(old) != nil || isGivenUp(old)
+    let isKnown = membership.isMember(old) || manager(old) != nil || isExcluded(old)
     guard isKnown else { return "\(old) is no manager" }
     let rest = membership.voters.filter { $0 != old }
     guard change.adding == nil, membership.voters.contains(old) else { return nil }
@@ -99,11 +99,11 @@ extension Manager {
     // Asked after each step of the leader, and hardly ever is there anything to do.
     let membership = raft.membership
     guard gone.contains(where: membership.isMember) || state.managers.change != nil else { return }
-    let wanted = Membership(
+    let desired = Membership(
       voters: membership.voters.filter { !gone.contains($0) },
       learners: membership.learners.filter { !gone.contains($0) })
-    if wanted != membership {
-      change(to: wanted, at: now, into: &effects)
+    if desired != membership {
+      change(to: desired, at: now, into: &effects)
     } else if let begun = state.managers.change {
       advance(begun, from: membership, at: now, into: &effects)
     }
@@ -130,9 +130,9 @@ extension Manager {
       guard isReady(new, at: now, into: &effects) else { return }
       voters.append(new.node)
     }
-    let wanted = Membership(voters: voters, learners: learners)
-    if wanted != membership {
-      change(to: wanted, at: now, into: &effects)
+    let desired = Membership(voters: voters, learners: learners)
+    if desired != membership {
+      change(to: desired, at: now, into: &effects)
     } else {
       decide(.completed(begun.index), at: now, into: &effects)
     }
@@ -177,13 +177,13 @@ extension Manager {
 
   /// A joint membership that the new voters cannot commit leaves the cluster without a leader. Who has the wish for it
   /// on disk was there after it was asked for; to a new leader everybody seems to have spoken just now.
-  private mutating func change(to wanted: Membership, at now: Instant, into effects: inout [Effect]) {
+  private mutating func change(to desired: Membership, at now: Instant, into effects: inout [Effect]) {
     let timeout = configuration.raft.electionTimeout.lowerBound
     let wish = state.managers.change?.index ?? 0
     let present = raft.members.filter { $0.matched >= wish && now - $0.lastHeard < timeout }
     let reached = present.map(\.id) + [configuration.id]
-    let missing = wanted.voters.filter { !reached.contains($0) }
-    guard (wanted.voters.count - missing.count) * 2 > wanted.voters.count else {
+    let missing = desired.voters.filter { !reached.contains($0) }
+    guard (desired.voters.count - missing.count) * 2 > desired.voters.count else {
       let names = missing.map { manager($0)?.name ?? "\($0)" }.joined(separator: " and ")
       if leading?.membershipWaitsSince == .never { leading?.membershipWaitsSince = now }
       managers.membershipProblem =
@@ -192,7 +192,7 @@ extension Manager {
     }
     leading?.membershipWaitsSince = .never
     stepRaft(
-      .changeMembers(token: 0, voters: wanted.voters, learners: wanted.learners), at: now, into: &effects)
+      .changeMembers(token: 0, voters: desired.voters, learners: desired.learners), at: now, into: &effects)
   }
 
   private mutating func decide(_ step: ManagerStep, at now: Instant, into effects: inout [Effect]) {

@@ -15,7 +15,7 @@ extension Manager {
       receive(frames, fromUnknown: peer, disk: disk, at: now, into: &effects)
       return
     }
-    guard !isGivenUp(peer) else {
+    guard !isExcluded(peer) else {
       introduce(to: peer, wantsAnswer: false, into: &effects)
       return
     }
@@ -63,7 +63,7 @@ extension Manager {
     let proposals = commands.map { command -> Proposal? in
       guard command.count <= configuration.raft.maximumCommandBytes,
         let proposal = try? Proposal(decoding: command),
-        proposal.hasPossibleTime, complaint(aboutLevel: proposal.intent.understoodFrom) == nil
+        proposal.hasPossibleTime, diagnostic(aboutLevel: proposal.intent.understoodFrom) == nil
       else { return nil }
       return proposal
     }
@@ -94,9 +94,9 @@ extension Manager {
       }
       changes.isViewNew = true
       // How far the caches have come is committed now and then: the controllers look often enough by themselves.
-      if !known.saysTheSame(as: report, butForCaches: true) { changes.hasNews = true }
+      if !known.saysTheSame(as: report, butForCaches: true) { changes.hasChanges = true }
     } else {
-      changes.hasNews = true
+      changes.hasChanges = true
     }
     reporting.reports[sender.name] = report
   }
@@ -136,14 +136,14 @@ extension Manager {
       report.problems += leading?.controllers.problems ?? []
       report.problems += [managers.membershipProblem, levelProblem(at: now)].compactMap { $0 }
     }
-    let isNews = reporting.sentReport.map { !$0.saysTheSame(as: report) } ?? true
-    guard isNews || now >= reporting.nextReport else { return }
+    let isChange = reporting.sentReport.map { !$0.saysTheSame(as: report) } ?? true
+    guard isChange || now >= reporting.nextReport else { return }
     reporting.reportSequence += 1
     reporting.nextReport = now + configuration.reportInterval
     reporting.sentReport = report
     reporting.reports[configuration.node.name] = report
     contact.heard[configuration.node.name] = now
-    if isNews { changes.needsLook = true }
+    if isChange { changes.needsPass = true }
     var frames = [PeerMessage.report(report).encoded()]
     if configuration.featureLevel > .first, now >= reporting.nextLevelWord {
       // More often than reports are due: whoever is silent about it for long counts as an older program.

@@ -8,9 +8,9 @@ import WireFormat
 /// The cluster went on with one survivor (`LostMajority`). The managers that it went on without may hold what it does
 /// not, and two of them could still elect a leader: they are not heard, and told to stand aside.
 extension Manager {
-  func isGivenUp(_ id: NodeID) -> Bool {
+  func isExcluded(_ id: NodeID) -> Bool {
     guard !planted(.givenUpHeard) else { return false }
-    return state.managers.givenUp.contains(id) || raft.admission?.givenUp.contains(id) ?? false
+    return state.managers.excluded.contains(id) || raft.admission?.excluded.contains(id) ?? false
   }
 
   /// As one that was given up or removed: stands aside, now and after every start. Otherwise two that were removed after
@@ -20,16 +20,16 @@ extension Manager {
       admission.isWithdrawn = true
       stepRaft(.admit(admission), at: now, into: &effects)
     }
-    standAside(
+    quarantine(
       because:
         "manager \(manager(peer)?.name ?? "\(peer)") says: \(Self.farewell(to: configuration.node.name))",
       into: &effects)
   }
 
   /// At a start of one that was given up before.
-  mutating func standAsideIfWithdrawn(into effects: inout [Effect]) {
+  mutating func quarantineIfWithdrawn(into effects: inout [Effect]) {
     guard raft.admission?.isWithdrawn ?? false else { return }
-    standAside(because: Self.farewell(to: configuration.node.name), into: &effects)
+    quarantine(because: Self.farewell(to: configuration.node.name), into: &effects)
   }
 
   static func farewell(to manager: String) -> String {

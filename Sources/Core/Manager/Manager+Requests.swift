@@ -25,11 +25,11 @@ extension Manager {
 
   /// Why an intent is not proposed.
   private mutating func refusal(of intent: Intent, at now: Instant) -> String? {
-    if let complaint = complaintOfLevel(intent) { return complaint }
+    if let diagnostic = diagnosticForLevel(intent) { return diagnostic }
     return switch intent {
     case .managers(let change): refusal(of: change, at: now)
     case .access(.redeem(let redemption)): refusal(of: redemption, at: now)
-    case .purge(let purges): State.complaint(of: purges)
+    case .purge(let purges): State.diagnostic(of: purges)
     case .takeOver(let database, let node): refusal(ofTakingOver: database, on: node)
     default: nil
     }
@@ -59,8 +59,8 @@ extension Manager {
   private mutating func take(
     _ submission: Submission, command: [UInt8], at now: Instant, into effects: inout [Effect]
   ) {
-    if let complaint = complaint(ofBytes: command.count) {
-      refuse(submission.token, complaint, into: &effects)
+    if let diagnostic = diagnostic(ofBytes: command.count) {
+      refuse(submission.token, diagnostic, into: &effects)
       return
     }
     let waiter = Requests.Waiter(token: submission.token, deadline: now + configuration.requestTimeout)
@@ -68,7 +68,7 @@ extension Manager {
   }
 
   /// Why a command of that size is not taken.
-  private func complaint(ofBytes bytes: Int) -> String? {
+  private func diagnostic(ofBytes bytes: Int) -> String? {
     let limit = configuration.raft.maximumCommandBytes
     return bytes <= limit ? nil : "it takes \(bytes) bytes; an intent has at most \(limit)"
   }
@@ -85,8 +85,8 @@ extension Manager {
     for request in requested {
       // What would be refused in the log is refused here: in an entry that others share it would take theirs down
       // with it.
-      if let complaint = State.complaint(of: request.purges) {
-        refuse(request.token, complaint, into: &effects)
+      if let diagnostic = State.diagnostic(of: request.purges) {
+        refuse(request.token, diagnostic, into: &effects)
       } else if clients.purges.isFull || clients.requests.isFull {
         effects.append(.answer(request.token, fullness))
       } else {
@@ -111,8 +111,8 @@ extension Manager {
       proposal.isShared = true
       let command = proposal.encoded()
       // Only one that is alone can be so large: others join it while they stay far below the limit together.
-      if let complaint = complaint(ofBytes: command.count) {
-        for waiter in entry.waiters { refuse(waiter.token, complaint, into: &effects) }
+      if let diagnostic = diagnostic(ofBytes: command.count) {
+        for waiter in entry.waiters { refuse(waiter.token, diagnostic, into: &effects) }
       } else {
         clients.requests.addPurges(request, for: entry.waiters, command: command, at: now)
         clients.purges.didBegin(entry, at: now)

@@ -25,7 +25,7 @@ public struct Manager: Sendable {
   var leading: Leading?
   var leaderBackoff = LeaderBackoff()
   var reconciler: Reconciler
-  var changes = Changes(needsLook: true)
+  var changes = Changes(needsPass: true)
   var wallClockMilliseconds: Int64 = 0
   var wallClockReadAt = Instant.origin
   /// Why the manager has stopped for good; nil while it works.
@@ -60,7 +60,7 @@ public struct Manager: Sendable {
     var raftEffects: [Raft.Effect] = []
     raft.start(into: &raftEffects)
     handle(raftEffects, at: now, into: &effects)
-    standAsideIfWithdrawn(into: &effects)
+    quarantineIfWithdrawn(into: &effects)
     beAdmittedIfAllAgree(at: now, into: &effects)
     finish(at: now, into: &effects)
   }
@@ -94,7 +94,7 @@ public struct Manager: Sendable {
       if peer == raft.leader { clients.requests.sendAgain(at: now) }
       stepRaft(.unreachable(peer), at: now, into: &effects)
     // One that this cluster went on without may think the same of this manager.
-    case .dismissed(let peer): if !isGivenUp(peer) { withdraw(because: peer, at: now, into: &effects) }
+    case .dismissed(let peer): if !isExcluded(peer) { withdraw(because: peer, at: now, into: &effects) }
     case .submit(let submissions): submit(submissions, at: now, into: &effects)
     case .purge(let requested): purge(requested, at: now, into: &effects)
     case .barrier(let token): ask(token, at: now, into: &effects)
@@ -103,10 +103,10 @@ public struct Manager: Sendable {
     case .finished(let action, let result):
       // What the cache has carried out concerns the cache alone: a busy door must not keep everything else looking.
       let ending = reconciler.finish(action, result, at: now)
-      if !ending.concernsCachesAlone { changes.needsLook = true }
+      if !ending.concernsCachesAlone { changes.needsPass = true }
       if let news = ending.news { effects.append(.event(news)) }
     case .observed(let observation):
-      if reconciler.observe(observation, at: now) { changes.needsLook = true }
+      if reconciler.observe(observation, at: now) { changes.needsPass = true }
     }
     finish(at: now, into: &effects)
     if !clients.relayed.isEmpty { relayAnswers(from: firstEffect, into: &effects) }
@@ -121,11 +121,11 @@ public struct Manager: Sendable {
       deadline, clients.requests.nextDeadline(hasLeader: raft.leader != nil),
       clients.barriers.lazy.map(\.deadline).min() ?? .never
     )
-    deadline = min(deadline, reconciler.nextLook, reconciler.caches.nextCacheLook)
+    deadline = min(deadline, reconciler.nextPass, reconciler.caches.nextCachePass)
     deadline = min(deadline, clients.purges.nextDeadline(isUnderWay: clients.requests.purgeEntry != nil))
     deadline = min(deadline, nextWord, nextIntroduction, nextWorkerPass)
-    if raft.isLeader, raft.isCurrent, let nextLook = leading?.nextLook {
-      deadline = min(deadline, max(nextLook, leaderBackoff.decideAfter))
+    if raft.isLeader, raft.isCurrent, let nextPass = leading?.nextPass {
+      deadline = min(deadline, max(nextPass, leaderBackoff.decideAfter))
     }
     return deadline
   }
@@ -135,9 +135,9 @@ public struct Manager: Sendable {
   /// Neither stopped for good nor standing aside.
   var takesPart: Bool { haltReason == nil && managers.acquaintances.refusal == nil }
 
-  /// The settings follow from the state and the observations, so they change only together with `needsLook`.
+  /// The settings follow from the state and the observations, so they change only together with `needsPass`.
   mutating func configureDrivers(into effects: inout [Effect]) {
-    guard changes.needsLook, let settings = reconciler.changedDriverSettings(state) else { return }
+    guard changes.needsPass, let settings = reconciler.changedDriverSettings(state) else { return }
     effects.append(.configureDrivers(settings))
   }
 
@@ -194,20 +194,20 @@ public struct Manager: Sendable {
     flushPurges(at: now, into: &effects)
     serveWaiting(at: now, into: &effects)
     while let message = contact.heldAppends.takeDue(at: now) { effects.append(.raft(message)) }
-    if changes.needsLook || now >= reconciler.nextLook {
+    if changes.needsPass || now >= reconciler.nextPass {
       reconcile(at: now, into: &effects)
-    } else if reconciler.caches.cachesNeedLook || now >= reconciler.caches.nextCacheLook, mayAct {
+    } else if reconciler.caches.cachesNeedPass || now >= reconciler.caches.nextCachePass, mayAct {
       for (id, action) in reconciler.reconcileCaches(state, at: now) { effects.append(.perform(id, action)) }
     }
     // Before the controllers look, so that they see their own node's news too.
     // The leader's tells what keeps its controllers from going on, too.
-    if changes.needsLook || (changes.hasNews && raft.isLeader) || now >= reporting.nextReport {
+    if changes.needsPass || (changes.hasChanges && raft.isLeader) || now >= reporting.nextReport {
       report(at: now, into: &effects)
     }
     if raft.isLeader { lead(at: now, into: &effects) }
     if raft.isLeader { feedWorkers(at: now, into: &effects) }
     configureDrivers(into: &effects)
-    if changes.needsLook || changes.hasNews || changes.isViewNew { effects.append(.changed) }
+    if changes.needsPass || changes.hasChanges || changes.isViewNew { effects.append(.changed) }
     changes = Changes()
   }
 
@@ -221,7 +221,7 @@ public struct Manager: Sendable {
       contact.confirmedAt = now
     }
     // The entry that made it so may have changed nothing, and what drivers saw before was not looked at.
-    if !contact.hasBeenCurrent { changes.needsLook = true }
+    if !contact.hasBeenCurrent { changes.needsPass = true }
     contact.hasBeenCurrent = true
   }
 

@@ -20,7 +20,9 @@ public struct Admission: Hashable, Sendable {
   /// The cluster has gone on without this disk: it takes no part any more.
   public var isWithdrawn = false
   /// Members that this disk's cluster has gone on without, sorted: they must not be heard, even before the log says so.
-  public private(set) var givenUp: [NodeID] = []
+  public private(set) var excluded: [NodeID] = []
+  /// The released name of `excluded`.
+  public var givenUp: [NodeID] { excluded }
 
   public init() {}
 
@@ -37,9 +39,9 @@ public struct Admission: Hashable, Sendable {
 
   /// Goes on without these members.
   mutating func giveUp(_ nodes: [NodeID]) {
-    for node in nodes where !givenUp.contains(node) { givenUp.append(node) }
-    givenUp.sort()
-    others.removeAll { givenUp.contains($0.node) }
+    for node in nodes where !excluded.contains(node) { excluded.append(node) }
+    excluded.sort()
+    others.removeAll { excluded.contains($0.node) }
   }
 }
 
@@ -50,10 +52,10 @@ extension Raft {
   /// The next promise is written after this, so it need not wait for the disk.
   mutating func admit(_ admission: Admission) {
     guard admission != self.admission else { return }
-    let isNews = !isAdmitted
+    let isChange = !isAdmitted
     self.admission = admission
     writes.replace(admission)
-    if isNews { resetElectionDeadline() }
+    if isChange { resetElectionDeadline() }
   }
 }
 
@@ -66,7 +68,7 @@ extension Admission: WireCodable {
       }
     }
     writer.field(2, isWithdrawn)
-    writer.packed(3, givenUp.lazy.map(\.rawValue))
+    writer.packed(3, excluded.lazy.map(\.rawValue))
   }
 
   public init(from reader: inout WireReader) throws(WireError) {
@@ -75,7 +77,7 @@ extension Admission: WireCodable {
       switch field {
       case 1: try readAcquaintance(reader.nested())
       case 2: isWithdrawn = try reader.bool()
-      case 3: givenUp = try reader.packed().map(NodeID.init)
+      case 3: excluded = try reader.packed().map(NodeID.init)
       default: throw reader.unknown(field)
       }
     }

@@ -6,7 +6,7 @@ public typealias Term = UInt64
 /// A place in the log. The first entry stands at 1; 0 is the empty log.
 public typealias Index = UInt64
 
-/// A member of the cluster. An identity belongs to one data folder for ever: a machine that lost its disk
+/// A member of the cluster. An identity belongs to one data directory for ever: a machine that lost its disk
 /// gets a new one.
 public struct NodeID: Hashable, Comparable, Sendable, CustomStringConvertible {
   public let rawValue: UInt64

@@ -50,7 +50,7 @@ struct Progress: Hashable, Sendable {
   /// The member has everything up to `index` on its disk, and agrees with all that was sent. True if that is
   /// more than was known.
   mutating func accepted(through index: Index) -> Bool {
-    let isNews = index > matched
+    let isChange = index > matched
     matched = max(matched, index)
     switch phase {
     case .probing:
@@ -58,7 +58,7 @@ struct Progress: Hashable, Sendable {
       phase = .replicating(InFlightWindow())
     case .replicating(var window):
       next = max(next, matched + 1)
-      guard isNews else { break }
+      guard isChange else { break }
       phase = .probing(isPaused: true)
       window.free(through: matched)
       phase = .replicating(window)
@@ -67,7 +67,7 @@ struct Progress: Hashable, Sendable {
       next = matched + 1
       phase = .replicating(InFlightWindow())
     }
-    return isNews
+    return isChange
   }
 
   /// Whether a rejection of an append right after `previous` is news rather than a late arrival.

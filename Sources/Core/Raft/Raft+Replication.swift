@@ -142,8 +142,8 @@ extension Raft {
     else { return }
     leading.members[slot].heard(at: now)
     leading.members[slot].answered(round)
-    let isNews = leading.members[slot].accepted(through: matched)
-    if isNews { commitWhatAMajorityHas() }
+    let isChange = leading.members[slot].accepted(through: matched)
+    if isChange { commitWhatAMajorityHas() }
     afterAnswer(of: sender)
   }
 

@@ -2,9 +2,9 @@
 /// and then told to start an election at once.
 extension Raft {
   /// Ignored by a node that does not lead, for a member that does not vote, and while a transfer is on.
-  mutating func transferLeadership(to wanted: NodeID?) {
+  mutating func transferLeadership(to desired: NodeID?) {
     guard case .leading(let leading) = state, leading.transfer == nil else { return }
-    guard let target = wanted ?? bestVoter, target != id, membership.isVoter(target) else { return }
+    guard let target = desired ?? bestVoter, target != id, membership.isVoter(target) else { return }
     self.leading.transfer = Transfer(target: target, deadline: now + settings.electionTimeout.upperBound)
     transferIfCaughtUp()
   }

@@ -5,7 +5,7 @@ import Raft
 /// each lane, and what failed again after a while.
 struct Attempts: Sendable {
   /// Actions that wait for others of their kind only: a pull may take minutes, and must not hold up what is there already.
-  enum Lane: Hashable, Sendable {
+  enum ConcurrencyLimit: Hashable, Sendable {
     case pull, launch
     /// Pulls ahead of an update, which nobody waits for as for a task that has to start.
     case fetch
@@ -18,11 +18,11 @@ struct Attempts: Sendable {
 
   private struct Started: Hashable, Sendable {
     var action: Action
-    var lane: Lane?
+    var limit: ConcurrencyLimit?
     var at: Instant
 
-    func takesRoom(in lane: Lane, at now: Instant) -> Bool {
-      self.lane == lane && (lane == .fetch || now - at < Lane.startTime)
+    func takesRoom(in limit: ConcurrencyLimit, at now: Instant) -> Bool {
+      self.limit == limit && (limit == .fetch || now - at < ConcurrencyLimit.startTime)
     }
   }
 
@@ -38,48 +38,49 @@ struct Attempts: Sendable {
 
   private var underWay = SortedMap<ActionID, Started>()
   /// The newest action under way for each thing.
-  private var newest = SortedMap<Action.Thing, ActionID>()
-  private var failures = SortedMap<Action.Purpose, Failure>()
+  private var newest = SortedMap<Action.Target, ActionID>()
+  private var failures = SortedMap<Action.RetryKey, Failure>()
   /// How the last attempt at each thing failed, if it did.
-  private(set) var complaints = SortedMap<Action.Thing, String>()
+  private(set) var diagnostics = SortedMap<Action.Target, String>()
   var notices = Notices()
 
   /// Whether anything is remembered to have failed.
-  var hasFailures: Bool { !failures.isEmpty || !complaints.isEmpty }
+  var hasFailures: Bool { !failures.isEmpty || !diagnostics.isEmpty }
 
   // MARK: Beginning
 
   /// Takes an action up under a number; returns false if it has to wait for others.
   mutating func begin(
-    _ action: Action, as number: ActionID, in lane: Lane?, supersedes: (Action, Action) -> Bool,
+    _ action: Action, as number: ActionID, in limit: ConcurrencyLimit?, supersedes: (Action, Action) -> Bool,
     at now: Instant
   ) -> Bool {
-    let thing = action.purpose.thing
-    if let present = self.action(on: thing), !supersedes(action, present) { return false }
-    if let lane, underWay.values.count(where: { $0.takesRoom(in: lane, at: now) }) >= Lane.width {
+    let target = action.retryKey.target
+    if let present = self.action(on: target), !supersedes(action, present) { return false }
+    if let limit, underWay.values.count(where: { $0.takesRoom(in: limit, at: now) }) >= ConcurrencyLimit.width
+    {
       return false
     }
-    underWay[number] = Started(action: action, lane: lane, at: now)
-    newest[thing] = number
+    underWay[number] = Started(action: action, limit: limit, at: now)
+    newest[target] = number
     return true
   }
 
   /// When an action may be tried again that failed; nil if nothing holds it back.
   func retryTime(of action: Action) -> Instant? {
-    failures.isEmpty ? nil : failures[action.purpose].flatMap { $0.holdsBack(action) ? $0.retryAt : nil }
+    failures.isEmpty ? nil : failures[action.retryKey].flatMap { $0.holdsBack(action) ? $0.retryAt : nil }
   }
 
   /// Likewise, whatever the action.
-  func retryTime(of purpose: Action.Purpose) -> Instant? { failures[purpose]?.retryAt }
+  func retryTime(of retryKey: Action.RetryKey) -> Instant? { failures[retryKey]?.retryAt }
 
   /// How often in a row what the action is for has failed.
-  func failureCount(of action: Action) -> Int { failures[action.purpose]?.count ?? 0 }
+  func failureCount(of action: Action) -> Int { failures[action.retryKey]?.count ?? 0 }
 
   /// Whether something is being done to it.
-  func isUnderWay(_ thing: Action.Thing) -> Bool { newest[thing] != nil }
+  func isUnderWay(_ target: Action.Target) -> Bool { newest[target] != nil }
 
   /// The newest action under way on it.
-  func action(on thing: Action.Thing) -> Action? { newest[thing].flatMap { underWay[$0]?.action } }
+  func action(on target: Action.Target) -> Action? { newest[target].flatMap { underWay[$0]?.action } }
 
   /// A part of each action under way.
   func compactMapUnderWay<Part>(_ part: (Action) -> Part?) -> [Part] {
@@ -95,23 +96,23 @@ struct Attempts: Sendable {
   ) -> (action: Action, news: ClusterEvent?)? {
     guard let action = underWay[number]?.action else { return nil }
     underWay[number] = nil
-    let thing = action.purpose.thing
-    if case .replaced(let message) = result { notices.add(message, to: thing, at: now) }
+    let target = action.retryKey.target
+    if case .replaced(let message) = result { notices.add(message, to: target, at: now) }
     // Another took its place: how this one ended says nothing of that.
-    guard newest[thing] == number else { return (action, nil) }
-    newest[thing] = nil
-    let known = complaints[thing]
+    guard newest[target] == number else { return (action, nil) }
+    newest[target] = nil
+    let known = diagnostics[target]
     switch result {
     case .done, .replaced:
-      failures[action.purpose] = nil
-      complaints[thing] = nil
+      failures[action.retryKey] = nil
+      diagnostics[target] = nil
     case .partial(let message):
       noteFailure(of: action, message, isDoneInPart: true, at: now)
     case .failed(let message), .refused(let message):
       noteFailure(of: action, message, isDoneInPart: false, at: now)
     }
-    let news = complaints[thing].flatMap {
-      $0 == known ? nil : ClusterEvent(.actionFailed, thing, reason: $0)
+    let news = diagnostics[target].flatMap {
+      $0 == known ? nil : ClusterEvent(.actionFailed, target, reason: $0)
     }
     return (action, news)
   }
@@ -122,23 +123,23 @@ struct Attempts: Sendable {
     let count = failureCount(of: action) + 1
     // 100 ms, 200 ms … 6.4 s, and 10 s from then on; a load balancer that may send visitors to what is gone is told soon.
     let doubled = count > 7 ? Duration.seconds(10) : Duration.milliseconds(50 << count)
-    let wait = isDoneInPart ? doubled : min(doubled, action.purpose.longestRetryDelay ?? doubled)
-    failures[action.purpose] = Failure(
+    let wait = isDoneInPart ? doubled : min(doubled, action.retryKey.longestRetryDelay ?? doubled)
+    failures[action.retryKey] = Failure(
       count: count, retryAt: now + wait, doneInPart: isDoneInPart ? action : nil)
-    complaints[action.purpose.thing] = message
+    diagnostics[action.retryKey.target] = message
   }
 
   // MARK: Forgetting
 
   /// What comes next is not held up by what failed before.
-  mutating func forgetFailures(of thing: Action.Thing) {
-    failures.removeAll { purpose, _ in purpose.thing == thing }
-    complaints[thing] = nil
+  mutating func forgetFailures(of target: Action.Target) {
+    failures.removeAll { retryKey, _ in retryKey.target == target }
+    diagnostics[target] = nil
   }
 
-  mutating func forgetFailures(where isGone: (Action.Thing) -> Bool) {
-    failures.removeAll { purpose, _ in isGone(purpose.thing) }
-    complaints.removeAll { thing, _ in isGone(thing) }
+  mutating func forgetFailures(where isGone: (Action.Target) -> Bool) {
+    failures.removeAll { retryKey, _ in isGone(retryKey.target) }
+    diagnostics.removeAll { target, _ in isGone(target) }
   }
 }
 
@@ -146,16 +147,16 @@ struct Attempts: Sendable {
 
 extension Action {
   /// What an action works on.
-  typealias Thing = ResourceID
+  typealias Target = ResourceID
 
   /// What failed holds back only what is tried for the same end: a server whose parameters cannot be changed while it
   /// runs is to be started at once when it has died.
-  struct Purpose: Hashable, Comparable, Sendable {
-    var thing: Thing
+  struct RetryKey: Hashable, Comparable, Sendable {
+    var target: Target
     var word: String
     /// Caps the backoff after a failure; nil for the usual 10 s.
     var longestRetryDelay: Duration?
 
-    static func < (left: Self, right: Self) -> Bool { (left.thing, left.word) < (right.thing, right.word) }
+    static func < (left: Self, right: Self) -> Bool { (left.target, left.word) < (right.target, right.word) }
   }
 }

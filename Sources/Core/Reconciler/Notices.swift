@@ -11,22 +11,22 @@ struct Notices: Sendable {
   }
 
   /// The last of each thing.
-  private var notices = SortedMap<Action.Thing, Notice>()
+  private var notices = SortedMap<Action.Target, Notice>()
 
   private static let shownFor = Duration.seconds(3_600)
   /// Reports are sent all the time, and a message may quote what somebody has sent.
   private static let longest = 300
 
   /// For operators, a line each.
-  var problems: [(Action.Thing, String)] {
-    notices.map { thing, notice in
-      (thing, notice.message + (notice.count > 1 ? " (\(notice.count) times)" : ""))
+  var problems: [(Action.Target, String)] {
+    notices.map { target, notice in
+      (target, notice.message + (notice.count > 1 ? " (\(notice.count) times)" : ""))
     }
   }
 
-  mutating func add(_ message: String, to thing: Action.Thing, at now: Instant) {
-    let count = (notices[thing]?.count ?? 0) + 1
-    notices[thing] = Notice(
+  mutating func add(_ message: String, to target: Action.Target, at now: Instant) {
+    let count = (notices[target]?.count ?? 0) + 1
+    notices[target] = Notice(
       message: String(message.prefix(Self.longest)), count: count, until: now + Self.shownFor)
   }
 

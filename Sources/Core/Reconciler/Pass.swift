@@ -29,6 +29,6 @@ struct LocalFacts {
 struct ActionBatch {
   var nextID: ActionID
   /// When the next pass is due; a pending retry brings it forward.
-  var nextLook: Instant
+  var nextPass: Instant
   var actions: [(ActionID, Action)] = []
 }

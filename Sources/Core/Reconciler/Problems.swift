@@ -23,8 +23,8 @@ struct Problems {
 
   mutating func add(_ outages: Outages, _ attempts: Attempts, others: [String]) {
     for (service, reason) in outages.reasons { self.outages[service] = reason }
-    for (thing, complaint) in attempts.complaints { failures[thing] = complaint }
-    for (thing, notice) in attempts.notices.problems { notices[thing] = notice }
+    for (target, diagnostic) in attempts.diagnostics { failures[target] = diagnostic }
+    for (target, notice) in attempts.notices.problems { notices[target] = notice }
     self.others += others
   }
 

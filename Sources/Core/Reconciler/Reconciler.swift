@@ -19,7 +19,7 @@ package struct Reconciler: Sendable {
   /// As the drivers were last told.
   private var driverSettings = DriverSettings()
   private var nextID: ActionID = 1
-  package private(set) var nextLook = Instant.never
+  package private(set) var nextPass = Instant.never
   private let anchor = Anchor()
 
   package init(node: String, cluster: String) {
@@ -46,22 +46,22 @@ package struct Reconciler: Sendable {
     _ state: State, others: [Report], wasAway: Bool, isCatchingUp: Bool, at now: Instant
   ) -> [(ActionID, Action)] {
     let pass = Pass(others: others, facts: facts, wasAway: wasAway, isCatchingUp: isCatchingUp, now: now)
-    var batch = ActionBatch(nextID: nextID, nextLook: now + .seconds(1))
+    var batch = ActionBatch(nextID: nextID, nextPass: now + .seconds(1))
     network.run(pass, state, into: &batch)
     services.run(pass, state, into: &batch)
     databases.run(pass, state, into: &batch)
     caches.run(pass, state, into: &batch)
-    (nextID, nextLook) = (batch.nextID, batch.nextLook)
+    (nextID, nextPass) = (batch.nextID, batch.nextPass)
     return batch.actions
   }
 
   /// The next actions on the caches alone.
   package mutating func reconcileCaches(_ state: State, at now: Instant) -> [(ActionID, Action)] {
-    var wanted: [Action] = []
-    caches.purge(state, at: now, &wanted)
-    var batch = ActionBatch(nextID: nextID, nextLook: nextLook)
-    caches.start(wanted, at: now, into: &batch)
-    (nextID, nextLook) = (batch.nextID, batch.nextLook)
+    var desired: [Action] = []
+    caches.purge(state, at: now, &desired)
+    var batch = ActionBatch(nextID: nextID, nextPass: nextPass)
+    caches.start(desired, at: now, into: &batch)
+    (nextID, nextPass) = (batch.nextID, batch.nextPass)
     return batch.actions
   }
 
@@ -76,7 +76,7 @@ package struct Reconciler: Sendable {
   package mutating func finish(_ id: ActionID, _ result: ActionResult, at now: Instant) -> Ending {
     if let ending = caches.finish(id, result, at: now) {
       guard result == .done else { return ending }
-      caches.cachesNeedLook = true
+      caches.cachesNeedPass = true
       return Ending()
     }
     if let ending = network.finish(id, result, at: now) { return ending }
@@ -132,18 +132,19 @@ package struct Reconciler: Sendable {
 }
 
 extension Action {
-  var purpose: Purpose {
+  var retryKey: RetryKey {
     switch self {
-    case .runTask(let launch): Purpose(thing: .container(launch.task.containerName), word: "run")
-    case .drainTask(_, let name, _): Purpose(thing: .container(name), word: "drain")
-    case .removeTask(_, let name, _): Purpose(thing: .container(name), word: "remove")
-    case .fetchImage(let image): Purpose(thing: .image(image.key), word: "fetch")
-    case .balance: Self.balancerPurpose
-    case .database(let action): action.purpose
-    case .validateParameters(let specification, let change): Self.purpose(ofValidating: specification, change)
-    case .backups: Purpose(thing: .backups, word: "plan")
-    case .cache(let action): Self.purpose(ofCache: action.cache)
-    case .network(let plan): Self.purpose(ofNetwork: plan)
+    case .runTask(let launch): RetryKey(target: .container(launch.task.containerName), word: "run")
+    case .drainTask(_, let name, _): RetryKey(target: .container(name), word: "drain")
+    case .removeTask(_, let name, _): RetryKey(target: .container(name), word: "remove")
+    case .fetchImage(let image): RetryKey(target: .image(image.key), word: "fetch")
+    case .balance: Self.balancerRetryKey
+    case .database(let action): action.retryKey
+    case .validateParameters(let specification, let change):
+      Self.retryKey(ofValidating: specification, change)
+    case .backups: RetryKey(target: .backups, word: "plan")
+    case .cache(let action): Self.retryKey(ofCache: action.cache)
+    case .network(let plan): Self.retryKey(ofNetwork: plan)
     }
   }
 }

@@ -13,7 +13,7 @@ protocol ResourceReconciler: Sendable {
   mutating func take(_ observation: Observation, at now: Instant) -> Bool
   /// Compares desired with observed state and appends every action that is needed. `attempts` holds back those that are
   /// under way or have just failed.
-  mutating func plan(_ pass: Pass, _ state: State, _ wanted: inout [Action])
+  mutating func plan(_ pass: Pass, _ state: State, _ desired: inout [Action])
   /// Called with this resource's own actions only.
   mutating func didEnd(_ action: Action, _ result: ActionResult, at now: Instant)
   func fill(_ report: inout Report, _ state: State, _ facts: LocalFacts)
@@ -21,7 +21,7 @@ protocol ResourceReconciler: Sendable {
   // MARK: With defaults
 
   /// The lane that limits how many such actions run at once; nil for no limit.
-  func lane(of action: Action) -> Attempts.Lane?
+  func limit(of action: Action) -> Attempts.ConcurrencyLimit?
   /// Whether an action need not wait for the one under way on the same thing.
   static func supersedes(_ action: Action, _ underWay: Action) -> Bool
   mutating func didStart(_ action: Action, at now: Instant)
@@ -30,27 +30,27 @@ protocol ResourceReconciler: Sendable {
 extension ResourceReconciler {
   var outages: Outages { Outages() }
   var problems: [String] { [] }
-  func lane(of action: Action) -> Attempts.Lane? { nil }
+  func limit(of action: Action) -> Attempts.ConcurrencyLimit? { nil }
   static func supersedes(_ action: Action, _ underWay: Action) -> Bool { false }
   mutating func didStart(_ action: Action, at now: Instant) {}
 
   /// One reconcile pass.
   mutating func run(_ pass: Pass, _ state: State, into batch: inout ActionBatch) {
     attempts.notices.forget(at: pass.now)
-    var wanted: [Action] = []
-    plan(pass, state, &wanted)
-    start(wanted, at: pass.now, into: &batch)
+    var desired: [Action] = []
+    plan(pass, state, &desired)
+    start(desired, at: pass.now, into: &batch)
   }
 
   /// Takes each action up, unless it has to wait for another one or failed just now.
-  mutating func start(_ wanted: [Action], at now: Instant, into batch: inout ActionBatch) {
-    for action in wanted {
+  mutating func start(_ desired: [Action], at now: Instant, into batch: inout ActionBatch) {
+    for action in desired {
       if let due = attempts.retryTime(of: action), due > now {
-        batch.nextLook = min(batch.nextLook, due)
+        batch.nextPass = min(batch.nextPass, due)
         continue
       }
-      let lane = lane(of: action)
-      guard attempts.begin(action, as: batch.nextID, in: lane, supersedes: Self.supersedes, at: now) else {
+      let limit = limit(of: action)
+      guard attempts.begin(action, as: batch.nextID, in: limit, supersedes: Self.supersedes, at: now) else {
         continue
       }
       didStart(action, at: now)

@@ -5,7 +5,7 @@ internal import Raft
 
 extension DockerEngine {
   /// How often a followed service is looked at for new tasks.
-  private static let newTaskLook = Duration.seconds(1)
+  private static let newTaskPollInterval = Duration.seconds(1)
   /// So many lines may wait for a reader before the engine has to.
   private static let waitingLines = 1024
 
@@ -82,7 +82,7 @@ extension DockerEngine {
         }
         if case .task = query.scope { break }
         guard query.follows else { break }
-        try await sleep(Self.newTaskLook)
+        try await sleep(Self.newTaskPollInterval)
       }
       try await group.waitForAll()
     }

@@ -5,11 +5,11 @@ internal import Raft
 extension DockerEngine {
   private static let maximumMessage = 300
   /// While one hangs, news of the others are so late.
-  private static let lookLimit = Duration.seconds(3)
+  private static let inspectLimit = Duration.seconds(3)
 
   /// Nil when the container is gone, or about to be.
   func observe(_ container: String, task: TaskID) async throws -> ContainerObservation? {
-    guard let details = try await details(of: container, within: Self.lookLimit),
+    guard let details = try await details(of: container, within: Self.inspectLimit),
       details.state.status != "removing"
     else {
       return nil
@@ -69,7 +69,7 @@ extension DockerEngine {
   private func start() async throws -> Int64 {
     // Made anew each time that the engine starts, unless containers have run on meanwhile.
     let request = EngineRequest(.get, "/networks/bridge", what: "look at the default network")
-      .timeout(Self.lookLimit)
+      .timeout(Self.inspectLimit)
     let answer = try await client.send(request)
     guard answer.status != 404 else { return Self.machineStart }
     let bridge = try answer.decode(NetworkSummary.self)

@@ -10,7 +10,7 @@ extension DockerEngine {
   /// After an event the engine often has more to tell at once.
   private static let debounce = Duration.milliseconds(20)
   /// Events can be lost with the engine's patience; a look at everything cannot.
-  private static let fullLook = Duration.seconds(10)
+  private static let fullScanInterval = Duration.seconds(10)
   private static let shortestPause = Duration.milliseconds(100)
   private static let longestPause = Duration.seconds(2)
 
@@ -61,7 +61,7 @@ extension DockerEngine {
       }
       group.addTask { [self] in
         while true {
-          try await sleep(Self.fullLook)
+          try await sleep(Self.fullScanInterval)
           await inventory.invalidate(nil)
           wake.yield()
           do {
@@ -104,7 +104,7 @@ actor Inventory {
   }
 
   /// The others wait only for the slowest, unless so many hang.
-  private static let looksAtOnce = 32
+  private static let concurrentInspections = 32
 
   private let engine: DockerEngine
   private var seen: [String: Seen] = [:]
@@ -139,7 +139,7 @@ actor Inventory {
     }
     try await withThrowingTaskGroup(of: (String, Seen?).self) { group in
       for (index, (summary, task)) in unknown.enumerated() {
-        if index >= Self.looksAtOnce, let (id, seen) = try await group.next() { next[id] = seen }
+        if index >= Self.concurrentInspections, let (id, seen) = try await group.next() { next[id] = seen }
         group.addTask { (summary.id, try await self.look(at: summary, task)) }
       }
       for try await (id, seen) in group { next[id] = seen }

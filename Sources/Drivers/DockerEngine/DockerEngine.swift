@@ -58,8 +58,8 @@ public final class DockerEngine: Sendable {
 
   /// All containers of the cluster with the given labels, running or not; copies that somebody made are no part of it.
   package func containers(labels: [String: String] = [:]) async throws -> [ContainerSummary] {
-    let wanted = labels.merging([Labels.cluster: cluster]) { own, _ in own }
-    let filter = filters(["label": wanted.map { "\($0.key)=\($0.value)" }.sorted()])
+    let desired = labels.merging([Labels.cluster: cluster]) { own, _ in own }
+    let filter = filters(["label": desired.map { "\($0.key)=\($0.value)" }.sorted()])
     let request = EngineRequest(
       .get, "/containers/json", query: ["all": "true", "filters": filter], what: "list containers")
     return try await client.send(request).decode([ContainerSummary].self)

@@ -57,16 +57,16 @@ struct ConfigurationFile: Sendable {
   }
 
   private func check(_ draft: String, with program: String) async throws {
-    let complaint: String?
+    let diagnostic: String?
     do {
       let result = try await run(
         program.contains("/") ? .path(FilePath(program)) : .name(program), arguments: ["-c", "-f", draft],
         output: .discarded, error: .string(limit: 1 << 16))
-      complaint = result.terminationStatus.isSuccess ? nil : result.standardError
+      diagnostic = result.terminationStatus.isSuccess ? nil : result.standardError
     } catch {
       throw LoadBalancerError.programUnusable(program, reason: "\(error)")
     }
-    if let complaint { throw LoadBalancerError.fileRefused(path: draft, output: complaint) }
+    if let diagnostic { throw LoadBalancerError.fileRefused(path: draft, output: diagnostic) }
   }
 
   /// Not on a thread of the cooperative pool, which a slow disk would hold up.

@@ -18,9 +18,11 @@ struct CancelledCommits {
   }
 
   /// Reads what the server has logged since the last call, at most the last mebibyte of it.
-  mutating func scan(logFolder: String) {
-    guard let name = Folder.names(in: logFolder).last(where: { $0.hasPrefix("postgres-") }) else { return }
-    let path = logFolder + "/" + name
+  mutating func scan(logDirectory: String) {
+    guard let name = Directory.names(in: logDirectory).last(where: { $0.hasPrefix("postgres-") }) else {
+      return
+    }
+    let path = logDirectory + "/" + name
     let file = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK)
     guard file >= 0 else { return }
     defer { close(file) }

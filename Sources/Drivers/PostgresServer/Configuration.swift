@@ -1,13 +1,13 @@
 extension PostgresServer {
   /// Where Postgres is on this node and how its servers are reached.
   public struct Configuration: Sendable {
-    /// The folder of `postgres`, `initdb`, `pg_ctl` and the like, such as `/usr/lib/postgresql/15/bin`.
+    /// The directory of `postgres`, `initdb`, `pg_ctl` and the like, such as `/usr/lib/postgresql/15/bin`.
     public var binaries: String
     /// Directories of other major versions' programs; they may have wildcards.
     public var otherBinaries: [String] = []
-    /// Absolute. Each database has a folder of its name in it: `data`, `run` (its socket), `log`, `tls`,
+    /// Absolute. Each database has a directory of its name in it: `data`, `run` (its socket), `log`, `tls`,
     /// `epoch`, and at most one `kept-EPOCH-TIME` of what a former primary had.
-    public var dataFolder: String
+    public var dataDirectory: String
     /// The system user that runs the servers; needed when this process is root, which Postgres refuses.
     public var user: String?
     /// The node's address on which servers listen, beside 127.0.0.1.
@@ -26,12 +26,12 @@ extension PostgresServer {
     public var guardProgram: String?
 
     public init(
-      binaries: String = "/usr/lib/postgresql/15/bin", dataFolder: String, user: String? = nil,
+      binaries: String = "/usr/lib/postgresql/15/bin", dataDirectory: String, user: String? = nil,
       address: String, node: String, tls: TLS? = nil, stopTimeout: Duration = .seconds(60),
       startTimeout: Duration = .seconds(30)
     ) {
       self.binaries = binaries
-      self.dataFolder = dataFolder
+      self.dataDirectory = dataDirectory
       self.user = user
       self.address = address
       self.node = node

@@ -27,7 +27,7 @@ package final class Connection {
   /// Only sends the request; `finishConnecting` has to follow.
   convenience init(opening server: ServerProcess, database: String, options: [String]) throws {
     try self.init(opening: [
-      ("host", server.socketFolder), ("port", server.port), ("user", "postgres"), ("dbname", database),
+      ("host", server.socketDirectory), ("port", server.port), ("user", "postgres"), ("dbname", database),
       ("application_name", "tercetd"), ("options", SessionOptions.text(options)),
     ])
   }

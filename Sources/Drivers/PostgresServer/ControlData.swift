@@ -1,6 +1,6 @@
 package import Cluster
 
-/// What `pg_controldata` says of a data folder.
+/// What `pg_controldata` says of a data directory.
 package struct ControlData: Hashable, Sendable {
   package var systemIdentifier: UInt64
   package var timeline: UInt64

@@ -11,8 +11,8 @@ func message(ofCode code: Int32) -> String { String(cString: strerror(code)) }
 
 /// Files that are there whole or not at all, across a power failure.
 package enum DurableFile {
-  /// Replaces the file's content: a new file, fsync, rename, fsync of its folder. A file in the way under the
-  /// temporary name is removed, never followed: the folder may belong to a less trusted user.
+  /// Replaces the file's content: a new file, fsync, rename, fsync of its directory. A file in the way under the
+  /// temporary name is removed, never followed: the directory may belong to a less trusted user.
   package static func write(_ text: String, to path: String, mode: mode_t = 0o644, owner: Owner? = nil) throws
   {
     try write(Array(text.utf8), to: path, mode: mode, owner: owner)
@@ -60,10 +60,10 @@ package enum DurableFile {
     guard unlink(path) == 0 || errno == ENOENT else {
       throw PostgresError.file(operation: "remove", path: path, code: errno)
     }
-    try synchronizeFolder(of: path)
+    try synchronizeDirectory(of: path)
   }
 
-  static func synchronizeFolder(of path: String) throws {
+  static func synchronizeDirectory(of path: String) throws {
     do throws(AtomicFile.Failure) {
       try AtomicFile.synchronizeDirectory(of: path)
     } catch {
@@ -76,8 +76,8 @@ package enum DurableFile {
   }
 }
 
-/// Folders, their content and their removal.
-package enum Folder {
+/// Directories, their content and their removal.
+package enum Directory {
   package static func exists(_ path: String) -> Bool {
     var status = stat()
     return stat(path, &status) == 0 && status.st_mode & S_IFMT == S_IFDIR
@@ -95,7 +95,7 @@ package enum Folder {
     }
   }
 
-  /// Names in the folder, sorted; empty when there is no such folder.
+  /// Names in the directory, sorted; empty when there is no such directory.
   package static func names(in path: String) -> [String] {
     guard let stream = opendir(path) else { return [] }
     defer { closedir(stream) }
@@ -113,18 +113,18 @@ package enum Folder {
     return names
   }
 
-  /// What may still be written on the folder's disk; nil when that cannot be told.
+  /// What may still be written on the directory's disk; nil when that cannot be told.
   package static func freeBytes(of path: String) -> UInt64? {
     var status = statvfs()
     guard statvfs(path, &status) == 0 else { return nil }
     return UInt64(status.f_bavail) * UInt64(status.f_frsize)
   }
 
-  /// Removes the folder with all it holds. Links are removed and never followed, even when the folder's owner
+  /// Removes the directory with all it holds. Links are removed and never followed, even when the directory's owner
   /// puts one there meanwhile.
   package static func remove(_ path: String) throws {
     try remove(path, in: AT_FDCWD, shownAs: path)
-    try DurableFile.synchronizeFolder(of: path)
+    try DurableFile.synchronizeDirectory(of: path)
   }
 
   private static func remove(_ name: String, in parent: Int32, shownAs path: String) throws {
@@ -144,6 +144,6 @@ package enum Folder {
     guard rename(path, target) == 0 else {
       throw PostgresError.file(operation: "rename to \(target)", path: path, code: errno)
     }
-    try DurableFile.synchronizeFolder(of: target)
+    try DurableFile.synchronizeDirectory(of: target)
   }
 }

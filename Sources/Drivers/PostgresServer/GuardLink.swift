@@ -17,7 +17,7 @@ actor GuardLink {
   nonisolated var unownedExecutor: UnownedSerialExecutor { executor.asUnownedSerialExecutor() }
 
   init(database: String, configuration: PostgresServer.Configuration, logger: Logger) {
-    directory = DatabaseFolder(dataFolder: configuration.dataFolder, database: database).path
+    directory = DatabaseDirectory(dataDirectory: configuration.dataDirectory, database: database).path
     program = configuration.guardProgram
     self.logger = logger
     executor = QueueExecutor(label: "postgres.guard.\(database)")
@@ -37,7 +37,7 @@ actor GuardLink {
 
   /// Starts the guard unless it runs.
   func start() async {
-    guard let program, Folder.exists(directory), GuardLock.holder(in: directory) == nil,
+    guard let program, Directory.exists(directory), GuardLock.holder(in: directory) == nil,
       startedAt.map({ .now - $0 > .seconds(2) }) ?? true
     else { return }
     startedAt = .now

@@ -38,7 +38,7 @@ actor HealthProbe {
   /// A connection to the site's database that waits for a lock. A new one for each probe would use up the server's.
   private var opening: Connection?
   private var probes = 0
-  private let folder: DatabaseFolder
+  private let directory: DatabaseDirectory
   /// Read while the probe's own thread is blocked.
   private nonisolated let results = Mutex(Results())
   private nonisolated let executor: QueueExecutor
@@ -47,7 +47,7 @@ actor HealthProbe {
 
   init(database: String, configuration: PostgresServer.Configuration) {
     self.database = database
-    folder = DatabaseFolder(dataFolder: configuration.dataFolder, database: database)
+    directory = DatabaseDirectory(dataDirectory: configuration.dataDirectory, database: database)
     executor = QueueExecutor(label: "postgres.probe.\(database)")
   }
 
@@ -75,7 +75,7 @@ actor HealthProbe {
   func run() async {
     while !Task.isCancelled {
       results.withLock { $0.pendingTicks = $0.pendingTicks ?? 0 }
-      let free = Folder.freeBytes(of: folder.data) ?? Folder.freeBytes(of: folder.path)
+      let free = Directory.freeBytes(of: directory.data) ?? Directory.freeBytes(of: directory.path)
       results.withLock { $0.isDiskFull = free.map { $0 < Self.minimumFreeBytes } ?? false }
       if let isOutOfConnections = probe() {
         results.withLock { ($0.pendingTicks, $0.isOutOfConnections) = (nil, isOutOfConnections) }
@@ -86,7 +86,9 @@ actor HealthProbe {
 
   /// Whether the server is out of connections; nil if it has failed the probe.
   private func probe() -> Bool? {
-    guard let server = ServerProcess.running(in: folder.data), server.status == "ready" else { return false }
+    guard let server = ServerProcess.running(in: directory.data), server.status == "ready" else {
+      return false
+    }
     if results.withLock({ $0.server?.identity }) != server.identity {
       (opening, probes) = (nil, 0)
       results.withLock { ($0.server, $0.fault, $0.audit) = (server, nil, []) }
@@ -108,12 +110,12 @@ actor HealthProbe {
       return false
     } catch PostgresError.connectionRefused(code: "53300", _) {
       // Sessions also pile up behind a stalled disk.
-      return (try? DurableFile.write("", to: folder.path + "/probe")) == nil ? nil : true
+      return (try? DurableFile.write("", to: directory.path + "/probe")) == nil ? nil : true
     } catch PostgresError.connectionRefused(code: "57P03", _) {
       // It is recovering or shutting down, which the observer reports.
       return false
     } catch {
-      return ServerProcess.running(in: folder.data) == server ? nil : false
+      return ServerProcess.running(in: directory.data) == server ? nil : false
     }
   }
 

@@ -8,7 +8,7 @@ internal import Synchronization
 /// it from looking.
 actor Observer {
   private let database: String
-  private let folder: DatabaseFolder
+  private let directory: DatabaseDirectory
   private let configuration: PostgresServer.Configuration
   private nonisolated let executor: QueueExecutor
   /// Kept from look to look: a new connection costs the server a process.
@@ -24,7 +24,7 @@ actor Observer {
   /// The server that is ending, and since when.
   private var stopping: (server: ServerProcess.Identity, since: ContinuousClock.Instant)?
   /// The signs when the last look began.
-  private var signAtLook: Sign?
+  private var signAtObservation: Sign?
   /// A server that was ready, and the state of the file that told so: need not be read again. Its end rings the bell.
   private var ready: (file: FileState, server: ServerProcess, end: ProcessEnd?)?
   private var silence = StandbySilence()
@@ -43,7 +43,7 @@ actor Observer {
     self.settingsRecord = settingsRecord
     self.database = database
     self.configuration = configuration
-    folder = DatabaseFolder(dataFolder: configuration.dataFolder, database: database)
+    directory = DatabaseDirectory(dataDirectory: configuration.dataDirectory, database: database)
     executor = QueueExecutor(label: "postgres.observer.\(database)")
   }
 
@@ -60,7 +60,7 @@ actor Observer {
         while bell.wait(timeout: .now()) == .success {}
         return
       }
-      if sign() != signAtLook { return }
+      if sign() != signAtObservation { return }
     }
   }
 
@@ -70,19 +70,19 @@ actor Observer {
   /// What changes when a server comes or goes.
   private func sign() -> Sign {
     Sign(
-      server: runningServer(), isMarkedAsStandby: folder.isMarkedAsStandby,
-      isPresent: Folder.exists(folder.data))
+      server: runningServer(), isMarkedAsStandby: directory.isMarkedAsStandby,
+      isPresent: Directory.exists(directory.data))
   }
 
   private func runningServer() -> ServerProcess? {
-    let file = FileState(folder.data + "/postmaster.pid")
-    if let ready, ready.file == file, ready.server.works(in: folder.data) { return ready.server }
-    let server = ServerProcess.running(in: folder.data)
+    let file = FileState(directory.data + "/postmaster.pid")
+    if let ready, ready.file == file, ready.server.works(in: directory.data) { return ready.server }
+    let server = ServerProcess.running(in: directory.data)
     ready = nil
     if let file, let server, server.status == "ready" {
       let end = ProcessEnd(of: server.pid) { [bell] in bell.signal() }
       // It may have ended before, and its number be another process's.
-      if server.works(in: folder.data) { ready = (file, server, end) }
+      if server.works(in: directory.data) { ready = (file, server, end) }
     }
     return server
   }
@@ -93,49 +93,49 @@ actor Observer {
     var isPresent: Bool
   }
 
-  /// The database as it is now. Throws when it cannot be told, as with a damaged data folder.
+  /// The database as it is now. Throws when it cannot be told, as with a damaged data directory.
   func look() async throws -> DatabaseObservation {
     let installed = await configuration.installations().keys.sorted()
     let mayLowerLimits = await mayLowerLimits()
-    signAtLook = sign()
+    signAtObservation = sign()
     try tidy()
-    let epoch = try folder.epoch()
+    let epoch = try directory.epoch()
     func observation(
       _ data: DatabaseObservation.Data, _ server: DatabaseObservation.Server
     ) -> DatabaseObservation {
       var seen = DatabaseObservation(database: database, data: data, server: server, epoch: epoch)
-      seen.completedRequest = folder.completedRequest
-      seen.maintenance = folder.maintenance
+      seen.completedRequest = directory.completedRequest
+      seen.maintenance = directory.maintenance
       seen.maintenance.installed = installed
       if data != .absent { (seen.warnings, seen.findings) = (warnings, settingsRecord.corrections) }
       return seen
     }
     var streamsFrom: DatabaseAction.Upstream?
     defer { upstream.withLock { [streamsFrom] in $0 = streamsFrom } }
-    guard !folder.isEmpty else {
+    guard !directory.isEmpty else {
       connection = nil
       return observation(.absent, .stopped)
     }
-    guard let server = ServerProcess.running(in: folder.data) else {
+    guard let server = ServerProcess.running(in: directory.data) else {
       connection = nil
       starved = nil
-      let isFree = ServerProcess.all(in: folder.data).isEmpty
+      let isFree = ServerProcess.all(in: directory.data).isEmpty
       if isFree { orphanedAt = nil }
       let server: DatabaseObservation.Server = isFree || haveOutlivedServer() ? .stopped : .busy
       var seen = observation(try await storedData(isStopped: isFree), server)
       seen.isUnpromoted =
-        isFree && folder.isMarkedAsStandby && !folder.mayHoldTail(on: control?.data.timeline)
+        isFree && directory.isMarkedAsStandby && !directory.mayHoldTail(on: control?.data.timeline)
       return seen
     }
     orphanedAt = nil
     if server.status == "ready", let (state, pendingRestart, overridden) = answer(of: server) {
       let data = DatabaseObservation.Data.present(
         systemIdentifier: state.systemIdentifier, timeline: state.timeline,
-        standby: folder.isMarkedAsStandby, shutdown: nil)
+        standby: directory.isMarkedAsStandby, shutdown: nil)
       streamsFrom = state.upstream
-      cancelledCommits.scan(logFolder: folder.log)
+      cancelledCommits.scan(logDirectory: directory.log)
       var seen = observation(data, state.server)
-      seen.isFenced = FenceFile.isClosed(in: folder.data)
+      seen.isFenced = FenceFile.isClosed(in: directory.data)
       seen.hasLostSlot = state.hasLostSlot
       seen.pendingRestart = pendingRestart
       seen.isReplayPaused = state.isReplayPaused
@@ -158,7 +158,7 @@ actor Observer {
     let isStopping = server.status == "stopping"
     var seen = observation(try await storedData(isStopped: isStopping), .busy)
     seen.isStopping = isStopping
-    seen.isRecovering = server.status == "starting" && folder.isMarkedAsStandby
+    seen.isRecovering = server.status == "starting" && directory.isMarkedAsStandby
     // `follow` fails on it until a copy takes its place.
     if seen.isRecovering, isStarved() { seen.server = .stopped }
     return seen
@@ -194,7 +194,7 @@ actor Observer {
   /// Whether the standby that is starting lacks log that its primary has no longer.
   private func isStarved() -> Bool {
     if let starved, .now - starved.at < .seconds(5) { return starved.isSo }
-    let isSo = ServerLog.tellsOfRemovedLog(in: folder.log)
+    let isSo = ServerLog.tellsOfRemovedLog(in: directory.log)
     starved = (isSo, .now)
     return isSo
   }
@@ -211,7 +211,7 @@ actor Observer {
     let now = ContinuousClock.now
     if let tidiedAt, now - tidiedAt < .seconds(600) { return }
     tidiedAt = now
-    try folder.removeOldLogs()
+    try directory.removeOldLogs()
   }
 
   func close() { connection = nil }
@@ -229,9 +229,9 @@ actor Observer {
         connection = (server.identity, present)
       }
       let rows = try present.query(ServerState.query, within: .seconds(2))
-      let state = try ServerState(rows) { folder.hasPassedBarrier($0, of: server) }
+      let state = try ServerState(rows) { directory.hasPassedBarrier($0, of: server) }
       let found = try audit.check(
-        server, present, loadTime: state.configurationLoadTime, data: folder.data, against: settingsRecord)
+        server, present, loadTime: state.configurationLoadTime, data: directory.data, against: settingsRecord)
       return (state, found.pendingRestart, found.overridden)
     } catch {
       connection = nil
@@ -241,21 +241,21 @@ actor Observer {
 
   /// What the control file tells, read again only when it has changed.
   private func storedData(isStopped: Bool) async throws -> DatabaseObservation.Data {
-    let path = folder.data + "/global/pg_control"
+    let path = directory.data + "/global/pg_control"
     guard let state = FileState(path) else {
       throw PostgresError.unreadableData(
-        folder: folder.data, reason: "it has no control file (global/pg_control)")
+        directory: directory.data, reason: "it has no control file (global/pg_control)")
     }
     if control?.state != state {
-      let tools = try await configuration.tools(for: folder.data)
-      let data = try await tools.controlData(of: folder.data)
-      let shutdown = data.isCleanlyShutDown ? try await tools.endOfShutdown(data, in: folder.data) : nil
+      let tools = try await configuration.tools(for: directory.data)
+      let data = try await tools.controlData(of: directory.data)
+      let shutdown = data.isCleanlyShutDown ? try await tools.endOfShutdown(data, in: directory.data) : nil
       control = (state, shutdown, data)
     }
-    guard let control else { throw PostgresError.noData(folder: folder.data) }
+    guard let control else { throw PostgresError.noData(directory: directory.data) }
     return .present(
       systemIdentifier: control.data.systemIdentifier, timeline: control.data.timeline,
-      standby: folder.isMarkedAsStandby, shutdown: isStopped ? control.shutdown : nil)
+      standby: directory.isMarkedAsStandby, shutdown: isStopped ? control.shutdown : nil)
   }
 }
 
@@ -286,13 +286,13 @@ extension ServerProcess {
 extension Tools {
   /// The end of the shutdown checkpoint's record. A standby that has received so much has everything; nil when
   /// the record cannot be read.
-  func endOfShutdown(_ control: ControlData, in folder: String) async throws -> LSN? {
+  func endOfShutdown(_ control: ControlData, in directory: String) async throws -> LSN? {
     let output: String
     do {
       output = try await run(
         "pg_waldump",
         [
-          "--path", folder + "/pg_wal", "--timeline", String(control.timeline), "--start",
+          "--path", directory + "/pg_wal", "--timeline", String(control.timeline), "--start",
           control.checkpoint.description, "--limit", "1",
         ], in: "/")
     } catch PostgresError.toolFailed {

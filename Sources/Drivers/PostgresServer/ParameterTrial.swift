@@ -11,7 +11,7 @@ actor ParameterTrial {
     var message: String { "Postgres rejects \(names.joined(separator: ", ")): \(log)" }
   }
 
-  private let folder: DatabaseFolder
+  private let directory: DatabaseDirectory
   private let configuration: PostgresServer.Configuration
   private var last: (parameters: [Setting], trial: Task<Rejection?, any Error>)?
   private nonisolated let executor: QueueExecutor
@@ -20,7 +20,7 @@ actor ParameterTrial {
 
   init(database: String, configuration: PostgresServer.Configuration) {
     self.configuration = configuration
-    folder = DatabaseFolder(dataFolder: configuration.dataFolder, database: database)
+    directory = DatabaseDirectory(dataDirectory: configuration.dataDirectory, database: database)
     executor = QueueExecutor(label: "postgres.trial.\(database)")
   }
 
@@ -64,18 +64,18 @@ actor ParameterTrial {
   }
 
   private func run(_ parameters: [Setting]) async throws -> Rejection? {
-    let tools = try await configuration.tools(for: folder.data)
-    try Folder.make(folder.path, mode: 0o755, owner: nil)
+    let tools = try await configuration.tools(for: directory.data)
+    try Directory.make(directory.path, mode: 0o755, owner: nil)
     try clear()
     defer { try? clear() }
-    try Folder.make(folder.trial, mode: 0o700, owner: tools.owner)
+    try Directory.make(directory.trial, mode: 0o700, owner: tools.owner)
     try await tools.run(
       "initdb",
       [
-        "--pgdata", folder.trial, "--username", "postgres", "--encoding", "UTF8", "--locale", "C.UTF-8",
+        "--pgdata", directory.trial, "--username", "postgres", "--encoding", "UTF8", "--locale", "C.UTF-8",
         "--auth",
         "trust", "--no-sync", "--no-instructions",
-      ], in: folder.trial)
+      ], in: directory.trial)
     guard let log = try await failure(with: parameters, tools) else { return nil }
     if let own = try await failure(with: [], tools) {
       throw PostgresError.startFailed(database: "for the trial of parameters", log: own)
@@ -86,7 +86,7 @@ actor ParameterTrial {
     if mentioned.count == 1 || names.count == 1 {
       return Rejection(names: names.count == 1 ? names : mentioned, log: log)
     }
-    let known = folder.parameters(.accepted) ?? []
+    let known = directory.parameters(.accepted) ?? []
     let changed = parameters.filter { !known.contains($0) }
     for suspect in changed where try await failure(with: parameters.filter { $0 != suspect }, tools) == nil {
       return Rejection(names: [suspect.name], log: log)
@@ -96,9 +96,9 @@ actor ParameterTrial {
 
   /// What the scratch server says when it does not start or takes no client; nil if it does both.
   private func failure(with parameters: [Setting], _ tools: Tools) async throws -> String? {
-    let (data, log) = (folder.trial, folder.trial + "/trial.log")
+    let (data, log) = (directory.trial, directory.trial + "/trial.log")
     let settings = ServerSettings(
-      role: .primary(synchronousStandby: nil), address: "127.0.0.1", port: 5432, folder: folder,
+      role: .primary(synchronousStandby: nil), address: "127.0.0.1", port: 5432, directory: directory,
       usesTLS: false,
       parameters: parameters)
     // It must stay out of the real server's sockets, logs and WAL archive.
@@ -108,7 +108,7 @@ actor ParameterTrial {
     ]
     var options = "-c archive_mode=off -c lc_messages=C"
     // The running server may hold the huge pages.
-    if ServerProcess.running(in: folder.data) != nil { options += " -c huge_pages=try" }
+    if ServerProcess.running(in: directory.data) != nil { options += " -c huge_pages=try" }
     let text = try settings.text() + overrides.map { settings.line($0, $1) + "\n" }.joined()
     try DurableFile.write(text, to: data + "/postgresql.conf", mode: 0o600, owner: tools.owner)
     try DurableFile.write("", to: log, mode: 0o600, owner: tools.owner)
@@ -122,7 +122,7 @@ actor ParameterTrial {
         [("host", data), ("port", "5432"), ("user", "postgres"), ("dbname", "postgres")], within: .seconds(30)
       )
     } catch PostgresError.toolFailed(_, _, let message), PostgresError.connectionRefused(_, let message) {
-      let logged = ServerLog.complaints(in: DurableFile.text(log) ?? "", ofFile: data + "/postgresql.conf")
+      let logged = ServerLog.diagnostics(in: DurableFile.text(log) ?? "", ofFile: data + "/postgresql.conf")
       problem = logged.isEmpty ? message : logged
     }
     try await stop(tools)
@@ -131,13 +131,13 @@ actor ParameterTrial {
 
   /// A killed server would leave its System V segment behind.
   private func stop(_ tools: Tools) async throws {
-    guard ServerProcess.running(in: folder.trial) != nil else { return }
+    guard ServerProcess.running(in: directory.trial) != nil else { return }
     try await tools.run(
-      "pg_ctl", ["stop", "--silent", "--mode", "fast", "--pgdata", folder.trial], in: folder.trial)
+      "pg_ctl", ["stop", "--silent", "--mode", "fast", "--pgdata", directory.trial], in: directory.trial)
   }
 
   private func clear() throws {
-    try ServerProcess.kill(allIn: folder.trial)
-    try Folder.remove(folder.trial)
+    try ServerProcess.kill(allIn: directory.trial)
+    try Directory.remove(directory.trial)
   }
 }

@@ -1,13 +1,13 @@
 /// Why a step on a database server failed: what happened, where, and what to do. Holds no secret.
 public enum PostgresError: Error, Hashable, CustomStringConvertible {
-  /// A program of Postgres is not in the configured folder.
+  /// A program of Postgres is not in the configured directory.
   case toolMissing(path: String)
   case userMissing(String)
   case rootWithoutUser
-  /// The server's user cannot enter a folder above the data.
-  case folderClosed(folder: String, user: String)
+  /// The server's user cannot enter a directory above the data.
+  case directoryClosed(directory: String, user: String)
   /// The action is older than one carried out before.
-  case staleEpoch(database: String, epoch: UInt64, seen: UInt64, folder: String)
+  case staleEpoch(database: String, epoch: UInt64, seen: UInt64, directory: String)
   /// A later step for the same database has taken the place of this one.
   case overtaken(database: String)
   case invalid(field: String, reason: String)
@@ -18,18 +18,18 @@ public enum PostgresError: Error, Hashable, CustomStringConvertible {
   case cannotFollow(database: String, reason: String)
   /// A check or a conversion has failed for good.
   case upgradeFailed(reason: String)
-  case noData(folder: String)
-  /// Something lies in the data folder that was not made for this database.
-  case dataInTheWay(folder: String, reason: String)
-  case foreignData(folder: String, expected: UInt64, found: UInt64)
-  case unreadableData(folder: String, reason: String)
-  /// Bytes that a copy still needs, and those that are free; `old` are the folders whose data no server uses.
-  case diskTooSmall(folder: String, needed: UInt64, free: UInt64, old: [String])
-  /// The server or its folder has another role than the step needs.
+  case noData(directory: String)
+  /// Something lies in the data directory that was not made for this database.
+  case dataInTheWay(directory: String, reason: String)
+  case foreignData(directory: String, expected: UInt64, found: UInt64)
+  case unreadableData(directory: String, reason: String)
+  /// Bytes that a copy still needs, and those that are free; `old` are the directories whose data no server uses.
+  case diskTooSmall(directory: String, needed: UInt64, free: UInt64, old: [String])
+  /// The server or its directory has another role than the step needs.
   case wrongRole(database: String, reason: String)
   case notRunning(database: String)
   case startFailed(database: String, log: String)
-  case stillStarting(database: String, folder: String)
+  case stillStarting(database: String, directory: String)
   /// It had to be ended without a shutdown checkpoint.
   case stoppedHard(database: String, reason: String)
   case toolFailed(tool: String, status: String, message: String)
@@ -48,10 +48,10 @@ public enum PostgresError: Error, Hashable, CustomStringConvertible {
       "there is no user “\(user)” on this machine: install postgresql-15, which makes it, or name another user in the configuration"
     case .rootWithoutUser:
       "Postgres refuses to run as root: name the user of the database servers in the configuration, such as postgres"
-    case .folderClosed(let folder, let user):
-      "user “\(user)” cannot enter \(folder), which is above the database's folder: name another data folder for Postgres in the configuration, such as /var/lib/tercet-postgres"
-    case .staleEpoch(let database, let epoch, let seen, let folder):
-      "database \(database): a step of epoch \(epoch) is refused, because epoch \(seen) has begun on this node. If \(folder) is left from an earlier cluster, move it elsewhere"
+    case .directoryClosed(let directory, let user):
+      "user “\(user)” cannot enter \(directory), which is above the database's folder: name another data folder for Postgres in the configuration, such as /var/lib/tercet-postgres"
+    case .staleEpoch(let database, let epoch, let seen, let directory):
+      "database \(database): a step of epoch \(epoch) is refused, because epoch \(seen) has begun on this node. If \(directory) is left from an earlier cluster, move it elsewhere"
     case .overtaken(let database):
       "database \(database): the step was given up, because a later one has come or the manager stops"
     case .invalid(let field, let reason):
@@ -64,24 +64,24 @@ public enum PostgresError: Error, Hashable, CustomStringConvertible {
       "database \(database): \(reason); it will be rewound or copied anew"
     case .upgradeFailed(let reason):
       reason
-    case .noData(let folder):
-      "\(folder) holds no database: it must be initialized or cloned first"
-    case .dataInTheWay(let folder, let reason):
-      "\(folder) is in the way: \(reason). Move it elsewhere if a new, empty database is really wanted"
-    case .foreignData(let folder, let expected, let found):
-      "\(folder) holds another database: its system identifier is \(found), expected is \(expected). Nothing was started; move the folder elsewhere to have it cloned anew"
-    case .unreadableData(let folder, let reason):
-      "\(folder) does not hold usable Postgres data: \(reason). Move it elsewhere to have it cloned anew"
-    case .diskTooSmall(let folder, let needed, let free, let old):
-      "the copy needs \(needed / 1_000_000) MB more on the disk of \(folder), and \(free / 1_000_000) MB are free. Make room there, or move old data elsewhere that no server uses: \(old.joined(separator: ", "))"
+    case .noData(let directory):
+      "\(directory) holds no database: it must be initialized or cloned first"
+    case .dataInTheWay(let directory, let reason):
+      "\(directory) is in the way: \(reason). Move it elsewhere if a new, empty database is really wanted"
+    case .foreignData(let directory, let expected, let found):
+      "\(directory) holds another database: its system identifier is \(found), expected is \(expected). Nothing was started; move the folder elsewhere to have it cloned anew"
+    case .unreadableData(let directory, let reason):
+      "\(directory) does not hold usable Postgres data: \(reason). Move it elsewhere to have it cloned anew"
+    case .diskTooSmall(let directory, let needed, let free, let old):
+      "the copy needs \(needed / 1_000_000) MB more on the disk of \(directory), and \(free / 1_000_000) MB are free. Make room there, or move old data elsewhere that no server uses: \(old.joined(separator: ", "))"
     case .wrongRole(let database, let reason):
       "database \(database): \(reason)"
     case .notRunning(let database):
       "database \(database): its server does not run"
     case .startFailed(let database, let log):
       "database \(database): its server did not start\(Self.advice(for: log)): \(log)"
-    case .stillStarting(let database, let folder):
-      "database \(database): its server is still starting, as after a crash with much to replay; it goes on. See \(folder)"
+    case .stillStarting(let database, let directory):
+      "database \(database): its server is still starting, as after a crash with much to replay; it goes on. See \(directory)"
     case .stoppedHard(let database, let reason):
       "database \(database): its server did not shut down and was ended without a checkpoint (\(reason)); it recovers at its next start"
     case .toolFailed(let tool, let status, let message):

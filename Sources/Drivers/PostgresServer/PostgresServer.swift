@@ -7,7 +7,7 @@ internal import Synchronization
 /// it observes; who is the primary, and when, is decided elsewhere.
 ///
 /// Servers are nobody's children: they run on when this process ends, however it ends, and the next one finds
-/// them through the `postmaster.pid` of their data folders. Only an action starts one.
+/// them through the `postmaster.pid` of their data directories. Only an action starts one.
 public final class PostgresServer: Sendable {
   private let configuration: Configuration
   private let logger: Logger
@@ -39,13 +39,13 @@ public final class PostgresServer: Sendable {
     var actedAt: ContinuousClock.Instant?
   }
 
-  /// Makes the data folder when only it is missing.
+  /// Makes the data directory when only it is missing.
   public init(configuration: Configuration, logger: Logger) {
     var configuration = configuration
-    mkdir(configuration.dataFolder, 0o755)
+    mkdir(configuration.dataDirectory, 0o755)
     // As the kernel names it.
-    if let path = realpath(configuration.dataFolder, nil) {
-      configuration.dataFolder = String(cString: path)
+    if let path = realpath(configuration.dataDirectory, nil) {
+      configuration.dataDirectory = String(cString: path)
       free(path)
     }
     self.configuration = configuration
@@ -53,7 +53,7 @@ public final class PostgresServer: Sendable {
     backups = BackupRunner(configuration: configuration, logger: logger)
   }
 
-  /// Makes these databases observed, in addition to those that have a folder or were acted on.
+  /// Makes these databases observed, in addition to those that have a directory or were acted on.
   public func watch(_ databases: [String]) {
     for database in databases { _ = watched(database) }
   }
@@ -74,7 +74,7 @@ public final class PostgresServer: Sendable {
       shared.report = report
       shared.additions = added
     }
-    watch(Folder.names(in: configuration.dataFolder).filter { isDatabaseFolder($0) })
+    watch(Directory.names(in: configuration.dataDirectory).filter { isDatabaseDirectory($0) })
     reportMissingTools()
     // For those that were there before.
     added.yield()
@@ -237,9 +237,9 @@ public final class PostgresServer: Sendable {
     }
   }
 
-  private func isDatabaseFolder(_ name: String) -> Bool {
-    let folder = DatabaseFolder(dataFolder: configuration.dataFolder, database: name)
-    return isValidName(name) && (Folder.exists(folder.data) || Folder.exists(folder.run))
+  private func isDatabaseDirectory(_ name: String) -> Bool {
+    let directory = DatabaseDirectory(dataDirectory: configuration.dataDirectory, database: name)
+    return isValidName(name) && (Directory.exists(directory.data) || Directory.exists(directory.run))
   }
 
   /// Looks each second while all is quiet, and at once when a server comes or goes.
@@ -330,14 +330,14 @@ public final class PostgresServer: Sendable {
   }
 
   private func publish(trouble: String, with database: String) {
-    let isNews = shared.withLock { shared in
+    let isChange = shared.withLock { shared in
       if shared.trouble.updateValue(trouble, forKey: database) == trouble { return false }
       // The word is about all databases of the node: what is known of the others is said again.
       for name in shared.databases.keys { shared.databases[name]?.filter.forget() }
       shared.report?(.unavailable(.databases, reason: trouble))
       return shared.report != nil
     }
-    if isNews { logger.error("database \(database): \(trouble)") }
+    if isChange { logger.error("database \(database): \(trouble)") }
   }
 
   private func reportMissingTools() {

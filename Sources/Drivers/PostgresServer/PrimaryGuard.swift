@@ -47,7 +47,7 @@ public struct PrimaryGuard {
     if isRenewed { fence.renew(at: Self.now) }
     // An older release writes rules without the fence, and renews no lease.
     guard let server = ServerProcess.running(in: data), server.status != "converting",
-      !DatabaseFolder.isMarkedAsStandby(data),
+      !DatabaseDirectory.isMarkedAsStandby(data),
       DurableFile.text(data + "/pg_hba.conf")?.contains("@" + FenceFile.name) == true
     else {
       (fence, connection) = (PrimaryFence(at: Self.now), nil)

@@ -3,31 +3,31 @@ enum ServerLog {
   /// How long each log file is at a moment.
   typealias Mark = [String: Int]
 
-  static func mark(in folder: String) -> Mark {
+  static func mark(in directory: String) -> Mark {
     var mark: Mark = [:]
-    for name in Folder.names(in: folder) where name.hasPrefix("postgres-") {
-      mark[name] = (try? DurableFile.read(folder + "/" + name))?.count ?? 0
+    for name in Directory.names(in: directory) where name.hasPrefix("postgres-") {
+      mark[name] = (try? DurableFile.read(directory + "/" + name))?.count ?? 0
     }
     return mark
   }
 
   /// The last lines since the mark that tell of trouble, in one line of text.
-  static func complaints(since mark: Mark, in folder: String) -> String {
+  static func diagnostics(since mark: Mark, in directory: String) -> String {
     var lines: [Substring] = []
-    for name in Folder.names(in: folder) {
-      guard let content = try? DurableFile.read(folder + "/" + name) else { continue }
+    for name in Directory.names(in: directory) {
+      guard let content = try? DurableFile.read(directory + "/" + name) else { continue }
       let text = String(decoding: content.dropFirst(mark[name] ?? 0), as: UTF8.self)
-      lines += text.split(separator: "\n").filter(isComplaint)
+      lines += text.split(separator: "\n").filter(isError)
     }
     return lines.suffix(6).map { withoutPrefix($0) }.joined(separator: "; ")
   }
 
   /// The first complaints in a log's text, without the place in a configuration file that the operator never sees.
-  static func complaints(in text: String, ofFile path: String) -> String {
+  static func diagnostics(in text: String, ofFile path: String) -> String {
     let lines = text.split(separator: "\n").filter {
       !$0.hasPrefix("pg_ctl") && !$0.contains("contains errors")
     }
-    let serious = lines.filter { isComplaint($0) || $0.contains("parameter \"") || $0.hasPrefix("postgres:") }
+    let serious = lines.filter { isError($0) || $0.contains("parameter \"") || $0.hasPrefix("postgres:") }
     return serious.prefix(3).map { line in
       let text = withoutPrefix(line)
       return String(text[..<(text.firstRange(of: " in file \"\(path)")?.lowerBound ?? text.endIndex)])
@@ -57,14 +57,14 @@ enum ServerLog {
 
   /// Whether a standby was refused a part of the log that its primary has removed: it asks for it again for ever. Each start
   /// begins another file.
-  static func tellsOfRemovedLog(in folder: String) -> Bool {
-    guard let name = Folder.names(in: folder).last(where: { $0.hasPrefix("postgres-") }),
-      let content = try? DurableFile.read(folder + "/" + name)
+  static func tellsOfRemovedLog(in directory: String) -> Bool {
+    guard let name = Directory.names(in: directory).last(where: { $0.hasPrefix("postgres-") }),
+      let content = try? DurableFile.read(directory + "/" + name)
     else { return false }
     return String(decoding: content.suffix(65_536), as: UTF8.self).contains("has already been removed")
   }
 
-  private static func isComplaint(_ line: Substring) -> Bool {
+  private static func isError(_ line: Substring) -> Bool {
     ["FATAL:", "PANIC:", "ERROR:", "could not", "HINT:", "WARNING:"].contains { line.contains($0) }
   }
 

@@ -1,38 +1,41 @@
 package import Glibc
 
-/// A running postmaster, known by the `postmaster.pid` of its data folder.
+/// A running postmaster, known by the `postmaster.pid` of its data directory.
 package struct ServerProcess: Hashable, Sendable {
   package var pid: pid_t
   /// Seconds since 1970 by the server's clock: tells two servers of one pid apart.
   var started: String
   var port: String
-  var socketFolder: String
+  var socketDirectory: String
   /// `starting`, `stopping`, `ready`, `standby` (recovering, no connections yet); empty while it comes up.
   /// `converting` is this driver's word for a server that is ready, but only for `pg_upgrade`.
   package var status: String
 
-  /// The postmaster of a data folder; nil when none runs. The pid in the file may long belong to another
-  /// process: only one that works in this very folder is taken.
-  package static func running(in dataFolder: String) -> ServerProcess? {
-    guard let text = DurableFile.text(dataFolder + "/postmaster.pid") else { return nil }
+  /// The postmaster of a data directory; nil when none runs. The pid in the file may long belong to another
+  /// process: only one that works in this very directory is taken.
+  package static func running(in dataDirectory: String) -> ServerProcess? {
+    guard let text = DurableFile.text(dataDirectory + "/postmaster.pid") else { return nil }
     let lines = text.split(separator: "\n", omittingEmptySubsequences: false).map(String.init)
-    guard let pid = lines.first.flatMap({ pid_t($0) }), pid > 1, isPostgres(pid), works(pid, in: dataFolder)
+    guard let pid = lines.first.flatMap({ pid_t($0) }), pid > 1, isPostgres(pid),
+      works(pid, in: dataDirectory)
     else {
       return nil
     }
     func line(_ index: Int) -> String {
       index < lines.count ? String(lines[index].trimmingSuffix(while: { $0 == " " })) : ""
     }
-    let isConverting = line(7) == "ready" && line(4).hasSuffix("/" + DatabaseFolder.conversionName)
+    let isConverting = line(7) == "ready" && line(4).hasSuffix("/" + DatabaseDirectory.conversionName)
     return ServerProcess(
-      pid: pid, started: line(2), port: line(3), socketFolder: line(4),
+      pid: pid, started: line(2), port: line(3), socketDirectory: line(4),
       status: isConverting ? "converting" : line(7))
   }
 
-  /// All processes of PostgreSQL whose working folder is this one: a postmaster, its children, or those that outlived
+  /// All processes of PostgreSQL whose working directory is this one: a postmaster, its children, or those that outlived
   /// it. Somebody's shell may stand there, too.
-  package static func all(in folder: String) -> [pid_t] {
-    Folder.names(in: "/proc").compactMap { pid_t($0) }.filter { isPostgres($0) && works($0, in: folder) }
+  package static func all(in directory: String) -> [pid_t] {
+    Directory.names(in: "/proc").compactMap { pid_t($0) }.filter {
+      isPostgres($0) && works($0, in: directory)
+    }
   }
 
   /// By the name of its program: `postgres`, `initdb`, `pg_basebackup`, `pg_ctl` and their like.
@@ -41,16 +44,16 @@ package struct ServerProcess: Hashable, Sendable {
     return ["postgres", "initdb", "pg_", "vacuumdb"].contains { name.hasPrefix($0) }
   }
 
-  /// Ends all processes of a folder at once and waits until the kernel has removed them: a matter of
+  /// Ends all processes of a directory at once and waits until the kernel has removed them: a matter of
   /// milliseconds, which blocks and is not given up when the step is.
-  package static func kill(allIn folder: String) throws {
+  package static func kill(allIn directory: String) throws {
     let deadline = ContinuousClock.now + .seconds(10)
     while true {
-      let left = all(in: folder)
+      let left = all(in: directory)
       if left.isEmpty { return }
       guard ContinuousClock.now < deadline else {
         throw PostgresError.timeout(
-          "processes \(left) of \(folder) do not end on SIGKILL: they wait for the disk; look at it or restart the machine"
+          "processes \(left) of \(directory) do not end on SIGKILL: they wait for the disk; look at it or restart the machine"
         )
       }
       for pid in left { Glibc.kill(pid, SIGKILL) }
@@ -65,8 +68,8 @@ package struct ServerProcess: Hashable, Sendable {
     String((DurableFile.text("/proc/\(pid)/cmdline") ?? "").prefix { $0 != "\0" })
   }
 
-  /// Whether it still lives, in this very folder.
-  func works(in folder: String) -> Bool { Self.works(pid, in: folder) }
+  /// Whether it still lives, in this very directory.
+  func works(in directory: String) -> Bool { Self.works(pid, in: directory) }
 
   /// Unlike `works(in:)`, it does not touch the data's disk, which may be stalled.
   var isAlive: Bool {
@@ -76,12 +79,12 @@ package struct ServerProcess: Hashable, Sendable {
 
   func signal(_ number: Int32) { Glibc.kill(pid, number) }
 
-  /// By the folder itself, not its name, which may be a link. Not to be asked of other programs' processes: one may work in
-  /// a folder of a server that is gone, and hold up whoever looks. A zombie has no working folder, so a process that only
+  /// By the directory itself, not its name, which may be a link. Not to be asked of other programs' processes: one may work in
+  /// a directory of a server that is gone, and hold up whoever looks. A zombie has no working directory, so a process that only
   /// waits to be reaped does not count.
-  private static func works(_ pid: pid_t, in folder: String) -> Bool {
+  private static func works(_ pid: pid_t, in directory: String) -> Bool {
     var (own, other) = (stat(), stat())
-    guard stat("/proc/\(pid)/cwd", &own) == 0, stat(folder, &other) == 0 else { return false }
+    guard stat("/proc/\(pid)/cwd", &own) == 0, stat(directory, &other) == 0 else { return false }
     return own.st_dev == other.st_dev && own.st_ino == other.st_ino
   }
 }

@@ -11,19 +11,19 @@ package struct ServerSettings: Hashable, Sendable {
   var role: Role
   var address: String
   var port: Int
-  var folder: DatabaseFolder
+  var directory: DatabaseDirectory
   var usesTLS: Bool
   var parameters: [Setting]
   /// A standby's least values: `ControlData.limits`.
   var primaryLimits: [String: Int] = [:]
 
   package init(
-    role: Role, address: String, port: Int, folder: DatabaseFolder, usesTLS: Bool, parameters: [Setting]
+    role: Role, address: String, port: Int, directory: DatabaseDirectory, usesTLS: Bool, parameters: [Setting]
   ) {
     self.role = role
     self.address = address
     self.port = port
-    self.folder = folder
+    self.directory = directory
     self.usesTLS = usesTLS
     self.parameters = parameters
   }
@@ -31,7 +31,7 @@ package struct ServerSettings: Hashable, Sendable {
   /// The file's content.
   package func text() throws -> String {
     for parameter in parameters {
-      if let reason = DatabaseParameters.complaint(about: parameter) {
+      if let reason = DatabaseParameters.diagnostic(about: parameter) {
         throw PostgresError.parameterRefused(name: parameter.name, reason: reason)
       }
     }
@@ -86,14 +86,14 @@ package struct ServerSettings: Hashable, Sendable {
   private var owned: [(String, String)] {
     [
       ("listen_addresses", address == "127.0.0.1" ? address : "127.0.0.1,\(address)"), ("port", String(port)),
-      ("unix_socket_directories", folder.run),
+      ("unix_socket_directories", directory.run),
       ("fsync", "on"), ("full_page_writes", "on"), ("wal_level", "replica"), ("wal_log_hints", "on"),
       ("hot_standby", "on"), ("max_wal_senders", "10"), ("max_replication_slots", "10"),
       // The default of 5 s is how long a promotion may sleep when its primary is gone.
       ("wal_retrieve_retry_interval", "50ms"),
       ("wal_sender_timeout", "2s"), ("wal_receiver_timeout", "2s"), ("wal_receiver_status_interval", "1s"),
       ("password_encryption", "scram-sha-256"),
-      ("log_destination", "stderr"), ("logging_collector", "on"), ("log_directory", folder.log),
+      ("log_destination", "stderr"), ("logging_collector", "on"), ("log_directory", directory.log),
       ("log_filename", "postgres-%Y-%m-%dT%H%M%S.log"), ("log_rotation_age", "1d"),
       ("log_rotation_size", "16MB"), ("log_file_mode", "0640"),
     ] + tlsSettings + roleSettings
@@ -102,8 +102,8 @@ package struct ServerSettings: Hashable, Sendable {
   private var tlsSettings: [(String, String)] {
     guard usesTLS else { return [("ssl", "off")] }
     return [
-      ("ssl", "on"), ("ssl_ca_file", folder.tls + "/authority.pem"),
-      ("ssl_cert_file", folder.tls + "/certificate.pem"), ("ssl_key_file", folder.tls + "/key.pem"),
+      ("ssl", "on"), ("ssl_ca_file", directory.tls + "/authority.pem"),
+      ("ssl_cert_file", directory.tls + "/certificate.pem"), ("ssl_key_file", directory.tls + "/key.pem"),
     ]
   }
 
@@ -167,8 +167,8 @@ package struct ServerSettings: Hashable, Sendable {
       ] + limits
     guard usesTLS else { return parameters }
     return parameters + [
-      ("sslmode", "verify-ca"), ("sslrootcert", folder.tls + "/authority.pem"),
-      ("sslcert", folder.tls + "/certificate.pem"), ("sslkey", folder.tls + "/key.pem"),
+      ("sslmode", "verify-ca"), ("sslrootcert", directory.tls + "/authority.pem"),
+      ("sslcert", directory.tls + "/certificate.pem"), ("sslkey", directory.tls + "/key.pem"),
     ]
   }
 

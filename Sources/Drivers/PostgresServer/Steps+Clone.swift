@@ -8,33 +8,33 @@ extension Steps {
     try check(standbyName: upstream.standbyName)
     // Refuses a running primary before anything is copied over the network.
     let server = try await startedStandby()
-    let isRequested = action.request.map { $0 != folder.completedRequest } ?? false
+    let isRequested = action.request.map { $0 != directory.completedRequest } ?? false
     if !isRequested, isFreshCopy(for: upstream, action) { return }
     // It serves nobody, and would take the copy's slot again and again.
     if let server, server.status != "ready" { try await stop() }
-    for leftover in [folder.cloning, folder.rewinding] {
-      try ServerProcess.kill(allIn: leftover)
-      try Folder.remove(leftover)
+    for orphan in [directory.cloning, directory.rewinding] {
+      try ServerProcess.kill(allIn: orphan)
+      try Directory.remove(orphan)
     }
     // They are needed to connect.
     try copyCertificates(owner: tools.owner)
     try checkSiteFiles(on: upstream, action)
     if !action.keepsFormerData, !isRequested, try await rewind(action, to: upstream, tools) { return }
     try await copy(action, from: upstream, tools)
-    if let request = action.request { try folder.record(completedRequest: request) }
+    if let request = action.request { try directory.record(completedRequest: request) }
   }
 
   /// Copies the primary's data beside what is there, and takes it into use only when it is whole.
   private func copy(
     _ action: DatabaseAction, from upstream: DatabaseAction.Upstream, _ tools: Tools
   ) async throws {
-    let target = folder.cloning
-    let timeline = try? await tools.controlData(of: folder.data).timeline
-    let holdsTail = folder.mayHoldTail(on: timeline)
+    let target = directory.cloning
+    let timeline = try? await tools.controlData(of: directory.data).timeline
+    let holdsTail = directory.mayHoldTail(on: timeline)
     // What the old data will take the place of makes room before.
-    try folder.removeKept(butNewest: holdsTail ? 0 : 1)
-    try folder.removeUnusedTablespaces()
-    try Folder.make(target, mode: 0o700, owner: tools.owner)
+    try directory.removeKept(butNewest: holdsTail ? 0 : 1)
+    try directory.removeUnusedTablespaces()
+    try Directory.make(target, mode: 0o700, owner: tools.owner)
     do {
       try await fetch(action, from: upstream, to: target, tools)
       try checkSiteFiles(on: upstream, action)
@@ -42,28 +42,28 @@ extension Steps {
       // The tool has a second process, which outlives it by a moment and would still write here.
       try ServerProcess.kill(allIn: target)
       // The next attempt begins anew, and until then the disk has better uses.
-      try? Folder.remove(target)
-      try? folder.removeUnusedTablespaces()
+      try? Directory.remove(target)
+      try? directory.removeUnusedTablespaces()
       throw error
     }
     try await finish(target, action, following: upstream, tools)
     // An earlier copy of this primary is worth less than what is kept already.
-    let (old, new) = (await tools.history(of: folder.data), await tools.history(of: target))
+    let (old, new) = (await tools.history(of: directory.data), await tools.history(of: target))
     try Task.checkCancellation()
     let isEarlierCopy = old != nil && old == new
-    let keepsOld = holdsTail || action.keepsFormerData && !folder.isEmpty && !isEarlierCopy
+    let keepsOld = holdsTail || action.keepsFormerData && !directory.isEmpty && !isEarlierCopy
     // It served what it had while the copy was made.
     if try await startedStandby() != nil { try await stop() }
-    try ServerProcess.kill(allIn: folder.data)
-    try folder.adopt(target, keepingOld: keepsOld, epoch: action.epoch)
-    try folder.removeUnusedTablespaces()
+    try ServerProcess.kill(allIn: directory.data)
+    try directory.adopt(target, keepingOld: keepsOld, epoch: action.epoch)
+    try directory.removeUnusedTablespaces()
     logger.info("database \(database): cloned from \(upstream.address):\(upstream.port)")
   }
 
   /// Keeps the data here from being replaced by that of a primary that has lost the site's files. Its own probe needs
   /// seconds to tell, and `pg_basebackup` does not notice.
   private func checkSiteFiles(on upstream: DatabaseAction.Upstream, _ action: DatabaseAction) throws {
-    guard !folder.isEmpty else { return }
+    guard !directory.isEmpty else { return }
     let source = settings(action, role: .standby(upstream: upstream)).probeConnection(to: upstream)
     // A primary that is out of ordinary connections can still be copied. 1663 is `pg_default`.
     let missing = try? Connection(source + [("dbname", "postgres")], within: .seconds(5)).query(
@@ -80,11 +80,11 @@ extension Steps {
   /// A copy for this very standby that no server has run on yet: the step was carried out before.
   private func isFreshCopy(for upstream: DatabaseAction.Upstream, _ action: DatabaseAction) -> Bool {
     // One that a server could not start from is made anew.
-    guard folder.isMarkedAsStandby, DurableFile.text(folder.data + "/backup_label") != nil,
-      DurableFile.text(folder.data + "/postmaster.opts") == nil
+    guard directory.isMarkedAsStandby, DurableFile.text(directory.data + "/backup_label") != nil,
+      DurableFile.text(directory.data + "/postmaster.opts") == nil
     else { return false }
     let expected = try? settings(action, role: .standby(upstream: upstream)).text()
-    return expected != nil && DurableFile.text(folder.data + "/tercet.conf") == expected
+    return expected != nil && DurableFile.text(directory.data + "/tercet.conf") == expected
   }
 
   private func fetch(
@@ -94,8 +94,8 @@ extension Steps {
     let source = ServerSettings.connectionText(settings.copyConnection(to: upstream))
     // A copy advances its slot. The old data needs the slot where it is, should the request be cancelled.
     let slot =
-      action.request != nil && !folder.isEmpty ? [] : ["--slot", slotName(for: upstream.standbyName)]
-    let mappings = try folder.tablespaceMappings(
+      action.request != nil && !directory.isEmpty ? [] : ["--slot", slotName(for: upstream.standbyName)]
+    let mappings = try directory.tablespaceMappings(
       of: settings.probeConnection(to: upstream), owner: tools.owner)
     let progress = RareNotice(logger, level: .info)
     try await tools.run(
@@ -113,13 +113,13 @@ extension Steps {
 
   /// Gives a copy up that will not fit, before the disk is full for every server on it.
   private nonisolated func checkRoom(for progress: String, in target: String) throws {
-    guard let copy = CopyProgress(progress), let free = Folder.freeBytes(of: target) else { return }
+    guard let copy = CopyProgress(progress), let free = Directory.freeBytes(of: target) else { return }
     // What is written on the primary during the rest of the copy comes with it.
     let left = copy.totalBytes - min(copy.totalBytes, copy.doneBytes)
     let needed = left + left / 20
     guard needed > free else { return }
     throw PostgresError.diskTooSmall(
-      folder: folder.path, needed: needed, free: free, old: [folder.data] + folder.kept)
+      directory: directory.path, needed: needed, free: free, old: [directory.data] + directory.kept)
   }
 
   /// Makes data that came from the primary a standby's.
@@ -128,7 +128,7 @@ extension Steps {
   ) async throws {
     let found = try await configuration.tools(for: target).controlData(of: target).systemIdentifier
     if let expected = action.systemIdentifier, expected != found {
-      throw PostgresError.foreignData(folder: target, expected: expected, found: found)
+      throw PostgresError.foreignData(directory: target, expected: expected, found: found)
     }
     try configure(target, for: action, role: .standby(upstream: upstream), owner: tools.owner)
     for name in ["tercet.initialized", "postmaster.opts"] { try DurableFile.remove(target + "/" + name) }

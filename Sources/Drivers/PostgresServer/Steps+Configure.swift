@@ -7,7 +7,7 @@ extension Steps {
   func settings(_ action: DatabaseAction, role: ServerSettings.Role) -> ServerSettings {
     var parameters = action.specification.parameters
     // The step has fallen back to earlier ones.
-    if rejected?.parameters == parameters { parameters = folder.parameters(.accepted) ?? [] }
+    if rejected?.parameters == parameters { parameters = directory.parameters(.accepted) ?? [] }
     // With `relax_after: never` nobody copies a secondary anew for which commits wait: it must find all that it lacks.
     if case .primary(synchronousStandby: .some) = role, action.specification.relaxAfter == nil,
       parameters["max_slot_wal_keep_size"] == nil
@@ -15,11 +15,11 @@ extension Steps {
       parameters.append(Setting("max_slot_wal_keep_size", "-1"))
     }
     return ServerSettings(
-      role: role, address: configuration.address, port: action.specification.port, folder: folder,
+      role: role, address: configuration.address, port: action.specification.port, directory: directory,
       usesTLS: configuration.tls != nil, parameters: withArchiving(parameters, action.specification))
   }
 
-  /// Writes all of a server's configuration into a data folder; true when anything has changed.
+  /// Writes all of a server's configuration into a data directory; true when anything has changed.
   @discardableResult
   func configure(
     _ target: String, for action: DatabaseAction, role: ServerSettings.Role, owner: Owner?
@@ -27,7 +27,7 @@ extension Steps {
     let rules = AccessRules(
       usesTLS: configuration.tls != nil, localUsers: try localUsers(), members: action.members.map(\.node),
       clientNetworks: action.specification.clientNetworks)
-    let isLive = target == folder.data
+    let isLive = target == directory.data
     var settings = settings(action, role: role)
     if isLive, case .standby = role { settings.primaryLimits = primaryLimits }
     let written = try WrittenSettings(settings, archives: action.specification.backup != nil)
@@ -88,7 +88,7 @@ extension Steps {
       (tls.authority, "authority.pem"), (tls.certificate, "certificate.pem"), (tls.key, "key.pem"),
     ] {
       let text = String(decoding: try DurableFile.read(source), as: UTF8.self)
-      if try DurableFile.update(text, at: folder.tls + "/" + name, mode: 0o600, owner: owner) {
+      if try DurableFile.update(text, at: directory.tls + "/" + name, mode: 0o600, owner: owner) {
         hasChanged = true
       }
     }

@@ -13,11 +13,11 @@ extension Steps {
     let source = settings(action, role: .standby(upstream: upstream)).probeConnection(to: upstream)
     let primary = try history(of: source)
     // The control file learns of a new timeline only at a restart point.
-    let files = Folder.names(in: folder.data + "/pg_wal").filter { $0.count == 24 }
+    let files = Directory.names(in: directory.data + "/pg_wal").filter { $0.count == 24 }
     let ownTimeline = max(control.timeline, files.compactMap { UInt64($0.prefix(8), radix: 16) }.max() ?? 0)
-    let ownFile = folder.data + "/pg_wal/" + eightDigits(ownTimeline) + ".history"
+    let ownFile = directory.data + "/pg_wal/" + eightDigits(ownTimeline) + ".history"
     let own = WALHistory(timeline: ownTimeline, end: end, file: DurableFile.text(ownFile) ?? "")
-    if !own.leads(to: primary, wasPrimary: folder.mayHoldTail(on: ownTimeline)) {
+    if !own.leads(to: primary, wasPrimary: directory.mayHoldTail(on: ownTimeline)) {
       throw PostgresError.cannotFollow(
         database: database,
         reason:

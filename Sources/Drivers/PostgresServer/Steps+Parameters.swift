@@ -8,10 +8,10 @@ extension Steps {
   /// The desired parameters if Postgres takes them here, otherwise the last that it took.
   func usableParameters(for action: DatabaseAction) async throws -> [Setting] {
     let desired = action.specification.parameters
-    let accepted = folder.parameters(.accepted)
+    let accepted = directory.parameters(.accepted)
     if desired == accepted || desired.isEmpty {
       rejected = nil
-      if desired != accepted { try? folder.record(desired, as: .accepted) }
+      if desired != accepted { try? directory.record(desired, as: .accepted) }
       return desired
     }
     if let rejected, rejected.parameters == desired, let accepted { return accepted }
@@ -23,7 +23,7 @@ extension Steps {
     }
     guard var rejection = try await trial.rejection(of: desired, reusing: true) else {
       rejected = nil
-      try folder.record(desired, as: .accepted)
+      try directory.record(desired, as: .accepted)
       return desired
     }
     rejected = (desired, rejection.message)
@@ -34,7 +34,7 @@ extension Steps {
       guard let next = try await trial.rejection(of: usable, reusing: true) else { break }
       rejection = next
     }
-    try folder.record(usable, as: .accepted)
+    try directory.record(usable, as: .accepted)
     return usable
   }
 
@@ -42,26 +42,26 @@ extension Steps {
   func start(_ action: DatabaseAction, as role: ServerSettings.Role, _ tools: Tools) async throws {
     let parameters = action.specification.parameters
     do {
-      try configure(folder.data, for: action, role: role, owner: tools.owner)
+      try configure(directory.data, for: action, role: role, owner: tools.owner)
       try await start(tools, overrides: settings(action, role: role).commandLine)
       // On a full disk the server's start counts for more than the record.
-      try? folder.record(parameters, as: .started)
+      try? directory.record(parameters, as: .started)
     } catch PostgresError.startFailed(let name, let log) {
-      guard let started = folder.parameters(.started), started != parameters,
+      guard let started = directory.parameters(.started), started != parameters,
         ServerLog.mayBlameParameters(log)
       else { throw PostgresError.startFailed(database: name, log: log) }
       var earlier = action
       earlier.specification.parameters = started
-      try configure(folder.data, for: earlier, role: role, owner: tools.owner)
+      try configure(directory.data, for: earlier, role: role, owner: tools.owner)
       try await start(tools, overrides: settings(earlier, role: role).commandLine)
-      try folder.record(started, as: .accepted)
+      try directory.record(started, as: .accepted)
       rejected = (parameters, "the server did not start with them: \(log)")
       logger.error("database \(database): started with its earlier parameters: \(log)")
     }
   }
 }
 
-extension DatabaseFolder {
+extension DatabaseDirectory {
   enum ParameterRecord: String {
     /// Postgres has validated them on this node.
     case accepted = "parameters-accepted"

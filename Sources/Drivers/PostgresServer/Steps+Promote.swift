@@ -7,7 +7,7 @@ extension Steps {
   /// the old primary can be acknowledged any more: this is what keeps two primaries apart, not a clock.
   func promote(_ action: DatabaseAction, _ tools: Tools) async throws {
     // Paused for its primary's higher limits, it would end at the promotion. The next start has them.
-    if let server = ServerProcess.running(in: folder.data),
+    if let server = ServerProcess.running(in: directory.data),
       (try? Connection(to: server).isReplayPaused()) == true
     {
       try await stop(isUrgent: true)
@@ -15,15 +15,15 @@ extension Steps {
     let control = try await identifiedData(action, tools)
     requeueWAL(action.specification)
     let deaf = ServerSettings.Role.standby(upstream: nil)
-    if ServerProcess.running(in: folder.data) == nil {
-      if !folder.isMarkedAsStandby {
+    if ServerProcess.running(in: directory.data) == nil {
+      if !directory.isMarkedAsStandby {
         // A server that ended in the middle of its promotion, or before that was committed, goes on with it.
-        guard folder.promotingEpoch == action.epoch else {
+        guard directory.promotingEpoch == action.epoch else {
           throw PostgresError.wrongRole(
             database: database,
             reason: "its data here is a former primary's, not a standby's: it cannot be promoted")
         }
-        try folder.markAsStandby(primaryUntil: control.timeline, owner: tools.owner)
+        try directory.markAsStandby(primaryUntil: control.timeline, owner: tools.owner)
       }
       try await start(action, as: deaf, tools)
     }
@@ -31,11 +31,11 @@ extension Steps {
     guard let server = try await runningServer() else { throw PostgresError.notRunning(database: database) }
     let connection = try Connection(to: server)
     if try connection.isInRecovery() {
-      try configure(folder.data, for: action, role: deaf, owner: tools.owner)
+      try configure(directory.data, for: action, role: deaf, owner: tools.owner)
       try await endReception(server, connection)
       try await awaitReplay(connection)
       reserveLog(connection)
-      try folder.record(promotionIn: action.epoch)
+      try directory.record(promotionIn: action.epoch)
       try await leaveRecovery(connection)
     }
     try await settleAsPrimary(action, server, tools)
@@ -46,8 +46,8 @@ extension Steps {
   /// signal: Postgres ends reception first, and then replays all that was received.
   private func promoteUnreachable(_ action: DatabaseAction, _ tools: Tools) async throws {
     let deadline = ContinuousClock.now + .seconds(5)
-    while let server = ServerProcess.running(in: folder.data), server.status == "starting",
-      folder.isMarkedAsStandby
+    while let server = ServerProcess.running(in: directory.data), server.status == "starting",
+      directory.isMarkedAsStandby
     {
       guard ContinuousClock.now > deadline else {
         try await Task.sleep(for: .milliseconds(10))
@@ -55,11 +55,11 @@ extension Steps {
       }
       logger.notice("database \(database): it takes no connections as a standby, and is promoted without")
       try configure(
-        folder.data, for: action, role: .standby(upstream: nil), owner: tools.owner)
+        directory.data, for: action, role: .standby(upstream: nil), owner: tools.owner)
       reload(server)
-      try folder.record(promotionIn: action.epoch)
+      try directory.record(promotionIn: action.epoch)
       try await tools.run(
-        "pg_ctl", ["promote", "--no-wait", "--pgdata", folder.data], in: folder.data)
+        "pg_ctl", ["promote", "--no-wait", "--pgdata", directory.data], in: directory.data)
       return
     }
   }
@@ -118,7 +118,7 @@ extension Steps {
       try endReadersInTheWay(connection)
       guard ContinuousClock.now < deadline else {
         throw PostgresError.timeout(
-          "database \(database): still in recovery 60 s after its promotion; see \(folder.log)")
+          "database \(database): still in recovery 60 s after its promotion; see \(directory.log)")
       }
       try await Task.sleep(for: .milliseconds(5))
     }
@@ -142,7 +142,7 @@ extension Steps {
 
   private func settleAsPrimary(_ action: DatabaseAction, _ server: ServerProcess, _ tools: Tools) async throws
   {
-    try configure(folder.data, for: action, role: .primary(synchronousStandby: nil), owner: tools.owner)
+    try configure(directory.data, for: action, role: .primary(synchronousStandby: nil), owner: tools.owner)
     reload(server)
     try await awaitSetting("synchronous_standby_names", "", of: server)
     requestCheckpoint(of: server)

@@ -9,7 +9,7 @@ extension Steps {
     // Nobody counts on the standby of an earlier epoch any more: commits would wait for it in vain.
     let present = standbyName(in: try connection.setting("synchronous_standby_names"))
     let role = ServerSettings.Role.primary(synchronousStandby: present == standby ? present : nil)
-    try configure(folder.data, for: action, role: role, owner: tools.owner)
+    try configure(directory.data, for: action, role: role, owner: tools.owner)
     reload(server)
     // The privileges of `pg_rewind` (its manual page); a base backup gives the same data to the same role. Those that
     // PUBLIC has by default may have been revoked.
@@ -49,15 +49,15 @@ extension Steps {
   func synchronize(_ action: DatabaseAction, standby: String?, _ tools: Tools) async throws {
     try check(standbyName: standby)
     let (server, connection) = try await connectToPrimary()
-    let isProven = standby.map { folder.hasPassedBarrier($0, of: server) } ?? false
-    if !isProven { try folder.forgetBarrier() }
+    let isProven = standby.map { directory.hasPassedBarrier($0, of: server) } ?? false
+    if !isProven { try directory.forgetBarrier() }
     if standby != nil, !isProven, try connection.setting("synchronous_standby_names").isEmpty {
       // Most is written while commits wait for nobody yet: should the standby be lost during the checkpoint below, nobody
       // can let them go on before that ends (`CheckpointWriteDelay`).
       _ = try connection.query("CHECKPOINT", within: .seconds(600))
     }
     let changed = try configure(
-      folder.data, for: action, role: .primary(synchronousStandby: standby), owner: tools.owner)
+      directory.data, for: action, role: .primary(synchronousStandby: standby), owner: tools.owner)
     reload(server)
     let expected = standby.map(synchronousNames(for:)) ?? ""
     try await awaitSetting("synchronous_standby_names", expected, of: server)
@@ -67,7 +67,7 @@ extension Steps {
     // only between checkpoints: one that begins after the reload proves that it has looked.
     _ = try connection.query("CHECKPOINT", within: .seconds(600))
     try await awaitSetting("synchronous_standby_names", expected, of: server)
-    if let standby { try folder.record(barrier: standby, of: server) }
+    if let standby { try directory.record(barrier: standby, of: server) }
   }
 
   /// Waits until new connections have the value.

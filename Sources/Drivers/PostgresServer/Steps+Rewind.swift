@@ -12,14 +12,14 @@ extension Steps {
   func rewind(
     _ action: DatabaseAction, to upstream: DatabaseAction.Upstream, _ tools: Tools
   ) async throws -> Bool {
-    guard !folder.isEmpty, ServerProcess.running(in: folder.data) == nil else { return false }
+    guard !directory.isEmpty, ServerProcess.running(in: directory.data) == nil else { return false }
     let began = ContinuousClock.now
-    let keptBefore = folder.kept
+    let keptBefore = directory.kept
     do {
       let settings = settings(action, role: .standby(upstream: upstream))
       let source = settings.copyConnection(to: upstream) + [("dbname", "postgres")]
       var control = try await identifiedData(action, tools)
-      guard folder.mayHoldTail(on: control.timeline) else { return false }
+      guard directory.mayHoldTail(on: control.timeline) else { return false }
       if !control.state.hasPrefix("shut down") { control = try await recoveredData(tools) }
       // A log that ends before the fork needs no rewind, and still its server does not follow.
       guard let fork = try await fork(from: control, source), control.checkpoint >= fork else {
@@ -28,8 +28,8 @@ extension Steps {
       let kept = try keepLog(from: fork, control, action, owner: tools.owner)
       rewinding = Task {
         try await self.rewind(toServer: ServerSettings.connectionText(source), tools)
-        try await self.finish(self.folder.rewinding, action, following: upstream, tools)
-        try Folder.move(self.folder.rewinding, to: self.folder.data)
+        try await self.finish(self.directory.rewinding, action, following: upstream, tools)
+        try Directory.move(self.directory.rewinding, to: self.directory.data)
       }
       defer { rewinding = nil }
       try await rewinding?.value
@@ -38,13 +38,15 @@ extension Steps {
       )
       return true
     } catch {
-      try ServerProcess.kill(allIn: folder.rewinding)
-      try Folder.remove(folder.rewinding)
+      try ServerProcess.kill(allIn: directory.rewinding)
+      try Directory.remove(directory.rewinding)
       // The data still holds that WAL, and each attempt would keep another copy of it.
-      for kept in folder.kept where !folder.isEmpty && !keptBefore.contains(kept) { try Folder.remove(kept) }
+      for kept in directory.kept where !directory.isEmpty && !keptBefore.contains(kept) {
+        try Directory.remove(kept)
+      }
       try Task.checkCancellation()
       // An unreachable primary or a full disk is no evidence against a rewind.
-      if !folder.isEmpty, (error as? PostgresError)?.isTransient == true { throw error }
+      if !directory.isEmpty, (error as? PostgresError)?.isTransient == true { throw error }
       logger.notice("database \(database): its data cannot be rewound and is copied anew: \(error)")
       return false
     }
@@ -52,12 +54,13 @@ extension Steps {
 
   /// Replays the log of a server that crashed, and shuts down; returns the state after that.
   private func recoveredData(_ tools: Tools) async throws -> ControlData {
-    try ServerProcess.kill(allIn: folder.data)
-    try removeStaleLocks(folder.data)
+    try ServerProcess.kill(allIn: directory.data)
+    try removeStaleLocks(directory.data)
     // The checkpoint at its end must not remove the log back to the last one that both servers had.
     try await tools.run(
-      "postgres", ["--single", "-D", folder.data, "-c", "wal_keep_size=1TB", "template1"], in: folder.data)
-    return try await tools.controlData(of: folder.data)
+      "postgres", ["--single", "-D", directory.data, "-c", "wal_keep_size=1TB", "template1"],
+      in: directory.data)
+    return try await tools.controlData(of: directory.data)
   }
 
   /// Where the primary's history left this server's timeline; nil when it never did, as on the same timeline, where
@@ -92,27 +95,27 @@ extension Steps {
     }
   }
 
-  /// Copies the log that only this server has, at most its first gigabyte; returns the folder.
+  /// Copies the log that only this server has, at most its first gigabyte; returns the directory.
   private func keepLog(
     from fork: LSN, _ control: ControlData, _ action: DatabaseAction, owner: Owner?
   ) throws -> String {
-    let kept = folder.newKept(epoch: action.epoch)
-    try Folder.make(kept, mode: 0o700, owner: owner)
+    let kept = directory.newKept(epoch: action.epoch)
+    try Directory.make(kept, mode: 0o700, owner: owner)
     let segments =
       fork.rawValue / control.walSegmentBytes...control.checkpoint.rawValue / control.walSegmentBytes
     for segment in segments.prefix(64) {
       let name = segmentName(segment, timeline: control.timeline, bytes: control.walSegmentBytes)
-      let content = try DurableFile.read(folder.data + "/pg_wal/" + name)
+      let content = try DurableFile.read(directory.data + "/pg_wal/" + name)
       try DurableFile.write(content, to: kept + "/" + name, mode: 0o600, owner: owner)
     }
     return kept
   }
 
   private func rewind(toServer source: String, _ tools: Tools) async throws {
-    let target = folder.rewinding
+    let target = directory.rewinding
     let progress = RareNotice(logger, level: .info)
     let hasBegun = Mutex(false)
-    try Folder.move(folder.data, to: target)
+    try Directory.move(directory.data, to: target)
     do {
       try await tools.run(
         "pg_rewind", ["--target-pgdata", target, "--source-server", source, "--progress"], in: target
@@ -121,20 +124,21 @@ extension Steps {
         if line.contains("need to copy") { hasBegun.withLock { $0 = true } }
       }
       guard let label = DurableFile.text(target + "/backup_label") else {
-        throw PostgresError.unreadableData(folder: target, reason: "pg_rewind left it as it was")
+        throw PostgresError.unreadableData(directory: target, reason: "pg_rewind left it as it was")
       }
       // The primary may have kept its log since the fork, and not since the checkpoint before.
-      let names = Folder.names(in: target + "/pg_wal")
+      let names = Directory.names(in: target + "/pg_wal")
       guard names.contains(where: { $0.count == 24 && label.contains("\($0.dropFirst(8)))") }) else {
-        throw PostgresError.unreadableData(folder: target, reason: "the primary has not kept its log so long")
+        throw PostgresError.unreadableData(
+          directory: target, reason: "the primary has not kept its log so long")
       }
     } catch PostgresError.toolMissing(let path) {
-      try Folder.move(target, to: folder.data)
+      try Directory.move(target, to: directory.data)
       throw PostgresError.toolMissing(path: path)
     } catch PostgresError.toolFailed(let tool, let status, let message) {
       // It tells before it changes anything, and at last why it failed: whoever has heard that has heard all.
       if message.contains("pg_rewind: error:"), !hasBegun.withLock({ $0 }) {
-        try Folder.move(target, to: folder.data)
+        try Directory.move(target, to: directory.data)
       }
       throw PostgresError.toolFailed(tool: tool, status: status, message: message)
     }
@@ -164,10 +168,10 @@ func eightDigits(_ number: UInt64) -> String {
 extension Tools {
   /// The number of some data's timeline, and where each before it ended: two servers that were promoted apart may have
   /// timelines of one number. Nil when it cannot be told.
-  func history(of folder: String) async -> String? {
-    guard let timeline = try? await controlData(of: folder).timeline else { return nil }
+  func history(of directory: String) async -> String? {
+    guard let timeline = try? await controlData(of: directory).timeline else { return nil }
     // The first has none.
-    let file = folder + "/pg_wal/" + eightDigits(timeline) + ".history"
+    let file = directory + "/pg_wal/" + eightDigits(timeline) + ".history"
     guard let text = timeline == 1 ? "" : DurableFile.text(file) else { return nil }
     return "\(timeline)\n\(text)"
   }

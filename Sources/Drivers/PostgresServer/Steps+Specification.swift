@@ -19,7 +19,7 @@ extension Steps {
     let standby = standbyName(in: try connection.setting("synchronous_standby_names"))
     let role = ServerSettings.Role.primary(
       synchronousStandby: standby?.hasPrefix("tercet_") == true ? standby : nil)
-    let hasChanged = try configure(folder.data, for: action, role: role, owner: tools.owner)
+    let hasChanged = try configure(directory.data, for: action, role: role, owner: tools.owner)
     if try hasChanged || !hasLoadedConfiguration(connection) { reload(server) }
     try setPassword(action.specification, connection)
     // The observer reports those that wait for a restart.
@@ -38,7 +38,7 @@ extension Steps {
     // Postgres records a primary's higher limits in the control file before it pauses for them.
     let wasPaused = try Connection(to: server).isReplayPaused()
     _ = try await identifiedData(action, tools)
-    try configure(folder.data, for: action, role: .standby(upstream: upstream), owner: tools.owner)
+    try configure(directory.data, for: action, role: .standby(upstream: upstream), owner: tools.owner)
     reload(server)
     let connection = try Connection(reading: server)
     try checkParameters(connection)

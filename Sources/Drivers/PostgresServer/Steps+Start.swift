@@ -4,22 +4,22 @@ internal import Logging
 
 extension Steps {
   /// Makes an empty database. All of it — roles included — is made under another name first, so that a data
-  /// folder is never half initialized.
+  /// directory is never half initialized.
   func initialize(_ action: DatabaseAction, _ tools: Tools) async throws {
-    if folder.isEmpty, let seed = action.seed {
+    if directory.isEmpty, let seed = action.seed {
       try adoptRestoredData(seed, action, tools)
       // It may be of another major version.
-      return try await startPrimary(action, synchronousStandby: nil, configuration.tools(for: folder.data))
-    } else if folder.isEmpty {
-      guard action.systemIdentifier == nil else { throw PostgresError.noData(folder: folder.data) }
+      return try await startPrimary(action, synchronousStandby: nil, configuration.tools(for: directory.data))
+    } else if directory.isEmpty {
+      guard action.systemIdentifier == nil else { throw PostgresError.noData(directory: directory.data) }
       try await makeData(action, tools)
     } else if let expected = action.systemIdentifier {
-      let found = try await tools.controlData(of: folder.data).systemIdentifier
+      let found = try await tools.controlData(of: directory.data).systemIdentifier
       guard found == expected else {
-        throw PostgresError.foreignData(folder: folder.data, expected: expected, found: found)
+        throw PostgresError.foreignData(directory: directory.data, expected: expected, found: found)
       }
-    } else if folder.initializedEpoch != action.epoch {
-      throw PostgresError.dataInTheWay(folder: folder.data, reason: "it holds data from before")
+    } else if directory.initializedEpoch != action.epoch {
+      throw PostgresError.dataInTheWay(directory: directory.data, reason: "it holds data from before")
     }
     try await startPrimary(action, synchronousStandby: nil, tools)
   }
@@ -31,7 +31,7 @@ extension Steps {
     try check(standbyName: standby)
     _ = try await identifiedData(action, tools)
     if try await runningServer() == nil {
-      guard !folder.isMarkedAsStandby else {
+      guard !directory.isMarkedAsStandby else {
         throw PostgresError.wrongRole(
           database: database,
           reason: "its data here is a standby's; it can be promoted, not started as the primary")
@@ -51,26 +51,26 @@ extension Steps {
     let control = try await identifiedData(action, tools)
     let role = ServerSettings.Role.standby(upstream: upstream)
     if let server = try await startedStandby() {
-      try configure(folder.data, for: action, role: role, owner: tools.owner)
+      try configure(directory.data, for: action, role: role, owner: tools.owner)
       reload(server)
-      guard server.status == "ready" || !ServerLog.tellsOfRemovedLog(in: folder.log) else {
+      guard server.status == "ready" || !ServerLog.tellsOfRemovedLog(in: directory.log) else {
         throw PostgresError.cannotFollow(
           database: database, reason: "the primary no longer has the WAL that it needs")
       }
       return try examineRunning(server, control, action, upstream)
     }
-    if !folder.isMarkedAsStandby {
-      guard control.isCleanlyShutDown, let end = try await tools.endOfShutdown(control, in: folder.data)
+    if !directory.isMarkedAsStandby {
+      guard control.isCleanlyShutDown, let end = try await tools.endOfShutdown(control, in: directory.data)
       else {
         throw PostgresError.cannotFollow(
           database: database, reason: "its data here is a former primary's that was not shut down cleanly")
       }
       try await examineFormerPrimary(control, end: end, action, upstream)
-      try folder.markAsStandby(primaryUntil: control.timeline, owner: tools.owner)
+      try directory.markAsStandby(primaryUntil: control.timeline, owner: tools.owner)
     }
     try removeSlots()
     // A process that was killed after a copy may have left them.
-    try folder.removeKept(butNewest: 1)
+    try directory.removeKept(butNewest: 1)
     do {
       try await start(action, as: role, tools)
     } catch PostgresError.startFailed(_, let log) where ServerLog.showsDamage(log) {
@@ -115,23 +115,23 @@ extension Steps {
   /// Nobody follows a standby. What a former primary kept for its own would fill the disk, and with `hot_standby_feedback`
   /// hold up vacuum on the new one.
   private func removeSlots() throws {
-    let slots = folder.data + "/pg_replslot"
-    for name in Folder.names(in: slots) where name.hasPrefix("tercet_") {
-      try Folder.remove(slots + "/" + name)
+    let slots = directory.data + "/pg_replslot"
+    for name in Directory.names(in: slots) where name.hasPrefix("tercet_") {
+      try Directory.remove(slots + "/" + name)
     }
   }
 
-  /// Starts the server on the data folder and waits until it is up.
+  /// Starts the server on the data directory and waits until it is up.
   ///
   /// - Parameter overrides: settings for the command line, which win over the files.
   func start(_ tools: Tools, data: String? = nil, overrides: String = "") async throws {
-    let data = data ?? folder.data
+    let data = data ?? directory.data
     // After a postmaster's violent end its children may live on and finish what they were doing.
     try ServerProcess.kill(allIn: data)
     try removeStaleLocks(data)
     try FenceFile.reset(in: data, owner: tools.owner)
-    let mark = ServerLog.mark(in: folder.log)
-    let first = folder.log + "/start.log"
+    let mark = ServerLog.mark(in: directory.log)
+    let first = directory.log + "/start.log"
     try DurableFile.write("", to: first, mode: 0o640, owner: tools.owner)
     do {
       try await tools.run(
@@ -142,10 +142,10 @@ extension Steps {
         ], in: data)
     } catch PostgresError.toolFailed(_, _, let message) {
       if ServerProcess.running(in: data) != nil {
-        throw PostgresError.stillStarting(database: database, folder: folder.log)
+        throw PostgresError.stillStarting(database: database, directory: directory.log)
       }
       await untilLogIsWritten(data)
-      let log = ServerLog.complaints(since: mark, in: folder.log)
+      let log = ServerLog.diagnostics(since: mark, in: directory.log)
       throw PostgresError.startFailed(database: database, log: log.isEmpty ? message : log)
     }
   }
@@ -160,9 +160,9 @@ extension Steps {
 
   /// A standby that is up or recovering; nil when no server runs.
   func startedStandby() async throws -> ServerProcess? {
-    guard let server = ServerProcess.running(in: folder.data) else { return nil }
-    // One that recovers takes no connections yet; the folder's mark tells what it is.
-    if server.status == "standby" || (server.status == "starting" && folder.isMarkedAsStandby) {
+    guard let server = ServerProcess.running(in: directory.data) else { return nil }
+    // One that recovers takes no connections yet; the directory's mark tells what it is.
+    if server.status == "standby" || (server.status == "starting" && directory.isMarkedAsStandby) {
       return server
     }
     guard let server = try await runningServer() else { return nil }
@@ -192,20 +192,20 @@ extension Steps {
   /// and would keep Postgres from starting.
   func removeStaleLocks(_ data: String) throws {
     try DurableFile.remove(data + "/postmaster.pid")
-    for name in Folder.names(in: folder.run) where name.hasPrefix(".s.PGSQL.") {
-      try DurableFile.remove(folder.run + "/" + name)
+    for name in Directory.names(in: directory.run) where name.hasPrefix(".s.PGSQL.") {
+      try DurableFile.remove(directory.run + "/" + name)
     }
   }
 
   // MARK: A new database
 
   private func makeData(_ action: DatabaseAction, _ tools: Tools) async throws {
-    let target = folder.initializing
+    let target = directory.initializing
     // Of an attempt before this one nothing is left.
     passwordInForce = nil
     try ServerProcess.kill(allIn: target)
-    try Folder.remove(target)
-    try Folder.make(target, mode: 0o700, owner: tools.owner)
+    try Directory.remove(target)
+    try Directory.make(target, mode: 0o700, owner: tools.owner)
     try await tools.run(
       "initdb",
       [
@@ -222,9 +222,9 @@ extension Steps {
     try await shutDown(server, in: target)
     try DurableFile.write(
       "\(action.epoch)\n", to: target + "/tercet.initialized", mode: 0o600, owner: tools.owner)
-    if Folder.exists(folder.data) { try Folder.remove(folder.data) }
-    try Folder.move(target, to: folder.data)
-    logger.info("database \(database): initialized \(folder.data)")
+    if Directory.exists(directory.data) { try Directory.remove(directory.data) }
+    try Directory.move(target, to: directory.data)
+    logger.info("database \(database): initialized \(directory.data)")
   }
 
   private func makeRoles(_ specification: DatabaseSpecification, _ connection: Connection) throws {

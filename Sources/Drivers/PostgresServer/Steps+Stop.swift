@@ -6,13 +6,13 @@ extension Steps {
   ///
   /// - Parameter isUrgent: it is replaced or hung, so its clients gain nothing from a checkpoint first.
   func stop(isUrgent: Bool = false) async throws {
-    if let server = ServerProcess.running(in: folder.data) {
+    if let server = ServerProcess.running(in: directory.data) {
       if !isUrgent { writeCheckpoint(of: server) }
       // It may have taken long, and the stop have been given up.
       try Task.checkCancellation()
-      try await shutDown(server, in: folder.data, isUrgent: isUrgent)
+      try await shutDown(server, in: directory.data, isUrgent: isUrgent)
     } else {
-      try ServerProcess.kill(allIn: folder.data)
+      try ServerProcess.kill(allIn: directory.data)
     }
   }
 

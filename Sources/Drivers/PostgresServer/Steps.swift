@@ -6,7 +6,7 @@ internal import Logging
 /// part, by this process or one that was killed: it looks at what is there and does the rest.
 actor Steps {
   let database: String
-  let folder: DatabaseFolder
+  let directory: DatabaseDirectory
   let configuration: PostgresServer.Configuration
   let logger: Logger
   /// Set on this node's server, as long as it is the primary.
@@ -30,7 +30,7 @@ actor Steps {
     self.database = database
     self.configuration = configuration
     self.logger = logger
-    folder = DatabaseFolder(dataFolder: configuration.dataFolder, database: database)
+    directory = DatabaseDirectory(dataDirectory: configuration.dataDirectory, database: database)
     trial = ParameterTrial(database: database, configuration: configuration)
     guardLink = GuardLink(database: database, configuration: configuration, logger: logger)
     executor = QueueExecutor(label: "postgres.steps.\(database)")
@@ -39,16 +39,17 @@ actor Steps {
   /// Carries out one step. The caller sees to it that no other one is under way.
   func perform(_ action: DatabaseAction) async throws {
     try check(action.specification)
-    let seen = max(unsavedEpoch, try folder.epoch())
+    let seen = max(unsavedEpoch, try directory.epoch())
     guard DatabaseAction.mayTake(epoch: action.epoch, after: seen) else {
-      throw PostgresError.staleEpoch(database: database, epoch: action.epoch, seen: seen, folder: folder.path)
+      throw PostgresError.staleEpoch(
+        database: database, epoch: action.epoch, seen: seen, directory: directory.path)
     }
     if action.step == .stop || action.step == .retire { return try await stopBeforeWriting(action) }
     let owner = try Tools.owner(user: configuration.user)
-    try prepareFolder(owner: owner)
-    try folder.admit(epoch: action.epoch, of: database)
+    try prepareDirectory(owner: owner)
+    try directory.admit(epoch: action.epoch, of: database)
     unsavedEpoch = 0
-    let tools = try await configuration.tools(for: action, in: folder)
+    let tools = try await configuration.tools(for: action, in: directory)
     var action = action
     action.specification.parameters = try await usableParameters(for: action)
     switch action.step {
@@ -71,11 +72,11 @@ actor Steps {
     if action.step == .retire { await archiveLastCommits() }
     try await stop(isUrgent: action.isUrgent || action.step == .retire)
     if action.step == .retire { return try await retire() }
-    try prepareFolder(owner: Tools.owner(user: configuration.user))
-    try folder.admit(epoch: action.epoch, of: database)
+    try prepareDirectory(owner: Tools.owner(user: configuration.user))
+    try directory.admit(epoch: action.epoch, of: database)
     unsavedEpoch = 0
     guard let request = action.request else { return }
-    try folder.record(completedRequest: request)
+    try directory.record(completedRequest: request)
     // The operator may have installed what was missing.
     if rejected != nil { await trial.reset() }
     rejected = nil
@@ -84,10 +85,12 @@ actor Steps {
   /// No database can have the new name, which begins with a dot.
   private func retire() async throws {
     await trial.reset()
-    for part in Folder.names(in: folder.path) { try ServerProcess.kill(allIn: folder.path + "/" + part) }
-    guard Folder.exists(folder.path) else { return }
-    let target = configuration.dataFolder + "/.removed-\(database)-\(timestamp())"
-    try Folder.move(folder.path, to: target)
+    for part in Directory.names(in: directory.path) {
+      try ServerProcess.kill(allIn: directory.path + "/" + part)
+    }
+    guard Directory.exists(directory.path) else { return }
+    let target = configuration.dataDirectory + "/.removed-\(database)-\(timestamp())"
+    try Directory.move(directory.path, to: target)
     (passwordInForce, rejected, unsavedEpoch) = (nil, nil, 0)
     logger.notice("database \(database): removed; its data is in \(target)")
   }
@@ -97,13 +100,13 @@ actor Steps {
 
   // MARK: What most steps need
 
-  /// The state in the data folder. Throws when there is none or it belongs to another database.
+  /// The state in the data directory. Throws when there is none or it belongs to another database.
   func identifiedData(_ action: DatabaseAction, _ tools: Tools) async throws -> ControlData {
-    guard !folder.isEmpty else { throw PostgresError.noData(folder: folder.data) }
-    let control = try await tools.controlData(of: folder.data)
+    guard !directory.isEmpty else { throw PostgresError.noData(directory: directory.data) }
+    let control = try await tools.controlData(of: directory.data)
     if let expected = action.systemIdentifier, expected != control.systemIdentifier {
       throw PostgresError.foreignData(
-        folder: folder.data, expected: expected, found: control.systemIdentifier)
+        directory: directory.data, expected: expected, found: control.systemIdentifier)
     }
     primaryLimits = control.limits
     return control
@@ -112,10 +115,10 @@ actor Steps {
   /// The server that runs on the data, once it has come up.
   func runningServer() async throws -> ServerProcess? {
     let deadline = ContinuousClock.now + configuration.startTimeout
-    while let server = ServerProcess.running(in: folder.data) {
+    while let server = ServerProcess.running(in: directory.data) {
       if server.status == "ready" { return server }
       guard ContinuousClock.now < deadline else {
-        throw PostgresError.stillStarting(database: database, folder: folder.log)
+        throw PostgresError.stillStarting(database: database, directory: directory.log)
       }
       try await Task.sleep(for: .milliseconds(10))
     }
@@ -139,26 +142,26 @@ actor Steps {
         field: "the database name “\(specification.name)”",
         reason: "must be 1 to 63 letters, digits, “-”, “_” or “.”")
     }
-    if let reason = specification.complaint {
+    if let reason = specification.diagnostic {
       throw PostgresError.invalid(field: "database \(specification.name):", reason: reason)
     }
     guard 1...65_535 ~= specification.port else {
       throw PostgresError.invalid(
         field: "the port of database \(specification.name)", reason: "must be between 1 and 65535")
     }
-    let socket = folder.run + "/.s.PGSQL.\(specification.port)"
+    let socket = directory.run + "/.s.PGSQL.\(specification.port)"
     guard socket.utf8.count <= 107 else {
       throw PostgresError.invalid(
-        field: "the data folder \(configuration.dataFolder)",
+        field: "the data folder \(configuration.dataDirectory)",
         reason: "is too long: the socket \(socket) may have 107 bytes; choose a shorter folder")
     }
   }
 
-  private func prepareFolder(owner: Owner?) throws {
-    try folder.make(owner: owner)
+  private func prepareDirectory(owner: Owner?) throws {
+    try directory.make(owner: owner)
     guard let owner else { return }
     var parent = ""
-    for part in folder.path.split(separator: "/") {
+    for part in directory.path.split(separator: "/") {
       parent += "/" + part
       var status = stat()
       guard stat(parent, &status) == 0 else {
@@ -167,25 +170,25 @@ actor Steps {
       let bit: mode_t =
         status.st_uid == owner.user ? S_IXUSR : status.st_gid == owner.group ? S_IXGRP : S_IXOTH
       guard status.st_mode & bit != 0 else {
-        throw PostgresError.folderClosed(folder: parent, user: configuration.user ?? "\(owner.user)")
+        throw PostgresError.directoryClosed(directory: parent, user: configuration.user ?? "\(owner.user)")
       }
     }
   }
 }
 
 extension Tools {
-  /// Reads a data folder's control file.
-  func controlData(of folder: String) async throws -> ControlData {
+  /// Reads a data directory's control file.
+  func controlData(of directory: String) async throws -> ControlData {
     let output: String
     do {
-      output = try await run("pg_controldata", ["-D", folder], in: "/")
+      output = try await run("pg_controldata", ["-D", directory], in: "/")
     } catch PostgresError.toolFailed(_, _, let message) {
-      throw PostgresError.unreadableData(folder: folder, reason: message)
+      throw PostgresError.unreadableData(directory: directory, reason: message)
     }
     guard !output.contains("WARNING: Calculated CRC checksum does not match"),
       let control = ControlData(output)
     else {
-      throw PostgresError.unreadableData(folder: folder, reason: "its control file is damaged")
+      throw PostgresError.unreadableData(directory: directory, reason: "its control file is damaged")
     }
     return control
   }

@@ -31,9 +31,9 @@ package struct Tools: Sendable {
   /// Runs a program to its end and returns what it wrote; any other status than 0 is an error with the last
   /// lines it wrote to standard error.
   @discardableResult
-  package func run(_ tool: String, _ arguments: [String], in folder: String) async throws -> String {
+  package func run(_ tool: String, _ arguments: [String], in directory: String) async throws -> String {
     let result = try await Subprocess.run(
-      try configuration(tool, arguments, in: folder), output: .string(limit: 1 << 20),
+      try configuration(tool, arguments, in: directory), output: .string(limit: 1 << 20),
       error: .string(limit: 1 << 20))
     try Task.checkCancellation()
     guard result.terminationStatus.isSuccess else {
@@ -44,11 +44,11 @@ package struct Tools: Sendable {
 
   /// Runs a program and hands each line that it writes on as it comes. Throwing ends the program.
   func run(
-    _ tool: String, _ arguments: [String], in folder: String,
+    _ tool: String, _ arguments: [String], in directory: String,
     progress: @escaping @Sendable (String) throws -> Void
   ) async throws {
     let result = try await Subprocess.run(
-      try configuration(tool, arguments, in: folder), input: .none, output: .sequence,
+      try configuration(tool, arguments, in: directory), input: .none, output: .sequence,
       error: .combinedWithOutput
     ) { execution in
       var last: [String] = []
@@ -67,7 +67,7 @@ package struct Tools: Sendable {
   }
 
   private func configuration(
-    _ tool: String, _ arguments: [String], in folder: String
+    _ tool: String, _ arguments: [String], in directory: String
   ) throws -> Subprocess.Configuration {
     let path = binaries + "/" + tool
     guard access(path, X_OK) == 0 else { throw PostgresError.toolMissing(path: path) }
@@ -84,7 +84,7 @@ package struct Tools: Sendable {
     for (name, value) in environment { variables[Environment.Key(stringLiteral: name)] = value }
     return Subprocess.Configuration(
       executable: .path(FilePath(command[0])), arguments: Arguments(Array(command.dropFirst())),
-      environment: .custom(variables), workingDirectory: FilePath(folder),
+      environment: .custom(variables), workingDirectory: FilePath(directory),
       platformOptions: options)
   }
 

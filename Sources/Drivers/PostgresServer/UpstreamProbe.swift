@@ -14,7 +14,7 @@ actor UpstreamProbe {
   init(database: String, configuration: PostgresServer.Configuration) {
     settings = ServerSettings(
       role: .standby(upstream: nil), address: configuration.address, port: 0,
-      folder: DatabaseFolder(dataFolder: configuration.dataFolder, database: database),
+      directory: DatabaseDirectory(dataDirectory: configuration.dataDirectory, database: database),
       usesTLS: configuration.tls != nil, parameters: [])
     patience = configuration.upstreamPatience
     executor = QueueExecutor(label: "postgres.upstream.\(database)")

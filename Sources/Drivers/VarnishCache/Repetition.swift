@@ -15,7 +15,7 @@ actor Repetition {
   private var due: [Due] = []
   /// What is being done.
   private var underWay: Due?
-  private var isAtWork = false
+  private var isRunning = false
 
   /// Bans and tags that wait at most.
   private let capacity: Int
@@ -68,8 +68,8 @@ actor Repetition {
     }
     let hasRoom = due.reduce(0) { $0 + $1.work.repeatedCount } <= capacity
     if !hasRoom { flushInstead() }
-    guard !isAtWork else { return hasRoom }
-    isAtWork = true
+    guard !isRunning else { return hasRoom }
+    isRunning = true
     _Concurrency.Task { await run() }
     return hasRoom
   }
@@ -109,7 +109,7 @@ actor Repetition {
       again.mark = nil
       due.insert(again, at: 0)
     }
-    isAtWork = false
+    isRunning = false
   }
 }
 

@@ -36,7 +36,7 @@ actor SecondPass {
   /// Addresses on one connection at a time.
   private static let atOnce = 250
   /// How long addresses are gathered: nobody waits for them, and together they cost less.
-  private static let gathering = Swift.Duration.milliseconds(50)
+  private static let batchingDelay = Swift.Duration.milliseconds(50)
   /// Addresses that wait or rest at most, when all connections are held up; beyond them the oldest are given up.
   private static let capacity = 50_000
   /// After a lost connection, and when a page is there again and again: doubled each time, up to the longest.
@@ -158,7 +158,7 @@ actor SecondPass {
   // MARK: Workers
 
   private func work(_ number: Int) async {
-    try? await _Concurrency.Task.sleep(for: Self.gathering)
+    try? await _Concurrency.Task.sleep(for: Self.batchingDelay)
     let began = closings
     while closings == began {
       let batch = takeBatch(number)
@@ -192,7 +192,7 @@ actor SecondPass {
     let begun = batch.filter { left[$0.key] != nil }.mapValues(begun)
     let refused = begun.filter { $0.value.isOver(at: start) && left[$0.key] != PurgeBundle.isThereAgain }
     if let status = refused.first.flatMap({ left[$0.key] }) {
-      tellGivenUp(refused.count, because: "Varnish answers \(status)")
+      reportAbandoned(refused.count, because: "Varnish answers \(status)")
     }
     rest(begun.filter { !$0.value.isOver(at: start) })
   }
@@ -211,7 +211,7 @@ actor SecondPass {
     } else {
       again = again.filter { !$0.value.isOver(at: start) }
     }
-    if again.count < batch.count { tellGivenUp(batch.count - again.count, because: "\(error)") }
+    if again.count < batch.count { reportAbandoned(batch.count - again.count, because: "\(error)") }
     rest(again)
   }
 
@@ -223,7 +223,7 @@ actor SecondPass {
     return entry
   }
 
-  private func tellGivenUp(_ count: Int, because reason: String) {
+  private func reportAbandoned(_ count: Int, because reason: String) {
     logger.warning(
       "a second purge was given up; what was being fetched meanwhile may stay as it was before",
       metadata: ["cache": "\(connector.configuration.name)", "pages": "\(count)", "reason": "\(reason)"])

@@ -7,13 +7,13 @@ import SystemPackage
 ///
 /// The actor guards the last answer, which stands for some seconds: starting a program costs milliseconds.
 actor StatisticsReader {
-  private let folder: String?
+  private let directory: String?
   private var last: CacheCounts?
   private var readAt: ContinuousClock.Instant?
 
   private static let interval = Duration.seconds(30)
 
-  init(folder: String?) { self.folder = folder }
+  init(directory: String?) { self.directory = directory }
 
   /// Nil when the tool is missing, or finds no such instance.
   func counts() async -> CacheCounts? {
@@ -31,9 +31,9 @@ actor StatisticsReader {
   private static let fields = ["MAIN.n_object", "MAIN.cache_hit", "MAIN.cache_miss"]
 
   private func read() async throws -> CacheCounts? {
-    // Started by its name alone, it would be tried in each folder of the path, with a fork each.
+    // Started by its name alone, it would be tried in each directory of the path, with a fork each.
     let program = try await Executable.name("varnishstat").resolveExecutablePath(in: .inherit)
-    let instance = folder.map { ["-n", $0] } ?? []
+    let instance = directory.map { ["-n", $0] } ?? []
     let result = try await Subprocess.run(
       .path(program),
       arguments: Arguments(["-1", "-j", "-t", "1"] + instance + Self.fields.flatMap { ["-f", $0] }),

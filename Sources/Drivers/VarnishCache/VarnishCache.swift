@@ -20,7 +20,7 @@ public actor VarnishCache {
     /// The address at which Varnish takes purges (`varnishd -a tercet=…`, see `deploy/varnish/tercet.vcl`); nil when
     /// there is none that only this manager reaches: everything is banned on the command line then.
     public var purges: Endpoint?
-    /// Whether `varnishstat` may be asked, and the folder of the instance (`varnishd -n`) if it is not the usual one.
+    /// Whether `varnishstat` may be asked, and the directory of the instance (`varnishd -n`) if it is not the usual one.
     public var statistics: Statistics?
     /// The longest a connection may take to open, in milliseconds.
     public var connectTimeoutMilliseconds = 1_000
@@ -47,8 +47,8 @@ public actor VarnishCache {
   }
 
   public struct Statistics: Hashable, Sendable {
-    public var folder: String?
-    public init(folder: String? = nil) { self.folder = folder }
+    public var directory: String?
+    public init(directory: String? = nil) { self.directory = directory }
   }
 
   let configuration: Configuration
@@ -83,7 +83,7 @@ public actor VarnishCache {
     self.connector = Connector(configuration: configuration, group: group)
     self.logger = logger
     secondPass = SecondPass(connector: connector, logger: logger)
-    statistics = configuration.statistics.map { StatisticsReader(folder: $0.folder) }
+    statistics = configuration.statistics.map { StatisticsReader(directory: $0.directory) }
     fetchClock = FetchClock(patience: .milliseconds(configuration.fetchTimeoutMilliseconds + 1_000))
   }
 

@@ -259,11 +259,11 @@ extension OperatorClient {
     }
     let latest = NodeEndpoint.list(in: header)
     let workers = NodeEndpoint.list(in: headers.first(name: NodeEndpoint.workersHeader) ?? "")
-    let isNews = listed.withLock { listed in
+    let isChange = listed.withLock { listed in
       defer { listed = (latest, workers) }
       return listed.managers != latest
     }
-    if isNews, latest.contains(sender), Set(latest) != Set(managers) { onManagers?(latest) }
+    if isChange, latest.contains(sender), Set(latest) != Set(managers) { onManagers?(latest) }
   }
 
   /// Whether the connection was lost, or the time was up, when the question may have been read already.

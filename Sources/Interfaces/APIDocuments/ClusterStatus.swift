@@ -85,7 +85,7 @@ public struct ClusterStatus: Hashable, Codable, Sendable {
     /// As it last reported; missing before it ever did.
     public var appliedIndex: UInt64?
     /// Why it takes no part though it runs, and what to do; missing when nothing is known against it.
-    public var complaint: String?
+    public var diagnostic: String?
     /// Its identity: another one's when another disk takes its place.
     public var id: UInt64?
     /// `voter`, or `learner` while it does not decide.
@@ -93,15 +93,20 @@ public struct ClusterStatus: Hashable, Codable, Sendable {
     /// Missing for those that were there from the beginning: their nodes have it.
     public var address: String?
 
+    private enum CodingKeys: String, CodingKey {
+      case name, zone, reachable, appliedIndex, id, part, address
+      case diagnostic = "complaint"
+    }
+
     package init(
-      name: String, zone: String, reachable: Bool, appliedIndex: UInt64? = nil, complaint: String? = nil,
+      name: String, zone: String, reachable: Bool, appliedIndex: UInt64? = nil, diagnostic: String? = nil,
       id: UInt64? = nil, part: String? = nil, address: String? = nil
     ) {
       self.name = name
       self.zone = zone
       self.reachable = reachable
       self.appliedIndex = appliedIndex
-      self.complaint = complaint
+      self.diagnostic = diagnostic
       self.id = id
       self.part = part
       self.address = address
@@ -144,7 +149,7 @@ public struct ClusterStatus: Hashable, Codable, Sendable {
   public struct Service: Hashable, Codable, Sendable {
     /// `stack/service`.
     public var name: String
-    public var wanted: Int
+    public var desired: Int
     /// Tasks that do their work now, of whatever revision.
     public var serving: Int
     /// Nothing is left to do: see `ServiceStatus.converged`.
@@ -154,12 +159,17 @@ public struct ClusterStatus: Hashable, Codable, Sendable {
     /// Missing when the service may run on any node.
     public var pin: PinStatus?
 
+    private enum CodingKeys: String, CodingKey {
+      case name, serving, converged, rollout, pin
+      case desired = "wanted"
+    }
+
     package init(
-      name: String, wanted: Int, serving: Int, converged: Bool, rollout: RolloutStatus? = nil,
+      name: String, desired: Int, serving: Int, converged: Bool, rollout: RolloutStatus? = nil,
       pin: PinStatus? = nil
     ) {
       self.name = name
-      self.wanted = wanted
+      self.desired = desired
       self.serving = serving
       self.converged = converged
       self.rollout = rollout

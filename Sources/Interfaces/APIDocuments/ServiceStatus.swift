@@ -32,7 +32,7 @@ public struct ServiceStatus: Hashable, Codable, Sendable {
   /// The index of the entry that brought the present template in force.
   public var revision: UInt64
   /// How many tasks there should be.
-  public var wanted: Int
+  public var desired: Int
   /// Tasks that do their work now, of whatever revision.
   public var serving: Int
   /// All wanted tasks are there, of the present revision, at work; no other is left; no rollout moves.
@@ -43,17 +43,22 @@ public struct ServiceStatus: Hashable, Codable, Sendable {
   public var tasks: [TaskStatus]
   /// Missing when the service may run on any node.
   public var pin: PinStatus?
-  /// Missing unless the service is a job; `wanted` and `serving` are 0 then.
+  /// Missing unless the service is a job; `desired` and `serving` are 0 then.
   public var job: JobStatus?
 
+  private enum CodingKeys: String, CodingKey {
+    case name, image, revision, serving, converged, rollout, tasks, pin, job
+    case desired = "wanted"
+  }
+
   package init(
-    name: String, image: String, revision: UInt64, wanted: Int, serving: Int, converged: Bool,
+    name: String, image: String, revision: UInt64, desired: Int, serving: Int, converged: Bool,
     rollout: RolloutStatus? = nil, tasks: [TaskStatus], pin: PinStatus? = nil
   ) {
     self.name = name
     self.image = image
     self.revision = revision
-    self.wanted = wanted
+    self.desired = desired
     self.serving = serving
     self.converged = converged
     self.rollout = rollout
@@ -72,7 +77,7 @@ public struct TaskStatus: Hashable, Codable, Sendable {
     /// It runs and has not passed its first health check.
     case starting
     /// It runs and is well; no traffic reaches it yet.
-    case well
+    case healthy = "well"
     /// It runs, is well, and gets traffic if it publishes a port.
     case serving
     /// It runs and fails its health check.
@@ -96,16 +101,21 @@ public struct TaskStatus: Hashable, Codable, Sendable {
   public var revision: UInt64
   public var image: String
   /// Whether it is of the service's present revision: another one is to be replaced.
-  public var wanted: Bool
+  public var desired: Bool
   public var phase: Phase
   /// Why it ended, if it did.
   public var message: String?
   /// When it was placed, milliseconds since 1970 by the leader's clock; missing when that is long ago.
   public var placedMilliseconds: Int64?
 
+  private enum CodingKeys: String, CodingKey {
+    case id, service, slot, node, zone, revision, image, phase, message, placedMilliseconds
+    case desired = "wanted"
+  }
+
   package init(
     id: String, service: String, slot: Int, node: String, zone: String? = nil, revision: UInt64,
-    image: String, wanted: Bool, phase: Phase, message: String? = nil, placedMilliseconds: Int64? = nil
+    image: String, desired: Bool, phase: Phase, message: String? = nil, placedMilliseconds: Int64? = nil
   ) {
     self.id = id
     self.service = service
@@ -114,7 +124,7 @@ public struct TaskStatus: Hashable, Codable, Sendable {
     self.zone = zone
     self.revision = revision
     self.image = image
-    self.wanted = wanted
+    self.desired = desired
     self.phase = phase
     self.message = message
     self.placedMilliseconds = placedMilliseconds

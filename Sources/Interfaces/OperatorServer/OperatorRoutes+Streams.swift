@@ -78,7 +78,7 @@ extension OperatorRoutes {
   private func eventStream<Place: Sendable>(
     from start: Place, next: @escaping @Sendable (inout Place) async -> [ServerSentEvent]?
   ) async throws -> Response {
-    guard await hasNews() else {
+    guard await hasChanges() else {
       throw APIFailure(
         .serviceUnavailable, .noQuorum, "it has heard no leader for some seconds, and knows nothing new",
         isTemporary: true)
@@ -89,7 +89,7 @@ extension OperatorRoutes {
       try await writer.write(contentsOf: (await next(&place) ?? []).map(\.buffer))
       let ticks = merge(await gateway.changes(), beats.map { _ in })
       for await _ in ticks.cancelOnGracefulShutdown() {
-        guard await hasNews(), let events = await next(&place) else { break }
+        guard await hasChanges(), let events = await next(&place) else { break }
         try await writer.write(
           contentsOf: events.isEmpty ? [ServerSentEvent.keepAlive] : events.map(\.buffer))
         // Whoever watches wants the news, not each of a thousand steps on the way.
@@ -98,7 +98,7 @@ extension OperatorRoutes {
     }
   }
 
-  private func hasNews() async -> Bool {
+  private func hasChanges() async -> Bool {
     await gateway.view().unconfirmedFor.milliseconds <= ViewAge.toleratedMilliseconds
   }
 

@@ -122,7 +122,8 @@ public struct OperatorServer: ServiceLifecycle.Service {
     let (notice, anonymous) = (RareNotice(logger), StreamLimit(16))
     return .init(
       additionalChannelHandlers: [
-        HandshakeDeadline(configuration.handshakeTimeout, anonymous: anonymous), StrangerWatch(notice),
+        HandshakeDeadline(configuration.handshakeTimeout, anonymous: anonymous),
+        UnauthenticatedConnectionWatch(notice),
       ],
       idleTimeout: configuration.idleTimeout,
       httpDecoderConfiguration: .init(

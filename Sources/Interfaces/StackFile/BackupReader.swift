@@ -70,8 +70,8 @@ enum BackupReader {
     }
     guard var text = value.nonEmptyText() else { return nil }
     while text.hasSuffix("/") { text.removeLast() }
-    guard let complaint = BackupSettings.complaint(aboutRepository: text) else { return text }
-    value.error(complaint)
+    guard let diagnostic = BackupSettings.diagnostic(aboutRepository: text) else { return text }
+    value.error(diagnostic)
     return nil
   }
 

@@ -6,7 +6,9 @@ enum DatabaseParameterReader {
   static func read(_ element: Element) -> [Setting] {
     for field in element.fields() ?? [] {
       let parameter = Setting(field.key, field.value.rawText ?? "")
-      if let complaint = DatabaseParameters.complaint(about: parameter) { field.keyElement.error(complaint) }
+      if let diagnostic = DatabaseParameters.diagnostic(about: parameter) {
+        field.keyElement.error(diagnostic)
+      }
     }
     return element.settings(value: { $0.text() })
   }

@@ -77,9 +77,9 @@ enum DatabaseReader {
   private static func readOwner(_ record: Record, database: Field) -> String {
     let standard = String(database.key.map { $0 == "-" || $0 == "." ? "_" : $0 })
     let owner = record["owner"]?.nonEmptyText() ?? standard
-    if let complaint = DatabaseSpecification.complaint(aboutOwner: owner) {
+    if let diagnostic = DatabaseSpecification.diagnostic(aboutOwner: owner) {
       (record["owner"] ?? database.keyElement).error(
-        complaint,
+        diagnostic,
         remedy: "choose another `owner`: at most 63 bytes, not `postgres`, not beginning with `pg_`")
     }
     return owner

@@ -24,12 +24,12 @@ struct Element {
     earlier.isEmpty ? [self] : earlier + [Element(node: node, path: path, reading: reading)]
   }
 
-  func error(_ message: String, remedy: String? = nil) { complain(.error, message, remedy: remedy) }
+  func error(_ message: String, remedy: String? = nil) { report(.error, message, remedy: remedy) }
 
-  func warning(_ message: String, remedy: String? = nil) { complain(.warning, message, remedy: remedy) }
+  func warning(_ message: String, remedy: String? = nil) { report(.warning, message, remedy: remedy) }
 
-  private func complain(_ severity: Complaint.Severity, _ message: String, remedy: String?) {
-    reading.complain(
+  private func report(_ severity: Diagnostic.Severity, _ message: String, remedy: String?) {
+    reading.report(
       severity, line: node.position?.line ?? 1, column: node.position?.column ?? 1, path: path, message,
       remedy: remedy)
   }

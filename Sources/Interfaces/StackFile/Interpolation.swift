@@ -15,7 +15,7 @@ enum Interpolation {
     return try withoutActuallyEscaping(variables) { variables throws(Failure) in
       try withoutActuallyEscaping(onUnset) { onUnset throws(Failure) in
         var expander = Expander(bytes: Array(text.utf8), variables: variables, onUnset: onUnset)
-        return try expander.text(isNested: false, isWanted: true, depth: 0)
+        return try expander.text(isNested: false, isUsed: true, depth: 0)
       }
     }
   }
@@ -39,13 +39,13 @@ private struct Expander {
 
   /// Up to the end, or up to and without the closing brace when nested.
   /// - Parameter isWanted: false for a default that is not needed: it is read, not looked up.
-  mutating func text(isNested: Bool, isWanted: Bool, depth: Int) throws(Failure) -> String {
+  mutating func text(isNested: Bool, isUsed: Bool, depth: Int) throws(Failure) -> String {
     var result: [UInt8] = []
     while let byte = peek() {
       if isNested, byte == UInt8(ascii: "}") { break }
       position += 1
       if byte == UInt8(ascii: "$") {
-        result += try Array(variable(isWanted: isWanted, depth: depth).utf8)
+        result += try Array(variable(isUsed: isUsed, depth: depth).utf8)
       } else {
         result.append(byte)
       }
@@ -54,31 +54,31 @@ private struct Expander {
   }
 
   /// What follows a dollar sign.
-  private mutating func variable(isWanted: Bool, depth: Int) throws(Failure) -> String {
+  private mutating func variable(isUsed: Bool, depth: Int) throws(Failure) -> String {
     switch peek() {
     case UInt8(ascii: "$"):
       position += 1
       return "$"
     case UInt8(ascii: "{"):
       position += 1
-      return try bracedVariable(isWanted: isWanted, depth: depth)
+      return try bracedVariable(isUsed: isUsed, depth: depth)
     default:
       guard let name = name() else {
         throw Failure(
           message: "a dollar sign is not followed by a variable's name", remedy: "write $$ for a dollar sign")
       }
-      return value(of: name, isWanted: isWanted)
+      return value(of: name, isUsed: isUsed)
     }
   }
 
-  private mutating func bracedVariable(isWanted: Bool, depth: Int) throws(Failure) -> String {
+  private mutating func bracedVariable(isUsed: Bool, depth: Int) throws(Failure) -> String {
     guard depth < Self.maximumDepth else {
       throw Failure(message: "variables stand inside one another too deeply", remedy: nil)
     }
     guard let name = name() else {
       throw Failure(message: "`${` is not followed by a variable's name", remedy: "write $${ for the text ${")
     }
-    if try consumeClosingBrace(after: name) { return value(of: name, isWanted: isWanted) }
+    if try consumeClosingBrace(after: name) { return value(of: name, isUsed: isUsed) }
     let countsEmpty = peek() == UInt8(ascii: ":")
     if countsEmpty { position += 1 }
     guard let operation = peek(), "-?+".utf8.contains(operation) else {
@@ -89,14 +89,14 @@ private struct Expander {
     position += 1
     let value = variables(name)
     let isSet = value.map { !countsEmpty || !$0.isEmpty } ?? false
-    let wantsWord = isWanted && isSet == (operation == UInt8(ascii: "+"))
-    let word = try text(isNested: true, isWanted: wantsWord, depth: depth + 1)
+    let wantsWord = isUsed && isSet == (operation == UInt8(ascii: "+"))
+    let word = try text(isNested: true, isUsed: wantsWord, depth: depth + 1)
     guard try consumeClosingBrace(after: name) else {
       throw Failure(message: "`${\(name)` is not closed", remedy: "add the closing brace")
     }
     switch operation {
     case UInt8(ascii: "+"): return isSet ? word : ""
-    case UInt8(ascii: "?") where !isSet && isWanted:
+    case UInt8(ascii: "?") where !isSet && isUsed:
       throw Failure(message: "the variable `\(name)` is required: \(word)", remedy: "set it")
     default: return isSet ? value ?? "" : word
     }
@@ -112,8 +112,8 @@ private struct Expander {
     return true
   }
 
-  private func value(of name: String, isWanted: Bool) -> String {
-    guard isWanted else { return "" }
+  private func value(of name: String, isUsed: Bool) -> String {
+    guard isUsed else { return "" }
     guard let value = variables(name) else {
       onUnset(name)
       return ""

@@ -170,8 +170,8 @@ struct MountReader {
       if let home = surroundings.variables("HOME"), home.hasPrefix("/") {
         return element.expands(by: home.utf8.count) ? home + source.dropFirst() : nil
       }
-    } else if let folder = surroundings.folder {
-      return EngineRules.cleaned("\(folder)/\(source)")
+    } else if let directory = surroundings.directory {
+      return EngineRules.cleaned("\(directory)/\(source)")
     }
     element.error(
       "the path `\(source)` is not absolute", remedy: "write the path as it is on the nodes, from the root")

@@ -46,8 +46,8 @@ enum PortReader {
       published = numbers
     }
     let transport = record["protocol"]?.choice(transports) ?? .tcp
-    let wanted = record["mode"]?.choice(["ingress": Port.Mode.balanced, "host": .host]) ?? .balanced
-    let mode = checked(wanted, transport, at: record["protocol"] ?? element)
+    let desired = record["mode"]?.choice(["ingress": Port.Mode.balanced, "host": .host]) ?? .balanced
+    let mode = checked(desired, transport, at: record["protocol"] ?? element)
     return published.map { Port(target: target, published: $0, transport: transport, mode: mode) }
   }
 

@@ -8,23 +8,25 @@ final class Reading {
   /// Both are shared by all files of the stack.
   let references: ExpansionBudget
   let secrets: ExpansionBudget
-  private let list: ComplaintList
+  private let list: DiagnosticList
 
   /// - Parameter previous: the reading of the file that this one overrides. They share their complaints.
   init(fileName: String, surroundings: StackFile.Surroundings, after previous: Reading? = nil) {
     self.fileName = fileName
     self.surroundings = surroundings
     fileIndex = previous.map { $0.fileIndex + 1 } ?? 0
-    list = previous?.list ?? ComplaintList()
+    list = previous?.list ?? DiagnosticList()
     references = previous?.references ?? .references()
     secrets = previous?.secrets ?? .secrets()
   }
 
   /// Those of all files, in the order of files, lines and columns.
-  var sortedComplaints: [Complaint] {
+  var sortedDiagnostics: [Diagnostic] {
     list.entries.sorted {
-      ($0.file, $0.complaint.line, $0.complaint.column) < ($1.file, $1.complaint.line, $1.complaint.column)
-    }.map(\.complaint)
+      ($0.file, $0.diagnostic.line, $0.diagnostic.column) < (
+        $1.file, $1.diagnostic.line, $1.diagnostic.column
+      )
+    }.map(\.diagnostic)
   }
 
   var hasErrors: Bool { list.hasErrors }
@@ -35,17 +37,17 @@ final class Reading {
   /// Drops the diagnostics that would only follow from the last error.
   func abandon() { list.isClosed = true }
 
-  func complain(
-    _ severity: Complaint.Severity, line: Int, column: Int, path: String, _ message: String, remedy: String?
+  func report(
+    _ severity: Diagnostic.Severity, line: Int, column: Int, path: String, _ message: String, remedy: String?
   ) {
     list.add(
-      Complaint(
+      Diagnostic(
         severity: severity, fileName: fileName, line: line, column: column, path: path, message: message,
         remedy: remedy), file: fileIndex)
   }
 }
 
-private final class ComplaintList {
+private final class DiagnosticList {
   /// Of errors, and of warnings: a flood of warnings must not hide an error.
   private static let maximum = 200
 
@@ -57,27 +59,28 @@ private final class ComplaintList {
     let message: String
   }
 
-  private(set) var entries: [(file: Int, complaint: Complaint)] = []
+  private(set) var entries: [(file: Int, diagnostic: Diagnostic)] = []
   private var places: Set<Place> = []
-  private var counts: [Complaint.Severity: Int] = [:]
+  private var counts: [Diagnostic.Severity: Int] = [:]
 
   var isClosed = false
 
   var hasErrors: Bool { counts[.error] != nil }
 
-  func add(_ complaint: Complaint, file: Int) {
+  func add(_ diagnostic: Diagnostic, file: Int) {
     guard !isClosed else { return }
-    var complaint = complaint
-    complaint.message = complaint.message.abbreviated(toBytes: 2_000)
-    let count = counts[complaint.severity] ?? 0
-    let place = Place(file: file, line: complaint.line, column: complaint.column, message: complaint.message)
+    var diagnostic = diagnostic
+    diagnostic.message = diagnostic.message.abbreviated(toBytes: 2_000)
+    let count = counts[diagnostic.severity] ?? 0
+    let place = Place(
+      file: file, line: diagnostic.line, column: diagnostic.column, message: diagnostic.message)
     guard count <= Self.maximum, places.insert(place).inserted else { return }
-    counts[complaint.severity] = count + 1
+    counts[diagnostic.severity] = count + 1
     if count == Self.maximum {
-      isClosed = complaint.severity == .error
-      (complaint.path, complaint.remedy) = ("", nil)
-      complaint.message = "there are more than \(Self.maximum) \(complaint.severity.rawValue)s"
+      isClosed = diagnostic.severity == .error
+      (diagnostic.path, diagnostic.remedy) = ("", nil)
+      diagnostic.message = "there are more than \(Self.maximum) \(diagnostic.severity.rawValue)s"
     }
-    entries.append((file, complaint))
+    entries.append((file, diagnostic))
   }
 }

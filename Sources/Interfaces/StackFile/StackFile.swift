@@ -10,19 +10,19 @@ public enum StackFile {
   public struct Surroundings {
     /// The value of a variable for `${NAME}`; nil when it is not set.
     public var variables: (String) -> String?
-    /// The bytes of a file that `env_file` names, its path taken from the stack file's folder; nil when it
+    /// The bytes of a file that `env_file` names, its path taken from the stack file's directory; nil when it
     /// cannot be read.
     public var readFile: (String) -> [UInt8]?
-    /// The absolute path of the folder that relative bind mounts start from; nil refuses them.
-    public var folder: String?
+    /// The absolute path of the directory that relative bind mounts start from; nil refuses them.
+    public var directory: String?
 
     public init(
       variables: @escaping (String) -> String? = { _ in nil },
-      readFile: @escaping (String) -> [UInt8]? = { _ in nil }, folder: String? = nil
+      readFile: @escaping (String) -> [UInt8]? = { _ in nil }, directory: String? = nil
     ) {
       self.variables = variables
       self.readFile = readFile
-      self.folder = folder
+      self.directory = directory
     }
   }
 
@@ -50,15 +50,15 @@ public enum StackFile {
   /// - Returns: the stack, and warnings in the order of files and lines.
   /// - Throws: `StackFileError` with all complaints when at least one is an error.
   public static func parse(_ sources: [Source], stackName: String?) throws(StackFileError) -> (
-    Stack, [Complaint]
+    Stack, [Diagnostic]
   ) {
     precondition(!sources.isEmpty, "a stack has at least one file")
     var readings: [Reading] = []
     var roots: [Element] = []
     for source in sources {
       guard let text = TextFile.text(of: source.bytes) else {
-        throw StackFileError(complaints: [
-          YAMLDocument.encodingComplaint(source.bytes, fileName: source.fileName)
+        throw StackFileError(diagnostics: [
+          YAMLDocument.encodingDiagnostic(source.bytes, fileName: source.fileName)
         ])
       }
       let reading = Reading(
@@ -69,31 +69,31 @@ public enum StackFile {
     var stack = Stack(name: stackName ?? "")
     if roots.count == sources.count {
       let root = roots.dropFirst().reduce(roots[0], Merging.stack)
-      let directory = sources[0].isInOwnDirectory ? sources[0].surroundings.folderName : ""
+      let directory = sources[0].isInOwnDirectory ? sources[0].surroundings.directoryName : ""
       let name = stackName ?? root.value("name")?.quietText ?? directory
       stack = StackReader(stackName: name, reading: readings[0]).read(root)
     }
-    let complaints = readings[0].sortedComplaints
-    if readings[0].hasErrors { throw StackFileError(complaints: complaints) }
-    return (stack, complaints)
+    let diagnostics = readings[0].sortedDiagnostics
+    if readings[0].hasErrors { throw StackFileError(diagnostics: diagnostics) }
+    return (stack, diagnostics)
   }
 
   /// Reads a stack from the text of one file; otherwise like `parse(_:stackName:)`.
   public static func parse(
     text: String, fileName: String, stackName: String?, surroundings: Surroundings = Surroundings()
-  ) throws(StackFileError) -> (Stack, [Complaint]) {
+  ) throws(StackFileError) -> (Stack, [Diagnostic]) {
     try parse(bytes: Array(text.utf8), fileName: fileName, stackName: stackName, surroundings: surroundings)
   }
 
   /// Reads a stack from the bytes of one file; otherwise like `parse(_:stackName:)`.
   public static func parse(
     bytes: [UInt8], fileName: String, stackName: String?, surroundings: Surroundings = Surroundings()
-  ) throws(StackFileError) -> (Stack, [Complaint]) {
+  ) throws(StackFileError) -> (Stack, [Diagnostic]) {
     try parse([Source(bytes: bytes, fileName: fileName, surroundings: surroundings)], stackName: stackName)
   }
 }
 
 extension StackFile.Surroundings {
   /// The last part of its path.
-  fileprivate var folderName: String { folder?.split(separator: "/").last.map(String.init) ?? "" }
+  fileprivate var directoryName: String { directory?.split(separator: "/").last.map(String.init) ?? "" }
 }

@@ -14,20 +14,20 @@ public enum VariableFile {
   /// - Returns: warnings.
   public static func read(
     _ bytes: [UInt8], fileName: String, environment: [String: String], into variables: inout [String: String]
-  ) throws(StackFileError) -> [Complaint] {
+  ) throws(StackFileError) -> [Diagnostic] {
     guard let text = TextFile.text(of: bytes) else {
-      throw StackFileError(complaints: [YAMLDocument.encodingComplaint(bytes, fileName: fileName)])
+      throw StackFileError(diagnostics: [YAMLDocument.encodingDiagnostic(bytes, fileName: fileName)])
     }
     let reading = Reading(fileName: fileName, surroundings: StackFile.Surroundings())
     var lines = TextFile.lines(of: text)[...]
     var size = bytes.count
     if size > maximumBytes {
-      reading.complain(.error, line: 1, column: 1, path: "", tooLarge, remedy: nil)
+      reading.report(.error, line: 1, column: 1, path: "", tooLarge, remedy: nil)
     }
     while size <= maximumBytes, !lines.isEmpty {
       let number = lines.startIndex + 1
-      func complain(_ severity: Complaint.Severity, _ message: String, _ remedy: String?) {
-        reading.complain(severity, line: number, column: 1, path: "", message, remedy: remedy)
+      func report(_ severity: Diagnostic.Severity, _ message: String, _ remedy: String?) {
+        reading.report(severity, line: number, column: 1, path: "", message, remedy: remedy)
       }
       do throws(Interpolation.Failure) {
         guard let (name, template) = try assignment(from: &lines) else { continue }
@@ -38,18 +38,18 @@ public enum VariableFile {
         }
         let value = try Interpolation.expand(template, variables: lookUp) { _ in
           // The name may be a part of a password.
-          complain(
+          report(
             .warning, "the value of `\(name)` refers to a variable that is not set",
             "put it in single quotes if `$` is meant as text")
         }
         variables[name] = value
       } catch {
-        if size <= maximumBytes { complain(.error, error.message, error.remedy) }
+        if size <= maximumBytes { report(.error, error.message, error.remedy) }
       }
-      if size > maximumBytes { complain(.error, tooLarge, "put large values into a config or an image") }
+      if size > maximumBytes { report(.error, tooLarge, "put large values into a config or an image") }
     }
-    guard !reading.hasErrors else { throw StackFileError(complaints: reading.sortedComplaints) }
-    return reading.sortedComplaints
+    guard !reading.hasErrors else { throw StackFileError(diagnostics: reading.sortedDiagnostics) }
+    return reading.sortedDiagnostics
   }
 
   /// Takes one line, or several for a quoted value. In the value, a literal dollar sign is doubled.

@@ -4,7 +4,7 @@ internal import YAMLReader
 enum YAMLDocument {
   static func root(of text: String, reading: Reading) -> Element? {
     func refuse(_ place: YAMLPosition, _ message: String, remedy: String?) {
-      reading.complain(.error, line: place.line, column: place.column, path: "", message, remedy: remedy)
+      reading.report(.error, line: place.line, column: place.column, path: "", message, remedy: remedy)
     }
     do throws(YAMLFailure) {
       guard let node = try YAML.parse(text) else {
@@ -41,13 +41,13 @@ enum YAMLDocument {
   }
 
   /// Where the first line that is not UTF-8 is.
-  static func encodingComplaint(_ bytes: [UInt8], fileName: String) -> Complaint {
+  static func encodingDiagnostic(_ bytes: [UInt8], fileName: String) -> Diagnostic {
     let isUTF16 =
       bytes.starts(with: [0xff, 0xfe]) || bytes.starts(with: [0xfe, 0xff])
       || bytes.prefix(2).contains(0)
     let lines = bytes.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false)
     let line = lines.firstIndex { TextFile.text(of: Array($0)) == nil } ?? 0
-    return Complaint(
+    return Diagnostic(
       severity: .error, fileName: fileName, line: line + 1, column: 1, path: "",
       message: isUTF16 ? "the file is UTF-16" : "this line is not UTF-8 text",
       remedy: "save the file as UTF-8")

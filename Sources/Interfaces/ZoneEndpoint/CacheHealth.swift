@@ -12,7 +12,7 @@ struct CacheHealth {
   let maximumStaleness: Duration
 
   /// - Parameter name: the cache that is meant; nil for all of this node.
-  func answer(cache name: String?) -> DoorResponse {
+  func answer(cache name: String?) -> EndpointResponse {
     let caches = reader.caches.filter { $0.node == reader.view.node && (name == nil || $0.name == name) }
     guard !caches.isEmpty else {
       return .text(.notFound, "there is no cache \(name.map { "\($0) " } ?? "")on node \(reader.view.node)")

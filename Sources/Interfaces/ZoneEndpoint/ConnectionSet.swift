@@ -11,21 +11,21 @@ final class ConnectionSet: Sendable {
   /// Guards the connections against the server's and their own event loops.
   private let state = Mutex(State())
   private let maximum: Int
-  private let maximumStrangers: Int
+  private let maximumUnauthenticated: Int
 
   /// - Parameter maximumStrangers: of those that will only be told that they may not come in.
-  init(maximum: Int, maximumStrangers: Int) {
+  init(maximum: Int, maximumUnauthenticated: Int) {
     self.maximum = maximum
-    self.maximumStrangers = maximumStrangers
+    self.maximumUnauthenticated = maximumUnauthenticated
   }
 
   var isFull: Bool { state.withLock { $0.channels.count } >= maximum }
 
   /// Returns whether there is a place for it.
-  func add(_ channel: any Channel, isStranger: Bool) -> Bool {
+  func add(_ channel: any Channel, isUnauthenticated: Bool) -> Bool {
     state.withLock { state in
-      if isStranger {
-        guard state.strangers.count < maximumStrangers else { return false }
+      if isUnauthenticated {
+        guard state.strangers.count < maximumUnauthenticated else { return false }
         state.strangers.insert(ObjectIdentifier(channel))
       }
       state.channels[ObjectIdentifier(channel)] = channel
@@ -71,7 +71,7 @@ final class AcceptGate: ChannelDuplexHandler {
   func channelRead(context: ChannelHandlerContext, data: NIOAny) {
     let channel = unwrapInboundIn(data)
     let isAllowed = channel.remoteAddress.map(allowed.allows) ?? false
-    guard connections.add(channel, isStranger: !isAllowed) else { return channel.close(promise: nil) }
+    guard connections.add(channel, isUnauthenticated: !isAllowed) else { return channel.close(promise: nil) }
     let gate = NIOLoopBound((self, context), eventLoop: context.eventLoop)
     channel.closeFuture.hop(to: context.eventLoop).whenComplete { [connections] _ in
       connections.remove(channel)

@@ -35,7 +35,7 @@ struct DatabaseHealth {
   /// - Parameters:
   ///   - name: the database; may be nil when there is one only.
   ///   - maximumLag: the most bytes a standby may be behind, with `kB`, `MB` or `GB` if wanted.
-  func answer(_ question: Question, database name: String?, maximumLag: String?) -> DoorResponse {
+  func answer(_ question: Question, database name: String?, maximumLag: String?) -> EndpointResponse {
     let limit: UInt64?
     if let maximumLag {
       guard let bytes = Self.bytes(maximumLag) else {
@@ -56,7 +56,7 @@ struct DatabaseHealth {
 
   private enum Choice {
     case success(Database)
-    case failure(DoorResponse)
+    case failure(EndpointResponse)
   }
 
   private func database(named name: String?) -> Choice {

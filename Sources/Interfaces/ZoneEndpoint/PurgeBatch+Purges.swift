@@ -8,14 +8,14 @@ extension PurgeBatch {
   }
 
   /// What it asks for.
-  func purges(names: DoorNames, sites: PurgeSites) throws(Refusal) -> [Purge] {
+  func purges(names: EndpointNames, sites: PurgeSites) throws(Refusal) -> [Purge] {
     var purges: [Purge] = []
     for url in urls {
       do throws(PurgeTarget.Refusal) {
         purges += try PurgeTarget.purges(
           target: url.withoutFragment.asRequested, host: nil, names: names, sites: sites)
-      } catch .unfit(let complaint) {
-        throw Refusal(description: complaint)
+      } catch .unfit(let diagnostic) {
+        throw Refusal(description: diagnostic)
       } catch {
         throw Refusal(
           description: "'\(url.prefix(200))' is neither http://HOST/PATH nor a path that begins with /")
@@ -23,7 +23,7 @@ extension PurgeBatch {
     }
     purges += bans.map { .ban(expression: $0) }
     purges += keys.map { .key(name: $0, soft: false) } + softKeys.map { .key(name: $0, soft: true) }
-    if let complaint = State.complaint(of: purges) { throw Refusal(description: complaint) }
+    if let diagnostic = State.diagnostic(of: purges) { throw Refusal(description: diagnostic) }
     return purges
   }
 }

@@ -10,7 +10,7 @@ final class PurgeBatcher {
   private let eventLoop: any EventLoop
   private let gateway: any ManagerGateway
   private let origin: String
-  private let metrics: DoorMetrics
+  private let metrics: EndpointMetrics
   private var purges: [Purge] = []
   /// Where each purge of the batch stands, so that equal ones are folded: they are in force together anyway.
   private var known: Set<Purge> = []
@@ -18,7 +18,7 @@ final class PurgeBatcher {
   private var waiting: [Waiting] = []
 
   private struct Waiting {
-    let handler: DoorHandler
+    let handler: EndpointHandler
     let request: UInt64
   }
 
@@ -27,7 +27,7 @@ final class PurgeBatcher {
   private static let capacity = 1_000
   private static let maximumBytes = 128 << 10
 
-  init(eventLoop: any EventLoop, gateway: any ManagerGateway, origin: String, metrics: DoorMetrics) {
+  init(eventLoop: any EventLoop, gateway: any ManagerGateway, origin: String, metrics: EndpointMetrics) {
     self.eventLoop = eventLoop
     self.gateway = gateway
     self.origin = origin
@@ -35,7 +35,7 @@ final class PurgeBatcher {
   }
 
   /// Takes a request's purges; it is answered when a majority has them, or cannot have them.
-  func add(_ requested: [Purge], for handler: DoorHandler, request: UInt64) {
+  func add(_ requested: [Purge], for handler: EndpointHandler, request: UInt64) {
     eventLoop.preconditionInEventLoop()
     let size = requested.reduce(0) { $0 + $1.byteCount }
     if purges.count + requested.count > Self.capacity || bytes + size > Self.maximumBytes { send() }
@@ -69,7 +69,7 @@ final class PurgeBatcher {
   }
 
   private static func answer(_ waiting: [Waiting], _ result: Result<Void, GatewayError>) {
-    let response: DoorResponse =
+    let response: EndpointResponse =
       switch result {
       case .success: .ok
       case .failure(let error): .failure(error)

@@ -17,7 +17,7 @@ public struct PurgeSites: Hashable, Sendable {
   func named(_ host: String) -> [String]? {
     guard !byHost.isEmpty else { return nil }
     let name = host.lowercased()
-    return byHost[name] ?? byHost[String(DoorNames.withoutPort(name))]
+    return byHost[name] ?? byHost[String(EndpointNames.withoutPort(name))]
   }
 
   func hosts(for host: String?) -> [String?] {
@@ -29,7 +29,7 @@ public struct PurgeSites: Hashable, Sendable {
 }
 
 /// The names by which clients reach the door itself. A `Host` that is one of them says nothing about the site.
-package struct DoorNames: Sendable {
+package struct EndpointNames: Sendable {
   private let names: Set<String>
   private let portSuffix: String
   /// The address that this connection's client connected to.

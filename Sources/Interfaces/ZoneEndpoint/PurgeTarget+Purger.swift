@@ -14,7 +14,7 @@ extension PurgeTarget {
     let sites = PurgeSites(all: sites)
     let bare = String(decoding: path.utf8.prefix { $0 != UInt8(ascii: "?") }, as: UTF8.self)
     let decoded = (bare.removingPercentEncoding ?? bare).asRequested
-    var all = try purges(target: path, host: nil, names: DoorNames([], port: 0), sites: sites)
+    var all = try purges(target: path, host: nil, names: EndpointNames([], port: 0), sites: sites)
     for spelling in [path, bare, decoded] where spelling.utf8.count <= Purge.maximumPathBytes {
       all += sites.hosts(for: nil).map { .address(host: $0, path: spelling) }
     }

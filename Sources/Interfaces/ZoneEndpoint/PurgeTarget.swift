@@ -17,7 +17,7 @@ package enum PurgeTarget {
   ///   - names: the door's own names: purgers such as Plone send the name they connected to, not the site's.
   ///   - sites: the hosts that are meant.
   package static func purges(
-    target: String, host: String?, names: DoorNames, sites: PurgeSites = PurgeSites()
+    target: String, host: String?, names: EndpointNames, sites: PurgeSites = PurgeSites()
   ) throws(Refusal) -> [Purge] {
     // The decoder puts U+FFFD in place of bytes that are no UTF-8; purging such an address would purge another.
     guard !target.holdsReplacement, host?.holdsReplacement != true else { throw .undecodable }
@@ -29,7 +29,7 @@ package enum PurgeTarget {
     let host = names.site(authority)
     let hosts = authority.flatMap(sites.named) ?? sites.hosts(for: host)
     let purges = try purges(path: path, hosts: hosts, isNamed: host != nil)
-    if let complaint = purges.lazy.compactMap(\.complaint).first { throw .unfit(complaint) }
+    if let diagnostic = purges.lazy.compactMap(\.diagnostic).first { throw .unfit(diagnostic) }
     return purges
   }
 
@@ -45,7 +45,7 @@ package enum PurgeTarget {
       (isNamed ? inner : [nil]).map { Purge.address(host: $0, path: spelling) }
     }
     return inner.map { .address(host: $0, path: path) } + [.address(host: site.host, path: site.path)]
-      + alike.filter { $0.complaint == nil }
+      + alike.filter { $0.diagnostic == nil }
   }
 
   /// The identity in `/@@purgebyid/IDENTITY` (collective.purgebyid), on whatever site's path.
@@ -100,7 +100,7 @@ package enum PurgeTarget {
 
   private static func key(_ text: String, soft: Bool) throws(Refusal) -> Purge {
     let purge = Purge.key(name: text, soft: soft)
-    if let complaint = purge.complaint { throw .unfit(complaint) }
+    if let diagnostic = purge.diagnostic { throw .unfit(diagnostic) }
     return purge
   }
 }

@@ -10,7 +10,7 @@ public import ServiceLifecycle
 public struct PurgerServer: Service {
   private let path: String
   private let socketGroup: String
-  private let door: Door
+  private let routes: EndpointRoutes
   private let group: any EventLoopGroup
   private let logger: Logger
 
@@ -26,15 +26,16 @@ public struct PurgerServer: Service {
     self.group = group
     self.logger = logger
     // Only the limits and the node's name apply to a unix socket.
-    let configuration = DoorServer.Configuration(
+    let configuration = ZoneEndpointServer.Configuration(
       host: "", port: 0, allowed: NetworkList([]), names: [], node: node, version: "")
-    door = Door(
-      configuration: configuration, names: DoorNames([], port: 0), gateway: gateway, registry: registry,
-      metrics: DoorMetrics(registry, server: "purger", logger: logger), isPurger: true)
+    routes = EndpointRoutes(
+      configuration: configuration, names: EndpointNames([], port: 0), gateway: gateway, registry: registry,
+      metrics: EndpointMetrics(registry, server: "purger", logger: logger), isPurger: true)
   }
 
   public func run() async {
-    let connections = ConnectionSet(maximum: door.configuration.maximumConnections, maximumStrangers: 0)
+    let connections = ConnectionSet(
+      maximum: routes.configuration.maximumConnections, maximumUnauthenticated: 0)
     guard let channel = await cancelWhenGracefulShutdown({ await listenWhenPossible(connections) }) else {
       return
     }
@@ -76,14 +77,15 @@ public struct PurgerServer: Service {
       .serverChannelInitializer { channel in
         channel.eventLoop.makeCompletedFuture {
           try channel.pipeline.syncOperations.addHandlers(
-            AcceptBackoffHandler(), AcceptGate(connections: connections, allowed: door.configuration.allowed))
+            AcceptBackoffHandler(),
+            AcceptGate(connections: connections, allowed: routes.configuration.allowed))
         }
       }
       .childChannelOption(.allowRemoteHalfClosure, value: true)
       .childChannelInitializer { channel in
         channel.eventLoop.makeCompletedFuture {
-          try door.configuration.addHTTP(to: channel.pipeline.syncOperations)
-          try channel.pipeline.syncOperations.addHandler(DoorHandler(door: door, batcher: nil))
+          try routes.configuration.addHTTP(to: channel.pipeline.syncOperations)
+          try channel.pipeline.syncOperations.addHandler(EndpointHandler(routes: routes, batcher: nil))
         }
       }
       .bind(unixDomainSocketPath: path, cleanupExistingSocketFile: true).get()

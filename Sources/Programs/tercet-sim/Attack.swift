@@ -8,12 +8,12 @@
   /// order they are tried.
   struct Attack {
     enum Kind: String {
-      case storeWorld = "store worlds"
+      case storeSimulation = "store worlds"
       case story = "stories of Raft"
-      case raftWorld = "random worlds of Raft"
+      case raftSimulation = "random worlds of Raft"
       case search = "bounded searches"
       case file = "scenario files"
-      case world = "random worlds"
+      case simulation = "random worlds"
     }
 
     let kind: Kind
@@ -26,7 +26,7 @@
     static func order(
       against bug: PlantedBug?, _ files: [(path: String, scenario: Scenario)]
     ) -> [[Attack]] {
-      let ofRaft = [stories, raftWorlds, searches]
+      let ofRaft = [stories, raftSimulations, searches]
       let ofAll = [files.map { file($0.path, $0.scenario) }, worlds]
       let stories = Set(bug.map { [$0.story] } ?? PlantedBug.allCases.map(\.story))
       let own = files.filter { stories.contains($0.scenario.name) }.flatMap { path, scenario in
@@ -34,17 +34,17 @@
       }
       let first = own.isEmpty ? [] : [own]
       return switch bug?.area {
-      case .storage: first + [storeWorlds] + ofRaft + ofAll
-      case .raft: first + ofRaft + ofAll + [storeWorlds]
-      default: first + ofAll + ofRaft + [storeWorlds]
+      case .storage: first + [storeSimulations] + ofRaft + ofAll
+      case .raft: first + ofRaft + ofAll + [storeSimulations]
+      default: first + ofAll + ofRaft + [storeSimulations]
       }
     }
 
-    private static var storeWorlds: [Attack] {
+    private static var storeSimulations: [Attack] {
       (UInt64(1)...1_500).map { seed in
-        Attack(kind: .storeWorld, name: "store world \(seed)") {
-          var world = StoreWorld(seed: seed)
-          return world.run().failure
+        Attack(kind: .storeSimulation, name: "store world \(seed)") {
+          var simulation = LogStoreSimulation(seed: seed)
+          return simulation.run().failure
         }
       }
     }
@@ -53,11 +53,11 @@
       RaftStory.allCases.map { story in Attack(kind: .story, name: "a story of Raft") { story.run() } }
     }
 
-    private static var raftWorlds: [Attack] {
+    private static var raftSimulations: [Attack] {
       (UInt64(1)...1_000).map { seed in
-        Attack(kind: .raftWorld, name: "random world of Raft \(seed)") {
-          var world = RaftWorld(seed: seed)
-          return world.run()
+        Attack(kind: .raftSimulation, name: "random world of Raft \(seed)") {
+          var simulation = RaftSimulation(seed: seed)
+          return simulation.run()
         }
       }
     }
@@ -85,7 +85,7 @@
     /// Without volumes and the cluster network, in which no bug is planted.
     private static var worlds: [Attack] {
       (UInt64(1)...200).map { seed in
-        Attack(kind: .world, name: "random world \(seed)") {
+        Attack(kind: .simulation, name: "random world \(seed)") {
           var run = ScenarioRun(.drawn(seed: seed, hasExtras: false), seed: seed)
           return run.run().failure.map { "\($0)" }
         }
@@ -94,11 +94,11 @@
   }
 
   extension Scenario {
-    static func files(in folder: String) throws -> [(path: String, scenario: Scenario)] {
-      let names = (try? FileManager.default.contentsOfDirectory(atPath: folder)) ?? []
-      let paths = names.filter { $0.hasSuffix(".scn") }.sorted().map { folder + "/" + $0 }
+    static func files(in directory: String) throws -> [(path: String, scenario: Scenario)] {
+      let names = (try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? []
+      let paths = names.filter { $0.hasSuffix(".scn") }.sorted().map { directory + "/" + $0 }
       guard !paths.isEmpty else {
-        throw FileFailure(text: "\(folder) holds no scenario files; name it with --scenarios")
+        throw FileFailure(text: "\(directory) holds no scenario files; name it with --scenarios")
       }
       return try paths.map { ($0, try Scenario.read($0)) }
     }

@@ -74,7 +74,7 @@ struct Check: AsyncParsableCommand {
   }
 
   mutating func validate() throws {
-    if let complaint = bounds?.complaint { throw ValidationError(complaint) }
+    if let diagnostic = bounds?.diagnostic { throw ValidationError(diagnostic) }
     if let depth, depth < 1 { throw ValidationError("--depth must be at least 1") }
     guard (1...1_000_000_000).contains(states) else {
       throw ValidationError("--states must be from 1 to 1000000000")

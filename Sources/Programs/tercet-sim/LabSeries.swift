@@ -19,7 +19,7 @@ final class LabSeries: Sendable {
     var failed = 0
     /// In a row.
     var failedStarts = 0
-    var hasGivenUp = false
+    var hasStopped = false
     var hasLeftLab = false
     var setUpSeconds: [Double] = []
     var compared: [Bool] = []
@@ -78,8 +78,8 @@ final class LabSeries: Sendable {
     }
     console.line("\(tally.setUpSeconds.count - tally.failed) passed, \(tally.failed) failed")
     try Interruption.check()
-    if tally.hasGivenUp {
-      console.complaint(
+    if tally.hasStopped {
+      console.diagnostic(
         "tercet-sim: stopped, because the lab did not start \(mostFailedStarts) times in a row; the reasons are above"
       )
     }
@@ -91,7 +91,7 @@ final class LabSeries: Sendable {
     func next() -> Entry? {
       tally.withLock { tally in
         defer { tally.taken += 1 }
-        guard Interruption.number == nil, !tally.hasGivenUp else { return nil }
+        guard Interruption.number == nil, !tally.hasStopped else { return nil }
         return entry(tally.taken, tally.setUpSeconds.first ?? 0)
       }
     }
@@ -104,16 +104,16 @@ final class LabSeries: Sendable {
       if Interruption.number == nil {
         tally.withLock { tally in
           tally.failedStarts = outcome.hasStarted ? 0 : tally.failedStarts + 1
-          if tally.failedStarts >= mostFailedStarts { tally.hasGivenUp = true }
+          if tally.failedStarts >= mostFailedStarts { tally.hasStopped = true }
         }
         report(outcome, of: entry)
       } else if let failure = outcome.removalFailure {
-        console.complaint("tercet-sim: \(failure.text)")
+        console.diagnostic("tercet-sim: \(failure.text)")
       }
     }
     if let failure = player.close() {
       tally.withLock { $0.hasLeftLab = true }
-      console.complaint("tercet-sim: \(failure.text)")
+      console.diagnostic("tercet-sim: \(failure.text)")
     }
   }
 

@@ -10,7 +10,8 @@ struct Main: AsyncParsableCommand {
     commandName: "tercet-sim",
     abstract: "Runs the whole manager in simulated worlds and looks for broken promises.",
     subcommands: [
-      Run.self, Explore.self, RaftWorlds.self, Store.self, Replay.self, Shrink.self, Render.self, Check.self,
+      Run.self, Explore.self, RaftSimulations.self, Store.self, Replay.self, Shrink.self, Render.self,
+      Check.self,
       Mutants.self, Chaos.self, Workers.self,
     ])
 

@@ -25,7 +25,7 @@ struct Render: AsyncParsableCommand {
 
   mutating func run() async throws {
     let scenario = try file.map { try Scenario.read($0) } ?? .drawn(seed: seed)
-    var run = ScenarioRun(scenario, seed: seed, chronicle: Chronicle(keepsMessages: true))
+    var run = ScenarioRun(scenario, seed: seed, trace: Trace(keepsMessages: true))
     let outcome = run.run()
     let page = try TimelinePage(run: run, outcome: outcome).html()
     do {

@@ -36,11 +36,11 @@ struct Replay: AsyncParsableCommand {
 
   mutating func run() async throws {
     let scenario = try file.map { try Scenario.read($0) } ?? .drawn(seed: seed)
-    var run = ScenarioRun(scenario, seed: seed, chronicle: Chronicle(keepsMessages: false))
+    var run = ScenarioRun(scenario, seed: seed, trace: Trace(keepsMessages: false))
     let end = at.map { Instant(nanoseconds: Int64($0 * 1e9)) }
     let outcome = run.run(until: end ?? .never)
-    let names = run.world.machines.map(\.name)
-    for line in run.world.chronicle?.lines ?? [] {
+    let names = run.simulation.machines.map(\.name)
+    for line in run.simulation.trace?.lines ?? [] {
       let seconds = Double(line.time.nanoseconds) / 1e9
       guard seconds >= from, seconds <= to else { continue }
       switch line.kind {
@@ -49,7 +49,7 @@ struct Replay: AsyncParsableCommand {
       }
       console.line(line.text(names: names))
     }
-    if at != nil { for text in run.world.portrait { console.line(text) } }
+    if at != nil { for text in run.simulation.portrait { console.line(text) } }
     if let failure = outcome.failure {
       console.line("\(failure)\(Commit.told)")
       throw ExitCode(1)

@@ -34,7 +34,7 @@ struct Shrink: AsyncParsableCommand {
     let scenario = try file.map { try Scenario.read($0) } ?? .drawn(seed: seed)
     let seed = seed
     guard let failure = Self.failure(of: scenario, seed: seed) else {
-      console.complaint("\(scenario.name) keeps every promise with seed \(seed)")
+      console.diagnostic("\(scenario.name) keeps every promise with seed \(seed)")
       throw ExitCode(1)
     }
     let clock = ContinuousClock()

@@ -35,8 +35,8 @@ struct Store: AsyncParsableCommand {
     if let seed { return try tell(seed) }
     var tally = StoreTally()
     try await range.each(again: Self.again) { seed in
-      var world = StoreWorld(seed: seed)
-      return world.run()
+      var simulation = LogStoreSimulation(seed: seed)
+      return simulation.run()
     } then: { outcome in
       tally.add(outcome)
       tally.tellProgress()
@@ -50,8 +50,8 @@ struct Store: AsyncParsableCommand {
   static let again = "tercet-sim store --seed "
 
   private func tell(_ seed: UInt64) throws {
-    var world = StoreWorld(seed: seed, tellsStory: true, tellsCalls: all)
-    let outcome = world.run()
+    var simulation = LogStoreSimulation(seed: seed, tellsStory: true, tellsCalls: all)
+    let outcome = simulation.run()
     for line in outcome.story { console.line(line) }
     if let failure = outcome.failure {
       console.line("\(failure)\(Commit.told)")
@@ -61,4 +61,4 @@ struct Store: AsyncParsableCommand {
   }
 }
 
-extension StoreWorld.Outcome: Traceable {}
+extension LogStoreSimulation.Outcome: Traceable {}

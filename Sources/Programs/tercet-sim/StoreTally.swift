@@ -9,7 +9,7 @@ struct StoreTally {
   private let start = ContinuousClock().now
   private var told = ContinuousClock().now
 
-  mutating func add(_ outcome: StoreWorld.Outcome) {
+  mutating func add(_ outcome: LogStoreSimulation.Outcome) {
     worlds += 1
     counts = counts + outcome.counts
     guard let failure = outcome.failure else { return }
@@ -27,7 +27,7 @@ struct StoreTally {
     let now = ContinuousClock().now
     guard now - told >= .seconds(60) else { return }
     told = now
-    console.complaint("\(worlds) worlds so far, \(rate) a second, \(failed) failed")
+    console.diagnostic("\(worlds) worlds so far, \(rate) a second, \(failed) failed")
   }
 
   func printSummary() {

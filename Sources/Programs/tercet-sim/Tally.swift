@@ -37,7 +37,7 @@ struct Tally {
     let now = ContinuousClock().now
     guard now - told >= .seconds(60) else { return }
     told = now
-    console.complaint(
+    console.diagnostic(
       "\(runs) worlds so far, \(perSecond(Double(simulated.seconds), elapsed)) simulated seconds a second, "
         + "\(failed) failed")
   }

@@ -55,15 +55,15 @@ struct TimelinePage {
   }
 
   init(run: ScenarioRun, outcome: ScenarioRun.Outcome) {
-    let chronicle = run.world.chronicle
+    let trace = run.simulation.trace
     content = Content(
       title: "\(outcome.scenario), seed \(outcome.seed)",
       verdict: outcome.failure.map { "\($0)" } ?? "every promise was kept",
       isBroken: outcome.failure != nil,
-      end: Self.milliseconds(run.world.now),
-      machines: run.world.machines.map { Content.Machine(name: $0.name, zone: $0.zone) },
-      events: (chronicle?.lines ?? []).map(Self.event),
-      messages: (chronicle?.messages ?? []).compactMap(Self.message))
+      end: Self.milliseconds(run.simulation.now),
+      machines: run.simulation.machines.map { Content.Machine(name: $0.name, zone: $0.zone) },
+      events: (trace?.lines ?? []).map(Self.event),
+      messages: (trace?.messages ?? []).compactMap(Self.message))
   }
 
   /// Of a run on real zones, whose logs name each machine after its zone and show no messages.
@@ -77,7 +77,7 @@ struct TimelinePage {
       events: outcome.lines.map(Self.event), messages: [])
   }
 
-  private static func event(_ line: Chronicle.Line) -> Content.Event {
+  private static func event(_ line: Trace.Line) -> Content.Event {
     Content.Event(
       time: milliseconds(line.time), machine: line.machine, other: line.kind.other, kind: line.kind.name,
       text: line.kind.text)
@@ -86,7 +86,7 @@ struct TimelinePage {
   private static func milliseconds(_ instant: Instant) -> Double { Double(instant.nanoseconds) / 1e6 }
 
   /// Votes, entries and snapshots; heartbeats and reports would hide them.
-  private static func message(_ message: Chronicle.Message) -> Content.Message? {
+  private static func message(_ message: Trace.Message) -> Content.Message? {
     guard case .raft(let raft)? = try? PeerMessage(decoding: message.frame), let drawn = raft.body.drawn
     else { return nil }
     return Content.Message(
@@ -120,7 +120,7 @@ extension Message.Body {
   }
 }
 
-extension Chronicle.Kind {
+extension Trace.Kind {
   /// The kind under which the page draws it.
   fileprivate var name: String {
     switch self {

@@ -24,7 +24,7 @@ struct TraceFile {
       try file.write(contentsOf: Data("\(outcome.seed) \(outcome.traceText)\n".utf8))
     } catch {
       // Compared with another process's file, one that is too short would tell of a difference that is none.
-      console.complaint("tercet-sim: \(path) cannot be written: \(error.localizedDescription)")
+      console.diagnostic("tercet-sim: \(path) cannot be written: \(error.localizedDescription)")
       Foundation.exit(1)
     }
   }

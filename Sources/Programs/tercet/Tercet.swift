@@ -51,7 +51,7 @@ struct Tercet: AsyncParsableCommand {
   /// Help and version are what was asked for; all else is a complaint.
   private static func end(with error: any Error) -> Never {
     let (text, code) = (fullMessage(for: error), exitCode(for: error))
-    if !text.isEmpty { code.isSuccess ? output.line(text) : output.complaint(text) }
+    if !text.isEmpty { code.isSuccess ? output.line(text) : output.diagnostic(text) }
     Foundation.exit(code.rawValue)
   }
 }

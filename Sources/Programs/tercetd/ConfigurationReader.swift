@@ -3,12 +3,12 @@ import YAMLReader
 
 /// What is wrong with the configuration: every complaint, with its line.
 struct ConfigurationError: Error, CustomStringConvertible {
-  var complaints: [String]
-  var description: String { complaints.joined(separator: "\n") }
+  var diagnostics: [String]
+  var description: String { diagnostics.joined(separator: "\n") }
 }
 
 /// Gathers complaints, so that all of a file's mistakes are told at once.
-final class Complaints {
+final class Diagnostics {
   let file: String
   private(set) var lines: [(line: Int, text: String)] = []
 
@@ -33,7 +33,7 @@ final class Complaints {
 
   func throwIfAny() throws(ConfigurationError) {
     guard lines.isEmpty else {
-      throw ConfigurationError(complaints: lines.sorted { $0.line < $1.line }.map(\.text))
+      throw ConfigurationError(diagnostics: lines.sorted { $0.line < $1.line }.map(\.text))
     }
   }
 }
@@ -42,46 +42,47 @@ final class Complaints {
 /// as text, so that nothing is taken for a number or a truth value that is not asked for as one.
 struct Section {
   let path: String
-  let complaints: Complaints
+  let diagnostics: Diagnostics
   private let mark: YAMLPosition?
   private var fields: [(key: String, mark: YAMLPosition?, value: YAMLNode)] = []
 
-  init(_ node: YAMLNode, path: String, complaints: Complaints) {
+  init(_ node: YAMLNode, path: String, diagnostics: Diagnostics) {
     self.path = path
-    self.complaints = complaints
+    self.diagnostics = diagnostics
     mark = node.position
     guard let mapping = node.entries else {
-      complaints.add(node.position, "\(path.isEmpty ? "the file" : path) must be a mapping of keys to values")
+      diagnostics.add(
+        node.position, "\(path.isEmpty ? "the file" : path) must be a mapping of keys to values")
       return
     }
     for (key, value) in mapping { fields.append((key.text ?? "", key.position, value)) }
   }
 
   /// Reads a whole file.
-  static func root(of text: String, file: String) throws(ConfigurationError) -> (Section, Complaints) {
-    let complaints = Complaints(file: file)
+  static func root(of text: String, file: String) throws(ConfigurationError) -> (Section, Diagnostics) {
+    let diagnostics = Diagnostics(file: file)
     let node: YAMLNode?
     do throws(YAMLFailure) {
       node = try YAML.parse(text)
     } catch {
-      complaints.add(invalid: error)
-      try complaints.throwIfAny()
-      throw ConfigurationError(complaints: [])
+      diagnostics.add(invalid: error)
+      try diagnostics.throwIfAny()
+      throw ConfigurationError(diagnostics: [])
     }
-    guard let node else { throw ConfigurationError(complaints: ["\(file):1:1: error: the file is empty"]) }
-    return (Section(node, path: "", complaints: complaints), complaints)
+    guard let node else { throw ConfigurationError(diagnostics: ["\(file):1:1: error: the file is empty"]) }
+    return (Section(node, path: "", diagnostics: diagnostics), diagnostics)
   }
 
   /// Complains of every key that is not one of these.
   func expect(_ keys: [String]) {
     for field in fields where !keys.contains(field.key) {
       guard !field.key.isEmpty else {
-        complaints.add(field.mark, "a key must be one word; known here: \(keys.joined(separator: ", "))")
+        diagnostics.add(field.mark, "a key must be one word; known here: \(keys.joined(separator: ", "))")
         continue
       }
       let near = nearest(to: field.key, among: keys)
       let hint = near.map { "; did you mean \($0)?" } ?? "; known here: \(keys.joined(separator: ", "))"
-      complaints.add(field.mark, "unknown key \(name(field.key))\(hint)")
+      diagnostics.add(field.mark, "unknown key \(name(field.key))\(hint)")
     }
   }
 
@@ -89,11 +90,11 @@ struct Section {
 
   func text(_ key: String, default fallback: String? = nil) -> String {
     guard let field = fields.first(where: { $0.key == key }) else {
-      if fallback == nil { complaints.add(mark, "the key \(name(key)) is missing") }
+      if fallback == nil { diagnostics.add(mark, "the key \(name(key)) is missing") }
       return fallback ?? ""
     }
     guard let text = field.value.text, !text.isEmpty else {
-      complaints.add(field.mark, "\(name(key)) needs a value")
+      diagnostics.add(field.mark, "\(name(key)) needs a value")
       return fallback ?? ""
     }
     return text
@@ -101,11 +102,11 @@ struct Section {
 
   func integer(_ key: String, in range: ClosedRange<Int>, default fallback: Int? = nil) -> Int {
     guard let field = fields.first(where: { $0.key == key }) else {
-      if fallback == nil { complaints.add(mark, "the key \(name(key)) is missing") }
+      if fallback == nil { diagnostics.add(mark, "the key \(name(key)) is missing") }
       return fallback ?? range.lowerBound
     }
     guard let value = field.value.text.flatMap({ Int($0) }), range.contains(value) else {
-      complaints.add(
+      diagnostics.add(
         field.mark, "\(name(key)) must be a whole number from \(range.lowerBound) to \(range.upperBound)")
       return range.lowerBound
     }
@@ -116,38 +117,39 @@ struct Section {
     guard has(key) else { return fallback }
     let text = text(key)
     if let choice = choices.first(where: { $0.0 == text }) { return choice.1 }
-    complain(key, "\(name(key)) is one of \(choices.map(\.0).joined(separator: ", ")), not \(text)")
+    report(key, "\(name(key)) is one of \(choices.map(\.0).joined(separator: ", ")), not \(text)")
     return fallback
   }
 
   func texts(_ key: String) -> [String] {
     guard let field = fields.first(where: { $0.key == key }) else { return [] }
     guard let sequence = field.value.items else {
-      complaints.add(field.mark, "\(name(key)) must be a list")
+      diagnostics.add(field.mark, "\(name(key)) must be a list")
       return []
     }
     return sequence.enumerated().compactMap { place, node in
       if let text = node.text { return text }
-      complaints.add(node.position, "\(name(key))[\(place)] must be a text, not a list or mapping of its own")
+      diagnostics.add(
+        node.position, "\(name(key))[\(place)] must be a text, not a list or mapping of its own")
       return nil
     }
   }
 
   func section(_ key: String) -> Section? {
-    fields.first { $0.key == key }.map { Section($0.value, path: name(key), complaints: complaints) }
+    fields.first { $0.key == key }.map { Section($0.value, path: name(key), diagnostics: diagnostics) }
   }
 
   func sections(_ key: String) -> [Section] {
     guard let field = fields.first(where: { $0.key == key }) else {
-      complaints.add(mark, "the key \(name(key)) is missing")
+      diagnostics.add(mark, "the key \(name(key)) is missing")
       return []
     }
     guard let sequence = field.value.items else {
-      complaints.add(field.mark, "\(name(key)) must be a list")
+      diagnostics.add(field.mark, "\(name(key)) must be a list")
       return []
     }
     return sequence.enumerated().map {
-      Section($0.element, path: "\(name(key))[\($0.offset)]", complaints: complaints)
+      Section($0.element, path: "\(name(key))[\($0.offset)]", diagnostics: diagnostics)
     }
   }
 
@@ -157,9 +159,9 @@ struct Section {
     let text = text(key)
     guard !text.isEmpty else { return text }
     if !text.isAddress {
-      complain(key, "\(name(key)) must be an IP address such as 10.0.0.1, not \(text)")
+      report(key, "\(name(key)) must be an IP address such as 10.0.0.1, not \(text)")
     } else if text.isEveryAddress {
-      complain(
+      report(
         key,
         "\(name(key)) must be the address at which others reach the machine, such as 10.0.0.1: \(text) stands for "
           + "all of its addresses")
@@ -171,7 +173,7 @@ struct Section {
   func bindAddress(_ key: String, default fallback: String) -> String {
     let text = text(key, default: fallback)
     if !text.isAddress {
-      complain(key, "\(name(key)) must be an IP address of this machine, or 0.0.0.0 for all, not \(text)")
+      report(key, "\(name(key)) must be an IP address of this machine, or 0.0.0.0 for all, not \(text)")
     }
     return text
   }
@@ -184,14 +186,14 @@ struct Section {
     let host = parts.dropLast().joined(separator: ":").trimmingBrackets
     guard parts.count >= 2, host.isAddress, let port = Int(parts.last ?? ""), (1...65_535).contains(port)
     else {
-      complain(key, "\(name(key)) must be an IP address and a port such as 10.0.0.1:7443, not \(text)")
+      report(key, "\(name(key)) must be an IP address and a port such as 10.0.0.1:7443, not \(text)")
       return ("", 0)
     }
     return (host, port)
   }
 
-  func complain(_ key: String, _ message: String) {
-    complaints.add(fields.first { $0.key == key }?.mark ?? mark, message)
+  func report(_ key: String, _ message: String) {
+    diagnostics.add(fields.first { $0.key == key }?.mark ?? mark, message)
   }
 
   private func name(_ key: String) -> String { path.isEmpty ? key : "\(path).\(key)" }

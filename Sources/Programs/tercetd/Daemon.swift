@@ -46,7 +46,7 @@ struct Daemon: AsyncParsableCommand {
         try command.run()
       }
     } catch let error as ConfigurationError {
-      output.complaint("\(error)")
+      output.diagnostic("\(error)")
       Foundation.exit(78)
     } catch {
       end(with: error)
@@ -58,7 +58,7 @@ struct Daemon: AsyncParsableCommand {
   /// Help and version are what was asked for; all else is a complaint.
   private static func end(with error: any Error) -> Never {
     let (text, code) = (fullMessage(for: error), exitCode(for: error))
-    if !text.isEmpty { code.isSuccess ? output.line(text) : output.complaint(text) }
+    if !text.isEmpty { code.isSuccess ? output.line(text) : output.diagnostic(text) }
     Foundation.exit(code.rawValue)
   }
 
@@ -67,7 +67,7 @@ struct Daemon: AsyncParsableCommand {
     let configuration = try DaemonConfiguration.read(file: configurationFile, isChecked: check)
     if check {
       if let warning = configuration.sharedKeyWarning {
-        Self.output.complaint("\(configurationFile): warning: \(warning)")
+        Self.output.diagnostic("\(configurationFile): warning: \(warning)")
       }
       Self.output.line(
         "\(configurationFile) is sound: \(configuration.isWorker ? "worker" : "manager") \(configuration.name) of cluster \(configuration.cluster)"
@@ -108,12 +108,12 @@ struct Daemon: AsyncParsableCommand {
     _ store: CredentialStore, _ systemd: Systemd, logger: Logger
   ) async throws {
     let group = MultiThreadedEventLoopGroup.singleton
-    try makeFolder(configuration.dataFolder, permissions: 0o700)
+    try makeDirectory(configuration.dataDirectory, permissions: 0o700)
     if let postgres = configuration.postgres {
       // The servers' own user passes through it. Without the databases' disk the manager takes part all the same.
-      do { try makeFolder(postgres.dataFolder, permissions: 0o755) } catch { logger.error("\(error)") }
+      do { try makeDirectory(postgres.dataDirectory, permissions: 0o755) } catch { logger.error("\(error)") }
     }
-    if configuration.certificateFiles.key.hasPrefix(configuration.dataFolder + "/") {
+    if configuration.certificateFiles.key.hasPrefix(configuration.dataDirectory + "/") {
       logger.warning("the manager's key is inside its data directory, so encryption does not protect the log")
     }
     var drivers = configuration.drivers(group: group, logger: logger)
@@ -127,7 +127,7 @@ struct Daemon: AsyncParsableCommand {
           drivers: drivers, logger: logger)
       } else {
         runtime = try await ManagerRuntime.start(
-          configuration.manager(), dataFolder: configuration.dataFolder,
+          configuration.manager(), dataDirectory: configuration.dataDirectory,
           key: try StorageKey(configuration.credentials),
           peers: { configuration.peers(incarnation: $0) }, drivers: drivers, logger: logger)
       }
@@ -144,8 +144,9 @@ struct Daemon: AsyncParsableCommand {
         configuration: configuration.operatorServer(inspector), gateway: runtime, registry: registry,
         logger: logger, engine: drivers.containers.map { NodeEngine($0, node: configuration.name) },
         monitoring: monitor, onListening: { _ in systemd.notify("READY=1") }),
-      DoorServer(
-        configuration: configuration.doorServer(), gateway: runtime, registry: registry, logger: logger,
+      ZoneEndpointServer(
+        configuration: configuration.zoneEndpointServer(), gateway: runtime, registry: registry,
+        logger: logger,
         group: group),
     ]
     if let swarm = configuration.swarmServer(runtime: runtime, drivers: drivers, logger: logger) {
@@ -180,21 +181,21 @@ private struct ListenFailure: Error, CustomStringConvertible {
   let description: String
 
   init(_ configuration: DaemonConfiguration, reason: String) {
-    let (operators, door) = (configuration.operators, configuration.door)
+    let (operators, zoneEndpoint) = (configuration.operators, configuration.zoneEndpoint)
     description =
       "cannot listen for operators at \(operators.host):\(operators.port) or at the door, "
-      + "\(door.host):\(door.port): \(reason); look who has the port (ss -ltnp), or name another in the configuration"
+      + "\(zoneEndpoint.host):\(zoneEndpoint.port): \(reason); look who has the port (ss -ltnp), or name another in the configuration"
   }
 }
 
-/// Makes a folder at the first start, inside a folder that exists: one that is missing with its parent may
+/// Makes a directory at the first start, inside a directory that exists: one that is missing with its parent may
 /// lie on a disk that is not mounted.
-private func makeFolder(_ path: String, permissions: mode_t) throws {
+private func makeDirectory(_ path: String, permissions: mode_t) throws {
   guard mkdir(path, permissions) != 0, errno != EEXIST else { return }
-  throw FolderFailure(path: path, reason: String(cString: strerror(errno)))
+  throw DirectoryFailure(path: path, reason: String(cString: strerror(errno)))
 }
 
-private struct FolderFailure: Error, CustomStringConvertible {
+private struct DirectoryFailure: Error, CustomStringConvertible {
   let path: String
   let reason: String
   var description: String {

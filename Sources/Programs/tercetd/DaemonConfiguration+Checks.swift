@@ -7,12 +7,12 @@ import Raft
 extension DaemonConfiguration {
   /// Each listener needs an address and port of its own. One that listens everywhere takes its port from all addresses.
   func checkListeners(_ section: Section) {
-    let listeners = [("operators", operators), ("peers", peers), ("door", door)]
+    let listeners = [("operators", operators), ("peers", peers), ("door", zoneEndpoint)]
     for (place, (key, listener)) in listeners.enumerated() where listener.port > 0 {
       guard let other = listeners[..<place].first(where: { $0.1.overlaps(listener) }) else { continue }
       // The second one in the file, where a default stands for the other.
       let second = section.has(key) ? key : other.0
-      section.complain(
+      section.report(
         second,
         "listen.\(key) has the port \(listener.port) of listen.\(other.0); give each an address and port of its own"
       )
@@ -25,7 +25,7 @@ extension DaemonConfiguration {
     let named = managers[own].peers
     // At another address it may be a forwarded port.
     guard named != peers.port, peers.host == managers[own].address else { return }
-    root.sections("managers")[own].complain(
+    root.sections("managers")[own].report(
       "peers",
       "managers[\(own)].peers is \(named), but this manager listens for the others at port \(peers.port) "
         + "(listen.peers): give both the same, at all managers")
@@ -33,16 +33,16 @@ extension DaemonConfiguration {
 
   /// The managers ignore what a worker may not say of itself, so it is refused here, where it can be explained.
   func checkWorker(_ root: Section) {
-    if managers.isEmpty { root.complain("managers", "a worker needs the list of managers") }
-    if postgres != nil { root.complain("postgres", "a worker holds no databases; remove the section") }
+    if managers.isEmpty { root.report("managers", "a worker needs the list of managers") }
+    if postgres != nil { root.report("postgres", "a worker holds no databases; remove the section") }
     if !labels.isEmpty {
-      root.complain("labels", "a worker cannot label itself; use `tercet node label \(name)`")
+      root.report("labels", "a worker cannot label itself; use `tercet node label \(name)`")
     }
     if let varnish, varnish.name != name {
-      root.complain("varnish", "a worker's varnish.name must be its own, \(name)")
+      root.report("varnish", "a worker's varnish.name must be its own, \(name)")
     }
     if (try? credentials.identity) != .worker(cluster: cluster, id: id.rawValue, name: name) {
-      root.complain("certificates", "the certificate is not that of worker \(name) with this id; join again")
+      root.report("certificates", "the certificate is not that of worker \(name) with this id; join again")
     }
   }
 
@@ -53,7 +53,7 @@ extension DaemonConfiguration {
     guard parts.allSatisfy({ !$0.isEmpty }), (try? credentials.identity) != nil,
       let section = root.section("certificates"), let misfit = credentials.misfit()
     else { return }
-    complain(
+    report(
       section, of: misfit.part, "\(misfit.reason); copy the manager's folder that `tercet bootstrap` made")
   }
 
@@ -67,46 +67,46 @@ extension DaemonConfiguration {
       case .certificate, .key:
         "set the clock if it is wrong, or renew it: `tercet authority renew`"
       }
-    complain(section, of: expiry.part, "\(expiry.reason); \(remedy)")
+    report(section, of: expiry.part, "\(expiry.reason); \(remedy)")
   }
 
-  private func complain(_ section: Section, of part: Credentials.Part, _ reason: String) {
+  private func report(_ section: Section, of part: Credentials.Part, _ reason: String) {
     let (key, file) =
       switch part {
       case .authority: ("authority", certificateFiles.authority)
       case .certificate: ("certificate", certificateFiles.certificate)
       case .key: ("key", certificateFiles.key)
       }
-    section.complain(key, "certificates.\(key): \(file): \(reason)")
+    section.report(key, "certificates.\(key): \(file): \(reason)")
   }
 
-  /// The manager's folder is its own: the user of the database servers could not pass through it.
-  func checkServersFolder(_ root: Section) {
+  /// The manager's directory is its own: the user of the database servers could not pass through it.
+  func checkServersDirectory(_ root: Section) {
     guard let postgres, let section = root.section("postgres") else { return }
-    let own = URL(fileURLWithPath: dataFolder).standardizedFileURL.path
-    let servers = URL(fileURLWithPath: postgres.dataFolder).standardizedFileURL.path
+    let own = URL(fileURLWithPath: dataDirectory).standardizedFileURL.path
+    let servers = URL(fileURLWithPath: postgres.dataDirectory).standardizedFileURL.path
     guard servers == own || servers.hasPrefix(own + "/") else { return }
-    section.complain(
+    section.report(
       "dataFolder",
       "postgres.dataFolder must not lie in \(own), which only tercetd may enter: name another, such as "
         + "\(own)-postgres")
   }
 
-  /// The folders that the data folders lie in. Only when asked: at a start the disk may be on its way, and then to try
+  /// The directories that the data directories lie in. Only when asked: at a start the disk may be on its way, and then to try
   /// again is right.
   func checkSurroundings(_ root: Section) {
-    checkFolder(dataFolder, "dataFolder", root)
+    checkDirectory(dataDirectory, "dataFolder", root)
     if let postgres, let section = root.section("postgres") {
-      checkFolder(postgres.dataFolder, "postgres.dataFolder", section)
+      checkDirectory(postgres.dataDirectory, "postgres.dataFolder", section)
     }
   }
 
-  /// It is made at the first start, but not the folder around it: that may be missing because the disk that it lies on
+  /// It is made at the first start, but not the directory around it: that may be missing because the disk that it lies on
   /// is not mounted.
-  private func checkFolder(_ path: String, _ name: String, _ section: Section) {
+  private func checkDirectory(_ path: String, _ name: String, _ section: Section) {
     let parent = URL(fileURLWithPath: path).deletingLastPathComponent().path
-    guard !Self.isFolder(parent), !FileManager.default.fileExists(atPath: path) else { return }
-    section.complain(
+    guard !Self.isDirectory(parent), !FileManager.default.fileExists(atPath: path) else { return }
+    section.report(
       "dataFolder",
       "\(name): there is no folder \(parent) to make \(path) in; make it, or mount the disk that it lies on")
   }
@@ -117,12 +117,12 @@ extension DaemonConfiguration {
     if let varnish, let section = root.section("varnish"), section.has("secret"),
       !FileManager.default.isReadableFile(atPath: varnish.secret)
     {
-      section.complain(
+      section.report(
         "secret",
         "varnish.secret: \(varnish.secret) cannot be read; name the file that varnishd was given with -S")
     }
     if haproxy != nil, !Self.searchPath.contains(where: { Self.isProgram("\($0)/haproxy") }) {
-      root.complain(
+      root.report(
         "haproxy",
         "haproxy: the program is not on the search path; install it (on Debian: apt install haproxy)")
     }
@@ -131,32 +131,32 @@ extension DaemonConfiguration {
   private func checkPostgres(_ root: Section) {
     guard let postgres, let section = root.section("postgres") else { return }
     if getpwnam(postgres.user) == nil {
-      section.complain(
+      section.report(
         "user",
         "postgres.user: there is no user \(postgres.user) on this machine; install Postgres 15, which makes postgres, "
           + "or name another")
     }
     let tools = ["postgres", "initdb", "pg_ctl", "pg_basebackup", "pg_rewind", "pg_controldata"]
     guard let missing = tools.first(where: { !Self.isProgram("\(postgres.binaries)/\($0)") }) else { return }
-    section.complain(
+    section.report(
       "binaries",
       "postgres.binaries: there is no program \(missing) in \(postgres.binaries); install Postgres 15 (on Debian: "
         + "apt install postgresql-15) or name the folder of its programs")
   }
 
-  /// With the folder of servers, which the daemon's path has, and a person's may not.
+  /// With the directory of servers, which the daemon's path has, and a person's may not.
   private static var searchPath: [Substring] {
     (ProcessInfo.processInfo.environment["PATH"] ?? "").split(separator: ":") + ["/usr/sbin"]
   }
 
-  private static func isFolder(_ path: String) -> Bool {
-    var isFolder: ObjCBool = false
-    return FileManager.default.fileExists(atPath: path, isDirectory: &isFolder) && isFolder.boolValue
+  private static func isDirectory(_ path: String) -> Bool {
+    var isDirectory: ObjCBool = false
+    return FileManager.default.fileExists(atPath: path, isDirectory: &isDirectory) && isDirectory.boolValue
   }
 
   private static func isProgram(_ path: String) -> Bool {
-    var isFolder: ObjCBool = false
-    return FileManager.default.fileExists(atPath: path, isDirectory: &isFolder) && !isFolder.boolValue
+    var isDirectory: ObjCBool = false
+    return FileManager.default.fileExists(atPath: path, isDirectory: &isDirectory) && !isDirectory.boolValue
       && FileManager.default.isExecutableFile(atPath: path)
   }
 }

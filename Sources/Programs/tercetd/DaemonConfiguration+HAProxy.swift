@@ -47,7 +47,7 @@ extension DaemonConfiguration.HAProxy {
     do {
       return try NetworkList(parsing: section.texts("trustedProxies")).networks.map(\.description)
     } catch {
-      section.complain("trustedProxies", "haproxy.trustedProxies: \(error)")
+      section.report("trustedProxies", "haproxy.trustedProxies: \(error)")
       return []
     }
   }
@@ -58,7 +58,7 @@ extension DaemonConfiguration.HAProxy {
     let isPlain = text.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "/._-:[]".contains($0)) }
     if text == "stdout" || (isPlain && text.hasPrefix("/") && text.count <= 96) { return text }
     guard isPlain, text.contains(":") else {
-      section.complain(
+      section.report(
         "accessLog",
         "haproxy.accessLog must be off, stdout, a syslog socket such as /dev/log (up to 96 letters, digits and "
           + "/._-) or a syslog server such as 10.0.0.9:514, not \(text)")

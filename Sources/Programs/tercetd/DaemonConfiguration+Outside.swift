@@ -9,14 +9,14 @@ extension OutsideProbe.Configuration {
     section.expect(["targets", "intervalMilliseconds", "timeoutMilliseconds"])
     let texts = section.texts("targets")
     if !(1...Self.mostTargets).contains(texts.count) {
-      section.complain(
+      section.report(
         "targets",
         "outside.targets needs 1 to \(Self.mostTargets) entries; remove the section to turn the probe off")
     }
     let targets = texts.enumerated().compactMap { place, text in
       let target = OutsideProbe.Target(text)
       if target == nil {
-        section.complain(
+        section.report(
           "targets",
           "outside.targets[\(place)] must be HOST:PORT, or an http:// or https:// URL without a login")
       }

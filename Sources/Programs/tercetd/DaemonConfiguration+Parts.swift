@@ -60,15 +60,16 @@ extension DaemonConfiguration {
       host: operators.host, port: operators.port, cluster: cluster, authorityPEM: credentials.authorityPEM,
       certificatePEM: credentials.certificatePEM, keyPEM: credentials.keyPEM)
     (configuration.credentials, configuration.isWorker) = (inspector.store, isWorker)
-    (configuration.managers, configuration.accessFile) = (members, "\(dataFolder)/access")
+    (configuration.managers, configuration.accessFile) = (members, "\(dataDirectory)/access")
     configuration.inspect = { await inspector.inspect(probes: $0) }
     return configuration
   }
 
-  func doorServer() -> DoorServer.Configuration {
-    var configuration = DoorServer.Configuration(
-      host: door.host, port: door.port, allowed: allowed,
-      names: [address, door.host, name, "localhost", "127.0.0.1"], node: name, version: Release.version)
+  func zoneEndpointServer() -> ZoneEndpointServer.Configuration {
+    var configuration = ZoneEndpointServer.Configuration(
+      host: zoneEndpoint.host, port: zoneEndpoint.port, allowed: allowed,
+      names: [address, zoneEndpoint.host, name, "localhost", "127.0.0.1"], node: name,
+      version: Release.version)
     configuration.purgers = purgers
     configuration.sites = purge.sites
     configuration.maximumCacheStaleness = purge.maximumStaleness
@@ -95,7 +96,7 @@ extension DaemonConfiguration {
       containers: docker.map {
         DockerEngine(
           socket: $0.socket, cluster: cluster, node: name, logger: logger,
-          imagesFile: "\(dataFolder)/images.json")
+          imagesFile: "\(dataDirectory)/images.json")
       },
       databases: postgres.map { PostgresServer(configuration: databases($0), logger: logger) },
       caches: caches(group: group, logger: logger),
@@ -103,7 +104,7 @@ extension DaemonConfiguration {
         LoadBalancer(configuration: $0.driverConfiguration, group: group, logger: logger)
       },
       network: docker != nil || haproxy != nil
-        ? NodeNetwork(group: group, keyFile: "\(dataFolder)/wireguard.key") : nil)
+        ? NodeNetwork(group: group, keyFile: "\(dataDirectory)/wireguard.key") : nil)
     drivers.outside = outside.map { OutsideProbe(configuration: $0, group: group, logger: logger) }
     return drivers
   }
@@ -115,7 +116,8 @@ extension DaemonConfiguration {
       key: postgres.certificate?.key ?? certificateFiles.key)
     tls.isShared = postgres.certificate == nil
     var configuration = PostgresServer.Configuration(
-      binaries: postgres.binaries, dataFolder: postgres.dataFolder, user: postgres.user, address: address,
+      binaries: postgres.binaries, dataDirectory: postgres.dataDirectory, user: postgres.user,
+      address: address,
       node: name, tls: tls)
     configuration.otherBinaries = postgres.otherBinaries
     configuration.upstreamPatience = .milliseconds(control.databaseFailoverAfter.milliseconds / 2)
@@ -132,7 +134,7 @@ extension DaemonConfiguration {
         name: varnish.name,
         commandLine: Endpoint(host: varnish.commandLine.host, port: varnish.commandLine.port),
         secretFile: varnish.secret, purges: Endpoint(host: varnish.http.host, port: varnish.http.port))
-      own.statistics = VarnishCache.Statistics(folder: varnish.work)
+      own.statistics = VarnishCache.Statistics(directory: varnish.work)
       return own
     }
     return VarnishCaches(own: own, secretFile: cacheSecret ?? varnish?.secret, group: group, logger: logger)

@@ -11,11 +11,11 @@ extension DaemonConfiguration {
     ///
     /// Nil only if neither is named and neither exists, as in a cluster made by an earlier release. Half a pair is
     /// an error and no reason to fall back: that would give Postgres the manager's key.
-    init?(_ section: Section, beside manager: CertificateFiles, folder: String) {
+    init?(_ section: Section, beside manager: CertificateFiles, directory: String) {
       let directory = URL(fileURLWithPath: manager.certificate).deletingLastPathComponent().path
       func path(_ key: String, default name: String) -> String {
         let text = section.text(key, default: "\(directory)/\(name)")
-        return text.hasPrefix("/") ? text : "\(folder)/\(text)"
+        return text.hasPrefix("/") ? text : "\(directory)/\(text)"
       }
       certificate = path("certificate", default: PostgresIdentity.certificateFileName)
       key = path("key", default: PostgresIdentity.keyFileName)
@@ -40,34 +40,34 @@ extension DaemonConfiguration {
   func checkPostgresCertificate(_ root: Section, checksExpiry: Bool) {
     guard let files = postgres?.certificate, let section = root.section("postgres") else { return }
     let remedy = "make a new pair with `tercet db certificate \(name)`"
-    func complain(_ key: String, _ reason: String) {
-      section.complain(key, "postgres.\(key): \(key == "key" ? files.key : files.certificate): \(reason)")
+    func report(_ key: String, _ reason: String) {
+      section.report(key, "postgres.\(key): \(key == "key" ? files.key : files.certificate): \(reason)")
     }
     func contents(_ key: String, _ file: String) -> String? {
       let text = try? String(contentsOfFile: file, encoding: .utf8)
-      if text == nil { complain(key, "cannot be read; copy both files of the pair, or \(remedy)") }
+      if text == nil { report(key, "cannot be read; copy both files of the pair, or \(remedy)") }
       return text
     }
     let texts = (contents("certificate", files.certificate), contents("key", files.key))
     guard let certificate = texts.0, let key = texts.1 else { return }
     guard let identity = PostgresIdentity(certificatePEM: certificate) else {
-      return complain("certificate", "it is not a Postgres certificate; \(remedy)")
+      return report("certificate", "it is not a Postgres certificate; \(remedy)")
     }
     guard identity == PostgresIdentity(cluster: cluster, node: name) else {
-      return complain("certificate", "it is the certificate of \(identity); \(remedy)")
+      return report("certificate", "it is the certificate of \(identity); \(remedy)")
     }
     let own = Credentials(authorityPEM: credentials.authorityPEM, certificatePEM: certificate, keyPEM: key)
     switch own.misfit() {
     case (.key, .keyDoesNotMatch)?:
-      complain("key", "the private key does not belong to the certificate; \(remedy)")
+      report("key", "the private key does not belong to the certificate; \(remedy)")
     case (.key, _)?:
-      complain("key", "it is not a private key in PEM; \(remedy)")
+      report("key", "it is not a private key in PEM; \(remedy)")
     case (.authority, .foreignAuthority)?:
-      complain("certificate", "\(certificateFiles.authority) did not issue it; \(remedy)")
+      report("certificate", "\(certificateFiles.authority) did not issue it; \(remedy)")
     default:
       // An authority that is unreadable or expired is reported with the manager's certificate.
       guard checksExpiry, case (.certificate, let reason)? = own.expiry() else { return }
-      complain("certificate", "\(reason); set the clock if it is wrong, or \(remedy)")
+      report("certificate", "\(reason); set the clock if it is wrong, or \(remedy)")
     }
   }
 }

@@ -18,11 +18,11 @@ struct DaemonConfiguration: Sendable {
   var isWorker: Bool
   var zone: String
   var address: String
-  var dataFolder: String
+  var dataDirectory: String
   var labels: [Setting]
   var operators: Listener
   var peers: Listener
-  var door: Listener
+  var zoneEndpoint: Listener
   var allowed: NetworkList
   /// Who may purge at the door; nil for all who may come in.
   var purgers: NetworkList?
@@ -76,7 +76,7 @@ struct DaemonConfiguration: Sendable {
   struct Postgres: Sendable {
     var binaries: String
     var otherBinaries: [String]
-    var dataFolder: String
+    var dataDirectory: String
     var user: String
     /// Nil when the servers use the manager's.
     var certificate: PostgresCertificate?
@@ -87,7 +87,7 @@ struct DaemonConfiguration: Sendable {
     var commandLine: Listener
     var secret: String
     var http: Listener
-    /// The folder of the instance (`varnishd -n`), if it is not the usual one.
+    /// The directory of the instance (`varnishd -n`), if it is not the usual one.
     var work: String?
   }
 
@@ -105,21 +105,21 @@ extension DaemonConfiguration {
   /// - Throws: every mistake with its line.
   static func read(file: String, isChecked: Bool = false) throws(ConfigurationError) -> DaemonConfiguration {
     guard let data = FileManager.default.contents(atPath: file) else {
-      throw ConfigurationError(complaints: [
+      throw ConfigurationError(diagnostics: [
         "\(file): error: cannot be read; name another file with --configuration"
       ])
     }
     guard let text = String(data: data, encoding: .utf8) else {
-      throw ConfigurationError(complaints: ["\(file): error: is not text in UTF-8"])
+      throw ConfigurationError(diagnostics: ["\(file): error: is not text in UTF-8"])
     }
-    let folder = URL(fileURLWithPath: file).deletingLastPathComponent().path
-    return try parse(text, file: file, folder: folder, isChecked: isChecked)
+    let directory = URL(fileURLWithPath: file).deletingLastPathComponent().path
+    return try parse(text, file: file, directory: directory, isChecked: isChecked)
   }
 
   static func parse(
-    _ text: String, file: String, folder: String, isChecked: Bool
+    _ text: String, file: String, directory: String, isChecked: Bool
   ) throws(ConfigurationError) -> DaemonConfiguration {
-    let (root, complaints) = try Section.root(of: text, file: file)
+    let (root, diagnostics) = try Section.root(of: text, file: file)
     root.expect([
       "cluster", "node", "id", "joining", "zone", "address", "dataFolder", "labels", "listen", "certificates",
       "managers",
@@ -134,7 +134,7 @@ extension DaemonConfiguration {
       let (host, port) = listen.endpoint(key)
       return Listener(host: host, port: port)
     }
-    let files = certificateFiles(root, folder: folder)
+    let files = certificateFiles(root, directory: directory)
     let timings = readTimings(root)
     let networks = networks(root)
     let isWorker = root.choice("role", [("manager", false), ("worker", true)], default: false)
@@ -145,37 +145,38 @@ extension DaemonConfiguration {
       isJoining: root.choice("joining", [("yes", true), ("no", false)], default: false), isWorker: isWorker,
       zone: readName(root, "zone"),
       address: address,
-      dataFolder: root.text("dataFolder"), labels: labels(root), operators: listener("operators", 7443),
-      peers: listener("peers", 7444), door: listener("door", 7480), allowed: networks.allowed,
+      dataDirectory: root.text("dataFolder"), labels: labels(root), operators: listener("operators", 7443),
+      peers: listener("peers", 7444), zoneEndpoint: listener("door", 7480), allowed: networks.allowed,
       purgers: networks.purgers,
       credentials: credentials(files, root), certificateFiles: files, managers: managers(root),
-      docker: docker(root), postgres: postgres(root, beside: files, folder: folder), varnish: varnish(root),
+      docker: docker(root), postgres: postgres(root, beside: files, directory: directory),
+      varnish: varnish(root),
       cacheSecret: cacheSecret(root), purge: purge(root), haproxy: root.section("haproxy").map(HAProxy.init),
       outside: root.section("outside").map(OutsideProbe.Configuration.init),
-      monitoring: root.section("monitoring").map { Receivers($0, folder: folder) } ?? Receivers(),
+      monitoring: root.section("monitoring").map { Receivers($0, directory: directory) } ?? Receivers(),
       raft: timings.raft, control: timings.control, logLevel: logLevel(root))
     isWorker ? configuration.checkWorker(root) : configuration.checkMembership(root)
     configuration.checkCredentials(root)
     configuration.checkListeners(listen ?? root)
     configuration.checkPorts(root)
-    let complete = configuration.withPaths(from: folder)
-    complete.checkServersFolder(root)
+    let complete = configuration.withPaths(from: directory)
+    complete.checkServersDirectory(root)
     complete.checkPostgresCertificate(root, checksExpiry: isChecked)
     if isChecked {
       complete.checkSurroundings(root)
       complete.checkTools(root)
       complete.checkExpiry(root)
     }
-    try complaints.throwIfAny()
+    try diagnostics.throwIfAny()
     return complete
   }
 
-  /// Relative paths start from the configuration's own folder.
-  private func withPaths(from folder: String) -> DaemonConfiguration {
-    func absolute(_ path: String) -> String { path.hasPrefix("/") ? path : "\(folder)/\(path)" }
+  /// Relative paths start from the configuration's own directory.
+  private func withPaths(from directory: String) -> DaemonConfiguration {
+    func absolute(_ path: String) -> String { path.hasPrefix("/") ? path : "\(directory)/\(path)" }
     var result = self
-    result.dataFolder = absolute(dataFolder)
-    result.postgres?.dataFolder = absolute(postgres?.dataFolder ?? "")
+    result.dataDirectory = absolute(dataDirectory)
+    result.postgres?.dataDirectory = absolute(postgres?.dataDirectory ?? "")
     result.varnish?.secret = absolute(varnish?.secret ?? "")
     result.varnish?.work = varnish?.work.map(absolute)
     result.cacheSecret = cacheSecret.map(absolute)
@@ -187,23 +188,23 @@ extension DaemonConfiguration {
 
   private func checkMembership(_ root: Section) {
     guard let own = managers.first(where: { $0.id == id }) else {
-      root.complain("id", "id \(id.rawValue) is not among the managers")
+      root.report("id", "id \(id.rawValue) is not among the managers")
       return
     }
     if own.name != name || own.zone != zone {
-      root.complain(
+      root.report(
         "node", "managers names \(own.name) in zone \(own.zone) for id \(id.rawValue), not \(name) in \(zone)"
       )
     }
     if Set(managers.map(\.id)).count < managers.count || Set(managers.map(\.name)).count < managers.count {
-      root.complain("managers", "two managers have the same id or name")
+      root.report("managers", "two managers have the same id or name")
     }
     guard case .manager(let certified, let node, let certifiedName)? = try? credentials.identity else {
-      root.complain("certificates", "the certificate is not that of a manager")
+      root.report("certificates", "the certificate is not that of a manager")
       return
     }
     if certified != cluster || node != id.rawValue || certifiedName != name {
-      root.complain(
+      root.report(
         "certificates",
         "the certificate is that of manager \(certifiedName) (id \(node)) of cluster \(certified)")
     }
@@ -212,7 +213,7 @@ extension DaemonConfiguration {
   private static func readName(_ section: Section, _ key: String) -> String {
     let name = section.text(key)
     if !name.isEmpty, !isValidName(name) {
-      section.complain(key, "\(key) must be 1 to 63 letters, digits, -, _ or ., not \(name)")
+      section.report(key, "\(key) must be 1 to 63 letters, digits, -, _ or ., not \(name)")
     }
     return name
   }
@@ -224,41 +225,41 @@ extension DaemonConfiguration {
       return Setting(parts[0], parts.count > 1 ? parts[1] : "")
     }.sorted()
     for (one, other) in zip(labels, labels.dropFirst()) where one.name == other.name {
-      root.complain("labels", "labels: \(one.name) stands twice")
+      root.report("labels", "labels: \(one.name) stands twice")
     }
     return labels
   }
 
   private static func networks(_ root: Section) -> (allowed: NetworkList, purgers: NetworkList?) {
-    guard let door = root.section("door") else { return (NetworkList([]), nil) }
-    door.expect(["allow", "purge"])
-    let allowed = networks(door, "allow")
-    guard door.has("purge") else { return (allowed, nil) }
-    let purgers = networks(door, "purge")
+    guard let zoneEndpoint = root.section("door") else { return (NetworkList([]), nil) }
+    zoneEndpoint.expect(["allow", "purge"])
+    let allowed = networks(zoneEndpoint, "allow")
+    guard zoneEndpoint.has("purge") else { return (allowed, nil) }
+    let purgers = networks(zoneEndpoint, "purge")
     if let outside = purgers.firstOutside(allowed) {
-      door.complain("purge", "door.purge: \(outside) is not within door.allow, and could not come in")
+      zoneEndpoint.report("purge", "door.purge: \(outside) is not within door.allow, and could not come in")
     }
     return (allowed, purgers)
   }
 
-  private static func networks(_ door: Section, _ key: String) -> NetworkList {
+  private static func networks(_ zoneEndpoint: Section, _ key: String) -> NetworkList {
     do {
-      return try NetworkList(parsing: door.texts(key))
+      return try NetworkList(parsing: zoneEndpoint.texts(key))
     } catch {
-      door.complain(key, "door.\(key): \(error)")
+      zoneEndpoint.report(key, "door.\(key): \(error)")
       return NetworkList([])
     }
   }
 
-  private static func certificateFiles(_ root: Section, folder: String) -> CertificateFiles {
+  private static func certificateFiles(_ root: Section, directory: String) -> CertificateFiles {
     guard let section = root.section("certificates") else {
-      root.complain("certificates", "the key certificates is missing")
+      root.report("certificates", "the key certificates is missing")
       return CertificateFiles(authority: "", certificate: "", key: "")
     }
     section.expect(["authority", "certificate", "key", "authorityKey"])
     func path(_ key: String) -> String {
       let text = section.text(key)
-      return text.hasPrefix("/") || text.isEmpty ? text : "\(folder)/\(text)"
+      return text.hasPrefix("/") || text.isEmpty ? text : "\(directory)/\(text)"
     }
     return CertificateFiles(
       authority: path("authority"), certificate: path("certificate"), key: path("key"),
@@ -269,7 +270,7 @@ extension DaemonConfiguration {
     func contents(_ file: String) -> String {
       guard !file.isEmpty else { return "" }
       guard let text = try? String(contentsOfFile: file, encoding: .utf8) else {
-        root.complain(
+        root.report(
           "certificates", "\(file) cannot be read; copy the manager's folder that `tercet bootstrap` made")
         return ""
       }
@@ -297,7 +298,7 @@ extension DaemonConfiguration {
     let socket = section.text("socket", default: "/var/run/docker.sock")
     if !socket.isEmpty, !socket.hasPrefix("/") {
       let path = socket.firstIndex(of: "/").map { socket[$0...].drop { $0 == "/" } } ?? "var/run/docker.sock"
-      section.complain(
+      section.report(
         "socket",
         "docker.socket must be an absolute path, not \(socket): write the path alone, such as /\(path)")
     }
@@ -305,17 +306,19 @@ extension DaemonConfiguration {
     return Docker(socket: socket, imageRetentionSeconds: retention)
   }
 
-  private static func postgres(_ root: Section, beside files: CertificateFiles, folder: String) -> Postgres? {
+  private static func postgres(_ root: Section, beside files: CertificateFiles, directory: String)
+    -> Postgres?
+  {
     guard let section = root.section("postgres") else { return nil }
     section.expect(["binaries", "otherBinaries", "dataFolder", "user", "certificate", "key"])
     let others = section.has("otherBinaries") ? section.texts("otherBinaries") : ["/usr/lib/postgresql/*/bin"]
     if let relative = others.first(where: { !$0.hasPrefix("/") }) {
-      section.complain("otherBinaries", "postgres.otherBinaries must be absolute paths, not \(relative)")
+      section.report("otherBinaries", "postgres.otherBinaries must be absolute paths, not \(relative)")
     }
     return Postgres(
       binaries: section.text("binaries", default: "/usr/lib/postgresql/15/bin"), otherBinaries: others,
-      dataFolder: section.text("dataFolder"), user: section.text("user", default: "postgres"),
-      certificate: PostgresCertificate(section, beside: files, folder: folder))
+      dataDirectory: section.text("dataFolder"), user: section.text("user", default: "postgres"),
+      certificate: PostgresCertificate(section, beside: files, directory: directory))
   }
 
   private static func varnish(_ root: Section) -> Varnish? {
@@ -341,14 +344,14 @@ extension DaemonConfiguration {
     for text in section.texts("hosts") {
       let parts = text.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
       guard parts.count == 2, !parts[0].isEmpty, !parts[1].isEmpty else {
-        section.complain("hosts", "purge.hosts: '\(text)' should be HOST=SITE, such as plone=www.example.org")
+        section.report("hosts", "purge.hosts: '\(text)' should be HOST=SITE, such as plone=www.example.org")
         continue
       }
       sites.byHost[parts[0].lowercased(), default: []].append(String(parts[1]))
     }
     let named = sites.all + section.texts("hosts")
     if let bad = named.first(where: { $0.isEmpty || $0.contains { " /#?".contains($0) } }) {
-      section.complain(
+      section.report(
         "sites", "purge: '\(bad)' is no host; write it as browsers send it, like www.example.org")
     }
     return Purge(
@@ -385,14 +388,14 @@ extension DaemonConfiguration {
       section.integer("databaseOutsideSeconds", in: 1...86_400, default: 10))
     control.rebalanceAfter = .seconds(section.integer("rebalanceSeconds", in: 0...86_400, default: 30))
     if control.nodeLostAfter < .seconds(1) {
-      section.complain(
+      section.report(
         "nodeLostMilliseconds",
         "timings.nodeLostMilliseconds must be at least 1000: nodes report twice a second")
     }
     let standard = Settings.standard
     let heartbeat = milliseconds("heartbeatMilliseconds", standard.heartbeatInterval)
     if control.databaseFailoverAfter.milliseconds < 3 * heartbeat.milliseconds {
-      section.complain(
+      section.report(
         "databaseFailoverMilliseconds",
         "timings.databaseFailoverMilliseconds must be at least three heartbeats, \(3 * heartbeat.milliseconds)"
       )
@@ -402,7 +405,7 @@ extension DaemonConfiguration {
       milliseconds("electionMaximumMilliseconds", standard.electionTimeout.upperBound)
     )
     guard minimum < maximum else {
-      section.complain(
+      section.report(
         "electionMaximumMilliseconds", "timings.electionMaximumMilliseconds must be above the minimum")
       return (standard, control)
     }
@@ -412,7 +415,7 @@ extension DaemonConfiguration {
         electionTimeout: minimum...maximum)
       return (raft, control)
     } catch {
-      root.complain("timings", "timings: \(error)")
+      root.report("timings", "timings: \(error)")
       return (standard, control)
     }
   }

@@ -35,7 +35,8 @@ struct Inspector: Sendable {
     }
     if probes {
       result.disks = await monitor.monitoring().disks
-      let directories = view.isWorker ? [] : [configuration.dataFolder, configuration.postgres?.dataFolder]
+      let directories =
+        view.isWorker ? [] : [configuration.dataDirectory, configuration.postgres?.dataDirectory]
       for case let directory? in directories { result.syncs.append(await Self.sync(in: directory)) }
       result.links = await links(in: view)
     }

@@ -59,11 +59,11 @@ struct Recover: AsyncParsableCommand {
       throw RecoveryRefusal(description: "a worker has no log; run this on a manager")
     }
     let log = try StoppedLog(
-      folder: configuration.dataFolder,
+      directory: configuration.dataDirectory,
       identity: StoreIdentity(cluster: configuration.cluster, node: configuration.id),
       key: try StorageKey(configuration.credentials))
     let lost = LostMajority(node: configuration.id, restored: log.restored)
-    let given = GivenUp(lost, configuration)
+    let given = ExcludedManager(lost, configuration)
     // Before it is shown: a log that cannot be gone on with must not be the one that is chosen.
     let recovered = try lost.recovered(
       by: "operator/\(operatorName ?? "")", because: reason ?? "",
@@ -85,7 +85,7 @@ struct Recover: AsyncParsableCommand {
   }
 
   private static func prospect(
-    _ lost: LostMajority, _ given: GivenUp, _ configuration: DaemonConfiguration, file: String
+    _ lost: LostMajority, _ given: ExcludedManager, _ configuration: DaemonConfiguration, file: String
   ) -> String {
     let newest = lost.newest.map { index, proposal in
       let seconds = Double(proposal.wallClockMilliseconds) / 1_000
@@ -104,7 +104,7 @@ struct Recover: AsyncParsableCommand {
       """
   }
 
-  private static func nextSteps(_ given: GivenUp, _ configuration: DaemonConfiguration) -> String {
+  private static func nextSteps(_ given: ExcludedManager, _ configuration: DaemonConfiguration) -> String {
     let replacing = given.members.map {
       "  tercet manager replace \($0.name) --authority FOLDER --output FOLDER"
     }
@@ -118,7 +118,7 @@ struct Recover: AsyncParsableCommand {
 }
 
 /// The managers that the cluster goes on without, as far as this one knows them.
-private struct GivenUp {
+private struct ExcludedManager {
   struct Member {
     var name: String
     var address: String?
@@ -157,7 +157,7 @@ private struct GivenUp {
   }
 }
 
-extension GivenUp.Member {
+extension ExcludedManager.Member {
   fileprivate func checkUnreachable(for patience: Swift.Duration) async throws {
     guard let address else { return }
     let deadline = ContinuousClock.now + patience

@@ -6,7 +6,7 @@ public enum SecretFile {
   /// Writes `text` to `path` with mode 0600. The file appears under its name only when its bytes are on disk.
   ///
   /// - Parameters:
-  ///   - path: a file in a folder that exists.
+  ///   - path: a file in a directory that exists.
   ///   - overwriting: whether a file of that name is replaced; otherwise it is left alone.
   /// - Throws: `AuthorityError.exists`, `.cannotWrite`.
   public static func write(

@@ -11,7 +11,7 @@ import PlantedBugs
 /// It never runs ahead of the log, since the log's sync comes first. Its 20 bytes lie in one sector, which
 /// a disk writes whole or not at all.
 ///
-/// The file also carries the lock that keeps a second process out of the folder.
+/// The file also carries the lock that keeps a second process out of the directory.
 struct AcknowledgedFile: ~Copyable {
   private let file: File
 
@@ -23,7 +23,7 @@ struct AcknowledgedFile: ~Copyable {
 
   var path: String { file.path }
 
-  /// Returns false if another opening has the folder.
+  /// Returns false if another opening has the directory.
   func lock() throws(SystemFailure) -> Bool {
     try file.lock()
   }

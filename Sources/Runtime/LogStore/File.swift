@@ -76,7 +76,7 @@ struct File: ~Copyable {
     }
   }
 
-  /// Waits until everything written is on the disk. For a folder: until its list of files is.
+  /// Waits until everything written is on the disk. For a directory: until its list of files is.
   func synchronize() throws(SystemFailure) {
     guard host.synchronize(descriptor) == 0 else { throw SystemFailure("sync", path) }
   }

@@ -13,14 +13,14 @@ package struct OpenedLog {
 }
 
 extension LogFile {
-  /// Takes the folder, creates the log there or checks the one it finds, and reads it.
+  /// Takes the directory, creates the log there or checks the one it finds, and reads it.
   package static func open(
-    folder: String, identity: StoreIdentity, founding: Membership, key: (any StoreKey)? = nil,
+    directory: String, identity: StoreIdentity, founding: Membership, key: (any StoreKey)? = nil,
     on host: any StoreHost = SystemHost(),
     checkpointFrames: Int = LogFile.usualCheckpointFrames
   ) throws -> OpenedLog {
-    let files = LogFolder(folder, on: host)
-    let acknowledged = try takeFolder(files)
+    let files = LogDirectory(directory, on: host)
+    let acknowledged = try takeDirectory(files)
     let promise = try promise(acknowledged, files)
     let writeAheadLog = try checkedWriteAheadLog(files)
     try keepPrivate(files)
@@ -41,16 +41,18 @@ extension LogFile {
       log: log, restored: content.restored, incarnation: content.owner.incarnation, isNew: isNew)
   }
 
-  private static func takeFolder(_ files: LogFolder) throws -> AcknowledgedFile {
-    guard files.exists(files.folder) else { throw LogStoreError.folderMissing(folder: files.folder) }
+  private static func takeDirectory(_ files: LogDirectory) throws -> AcknowledgedFile {
+    guard files.exists(files.directory) else {
+      throw LogStoreError.directoryMissing(directory: files.directory)
+    }
     if files.exists(files.database), !files.exists(files.acknowledged) {
       throw LogStoreError.damaged(file: files.acknowledged, .missing)
     }
     let acknowledged = try AcknowledgedFile(path: files.acknowledged, on: files.host)
-    guard try isLocked(acknowledged) else { throw LogStoreError.inUse(path: files.folder) }
+    guard try isLocked(acknowledged) else { throw LogStoreError.inUse(path: files.directory) }
     // The file has to be there before the log is, or the check above would refuse a good log.
     try acknowledged.synchronize()
-    if !planted(.folderNotSynced) { try files.open(files.folder, .read).synchronize() }
+    if !planted(.folderNotSynced) { try files.open(files.directory, .read).synchronize() }
     return acknowledged
   }
 
@@ -66,7 +68,7 @@ extension LogFile {
 
   /// The number of the transaction that the log must reach; nil if none was ever acknowledged.
   private static func promise(
-    _ acknowledged: borrowing AcknowledgedFile, _ files: LogFolder
+    _ acknowledged: borrowing AcknowledgedFile, _ files: LogDirectory
   ) throws -> UInt64? {
     switch try acknowledged.read() {
     case .nothing: return nil
@@ -81,7 +83,7 @@ extension LogFile {
     }
   }
 
-  private static func checkedWriteAheadLog(_ files: LogFolder) throws -> [UInt8] {
+  private static func checkedWriteAheadLog(_ files: LogDirectory) throws -> [UInt8] {
     guard files.exists(files.writeAheadLog) else { return [] }
     let bytes = try files.open(files.writeAheadLog, .read).contents()
     if let frame = WriteAheadLog.firstDamagedFrame(in: bytes), !planted(.damagedFrameIgnored) {
@@ -94,7 +96,7 @@ extension LogFile {
   /// disk does not, marked as clean, and only writing them once more brings them there
   /// (<https://lwn.net/Articles/752063>). It has to be done before SQLite brings them into the main file: a shorter
   /// write-ahead log that came back after that would put older pages over newer ones.
-  private static func bringToDisk(_ writeAheadLog: [UInt8], _ files: LogFolder) throws {
+  private static func bringToDisk(_ writeAheadLog: [UInt8], _ files: LogDirectory) throws {
     guard !writeAheadLog.isEmpty, !planted(.lostPagesTrusted) else { return }
     let file = try files.open(files.writeAheadLog, .readWrite)
     try file.write(writeAheadLog)
@@ -103,14 +105,14 @@ extension LogFile {
 
   /// SQLite would let everybody read the log, and so did earlier versions. SQLite's other files take over what the
   /// first one allows.
-  private static func keepPrivate(_ files: LogFolder) throws {
+  private static func keepPrivate(_ files: LogDirectory) throws {
     try files.open(files.database, .readWrite).makePrivate()
     if files.exists(files.writeAheadLog) {
       try files.open(files.writeAheadLog, .readWrite).makePrivate()
     }
   }
 
-  private static func connect(_ files: LogFolder) throws -> Database {
+  private static func connect(_ files: LogDirectory) throws -> Database {
     let path = files.database
     let database = try Database(path: path, on: files.host)
     // Exclusive mode keeps SQLite's lock until the end and needs no shared memory for the log's index.
@@ -126,7 +128,7 @@ extension LogFile {
         throw LogStoreError.unusable(file: path, reason: "SQLite cannot keep a write-ahead log here")
       }
       // The change went through a rollback journal, and one that came back beside a write-ahead log would undo it.
-      try files.open(files.folder, .read).synchronize()
+      try files.open(files.directory, .read).synchronize()
     }
     // FULL syncs the write-ahead log at each commit; NORMAL would only before a checkpoint.
     try database.execute("PRAGMA synchronous = \(planted(.commitNotSynced) ? "NORMAL" : "FULL")")
@@ -142,7 +144,7 @@ extension LogFile {
 
   /// Creates the tables or brings them to this program's version. Returns whether they are new.
   private static func prepareTables(
-    _ database: Database, _ files: LogFolder, _ promise: UInt64?, _ identity: StoreIdentity,
+    _ database: Database, _ files: LogDirectory, _ promise: UInt64?, _ identity: StoreIdentity,
     _ founding: Membership, _ key: (any StoreKey)?
   ) throws -> Bool {
     let version = try database.number("PRAGMA user_version")
@@ -191,7 +193,7 @@ extension LogFile {
         number: 1, hardState: HardState(), commit: 0, base: start, last: start, snapshot: snapshot.checksum))
   }
 
-  private static func check(_ number: UInt64, keeps promise: UInt64?, _ files: LogFolder) throws {
+  private static func check(_ number: UInt64, keeps promise: UInt64?, _ files: LogDirectory) throws {
     if let promise, number < promise, !planted(.lostWritesIgnored) {
       throw LogStoreError.damaged(file: files.database, .writesLost(acknowledged: promise, found: number))
     }
@@ -202,28 +204,29 @@ extension LogFile {
   /// Makes durable what was read, before anyone relies on it. What is in the write-ahead log is written to the main
   /// file once more, whatever became of it the last time.
   private static func settle(
-    _ database: Database, _ acknowledged: borrowing AcknowledgedFile, _ state: StateRecord, _ files: LogFolder
+    _ database: Database, _ acknowledged: borrowing AcknowledgedFile, _ state: StateRecord,
+    _ files: LogDirectory
   ) throws {
     try database.checkpoint(truncating: true)
     try acknowledged.record(state.number)
     try acknowledged.synchronize()
-    try files.open(files.folder, .read).synchronize()
+    try files.open(files.directory, .read).synchronize()
   }
 }
 
 /// The files of a store.
-struct LogFolder {
-  let folder: String
+struct LogDirectory {
+  let directory: String
   let host: any StoreHost
 
-  init(_ folder: String, on host: any StoreHost = SystemHost()) {
-    self.folder = folder
+  init(_ directory: String, on host: any StoreHost = SystemHost()) {
+    self.directory = directory
     self.host = host
   }
 
-  var database: String { folder + "/raft.sqlite" }
-  var writeAheadLog: String { folder + "/raft.sqlite-wal" }
-  var acknowledged: String { folder + "/raft.acknowledged" }
+  var database: String { directory + "/raft.sqlite" }
+  var writeAheadLog: String { directory + "/raft.sqlite-wal" }
+  var acknowledged: String { directory + "/raft.acknowledged" }
 
   func exists(_ path: String) -> Bool { host.exists(path) }
 

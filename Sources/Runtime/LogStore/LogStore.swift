@@ -1,7 +1,7 @@
 public import Raft
 
 /// LogStore: the memory of one manager — its term and vote, its log and its snapshot, in the SQLite file
-/// `raft.sqlite` of the data folder.
+/// `raft.sqlite` of the data directory.
 ///
 /// One thread writes. It gathers all waiting writes into one transaction and syncs it (group commit), so
 /// the rate rises with the load while each write waits for one or two syncs. At the opening every row is
@@ -33,25 +33,25 @@ public final class LogStore: Sendable {
 
   deinit { writer.queue.close() }
 
-  /// Opens the log in `folder`, or creates it there, and reads all of it. Blocks for as long as that takes:
+  /// Opens the log in `directory`, or creates it there, and reads all of it. Blocks for as long as that takes:
   /// tens of milliseconds for a log of 16 MiB.
   ///
   /// - Parameters:
-  ///   - folder: The data folder, which exists. Nothing else may write there; a second opening is refused.
+  ///   - directory: The data directory, which exists. Nothing else may write there; a second opening is refused.
   ///   - identity: Whose log it must be, or will be.
   ///   - founding: The membership with which a new log begins.
   ///   - key: Encrypts a new log, and opens an encrypted one. A plain log stays plain until `encrypt`.
   ///   - onCompletion: Called on the writer's thread, in the order of the writes. It must not block.
   /// - Throws: What is wrong, where, and what to do; a log that was there is unchanged then.
   public static func open(
-    folder: String, identity: StoreIdentity, founding: Membership, key: (any StoreKey)? = nil,
+    directory: String, identity: StoreIdentity, founding: Membership, key: (any StoreKey)? = nil,
     onCompletion: @escaping @Sendable (Completion) -> Void
   ) throws(LogStoreError) -> (store: LogStore, restored: Restored) {
     do {
-      let opened = try LogFile.open(folder: folder, identity: identity, founding: founding, key: key)
+      let opened = try LogFile.open(directory: directory, identity: identity, founding: founding, key: key)
       return (LogStore(opened, key: key, report: onCompletion), opened.restored)
     } catch {
-      throw LogStoreError(error, file: LogFolder(folder).database)
+      throw LogStoreError(error, file: LogDirectory(directory).database)
     }
   }
 

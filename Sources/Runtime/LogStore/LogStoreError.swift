@@ -2,13 +2,13 @@ public import Raft
 
 /// Why a store could not be opened, or stopped. Nothing was changed in a file that is refused.
 public enum LogStoreError: Error, Hashable, Sendable {
-  /// There is no such folder. It is not created: a folder that is missing may be a disk that is not mounted.
-  case folderMissing(folder: String)
-  /// The folder holds no log.
-  case noLog(folder: String)
-  /// The folder or a file in it cannot be read or written.
+  /// There is no such directory. It is not created: a directory that is missing may be a disk that is not mounted.
+  case directoryMissing(directory: String)
+  /// The directory holds no log.
+  case noLog(directory: String)
+  /// The directory or a file in it cannot be read or written.
   case unusable(file: String, reason: String)
-  /// Another process has the folder, or the file in it.
+  /// Another process has the directory, or the file in it.
   case inUse(path: String)
   /// The file was not made by this program.
   case notALog(file: String)
@@ -54,10 +54,10 @@ extension LogStoreError {
 extension LogStoreError: CustomStringConvertible {
   public var description: String {
     switch self {
-    case .folderMissing(let folder):
-      "the data folder \(folder) does not exist; create it, or mount the disk it lies on"
-    case .noLog(let folder):
-      "there is no log in \(folder); name the data folder of a manager that took part"
+    case .directoryMissing(let directory):
+      "the data folder \(directory) does not exist; create it, or mount the disk it lies on"
+    case .noLog(let directory):
+      "there is no log in \(directory); name the data folder of a manager that took part"
     case .unusable(let file, let reason):
       "\(file) cannot be used: \(reason); it has to be a folder in which this user may read and write"
     case .inUse(let path):

@@ -7,16 +7,16 @@ public final class StoppedLog {
   public let restored: Restored
   private let log: LogFile
 
-  /// Takes the log in `folder`. One that is not there is not made.
+  /// Takes the log in `directory`. One that is not there is not made.
   ///
   /// - Throws: `LogStoreError`: the manager runs, the log is damaged or another one's, or there is none.
-  public init(folder: String, identity: StoreIdentity, key: (any StoreKey)? = nil) throws(LogStoreError) {
-    let files = LogFolder(folder)
+  public init(directory: String, identity: StoreIdentity, key: (any StoreKey)? = nil) throws(LogStoreError) {
+    let files = LogDirectory(directory)
     let file = files.database
-    guard files.exists(file) else { throw .noLog(folder: folder) }
+    guard files.exists(file) else { throw .noLog(directory: directory) }
     do {
       let opened = try LogFile.open(
-        folder: folder, identity: identity, founding: Membership(voters: []), key: key)
+        directory: directory, identity: identity, founding: Membership(voters: []), key: key)
       (log, restored) = (opened.log, opened.restored)
     } catch {
       throw LogStoreError(error, file: file)

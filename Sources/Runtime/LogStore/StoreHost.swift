@@ -8,7 +8,7 @@ package protocol StoreHost: Sendable {
   /// SQLite's name for its way to the same files (<https://sqlite.org/vfs.html>); nil for its usual one.
   var sqliteName: String? { get }
   func exists(_ path: String) -> Bool
-  /// A descriptor of the file or folder.
+  /// A descriptor of the file or directory.
   func open(_ path: String, flags: CInt) -> CInt
   func close(_ descriptor: CInt)
   func size(of descriptor: CInt) -> Int

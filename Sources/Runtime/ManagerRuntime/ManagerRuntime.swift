@@ -40,7 +40,7 @@ public final class ManagerRuntime: Sendable {
   ///   - peers: makes the link's configuration from the disk's incarnation, which the log knows.
   /// - Throws: `LogStoreError` or `PeersError`; nothing is left running then.
   public static func start(
-    _ configuration: Manager.Configuration, dataFolder: String, key: StorageKey,
+    _ configuration: Manager.Configuration, dataDirectory: String, key: StorageKey,
     peers peersConfiguration: (_ incarnation: Incarnation) throws -> Peers.Configuration,
     drivers: Drivers, logger: Logger
   ) async throws -> ManagerRuntime {
@@ -48,7 +48,8 @@ public final class ManagerRuntime: Sendable {
     let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
     do {
       let (store, restored) = try LogStore.open(
-        folder: dataFolder, identity: StoreIdentity(cluster: configuration.cluster, node: configuration.id),
+        directory: dataDirectory,
+        identity: StoreIdentity(cluster: configuration.cluster, node: configuration.id),
         founding: configuration.foundingMembership, key: key,
         onCompletion: { completion in
           switch completion {

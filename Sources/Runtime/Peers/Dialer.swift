@@ -190,9 +190,9 @@ final class Dialer: LinkOwner {
 
   /// One line for each change of reason: a peer that is down for a week is not worth a line each attempt.
   private func log(_ failure: LinkFailure) {
-    let isNews = lastLogged != failure.code
+    let isChange = lastLogged != failure.code
     lastLogged = failure.code
-    board.logLost(member, because: failure, isNews: isNews)
+    board.logLost(member, because: failure, isChange: isChange)
   }
 
   private func measureRoundTrip(_ link: Link) {

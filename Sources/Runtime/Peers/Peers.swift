@@ -90,15 +90,15 @@ public final class Peers: Sendable {
 
   private func send(to node: NodeID, frames: some Collection<[UInt8]>) {
     guard let mailbox = directory.withLock({ $0.mailboxes[node] }) else { return }
-    let isWanted: Bool
+    let isDesired: Bool
     if let oversized = frames.first(where: { $0.count > limits.frameBytes }) {
       let (board, bytes) = (board, oversized.count)
       eventLoop.execute { board.value.logOversized(bytes: bytes, to: node) }
-      isWanted = mailbox.append(frames.filter { $0.count <= limits.frameBytes })
+      isDesired = mailbox.append(frames.filter { $0.count <= limits.frameBytes })
     } else {
-      isWanted = mailbox.append(frames)
+      isDesired = mailbox.append(frames)
     }
-    guard isWanted else { return }
+    guard isDesired else { return }
     if eventLoop.inEventLoop {
       board.value.drain(node)
     } else {

@@ -119,9 +119,9 @@ final class Switchboard {
 
   // MARK: The log
 
-  func logLost(_ member: Peers.Member, because failure: LinkFailure, isNews: Bool) {
+  func logLost(_ member: Peers.Member, because failure: LinkFailure, isChange: Bool) {
     log(
-      isNews ? .warning : .debug, kind: "\(failure.code)/\(member.node)",
+      isChange ? .warning : .debug, kind: "\(failure.code)/\(member.node)",
       "No connection to peer \(member.name): \(failure)",
       [
         "peer": "\(member.node)", "remote": "\(member.host):\(member.port)", "reason": "\(failure.code)",

@@ -143,7 +143,7 @@ final class Goals {
   private func taskShortfall(_ status: Status) -> String? {
     let services = status.services.filter { $0.name != CounterStack.service.description }
     if let service = services.first(where: { !$0.converged }) {
-      return "\(service.name) has not converged, \(service.serving) of \(service.wanted) tasks serve"
+      return "\(service.name) has not converged, \(service.serving) of \(service.desired) tasks serve"
     }
     // Tasks that end by themselves are not counted.
     let ending = services.filter { $0.job != nil || $0.name == ExampleStack.work.description }.map(\.name)
@@ -155,11 +155,11 @@ final class Goals {
       }
       running.append(names.filter { !prefixes.contains(where: $0.hasPrefix) })
     }
-    let wanted = services.filter { !ending.contains($0.name) }.reduce(0) { $0 + $1.wanted }
+    let desired = services.filter { !ending.contains($0.name) }.reduce(0) { $0 + $1.desired }
     let spread = running.map { $0.count { !$0.hasPrefix("/example_store.") } }
     let isSpread = abs(spread[0] - spread[1]) <= 1 || status.nodes.contains { $0.availability == "drained" }
-    return running.joined().count == wanted && isSpread
-      ? nil : "\(wanted) tasks are desired, and \(running) run"
+    return running.joined().count == desired && isSpread
+      ? nil : "\(desired) tasks are desired, and \(running) run"
   }
 
   // MARK: Measures

@@ -35,7 +35,7 @@ package struct LabOutcome: Sendable {
   package var setUpSeconds = 0.0
   package var seconds = 0.0
   package var availability = Availability()
-  package var lines: [Chronicle.Line] = []
+  package var lines: [Trace.Line] = []
   /// Where its files were kept.
   package var directory: String?
   /// Whether the set-up succeeded.
@@ -68,7 +68,7 @@ package final class LabPlayer {
   ///   - seed: draws the load's requests.
   ///   - progress: takes each step and each change of the cluster.
   package func play(
-    _ scenario: Scenario, text: String, seed: UInt64, progress: @escaping (Chronicle.Line) -> Void
+    _ scenario: Scenario, text: String, seed: UInt64, progress: @escaping (Trace.Line) -> Void
   )
     -> LabOutcome
   {
@@ -105,7 +105,7 @@ package final class LabPlayer {
     return nil
   }
 
-  private func setUp(_ scenario: Scenario, seed: UInt64, progress: @escaping (Chronicle.Line) -> Void)
+  private func setUp(_ scenario: Scenario, seed: UInt64, progress: @escaping (Trace.Line) -> Void)
     throws(Finding) -> LabRun
   {
     let lab = if let lab { lab } else { try startLab(for: scenario) }

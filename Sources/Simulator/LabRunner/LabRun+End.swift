@@ -7,7 +7,7 @@ import Synchronization
 // MARK: After the last step
 
 extension LabRun {
-  private var wanted: [Scenario.Goal] { scenario.eventually?.goals ?? [] }
+  private var expected: [Scenario.Goal] { scenario.eventually?.goals ?? [] }
 
   func converge() throws(Finding) {
     guard let eventually = scenario.eventually else { return }
@@ -15,7 +15,7 @@ extension LabRun {
     let undoesRequests = scenario.allowsMisses || scenario.load.mix.contains { $0.kind == .drain }
     var reason: String?
     let hasConverged = try pass(until: began + eventually.within.inSeconds, every: 0.4) {
-      reason = (undoesRequests ? undoRequests() : nil) ?? goals.shortfall(of: wanted) ?? visitorShortfall
+      reason = (undoesRequests ? undoRequests() : nil) ?? goals.shortfall(of: expected) ?? visitorShortfall
       return reason == nil
     }
     guard hasConverged else {
@@ -23,10 +23,10 @@ extension LabRun {
         .convergence,
         "not healthy \(eventually.within.milliseconds / 1_000) s after the faults ended: \(reason ?? "")")
     }
-    if wanted.contains(.desiredIsActual) { clients.history.withLock { $0.converged = observer.now } }
+    if expected.contains(.desiredIsActual) { clients.history.withLock { $0.converged = observer.now } }
     try stayHealthy()
-    if wanted.contains(.freshIntent) { try askEverywhere() }
-    if wanted.contains(.freshRow), scenario.start == .settled { try awaitRow() }
+    if expected.contains(.freshIntent) { try askEverywhere() }
+    if expected.contains(.freshRow), scenario.start == .settled { try awaitRow() }
   }
 
   /// Ends drains and a paused database, like an operator who does not give up. Returns what was left.
@@ -43,7 +43,7 @@ extension LabRun {
   }
 
   private var visitorShortfall: String? {
-    guard wanted.contains(.desiredIsActual), scenario.start == .settled,
+    guard expected.contains(.desiredIsActual), scenario.start == .settled,
       clients.desired.withLock({ $0.release.replicas > 0 })
     else { return nil }
     let visits = clients.history.withLock { Array($0.visits.suffix(100)) }
@@ -137,7 +137,7 @@ extension LabRun {
   }
 
   func awaitFreshPages() -> [Finding] {
-    guard wanted.contains(.allPurged), wanted.contains(.desiredIsActual) else { return [] }
+    guard expected.contains(.allPurged), expected.contains(.desiredIsActual) else { return [] }
     let now = observer.now
     var finding: Finding?
     do {
@@ -156,7 +156,7 @@ extension LabRun {
     guard scenario.start == .settled else { return [] }
     let checks = checks
     var findings: [Finding] = []
-    for zone in observer.databaseMembers.prefix(wanted.contains(.onePrimary) ? 2 : 1) {
+    for zone in observer.databaseMembers.prefix(expected.contains(.onePrimary) ? 2 : 1) {
       var finding: Finding?
       // A secondary replays a moment after it has flushed.
       _ = try? pass(until: observer.now + (findings.isEmpty ? 10 : 0), every: 0.5) {

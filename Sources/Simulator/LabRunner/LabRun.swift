@@ -14,7 +14,7 @@ final class LabRun {
   let faults: Faults
   let clients: Clients
   private let seed: UInt64
-  private let progress: (Chronicle.Line) -> Void
+  private let progress: (Trace.Line) -> Void
   private var linesShown = 0
   private var lastStep = 0.0
 
@@ -23,7 +23,7 @@ final class LabRun {
   /// Deploys the stack and waits until the cluster has settled.
   init(
     _ scenario: Scenario, seed: UInt64, lab: Lab, workload: any Workload,
-    progress: @escaping (Chronicle.Line) -> Void
+    progress: @escaping (Trace.Line) -> Void
   ) throws(Finding) {
     (self.scenario, self.seed, self.lab, self.workload, self.progress) = (
       scenario, seed, lab, workload, progress

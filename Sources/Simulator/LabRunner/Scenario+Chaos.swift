@@ -59,7 +59,7 @@ extension Incident {
     // A wiped manager has to be replaced, which the lab cannot do.
     case .wipe: false
     // They end driver faults.
-    case .docker(_, .well), .varnish(_, .well), .haproxy(_, .well): false
+    case .docker(_, .healthy), .varnish(_, .healthy), .haproxy(_, .healthy): false
     // Six backends do not fit on a small machine, and Solr's data cannot leave its node.
     case .operate(.scale, _) where isPlone, .operate(.forget, _) where isPlone: false
     default: obstacleOnLab(isPlone: isPlone) == nil

@@ -8,7 +8,7 @@ extension SQLiteDisk {
     calls.initialize(to: sqlite3_io_methods())
     calls.pointee.iVersion = 1
     setTransfers(calls)
-    // The store has the folder for itself; `AcknowledgedFile` holds the lock.
+    // The store has the directory for itself; `AcknowledgedFile` holds the lock.
     calls.pointee.xLock = { _, _ in SQLITE_OK }
     calls.pointee.xUnlock = { _, _ in SQLITE_OK }
     calls.pointee.xCheckReservedLock = { _, result in
@@ -62,10 +62,10 @@ extension SQLiteDisk {
         return SQLITE_OK
       }
       let open = SQLiteDisk.openFile(file)
-      guard code == SQLITE_OK, open.pointee.syncsFolder else { return code }
-      open.pointee.syncsFolder = false
+      guard code == SQLITE_OK, open.pointee.syncsDirectory else { return code }
+      open.pointee.syncsDirectory = false
       // Whether this succeeds, SQLite's own does not look either.
-      try? open.pointee.disk.takeUnretainedValue().syncFolder()
+      try? open.pointee.disk.takeUnretainedValue().syncDirectory()
       return SQLITE_OK
     }
   }

@@ -36,19 +36,19 @@ package final class SQLiteDisk {
     var base: sqlite3_file
     var disk: Unmanaged<SimulatedDisk>
     var descriptor: CInt
-    /// The folder is synced with the file's first sync, as SQLite does it for new journals.
-    var syncsFolder: Bool
+    /// The directory is synced with the file's first sync, as SQLite does it for new journals.
+    var syncsDirectory: Bool
   }
 
   private func setCalls() {
     vfs.pointee.xOpen = { vfs, name, file, flags, outFlags in
       SQLiteDisk.open(vfs, name, file, flags, outFlags)
     }
-    vfs.pointee.xDelete = { vfs, name, syncsFolder in
+    vfs.pointee.xDelete = { vfs, name, syncsDirectory in
       let disk = SQLiteDisk.disk(vfs)
       do throws(DiskFailure) {
         try disk.delete(String(cString: name!))
-        if syncsFolder != 0 { try disk.syncFolder() }
+        if syncsDirectory != 0 { try disk.syncDirectory() }
         return SQLITE_OK
       } catch {
         return error.code == ENOENT ? Code.deleteNoEntry : Code.delete
@@ -102,7 +102,7 @@ package final class SQLiteDisk {
         as: OpenFile.self,
         to: OpenFile(
           base: sqlite3_file(pMethods: UnsafePointer(fileCalls)), disk: .passUnretained(disk),
-          descriptor: descriptor, syncsFolder: creates && isJournal))
+          descriptor: descriptor, syncsDirectory: creates && isJournal))
       outFlags?.pointee = flags
       return SQLITE_OK
     } catch {

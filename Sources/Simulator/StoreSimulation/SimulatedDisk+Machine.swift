@@ -28,7 +28,7 @@ extension SimulatedDisk {
     descriptors = []
   }
 
-  /// The power was lost: each name that was made or removed since the folder was synced is there or not.
+  /// The power was lost: each name that was made or removed since the directory was synced is there or not.
   package func cutPower() {
     for name in Set(names.keys).union(syncedNames.keys).sorted() where names[name] !== syncedNames[name] {
       if random.chance(50) { names[name] = syncedNames[name] }

@@ -1,7 +1,7 @@
 import Glibc
 import Simulation
 
-/// A disk with one folder, in memory: what is not synced a power cut may lose, and a fault befalls a call.
+/// A disk with one directory, in memory: what is not synced a power cut may lose, and a fault befalls a call.
 ///
 /// Used by one thread at a time.
 package final class SimulatedDisk: @unchecked Sendable {
@@ -13,20 +13,20 @@ package final class SimulatedDisk: @unchecked Sendable {
     init(_ name: String) { self.name = name }
   }
 
-  package static let folder = "/store"
-  package static let database = folder + "/raft.sqlite"
-  package static let writeAheadLog = folder + "/raft.sqlite-wal"
-  package static let acknowledged = folder + "/raft.acknowledged"
+  package static let directory = "/store"
+  package static let database = directory + "/raft.sqlite"
+  package static let writeAheadLog = directory + "/raft.sqlite-wal"
+  package static let acknowledged = directory + "/raft.acknowledged"
 
   /// Draws what survives.
   var random: RandomSource
   /// Draws what the program takes for unguessable.
   var bits: RandomSource
   var names: [String: Inode] = [:]
-  /// The folder as the platter has it.
+  /// The directory as the platter has it.
   var syncedNames: [String: Inode] = [:]
   var descriptors: [Inode?] = []
-  private let folderNode = Inode("folder")
+  private let directoryNode = Inode("folder")
 
   /// What will happen.
   package var fault: DiskFault?
@@ -50,12 +50,12 @@ package final class SimulatedDisk: @unchecked Sendable {
 
   // MARK: The calls of a program
 
-  package func exists(_ path: String) -> Bool { path == SimulatedDisk.folder || names[path] != nil }
+  package func exists(_ path: String) -> Bool { path == SimulatedDisk.directory || names[path] != nil }
 
   func length(of path: String) -> Int { names[path]?.content.written.count ?? 0 }
 
   package func open(_ path: String, creating: Bool) throws(DiskFailure) -> CInt {
-    if path == SimulatedDisk.folder { return descriptor(of: folderNode) }
+    if path == SimulatedDisk.directory { return descriptor(of: directoryNode) }
     let found = names[path]
     if found == nil, !creating { throw failure(ENOENT) }
     let node = found ?? Inode(path)
@@ -111,14 +111,14 @@ package final class SimulatedDisk: @unchecked Sendable {
       if !fails.kind.endsProcess { node.content.failSync(&random) }
       throw failure(fails)
     }
-    if node === folderNode { syncedNames = names } else { node.content.sync() }
+    if node === directoryNode { syncedNames = names } else { node.content.sync() }
     if let fails { throw failure(fails) }
   }
 
-  package func syncFolder() throws(DiskFailure) {
-    let folder = descriptor(of: folderNode)
-    defer { close(folder) }
-    try sync(folder)
+  package func syncDirectory() throws(DiskFailure) {
+    let directory = descriptor(of: directoryNode)
+    defer { close(directory) }
+    try sync(directory)
   }
 
   package func delete(_ path: String) throws(DiskFailure) {

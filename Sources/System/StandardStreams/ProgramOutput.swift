@@ -24,7 +24,7 @@ public struct ProgramOutput: Sendable {
   public func line(_ text: String) { write(text + "\n") }
 
   /// Writes a line to standard error. Where that cannot be written nobody can be told so: the exit code has to do.
-  public func complaint(_ text: String) {
+  public func diagnostic(_ text: String) {
     StandardStream.error.write(text + "\n")
   }
 }

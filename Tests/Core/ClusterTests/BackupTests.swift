@@ -145,7 +145,7 @@ struct BackupTests {
   }
 
   @Test("a restored copy that does not start can be given up, and backups go on", arguments: [true, false])
-  mutating func copyGivenUp(byOperator: Bool) {
+  mutating func copyAbandoned(byOperator: Bool) {
     begin(.restore, copy: "old")
     finish()
     #expect(backups.run?.phase == .opening && begin(.backup).isRefused)

@@ -45,11 +45,11 @@ struct BanExpressionTests {
   @Test("who sends a bad one is told what is wrong with it, in one short line")
   func words() throws {
     let hostile = "obj.http.x ~ " + String(repeating: "(", count: 3_000)
-    let complaint = try #require(Purge.ban(expression: "obj.http.x ~ (").complaint)
+    let diagnostic = try #require(Purge.ban(expression: "obj.http.x ~ (").diagnostic)
     #expect(
-      complaint
+      diagnostic
         == "'obj.http.x ~ (' is no ban expression: its regular expression, at character 1: this ( is not closed"
     )
-    #expect(try #require(Purge.ban(expression: hostile).complaint).count < 500)
+    #expect(try #require(Purge.ban(expression: hostile).diagnostic).count < 500)
   }
 }

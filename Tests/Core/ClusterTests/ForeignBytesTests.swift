@@ -107,8 +107,8 @@ struct ForeignBytesTests {
       description: NodeDescription(name: "a", zone: "z", address: ""), process: 1, sequence: 1,
       appliedIndex: 1)
     report.tasks = [
-      TaskReport(task: TaskID(2), name: "", phase: .well),
-      TaskReport(task: TaskID(1), name: "", phase: .well),
+      TaskReport(task: TaskID(2), name: "", phase: .healthy),
+      TaskReport(task: TaskID(1), name: "", phase: .healthy),
     ]
     #expect(try Report(decoding: report.encoded()).tasks.map(\.task.rawValue) == [1, 2])
   }

@@ -158,7 +158,7 @@ extension Golden {
     Golden(Intent.managerStep(.completed(300)), "7a0310ac02"),
     Golden(Intent.managerStep(.abandoned(300)), "7a0318ac02"),
     Golden(
-      Intent.recovery(Recovery(survivor: NodeID(1), givenUp: [NodeID(2), NodeID(3)], reason: "r")),
+      Intent.recovery(Recovery(survivor: NodeID(1), excluded: [NodeID(2), NodeID(3)], reason: "r")),
       "8201090801120202031a0172"),
     Golden(
       Intent.register(NodeDescription(name: "a", zone: "z", address: "10.0.0.1")),
@@ -194,7 +194,7 @@ extension Golden {
         + "01184520023a01704003"),
     Golden(TaskReport.Phase.preparing, "0a00"),
     Golden(TaskReport.Phase.starting, "1200"),
-    Golden(TaskReport.Phase.well, "1a00"),
+    Golden(TaskReport.Phase.healthy, "1a00"),
     Golden(TaskReport.Phase.serving, "2200"),
     Golden(TaskReport.Phase.unhealthy, "2a00"),
     Golden(TaskReport.Phase.ended(succeeded: true, message: "m"), "3205080112016d"),

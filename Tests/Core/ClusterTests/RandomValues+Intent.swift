@@ -29,7 +29,7 @@ extension RandomValues {
     case 13: .managerStep(managerStep())
     case 14:
       .recovery(
-        Recovery(survivor: NodeID(uint()), givenUp: list { NodeID($0.uint()) }, reason: text()))
+        Recovery(survivor: NodeID(uint()), excluded: list { NodeID($0.uint()) }, reason: text()))
     case 15: .forget(node: text())
     case 16: .raise(FeatureLevel(rawValue: uint()))
     case 17: .done(list { $0.taskID() })

@@ -25,7 +25,7 @@ extension RandomValues {
     switch below(6) {
     case 0: .preparing
     case 1: .starting
-    case 2: .well
+    case 2: .healthy
     case 3: .serving
     case 4: .unhealthy
     default: .ended(succeeded: bool(), message: text())

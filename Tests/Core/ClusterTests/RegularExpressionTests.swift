@@ -21,7 +21,7 @@ struct RegularExpressionTests {
       #"\.(css|js)(\?.*)?$"#, #"\.(png|jpe?g|woff2?)(\?.*)?$"#, "/news(/.*)?",
     ])
   func taken(expression: String) {
-    #expect(Purge.ban(expression: "req.url ~ \(expression)").complaint == nil)
+    #expect(Purge.ban(expression: "req.url ~ \(expression)").diagnostic == nil)
   }
 
   @Test(
@@ -49,8 +49,8 @@ struct RegularExpressionTests {
       ("/a{2,}[ab]*$", 7), ("(?=.*a)b", 4), ("^/.*(?:a|x){500}y", 5), (String(repeating: "()", count: 31), 1),
     ])
   func refused(expression: String, place: Int) throws {
-    let complaint = try #require(Purge.ban(expression: "req.url ~ \(expression)").complaint)
-    #expect(complaint.contains("at character \(place): "), "\(complaint)")
+    let diagnostic = try #require(Purge.ban(expression: "req.url ~ \(expression)").diagnostic)
+    #expect(diagnostic.contains("at character \(place): "), "\(diagnostic)")
   }
 
   @Test("no text makes the check fail, or take long")
@@ -61,10 +61,10 @@ struct RegularExpressionTests {
     for _ in 0..<20_000 {
       let length = Int.random(in: 1...40, using: &random)
       let text = String((0..<length).map { _ in signs.randomElement(using: &random) ?? "a" })
-      _ = Purge.ban(expression: "obj.http.x ~ " + text).complaint
+      _ = Purge.ban(expression: "obj.http.x ~ " + text).diagnostic
     }
     for sign in signs {
-      _ = Purge.ban(expression: "obj.http.x ~ " + String(repeating: sign, count: 1_900)).complaint
+      _ = Purge.ban(expression: "obj.http.x ~ " + String(repeating: sign, count: 1_900)).diagnostic
     }
     #expect(ContinuousClock.now - began < .seconds(20))
   }

@@ -230,7 +230,7 @@ struct StateCacheTests {
   @Test("a ban that an earlier version has taken is queued, whatever is taken today")
   func earlierBan() {
     let earlier = Purge.ban(expression: "req.url ~ /x.*y")
-    #expect(earlier.complaint != nil, "it is no example any more")
+    #expect(earlier.diagnostic != nil, "it is no example any more")
     var replica = Replica()
     replica.accept(.register(described("a", cache: "one")))
     replica.accept(.purge([purge, earlier]))

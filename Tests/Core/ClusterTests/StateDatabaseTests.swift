@@ -259,13 +259,13 @@ struct StateDatabaseTests {
     replica.accept(.raise(.outlivesLostEntries), .database(first))
     for mode in [Self.syncing, Self.sync] { replica.accept(.database(Self.step(mode, replica))) }
     let epoch = replica.state.databases["db"]?.epoch ?? 0
-    replica.accept(.recovery(Recovery(survivor: NodeID(1), givenUp: [NodeID(2)], reason: "fire")))
+    replica.accept(.recovery(Recovery(survivor: NodeID(1), excluded: [NodeID(2)], reason: "fire")))
     #expect(replica.state.databases["db"]?.epoch == epoch + 1_000)
     #expect(replica.state.databases["db"]?.mayHoldLostCommits(on: "b") == true)
     replica.accept(.database(Self.step(Self.sync, replica)))
     #expect(replica.state.databases["db"]?.lacksCommits == false)
     replica.accept(.database(Self.step(Self.promoting, replica)))
-    replica.accept(.recovery(Recovery(survivor: NodeID(1), givenUp: [NodeID(2)], reason: "fire")))
+    replica.accept(.recovery(Recovery(survivor: NodeID(1), excluded: [NodeID(2)], reason: "fire")))
     #expect(replica.state.databases["db"]?.mode == .solo(primary: "b"), "its server knows the old epoch")
   }
 

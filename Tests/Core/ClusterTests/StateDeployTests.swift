@@ -139,11 +139,11 @@ struct StateDeployTests {
   func portOfAService() {
     var replica = Replica()
     replica.accept(.deploy(shop(template(published: 8_080))))
-    for (port, complaint) in [(8_080, "is published by shop/web"), (7_443, "is that of the managers")] {
+    for (port, diagnostic) in [(8_080, "is published by shop/web"), (7_443, "is that of the managers")] {
       let database = DatabaseSpecification(name: "plone", zones: ["a"], port: port, owner: "x")
       #expect(
         replica.apply(.deploy(Stack(name: "other", databases: [database])))
-          == .refused(reason: "port \(port) of database plone \(complaint)"))
+          == .refused(reason: "port \(port) of database plone \(diagnostic)"))
     }
   }
 

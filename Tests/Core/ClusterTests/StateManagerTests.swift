@@ -91,7 +91,7 @@ struct StateManagerTests {
   }
 
   @Test("a manager needs a name, a zone and an address, and its name for itself")
-  func complaints() {
+  func diagnostics() {
     var replica = Replica()
     #expect(replica.apply(.managers(ManagerChange(adding: member(4, "")))).isRefused)
     replica.accept(.managers(ManagerChange(adding: member(4))), .managerStep(.completed(2)))
@@ -104,12 +104,13 @@ struct StateManagerTests {
   func recovery() throws {
     var replica = Replica()
     replica.accept(replacing(1, by: 4))
-    replica.accept(.recovery(Recovery(survivor: NodeID(2), givenUp: [NodeID(1), NodeID(3)], reason: "fire")))
+    replica.accept(
+      .recovery(Recovery(survivor: NodeID(2), excluded: [NodeID(1), NodeID(3)], reason: "fire")))
     #expect(replica.state.managers.change == nil)
-    #expect(replica.state.managers.givenUp == [NodeID(1), NodeID(3), NodeID(4)])
+    #expect(replica.state.managers.excluded == [NodeID(1), NodeID(3), NodeID(4)])
     #expect(try State(decoding: replica.state.encoded()) == replica.state)
     replica.accept(replacing(4, by: 5), .managerStep(.completed(3)))
-    #expect(replica.state.managers.givenUp == [NodeID(1), NodeID(3)])
+    #expect(replica.state.managers.excluded == [NodeID(1), NodeID(3)])
     #expect(replica.state.managers.removed == [NodeID(4)])
   }
 
@@ -121,7 +122,7 @@ struct StateManagerTests {
     replica.accept(.raise(.outlivesLostEntries), .register(node))
     replica.accept(.cachePositions([CachePosition(cache: "varnish-a", position: 2)]))
     #expect(replica.state.caches["varnish-a"]?.isNew == false)
-    replica.accept(.recovery(Recovery(survivor: NodeID(1), givenUp: [NodeID(2)], reason: "fire")))
+    replica.accept(.recovery(Recovery(survivor: NodeID(1), excluded: [NodeID(2)], reason: "fire")))
     #expect(replica.state.caches["varnish-a"]?.isNew == true)
     #expect(replica.state.caches["varnish-a"]?.position == 4)
   }

@@ -38,7 +38,7 @@ struct AvailabilityTests {
 
   @Test(
     "a new version that never serves keeps nobody from scaling down, and nothing that serves goes with it")
-  func downThoughUnwell() {
+  func downThoughUnhealthy() {
     var scene = serving(4)
     scene.accept(update("web:2", 4, UpdatePolicy(parallelism: 2, order: .startFirst)))
     scene.act()
@@ -59,11 +59,11 @@ struct AvailabilityTests {
     let known = scene.task(1)
     for slot in 2...4 { scene.phases[scene.task(slot).id] = nil }
     scene.accept(.scale(.web, replicas: 2))
-    #expect(scene.look() == [])
-    #expect(scene.look(after: .milliseconds(1_999)) == [])
+    #expect(scene.reconcile() == [])
+    #expect(scene.reconcile(after: .milliseconds(1_999)) == [])
     var spoken = scene
     spoken.phases[scene.task(4).id] = .serving
-    #expect(spoken.look().removed == [3, 2].map { scene.task($0).id })
+    #expect(spoken.reconcile().removed == [3, 2].map { scene.task($0).id })
     let removed = scene.act(after: .milliseconds(1)).removed
     #expect(removed.count == 2)
     #expect(!removed.contains(known.id))
@@ -74,10 +74,10 @@ struct AvailabilityTests {
     var scene = serving(4)
     for slot in 1...4 { scene.phases[scene.task(slot).id] = .starting }
     scene.accept(.scale(.web, replicas: 1))
-    #expect(scene.look() == [])
-    #expect(scene.look(after: .seconds(10)) == [], "its health check may take its time")
+    #expect(scene.reconcile() == [])
+    #expect(scene.reconcile(after: .seconds(10)) == [], "its health check may take its time")
     scene.phases[scene.task(3).id] = .serving
-    #expect(Set(scene.look().removed) == Set([4, 2, 1].map { scene.task($0).id }))
+    #expect(Set(scene.reconcile().removed) == Set([4, 2, 1].map { scene.task($0).id }))
   }
 
   @Test("what runs on a lost node may still serve: it goes when enough others serve")
@@ -87,9 +87,9 @@ struct AvailabilityTests {
     scene.act(after: .seconds(2))
     for slot in [2, 4] { scene.phases[scene.task(slot).id] = .starting }
     scene.accept(.scale(.web, replicas: 2))
-    #expect(scene.look().removed == [])
+    #expect(scene.reconcile().removed == [])
     for slot in [2, 4] { scene.phases[scene.task(slot).id] = .serving }
-    #expect(Set(scene.look().removed) == Set([3, 1].map { scene.task($0).id }))
+    #expect(Set(scene.reconcile().removed) == Set([3, 1].map { scene.task($0).id }))
   }
 
   @Test("of tasks that serve equally, one that has to move goes first, then one of an old revision")
@@ -106,16 +106,16 @@ struct AvailabilityTests {
     scene.accept(.rollout(.web, revision: scene.revision, .paused(reason: "a test")))
     var drained = scene
     drained.accept(.drain(node: moving.node), .scale(.web, replicas: 3))
-    #expect(drained.look().removed == [moving.id])
+    #expect(drained.reconcile().removed == [moving.id])
     scene.accept(.scale(.web, replicas: 3))
-    #expect(scene.look().removed == [old.id])
+    #expect(scene.reconcile().removed == [old.id])
   }
 
   // MARK: Rollouts
 
   @Test(
     "an old task that nobody has spoken of for less than two seconds waits for its turn",
-    arguments: [TaskReport.Phase.preparing, .well, nil])
+    arguments: [TaskReport.Phase.preparing, .healthy, nil])
   func unknownIsNotIdle(phase: TaskReport.Phase?) {
     var scene = serving(3, Self.stopFirst)
     scene.accept(update("web:2", 3, Self.stopFirst))
@@ -123,8 +123,8 @@ struct AvailabilityTests {
     #expect(scene.act().removed == [first.id])
     scene.phases[unknown.id] = phase
     #expect(scene.act().removed == [])
-    #expect(scene.look(after: .milliseconds(1_999)).removed == [])
-    #expect(scene.look(after: .milliseconds(1)).removed == [unknown.id])
+    #expect(scene.reconcile(after: .milliseconds(1_999)).removed == [])
+    #expect(scene.reconcile(after: .milliseconds(1)).removed == [unknown.id])
   }
 
   @Test("old tasks on a node that has reported nothing wait for their turn, however long that lasts")
@@ -147,7 +147,7 @@ struct AvailabilityTests {
     let intents = scene.act()
     #expect(intents.added.map(\.slot) == [1, 3])
     #expect(intents.removed == [])
-    #expect(scene.look().removed == [])
+    #expect(scene.reconcile().removed == [])
   }
 
   @Test("what was to take over and is no longer wanted keeps the place for as long as it alone serves")
@@ -160,11 +160,11 @@ struct AvailabilityTests {
     scene.accept(update("web:3", 1, Self.startFirst))
     scene.phases[old.id] = .starting
     scene.phases[second.id] = .serving
-    #expect(scene.look().removed == [old.id])
+    #expect(scene.reconcile().removed == [old.id])
     scene.phases[second.id] = .preparing
-    #expect(scene.look() == [], "it may serve")
+    #expect(scene.reconcile() == [], "it may serve")
     scene.phases[old.id] = .serving
-    #expect(scene.look().removed == [second.id])
+    #expect(scene.reconcile().removed == [second.id])
   }
 
   // MARK: A paused rollout
@@ -184,14 +184,14 @@ struct AvailabilityTests {
     var scene = paused(on: ["a1", "b1"])
     let old = scene.task(3)
     scene.accept(.activate(node: "b1"))
-    #expect(scene.look() == [])
+    #expect(scene.reconcile() == [])
     let intents = scene.act(after: .seconds(30))
     #expect(intents.added.map(\.revision) == [old.revision])
     scene.phases[scene.task(3).id] = .starting
-    #expect(scene.look() == [])
+    #expect(scene.reconcile() == [])
     scene.phases[scene.task(3).id] = .serving
     #expect(scene.act() == [.assign(remove: [old.id], add: [])])
-    #expect(scene.look() == [])
+    #expect(scene.reconcile() == [])
     #expect(scene.places == ["a1", "a1", "b1"])
   }
 
@@ -200,7 +200,7 @@ struct AvailabilityTests {
     var scene = paused(on: ["a1", "b1"])
     let old = scene.task(1).revision
     scene.accept(.scale(.web, replicas: 5))
-    #expect(scene.look().added.map(\.revision) == [old, old])
+    #expect(scene.reconcile().added.map(\.revision) == [old, old])
   }
 
   @Test("while a rollout is paused, a node is drained with what runs there, not with what was paused")
@@ -223,10 +223,10 @@ struct AvailabilityTests {
     scene.act()
     scene.pass(.seconds(10))
     scene.listeningSince = scene.now
-    #expect(scene.look().allSatisfy { if case .health = $0 { false } else { true } })
+    #expect(scene.reconcile().allSatisfy { if case .health = $0 { false } else { true } })
     scene.pass(.milliseconds(100))
     scene.speak("a1")
-    #expect(scene.look() == [.health(node: "a1", .ready)])
+    #expect(scene.reconcile() == [.health(node: "a1", .ready)])
   }
 
   @Test(
@@ -238,6 +238,6 @@ struct AvailabilityTests {
     scene.accept(.forget(node: "a1"))
     scene.pass(.seconds(10))
     scene.listeningSince = scene.now
-    #expect(scene.look() == [])
+    #expect(scene.reconcile() == [])
   }
 }

@@ -27,7 +27,9 @@ struct BackupTests {
   }
 
   private mutating func changes(after duration: Duration) -> [BackupChange] {
-    scene.look(after: duration).compactMap { if case .backup("db", let change) = $0 { change } else { nil } }
+    scene.reconcile(after: duration).compactMap {
+      if case .backup("db", let change) = $0 { change } else { nil }
+    }
   }
 
   private mutating func restoreCopy() {

@@ -24,12 +24,12 @@ struct CacheTests {
     var scene = scene()
     begin(&scene)
     scene.caches["a"] = report(at: 99)
-    #expect(scene.look() == [])
-    #expect(scene.look(after: .milliseconds(64_999)) == [])
-    #expect(scene.look(after: .milliseconds(1)) == [])
-    #expect(scene.look(after: .milliseconds(999)) == [], "several caches' share an entry")
+    #expect(scene.reconcile() == [])
+    #expect(scene.reconcile(after: .milliseconds(64_999)) == [])
+    #expect(scene.reconcile(after: .milliseconds(1)) == [])
+    #expect(scene.reconcile(after: .milliseconds(999)) == [], "several caches' share an entry")
     #expect(scene.act(after: .milliseconds(1)) == [moved])
-    #expect(scene.look(after: .seconds(100)) == [])
+    #expect(scene.reconcile(after: .seconds(100)) == [])
   }
 
   @Test("a node that tells how far its second passes are is believed, and nothing is waited for")
@@ -37,10 +37,10 @@ struct CacheTests {
     var scene = scene()
     begin(&scene)
     scene.caches["a"] = report(at: 4, settled: 1)
-    #expect(scene.look() == [])
-    #expect(scene.look(after: .seconds(100)) == [], "a slow page holds it up")
+    #expect(scene.reconcile() == [])
+    #expect(scene.reconcile(after: .seconds(100)) == [], "a slow page holds it up")
     scene.caches["a"] = report(at: 4, settled: 4)
-    #expect(scene.look() == [])
+    #expect(scene.reconcile() == [])
     #expect(scene.act(after: .seconds(1)) == [moved])
   }
 
@@ -48,10 +48,10 @@ struct CacheTests {
   func newAndSettled() {
     var scene = scene()
     scene.caches["a"] = report(at: 4, settled: 0)
-    #expect(scene.look() == [])
-    #expect(scene.look(after: .seconds(100)) == [])
+    #expect(scene.reconcile() == [])
+    #expect(scene.reconcile(after: .seconds(100)) == [])
     scene.caches["a"] = report(at: 4, settled: 4)
-    #expect(scene.look() == [])
+    #expect(scene.reconcile() == [])
     #expect(scene.act(after: .seconds(1)) == [moved])
     #expect(scene.state.caches["one"]?.isNew == false)
   }
@@ -75,9 +75,9 @@ struct CacheTests {
     let last = scene.state.appliedIndex
     scene.caches["a"] = report(at: last, settled: 0)
     scene.caches["b"] = CacheReport(cache: "two", isReachable: true, position: last, settled: 0, bans: 0)
-    #expect(scene.look() == [])
+    #expect(scene.reconcile() == [])
     let moved = Intent.cachePositions([CachePosition(cache: "one", position: last)])
-    #expect(scene.look(after: .seconds(1)) == [moved])
+    #expect(scene.reconcile(after: .seconds(1)) == [moved])
   }
 
   @Test("what comes while a place settles waits for its own turn")
@@ -85,14 +85,14 @@ struct CacheTests {
     var scene = scene()
     begin(&scene)
     scene.caches["a"] = report(at: 4)
-    #expect(scene.look() == [])
+    #expect(scene.reconcile() == [])
     scene.accept(.purge([.address(host: nil, path: "/2")]))
     scene.caches["a"] = report(at: scene.state.appliedIndex)
-    #expect(scene.look(after: .seconds(65)) == [])
+    #expect(scene.reconcile(after: .seconds(65)) == [])
     #expect(scene.act(after: .seconds(1)) == [moved])
-    #expect(scene.look() == [])
-    #expect(scene.look(after: .seconds(64)) == [])
-    #expect(scene.look(after: .seconds(1)) == [])
+    #expect(scene.reconcile() == [])
+    #expect(scene.reconcile(after: .seconds(64)) == [])
+    #expect(scene.reconcile(after: .seconds(1)) == [])
     #expect(scene.act(after: .seconds(1)).count == 1)
     #expect(scene.state.purges.batches.isEmpty)
   }
@@ -102,8 +102,8 @@ struct CacheTests {
     var scene = scene()
     begin(&scene)
     scene.caches["a"] = report(at: 4)
-    #expect(scene.look() == [])
-    #expect(scene.look(after: .seconds(60)) == [])
+    #expect(scene.reconcile() == [])
+    #expect(scene.reconcile(after: .seconds(60)) == [])
     // Its last report lies there, whatever time goes by.
     scene.silence("a")
     _ = scene.act(after: .seconds(10))
@@ -115,8 +115,8 @@ struct CacheTests {
     _ = scene.act(after: .seconds(1))
     scene.caches["a"] = report(at: 4)
     _ = scene.act(after: .seconds(1))
-    #expect(scene.look(after: .seconds(64)) == [], "the new process has its own second pass")
-    #expect(scene.look(after: .seconds(1)) == [])
+    #expect(scene.reconcile(after: .seconds(64)) == [], "the new process has its own second pass")
+    #expect(scene.reconcile(after: .seconds(1)) == [])
     #expect(scene.act(after: .seconds(1)) == [moved])
   }
 
@@ -125,12 +125,12 @@ struct CacheTests {
     var scene = scene()
     begin(&scene)
     scene.caches["a"] = report(at: 4)
-    #expect(scene.look() == [])
+    #expect(scene.reconcile() == [])
     scene.pass(.seconds(100))
     scene.listeningSince = scene.now
-    #expect(scene.look() == [])
-    #expect(scene.look(after: .seconds(2)) == [])
-    #expect(scene.look(after: .seconds(65)) == [])
+    #expect(scene.reconcile() == [])
+    #expect(scene.reconcile(after: .seconds(2)) == [])
+    #expect(scene.reconcile(after: .seconds(65)) == [])
     #expect(scene.act(after: .seconds(1)) == [moved])
   }
 
@@ -142,7 +142,7 @@ struct CacheTests {
       scene.accept(.purge((0..<10_000).map { .address(host: nil, path: "/\(batch)/\($0)") }))
     }
     scene.caches["a"] = report(at: scene.state.appliedIndex)
-    #expect(scene.look() == [])
+    #expect(scene.reconcile() == [])
     #expect(scene.act(after: .seconds(1)).count == 1)
     #expect(scene.state.purges.count == 0)
   }
@@ -157,9 +157,9 @@ struct CacheTests {
     var scene = Scene(nodes: ["a"]) { $0.cache = "one" }
     #expect(scene.state.caches["one"]?.isNew == true)
     scene.caches["a"] = report(at: 0)
-    #expect(scene.look(after: .seconds(2)) == [])
+    #expect(scene.reconcile(after: .seconds(2)) == [])
     scene.caches["a"] = report(at: 1)
-    #expect(scene.look() == [])
+    #expect(scene.reconcile() == [])
     let begun = Intent.cachePositions([CachePosition(cache: "one", position: 1)])
     #expect(scene.act(after: .seconds(1)) == [begun])
     #expect(scene.state.caches["one"]?.isNew == false)
@@ -174,10 +174,10 @@ struct CacheTests {
     scene.accept(.purge([.address(host: nil, path: "/")]))
     let taken = scene.state.caches["one"]?.position ?? 0
     scene.caches["a"] = report(at: taken - 1)
-    _ = scene.look()
-    #expect(scene.look(after: .seconds(2)) == [])
+    _ = scene.reconcile()
+    #expect(scene.reconcile(after: .seconds(2)) == [])
     scene.caches["a"] = report(at: taken)
-    _ = scene.look()
+    _ = scene.reconcile()
     #expect(
       scene.act(after: .seconds(1)) == [.cachePositions([CachePosition(cache: "one", position: taken)])])
   }
@@ -186,7 +186,7 @@ struct CacheTests {
   func unreachable() {
     var scene = scene()
     scene.caches["a"] = report(at: 1, isReachable: false)
-    #expect(scene.look() == [])
+    #expect(scene.reconcile() == [])
     #expect(scene.controllers.problems == ["cache one does not answer; its pages may be stale"])
   }
 }

@@ -79,9 +79,9 @@ struct DatabaseTests {
   func begin() {
     var scene = scene()
     scene.databases["b"] = Self.absent
-    #expect(scene.look() == [])
+    #expect(scene.reconcile() == [])
     scene.databases["a"] = Self.absent
-    #expect(scene.look().modes == [Self.initializing])
+    #expect(scene.reconcile().modes == [Self.initializing])
   }
 
   @Test("…or in its second, when the first has no node that is there")
@@ -89,17 +89,17 @@ struct DatabaseTests {
     var scene = scene()
     scene.accept(.drain(node: "a"))
     scene.databases["b"] = Self.absent
-    #expect(scene.look().modes == [.initializing(primary: "b")])
+    #expect(scene.reconcile().modes == [.initializing(primary: "b")])
   }
 
   @Test("the first primary is alone once it is up, and its system identifier is kept")
   func initialized() {
     var scene = scene([Self.initializing])
     scene.databases["a"] = observed(.busy)
-    #expect(scene.look() == [])
+    #expect(scene.reconcile() == [])
     scene.databases["a"] = primary(nil)
     let step = DatabaseStep(database: "db", expectedEpoch: 2, mode: Self.solo, systemIdentifier: 42)
-    #expect(scene.look() == [.database(step)])
+    #expect(scene.reconcile() == [.database(step)])
   }
 
   @Test("a server of an earlier cluster that still runs is not taken for the new database")
@@ -107,7 +107,7 @@ struct DatabaseTests {
     var scene = scene([Self.initializing])
     scene.databases["a"] = observed(
       .primary(position: LSN(50), synchronousStandby: nil, standbys: []), epoch: 9)
-    #expect(scene.look() == [])
+    #expect(scene.reconcile() == [])
     #expect(scene.controllers.problems.first?.contains("its folder on a holds other data") == true)
   }
 
@@ -115,12 +115,12 @@ struct DatabaseTests {
   func secondary() {
     var scene = scene([Self.initializing, Self.solo])
     scene.databases["b"] = Self.absent
-    #expect(scene.look() == [])
+    #expect(scene.reconcile() == [])
     #expect(scene.controllers.problems == ["database db: its only server, on a, is not up"])
     scene.databases["a"] = primary(nil)
-    #expect(scene.look().modes == [Self.syncing])
+    #expect(scene.reconcile().modes == [Self.syncing])
     scene.databases["b"] = nil
-    #expect(scene.look() == [])
+    #expect(scene.reconcile() == [])
     #expect(scene.controllers.problems == ["database db has no secondary: it runs alone"])
   }
 
@@ -129,7 +129,7 @@ struct DatabaseTests {
     var scene = scene([Self.initializing, Self.solo], zones: ["a"])
     scene.databases["a"] = primary(nil)
     scene.databases["b"] = Self.absent
-    #expect(scene.look() == [])
+    #expect(scene.reconcile() == [])
     #expect(scene.controllers.problems == [])
   }
 
@@ -151,7 +151,7 @@ struct DatabaseTests {
       var scene = scene([Self.initializing, Self.solo, Self.syncing])
       scene.databases["a"] = atPrimary
       scene.databases["b"] = atSecondary
-      #expect(scene.look().modes == (isInSync ? [Self.sync] : []), "\(atPrimary) \(atSecondary)")
+      #expect(scene.reconcile().modes == (isInSync ? [Self.sync] : []), "\(atPrimary) \(atSecondary)")
     }
   }
 
@@ -164,7 +164,7 @@ struct DatabaseTests {
       scene.pass(.seconds(2))
       scene.apply(.health(node: "b", .lost))
       scene.apply(leave)
-      #expect(scene.look().modes == [Self.solo])
+      #expect(scene.reconcile().modes == [Self.solo])
     }
   }
 
@@ -181,7 +181,7 @@ struct DatabaseTests {
       scene.silence("b")
       scene.pass(.seconds(2))
       scene.apply(.health(node: "b", .lost))
-      #expect(scene.look().modes == modes)
+      #expect(scene.reconcile().modes == modes)
     }
   }
 
@@ -194,7 +194,7 @@ struct DatabaseTests {
     scene.databases["b"] = standby()
     scene.silence("a")
     scene.act(after: .seconds(2))
-    for _ in 0..<3 { #expect(scene.look(after: .seconds(600)) == []) }
+    for _ in 0..<3 { #expect(scene.reconcile(after: .seconds(600)) == []) }
   }
 
   // MARK: Failover
@@ -203,9 +203,9 @@ struct DatabaseTests {
   func failover() {
     var scene = synchronous()
     scene.silence("a")
-    #expect(scene.look(after: .milliseconds(599)) == [])
-    #expect(scene.controllers.nextLook <= scene.now + .milliseconds(1))
-    #expect(scene.look(after: .milliseconds(1)).modes == [Self.promoting])
+    #expect(scene.reconcile(after: .milliseconds(599)) == [])
+    #expect(scene.controllers.nextPass <= scene.now + .milliseconds(1))
+    #expect(scene.reconcile(after: .milliseconds(1)).modes == [Self.promoting])
   }
 
   @Test("a new leader listens for 600 ms before it takes a primary for lost")
@@ -214,11 +214,11 @@ struct DatabaseTests {
     scene.silence("a")
     scene.pass(.milliseconds(1_900))
     scene.leadingSince = scene.now
-    #expect(scene.look() == [])
+    #expect(scene.reconcile() == [])
     scene.speak("a")
     scene.silence("a")
-    #expect(scene.look(after: .milliseconds(599)) == [])
-    #expect(scene.look(after: .milliseconds(1)).modes == [Self.promoting])
+    #expect(scene.reconcile(after: .milliseconds(599)) == [])
+    #expect(scene.reconcile(after: .milliseconds(1)).modes == [Self.promoting])
   }
 
   @Test("a secondary that fell silent together with its primary is not promoted before it is heard again")
@@ -227,10 +227,10 @@ struct DatabaseTests {
     scene.silence("a")
     scene.pass(.milliseconds(300))
     scene.silence("b")
-    #expect(scene.look(after: .milliseconds(300)) == [])
-    #expect(scene.controllers.nextLook <= scene.now + .milliseconds(50))
+    #expect(scene.reconcile(after: .milliseconds(300)) == [])
+    #expect(scene.controllers.nextPass <= scene.now + .milliseconds(50))
     scene.speak("b")
-    #expect(scene.look(after: .milliseconds(50)).modes == [Self.promoting])
+    #expect(scene.reconcile(after: .milliseconds(50)).modes == [Self.promoting])
   }
 
   @Test("without a secondary that is there and follows, nobody takes over")
@@ -239,27 +239,27 @@ struct DatabaseTests {
       var scene = synchronous()
       scene.databases["b"] = server.map { observed($0) }
       scene.silence("a")
-      #expect(scene.look(after: .seconds(1)) == [])
+      #expect(scene.reconcile(after: .seconds(1)) == [])
       #expect(scene.controllers.problems == ["database db: a does not answer, and b cannot take over"])
     }
     var scene = synchronous()
     scene.silence("a")
     scene.silence("b")
     scene.act(after: .seconds(2))
-    #expect(scene.look(after: .seconds(600)).modes == [])
+    #expect(scene.reconcile(after: .seconds(600)).modes == [])
   }
 
   @Test("after a recovery the log learns from both servers that they are in step")
   func recovered() {
     var scene = synchronous()
     scene.accept(.raise(.outlivesLostEntries))
-    scene.accept(.recovery(Recovery(survivor: NodeID(1), givenUp: [NodeID(2)], reason: "fire")))
+    scene.accept(.recovery(Recovery(survivor: NodeID(1), abandoned: [NodeID(2)], reason: "fire")))
     let follower = scene.databases["b"]
     scene.databases["b"] = observed(.busy)
-    #expect(scene.look().modes == [])
+    #expect(scene.reconcile().modes == [])
     scene.databases["b"] = follower
     #expect(scene.act().modes == [Self.sync])
-    #expect(scene.look().modes == [])
+    #expect(scene.reconcile().modes == [])
   }
 
   @Test("…and before that the secondary does not take over by itself: the primary may have gone on alone")
@@ -267,11 +267,11 @@ struct DatabaseTests {
     for mode in [Self.sync, Self.switching] {
       var scene = scene(mode == Self.sync ? Self.toSync : Self.toSync + [mode])
       scene.accept(.raise(.outlivesLostEntries))
-      scene.accept(.recovery(Recovery(survivor: NodeID(1), givenUp: [NodeID(2)], reason: "fire")))
+      scene.accept(.recovery(Recovery(survivor: NodeID(1), abandoned: [NodeID(2)], reason: "fire")))
       scene.databases["b"] = standby()
       scene.silence("a")
       scene.act(after: .seconds(2))
-      #expect(scene.look(after: .seconds(60)).modes == [])
+      #expect(scene.reconcile(after: .seconds(60)).modes == [])
       #expect(scene.controllers.problems.contains { $0.contains("tercet promote db --on b") })
     }
   }
@@ -286,9 +286,9 @@ struct DatabaseTests {
     scene.silence("a")
     // That its node is lost comes first.
     scene.act(after: .seconds(2))
-    #expect(scene.look().modes == [])
-    #expect(scene.look(after: .milliseconds(29_999)).modes == [])
-    #expect(scene.look(after: .milliseconds(1)).modes == [Self.promoting])
+    #expect(scene.reconcile().modes == [])
+    #expect(scene.reconcile(after: .milliseconds(29_999)).modes == [])
+    #expect(scene.reconcile(after: .milliseconds(1)).modes == [Self.promoting])
   }
 
   @Test(
@@ -296,23 +296,23 @@ struct DatabaseTests {
   func restarting() {
     var scene = synchronous()
     scene.databases["a"] = observed(.busy)
-    #expect(scene.look() == [])
-    #expect(scene.look(after: .milliseconds(4_999)) == [])
+    #expect(scene.reconcile() == [])
+    #expect(scene.reconcile(after: .milliseconds(4_999)) == [])
     scene.databases["a"] = primary()
-    #expect(scene.look() == [])
+    #expect(scene.reconcile() == [])
     scene.databases["a"] = observed(.stopped)
-    #expect(scene.look(after: .seconds(1)) == [])
-    #expect(scene.look(after: .milliseconds(4_999)) == [])
-    #expect(scene.look(after: .milliseconds(1)).modes == [Self.promoting])
+    #expect(scene.reconcile(after: .seconds(1)) == [])
+    #expect(scene.reconcile(after: .milliseconds(4_999)) == [])
+    #expect(scene.reconcile(after: .milliseconds(1)).modes == [Self.promoting])
   }
 
   @Test("a new primary is alone once it takes writes")
   func promoted() {
     var scene = scene(Self.toSync + [Self.promoting])
     scene.databases["b"] = standby()
-    #expect(scene.look() == [])
+    #expect(scene.reconcile() == [])
     scene.databases["b"] = primary(nil)
-    #expect(scene.look().modes == [.solo(primary: "b")])
+    #expect(scene.reconcile().modes == [.solo(primary: "b")])
   }
 
   @Test("a silent manager causes no failover for 30 s while the secondary reaches the primary's server")
@@ -322,10 +322,10 @@ struct DatabaseTests {
     scene.databases["b"]?.reachesPrimary = true
     scene.silence("a")
     scene.act(after: .seconds(2))
-    #expect(scene.look(after: .milliseconds(27_999)).modes == [])
+    #expect(scene.reconcile(after: .milliseconds(27_999)).modes == [])
     var cut = scene
     cut.databases["b"]?.reachesPrimary = false
-    #expect(cut.look().modes == [Self.promoting])
+    #expect(cut.reconcile().modes == [Self.promoting])
     scene.act(after: .milliseconds(1))
     #expect(scene.state.databases["db"]?.transitions.last?.reason == .primaryManagerLost)
   }
@@ -342,7 +342,7 @@ struct DatabaseTests {
     if ofSecondary == .diskFull { scene.databases["a"] = observed(.stopped) }
     scene.databases["a"]?.health = ofPrimary
     scene.databases["b"]?.health = ofSecondary
-    let first = (0..<60).first { second in !scene.look(after: .seconds(min(second, 1))).modes.isEmpty }
+    let first = (0..<60).first { second in !scene.reconcile(after: .seconds(min(second, 1))).modes.isEmpty }
     #expect(first == seconds)
   }
 
@@ -353,11 +353,11 @@ struct DatabaseTests {
     var relaxing = scene
     scene.silence("a")
     scene.act(after: .seconds(2))
-    #expect(scene.look(after: .seconds(600)).modes == [])
+    #expect(scene.reconcile(after: .seconds(600)).modes == [])
     relaxing.databases["a"] = primary(nil)
-    #expect(relaxing.look() == [])
+    #expect(relaxing.reconcile() == [])
     #expect(relaxing.act(after: .seconds(5)).modes == [Self.solo])
-    #expect(relaxing.look() == [])
+    #expect(relaxing.reconcile() == [])
   }
 
   @Test("parameters are accepted by all reachable nodes, or rejected by one")
@@ -368,7 +368,7 @@ struct DatabaseTests {
     scene.accept(.raise(.current), .deploy(Stack(name: "shop", databases: [specification])))
     let valid = ParameterVerdict(change: scene.state.appliedIndex, rejection: nil)
     scene.databases["a"]?.verdict = valid
-    #expect(scene.look() == [])
+    #expect(scene.reconcile() == [])
     var rejecting = scene
     rejecting.databases["b"]?.verdict = ParameterVerdict(change: valid.change, rejection: "no such library")
     rejecting.act()
@@ -382,7 +382,7 @@ struct DatabaseTests {
   func flapping() {
     var scene = synchronous()
     for hold in [0, 0, 5, 10, 20, 30, 30] {
-      #expect(scene.look() == [])
+      #expect(scene.reconcile() == [])
       let epoch = scene.state.databases["db"]?.epoch ?? 0
       scene.accept(.database(DatabaseStep(database: "db", expectedEpoch: epoch, mode: Self.solo)))
       scene.databases["a"] = primary(nil)
@@ -392,12 +392,12 @@ struct DatabaseTests {
       (scene.databases["a"], scene.databases["b"]) = (primary(name), standby(name))
       #expect(scene.act().modes == [Self.sync])
     }
-    #expect(scene.look() == [])
-    #expect(scene.look(after: .seconds(60)) == [])
+    #expect(scene.reconcile() == [])
+    #expect(scene.reconcile(after: .seconds(60)) == [])
     let epoch = scene.state.databases["db"]?.epoch ?? 0
     scene.accept(.database(DatabaseStep(database: "db", expectedEpoch: epoch, mode: Self.solo)))
     scene.databases["a"] = primary(nil)
-    #expect(scene.look().modes == [Self.syncing], "a stable minute clears the count")
+    #expect(scene.reconcile().modes == [Self.syncing], "a stable minute clears the count")
   }
 
   // MARK: Relaxing
@@ -406,18 +406,18 @@ struct DatabaseTests {
   func relaxFromSilence() {
     var scene = synchronous()
     scene.databases["a"]?.standbySilence = .milliseconds(4_999)
-    #expect(scene.look() == [])
+    #expect(scene.reconcile() == [])
     scene.databases["a"]?.standbySilence = .seconds(5)
-    #expect(scene.look().modes == [Self.solo])
+    #expect(scene.reconcile().modes == [Self.solo])
   }
 
   @Test("a primary goes on alone once its secondary has been away for relax_after")
   func relax() {
     var scene = synchronous()
     scene.databases["a"] = primary(nil)
-    #expect(scene.look() == [])
-    #expect(scene.look(after: .milliseconds(4_999)) == [])
-    #expect(scene.look(after: .milliseconds(1)).modes == [Self.solo])
+    #expect(scene.reconcile() == [])
+    #expect(scene.reconcile(after: .milliseconds(4_999)) == [])
+    #expect(scene.reconcile(after: .milliseconds(1)).modes == [Self.solo])
   }
 
   @Test("…also while the secondary is new: its commits may wait for it already")
@@ -427,46 +427,46 @@ struct DatabaseTests {
     // Waited for, and not yet proven.
     scene.databases["a"] = observed(.primary(position: LSN(50), synchronousStandby: "", standbys: []))
     scene.databases["b"] = standby(streams: false)
-    #expect(scene.look() == [])
-    #expect(scene.look(after: .milliseconds(4_999)) == [])
-    #expect(scene.look(after: .milliseconds(1)).modes == [Self.solo])
+    #expect(scene.reconcile() == [])
+    #expect(scene.reconcile(after: .milliseconds(4_999)) == [])
+    #expect(scene.reconcile(after: .milliseconds(1)).modes == [Self.solo])
     var copying = self.scene(path)
     copying.databases["a"] = primary(nil)
-    #expect(copying.look() == [])
-    #expect(copying.look(after: .seconds(3_600)) == [], "nothing waits for a copy")
+    #expect(copying.reconcile() == [])
+    #expect(copying.reconcile(after: .seconds(3_600)) == [], "nothing waits for a copy")
   }
 
   @Test("how long a primary has waited for its secondary is not forgotten when another node comes or goes")
   func relaxAmongOthers() {
     var scene = synchronous()
     scene.databases["a"] = primary(nil)
-    #expect(scene.look() == [])
+    #expect(scene.reconcile() == [])
     scene.silence("c")
-    #expect(scene.look(after: .seconds(3)) == [.health(node: "c", .lost)])
+    #expect(scene.reconcile(after: .seconds(3)) == [.health(node: "c", .lost)])
     scene.accept(.health(node: "c", .lost))
-    #expect(scene.look(after: .milliseconds(1_999)) == [])
-    #expect(scene.look(after: .milliseconds(1)).modes == [Self.solo])
+    #expect(scene.reconcile(after: .milliseconds(1_999)) == [])
+    #expect(scene.reconcile(after: .milliseconds(1)).modes == [Self.solo])
   }
 
   @Test("a secondary that is back in time is waited for anew the next time")
   func relaxAnew() {
     var scene = synchronous()
     scene.databases["a"] = primary(nil)
-    #expect(scene.look() == [])
+    #expect(scene.reconcile() == [])
     scene.databases["a"] = primary()
-    #expect(scene.look(after: .seconds(4)) == [])
+    #expect(scene.reconcile(after: .seconds(4)) == [])
     scene.databases["a"] = primary(nil)
-    #expect(scene.look(after: .seconds(4)) == [])
-    #expect(scene.look(after: .seconds(4)) == [])
-    #expect(scene.look(after: .seconds(1)).modes == [Self.solo])
+    #expect(scene.reconcile(after: .seconds(4)) == [])
+    #expect(scene.reconcile(after: .seconds(4)) == [])
+    #expect(scene.reconcile(after: .seconds(1)).modes == [Self.solo])
   }
 
   @Test("with relax_after: never it waits, and says that writes wait")
   func relaxNever() {
     var scene = synchronous(relaxAfter: nil)
     scene.databases["a"] = primary(nil)
-    #expect(scene.look() == [])
-    #expect(scene.look(after: .seconds(3_600)) == [])
+    #expect(scene.reconcile() == [])
+    #expect(scene.reconcile(after: .seconds(3_600)) == [])
     #expect(
       scene.controllers.problems == [
         "database db: its secondary does not answer, writes wait for it (relax_after: never); "
@@ -479,7 +479,7 @@ struct DatabaseTests {
     var scene = synchronous(relaxAfter: nil)
     scene.databases["a"] = primary(nil)
     scene.databases["b"] = Self.absent
-    #expect(scene.look() == [])
+    #expect(scene.reconcile() == [])
     let remedy = "deploy it with a time for relax_after to have it copied anew"
     #expect(scene.controllers.problems.first?.hasSuffix(remedy) == true)
   }
@@ -490,9 +490,9 @@ struct DatabaseTests {
   func drained() {
     var scene = synchronous()
     scene.accept(.drain(node: "a"))
-    #expect(scene.look().modes == [Self.switching])
+    #expect(scene.reconcile().modes == [Self.switching])
     scene.accept(.drain(node: "b"))
-    #expect(scene.look() == [])
+    #expect(scene.reconcile() == [])
   }
 
   @Test("a drained secondary takes over as any other, and is not waited for when it is switched off")
@@ -500,13 +500,13 @@ struct DatabaseTests {
     for (relaxAfter, modes) in [(Duration.seconds(5), [Self.solo]), (nil, [])] {
       var scene = synchronous(relaxAfter: relaxAfter)
       scene.accept(.drain(node: "b"))
-      #expect(scene.look() == [])
+      #expect(scene.reconcile() == [])
       var failing = scene
       failing.silence("a")
-      #expect(failing.look(after: .milliseconds(600)).modes == [Self.promoting])
+      #expect(failing.reconcile(after: .milliseconds(600)).modes == [Self.promoting])
       scene.databases["a"] = primary(streams: false)
-      #expect(scene.look() == [])
-      #expect(scene.look(after: .seconds(1)).modes == modes)
+      #expect(scene.reconcile() == [])
+      #expect(scene.reconcile(after: .seconds(1)).modes == modes)
     }
   }
 
@@ -515,9 +515,9 @@ struct DatabaseTests {
     var scene = synchronous()
     scene.databases["a"] = primary(streams: false)
     scene.accept(.drain(node: "a"))
-    #expect(scene.look() == [])
+    #expect(scene.reconcile() == [])
     scene.accept(.activate(node: "a"), .promote(database: "db"))
-    #expect(scene.look().modes == [Self.sync])
+    #expect(scene.reconcile().modes == [Self.sync])
   }
 
   @Test("a drained primary whose server does not come up again is replaced")
@@ -525,8 +525,8 @@ struct DatabaseTests {
     var scene = synchronous()
     scene.accept(.drain(node: "a"))
     scene.databases["a"] = observed(.stopped)
-    #expect(scene.look() == [])
-    #expect(scene.look(after: .seconds(5)).modes == [Self.promoting])
+    #expect(scene.reconcile() == [])
+    #expect(scene.reconcile(after: .seconds(5)).modes == [Self.promoting])
   }
 
   @Test("a switchover goes on when the old primary has shut down cleanly, and remembers where")
@@ -534,11 +534,11 @@ struct DatabaseTests {
     var scene = scene(Self.toSync + [Self.switching])
     scene.databases["b"] = standby()
     scene.databases["a"] = primary()
-    #expect(scene.look() == [])
+    #expect(scene.reconcile() == [])
     scene.databases["a"] = observed(.stopped)
-    #expect(scene.look() == [])
+    #expect(scene.reconcile() == [])
     scene.databases["a"] = observed(.stopped, shutdown: LSN(100))
-    #expect(scene.look().modes == [Self.stopped])
+    #expect(scene.reconcile().modes == [Self.stopped])
   }
 
   @Test("a switchover waits neither for the old primary's archiver nor for more than 2 s of its checkpoint")
@@ -547,12 +547,12 @@ struct DatabaseTests {
     scene.databases["b"] = standby()
     scene.databases["a"] = observed(.busy, shutdown: LSN(100))
     scene.databases["a"]?.isStopping = true
-    #expect(scene.look().modes == [Self.stopped])
+    #expect(scene.reconcile().modes == [Self.stopped])
     scene.databases["a"] = observed(.busy)
     scene.databases["a"]?.isStopping = true
-    #expect(scene.look() == [])
-    #expect(scene.look(after: .milliseconds(1_999)) == [])
-    #expect(scene.look(after: .milliseconds(1)).modes == [Self.promoting])
+    #expect(scene.reconcile() == [])
+    #expect(scene.reconcile(after: .milliseconds(1_999)) == [])
+    #expect(scene.reconcile(after: .milliseconds(1)).modes == [Self.promoting])
   }
 
   @Test("a switchover whose old primary does not stop within 30 s is given up; all is as before")
@@ -560,9 +560,9 @@ struct DatabaseTests {
     var scene = scene(Self.toSync + [Self.switching])
     scene.databases["a"] = primary()
     scene.databases["b"] = standby()
-    #expect(scene.look() == [])
-    #expect(scene.look(after: .milliseconds(29_999)) == [])
-    #expect(scene.look(after: .milliseconds(1)).modes == [Self.sync])
+    #expect(scene.reconcile() == [])
+    #expect(scene.reconcile(after: .milliseconds(29_999)) == [])
+    #expect(scene.reconcile(after: .milliseconds(1)).modes == [Self.sync])
   }
 
   @Test("an old primary that is lost in the middle of a switchover leaves its place to the secondary")
@@ -571,12 +571,12 @@ struct DatabaseTests {
     scene.databases["a"] = primary()
     scene.databases["b"] = standby()
     scene.silence("a")
-    #expect(scene.look(after: .milliseconds(1_999)) == [])
+    #expect(scene.reconcile(after: .milliseconds(1_999)) == [])
     scene.act(after: .milliseconds(1))
     var without = scene
     without.databases["b"] = Self.absent
-    #expect(without.look().modes == [], "nothing is there that could be promoted")
-    #expect(scene.look().modes == [Self.promoting])
+    #expect(without.reconcile().modes == [], "nothing is there that could be promoted")
+    #expect(scene.reconcile().modes == [Self.promoting])
   }
 
   @Test(
@@ -585,7 +585,7 @@ struct DatabaseTests {
   func stoppedPromotes(received: UInt64, isPromoted: Bool) {
     var scene = scene(Self.toSync + [Self.switching, Self.stopped])
     scene.databases["b"] = standby(received: received)
-    #expect(scene.look().modes == (isPromoted ? [Self.promoting] : []))
+    #expect(scene.reconcile().modes == (isPromoted ? [Self.promoting] : []))
   }
 
   @Test("a new primary that fell silent after that is not promoted, and the old one goes on alone")
@@ -594,43 +594,43 @@ struct DatabaseTests {
     scene.databases["b"] = standby(received: 100)
     scene.silence("b")
     scene.pass(.milliseconds(300))
-    #expect(scene.look() == [])
-    #expect(scene.look(after: .milliseconds(1_699)) == [])
+    #expect(scene.reconcile() == [])
+    #expect(scene.reconcile(after: .milliseconds(1_699)) == [])
     scene.act(after: .milliseconds(1))
-    #expect(scene.look().modes == [Self.solo])
+    #expect(scene.reconcile().modes == [Self.solo])
   }
 
   @Test("if it never does, the old primary goes on alone after 30 s")
   func stoppedAborts() {
     var scene = scene(Self.toSync + [Self.switching, Self.stopped])
     scene.databases["b"] = standby(received: 99)
-    #expect(scene.look() == [])
-    #expect(scene.look(after: .milliseconds(29_999)) == [])
-    #expect(scene.look(after: .milliseconds(1)).modes == [Self.solo])
+    #expect(scene.reconcile() == [])
+    #expect(scene.reconcile(after: .milliseconds(29_999)) == [])
+    #expect(scene.reconcile(after: .milliseconds(1)).modes == [Self.solo])
   }
 
   @Test("…but with relax_after: never the new one is promoted: nobody was told of what it lacks")
   func stoppedNeverAlone() {
     var scene = scene(Self.toSync + [Self.switching, Self.stopped], relaxAfter: nil)
     scene.databases["b"] = Self.absent
-    #expect(scene.look() == [])
-    #expect(scene.look(after: .seconds(30)) == [])
+    #expect(scene.reconcile() == [])
+    #expect(scene.reconcile(after: .seconds(30)) == [])
     #expect(scene.controllers.problems.first?.contains("stopped until its copy on b is there") == true)
     scene.databases["b"] = standby(received: 99)
-    #expect(scene.look().modes == [Self.promoting])
+    #expect(scene.reconcile().modes == [Self.promoting])
   }
 
   @Test("if it never does, and the old primary is lost, it is promoted: nobody was told of what it lacks")
   func stoppedAndLost() {
     var scene = scene(Self.toSync + [Self.switching, Self.stopped])
     scene.databases["b"] = standby(received: 99)
-    #expect(scene.look() == [])
+    #expect(scene.reconcile() == [])
     scene.silence("a")
     scene.act(after: .seconds(10))
-    #expect(scene.look(after: .milliseconds(19_999)).modes == [])
+    #expect(scene.reconcile(after: .milliseconds(19_999)).modes == [])
     var bothLost = scene
     bothLost.silence("b")
-    #expect(bothLost.look(after: .seconds(10)).modes == [])
-    #expect(scene.look(after: .milliseconds(1)).modes == [Self.promoting])
+    #expect(bothLost.reconcile(after: .seconds(10)).modes == [])
+    #expect(scene.reconcile(after: .milliseconds(1)).modes == [Self.promoting])
   }
 }

@@ -31,7 +31,7 @@ struct JobTests {
     for second in 0...seconds {
       if second > 0 { scene.pass(.seconds(1)) }
       for round in 0... {
-        let intents = scene.look()
+        let intents = scene.reconcile()
         for intent in intents { #expect(!scene.apply(intent).isRefused, "\(intent.summary)") }
         if intents.isEmpty { break }
         precondition(round < 20, "the controllers do not come to an end: \(intents.map(\.summary))")
@@ -49,7 +49,7 @@ struct JobTests {
     deploy(.replicated(2))
     pass(4)
     #expect(scene.act(after: .milliseconds(750)).isEmpty && runs.isEmpty)
-    #expect(scene.controllers.nextLook == scene.now + .milliseconds(250))
+    #expect(scene.controllers.nextPass == scene.now + .milliseconds(250))
     scene.pass(.milliseconds(250))
     pass(0)
     #expect(scene.places == ["a1", "b1"] && phases == [.running])
@@ -86,10 +86,10 @@ struct JobTests {
     deploy()
     pass(5)
     let old = scene.task(1)
-    scene.leftovers = [TaskReport(task: old.id, name: old.containerName, phase: .starting)]
+    scene.orphans = [TaskReport(task: old.id, name: old.containerName, phase: .starting)]
     pass(5)
     #expect(phases == [.replaced, .waiting] && scene.tasks.isEmpty)
-    scene.leftovers = []
+    scene.orphans = []
     pass(0)
     #expect(phases == [.replaced, .running])
   }

@@ -21,7 +21,7 @@ struct MaintenanceTests {
     var scene = checking()
     let id = try #require(scene.database.upgrade?.id)
     for node in ["a", "b"] {
-      #expect(scene.look() == [])
+      #expect(scene.reconcile() == [])
       scene.databases[node]?.maintenance.verdict = .init(upgrade: id, phase: .checking, failure: nil)
     }
     #expect(scene.act() == [order(.checked(id, from: 15))])
@@ -47,8 +47,8 @@ struct MaintenanceTests {
   func commit() throws {
     var scene = try converting()
     convert(&scene, for: 1)
-    #expect(scene.look() == [])
-    #expect(scene.look(after: .seconds(3_600)) == [])
+    #expect(scene.reconcile() == [])
+    #expect(scene.reconcile(after: .seconds(3_600)) == [])
     #expect(scene.apply(.databaseChange("db", .pause)).isRefused)
     convert(&scene, for: scene.database.upgrade?.id)
     scene.act()

@@ -9,7 +9,7 @@ struct PlacementTests {
   func spread() {
     var scene = Scene(nodes: ["a1", "a2", "b1"])
     scene.accept(.deploy(.replicated(4)))
-    #expect(scene.look().added.map(\.node) == ["a1", "b1", "a2", "b1"])
+    #expect(scene.reconcile().added.map(\.node) == ["a1", "b1", "a2", "b1"])
   }
 
   @Test("within a zone, label values asked for come before the number on a node")
@@ -18,7 +18,7 @@ struct PlacementTests {
       node.labels = [Setting("rack", node.name == "a3" ? "right" : "left")]
     }
     scene.accept(.deploy(.replicated(4)) { $0.placement.spread = ["rack"] })
-    #expect(scene.look().added.map(\.node) == ["a1", "a3", "a2", "a3"])
+    #expect(scene.reconcile().added.map(\.node) == ["a1", "a3", "a2", "a3"])
   }
 
   @Test("of equal nodes the one with the fewest tasks of all services is taken")
@@ -26,7 +26,7 @@ struct PlacementTests {
     var scene = Scene(nodes: ["a1", "a2"])
     let other = Service(name: "other", template: TaskTemplate(image: "x"))
     scene.accept(.deploy(Stack(name: "aaa", services: [other])), .deploy(.replicated(1)))
-    #expect(scene.look().added.map(\.node) == ["a1", "a2"])
+    #expect(scene.reconcile().added.map(\.node) == ["a1", "a2"])
   }
 
   /// Why node a1 cannot have the service's one task.
@@ -75,7 +75,7 @@ struct PlacementTests {
     var scene = Scene(nodes: ["a1"]) { $0.labels = [Setting("disk", "ssd")] }
     scene.accept(.deploy(.replicated(1)) { obstacle.service(&$0) })
     obstacle.node(&scene)
-    #expect(scene.look() == [])
+    #expect(scene.reconcile() == [])
     #expect(scene.controllers.problems.contains("no node for a task of shop/web: \(obstacle.words)"))
   }
 
@@ -83,7 +83,7 @@ struct PlacementTests {
   func noNodes() {
     var scene = Scene(nodes: ["a1"]) { $0.runsContainers = false }
     scene.accept(.deploy(.replicated(1)))
-    #expect(scene.look() == [])
+    #expect(scene.reconcile() == [])
     #expect(scene.controllers.problems == ["no node for a task of shop/web: no node runs containers"])
   }
 
@@ -96,7 +96,7 @@ struct PlacementTests {
     ] {
       var scene = Scene(nodes: ["a1", "b1"])
       scene.accept(.deploy(.replicated(3), change))
-      #expect(scene.look().added.map(\.node) == ["a1", "b1"])
+      #expect(scene.reconcile().added.map(\.node) == ["a1", "b1"])
       #expect(scene.controllers.problems == ["no node for a task of shop/web: a1 \(words), b1 \(words)"])
     }
   }
@@ -107,12 +107,12 @@ struct PlacementTests {
     scene.accept(.deploy(.replicated(3)) { $0.template.resources.reservedMemoryBytes = 2 << 30 })
     #expect(scene.act().added.count == 2)
     scene.serveAll()
-    #expect(scene.look() == [])
+    #expect(scene.reconcile() == [])
     #expect(scene.controllers.problems == ["no node for a task of shop/web: a1 has not enough memory left"])
   }
 
   @Test("two services decided in one look do not reserve the same memory")
-  func reservationsOfOneLook() {
+  func reservationsOfOnePass() {
     var scene = Scene(nodes: ["a1"])
     let services = ["api", "web"].map { name in
       var service = Service(name: name, template: TaskTemplate(image: "x"))
@@ -120,7 +120,7 @@ struct PlacementTests {
       return service
     }
     scene.accept(.deploy(Stack(name: "shop", services: services)))
-    #expect(scene.look().added.map(\.service.service) == ["api"])
+    #expect(scene.reconcile().added.map(\.service.service) == ["api"])
   }
 
   // MARK: Number
@@ -132,7 +132,7 @@ struct PlacementTests {
     scene.settle()
     scene.phases[scene.task(2).id] = .starting
     scene.accept(.scale(.web, replicas: 2))
-    #expect(scene.look().removed == [scene.task(2).id])
+    #expect(scene.reconcile().removed == [scene.task(2).id])
   }
 
   @Test("scaling down what serves takes from the fuller zone, the highest slot first")
@@ -142,7 +142,7 @@ struct PlacementTests {
     scene.settle()
     #expect(scene.places == ["a1", "b1", "a2", "b1", "a1"])
     scene.accept(.scale(.web, replicas: 2))
-    #expect(scene.look().removed == [5, 4, 3].map { scene.task($0).id })
+    #expect(scene.reconcile().removed == [5, 4, 3].map { scene.task($0).id })
   }
 
   @Test("a slot that became free is filled first")
@@ -151,7 +151,7 @@ struct PlacementTests {
     scene.accept(.deploy(.replicated(3)))
     scene.settle()
     scene.accept(.assign(remove: [scene.task(2).id], add: []))
-    #expect(scene.look().added.map(\.slot) == [2])
+    #expect(scene.reconcile().added.map(\.slot) == [2])
   }
 
   // MARK: Global services
@@ -168,7 +168,7 @@ struct PlacementTests {
     var late = scene.state.nodes["a1"]!.description
     late.name = "a2"
     scene.accept(.register(late))
-    #expect(scene.look().added.map(\.node) == ["a2"])
+    #expect(scene.reconcile().added.map(\.node) == ["a2"])
   }
 
   @Test("a global task waits for its lost node and leaves a drained one, without another in its place")
@@ -179,11 +179,11 @@ struct PlacementTests {
     scene.silence("a1")
     scene.pass(.seconds(2))
     #expect(scene.act() == [.health(node: "a1", .lost)])
-    #expect(scene.look() == [])
+    #expect(scene.reconcile() == [])
     scene.speak("a1")
     scene.act()
     scene.accept(.drain(node: "a1"))
-    let intents = scene.look()
+    let intents = scene.reconcile()
     #expect(intents.removed == scene.tasks.filter { $0.node == "a1" }.map(\.id))
     #expect(intents.added == [])
   }
@@ -196,7 +196,7 @@ struct PlacementTests {
     scene.silence("a1")
     scene.act(after: .seconds(2))
     scene.accept(.drain(node: "a1"))
-    #expect(scene.look() == [.assign(remove: scene.tasks.filter { $0.node == "a1" }.map(\.id), add: [])])
+    #expect(scene.reconcile() == [.assign(remove: scene.tasks.filter { $0.node == "a1" }.map(\.id), add: [])])
   }
 
   // MARK: Nodes
@@ -211,11 +211,11 @@ struct PlacementTests {
     let start = scene.act()
     #expect(start.removed == [])
     #expect(start.added.map(\.node) == ["b1"])
-    #expect(scene.look() == [])
-    scene.phases[scene.task(1).id] = .well
-    #expect(scene.look() == [])
+    #expect(scene.reconcile() == [])
+    scene.phases[scene.task(1).id] = .healthy
+    #expect(scene.reconcile() == [])
     scene.phases[scene.task(1).id] = .serving
-    #expect(scene.look() == [.assign(remove: [old.id], add: [])])
+    #expect(scene.reconcile() == [.assign(remove: [old.id], add: [])])
   }
 
   @Test(
@@ -226,13 +226,13 @@ struct PlacementTests {
     scene.accept(.deploy(.replicated(2)))
     scene.settle()
     scene.silence("a1")
-    #expect(scene.look(after: .milliseconds(1_999)) == [])
+    #expect(scene.reconcile(after: .milliseconds(1_999)) == [])
     #expect(scene.act(after: .milliseconds(1)) == [.health(node: "a1", .lost)])
-    let moved = scene.look()
+    let moved = scene.reconcile()
     #expect(moved.removed == [])
     #expect(moved.added.map(\.node) == ["b1"])
     scene.speak("a1")
-    #expect(scene.look() == [.health(node: "a1", .ready)])
+    #expect(scene.reconcile() == [.health(node: "a1", .ready)])
   }
 
   @Test("a lost node's task goes on, should the node be back, until what replaces it serves")
@@ -246,9 +246,9 @@ struct PlacementTests {
     scene.act()
     scene.speak("a1")
     scene.act()
-    #expect(scene.look() == [])
+    #expect(scene.reconcile() == [])
     scene.phases[scene.task(1).id] = .serving
-    #expect(scene.look() == [.assign(remove: [old.id], add: [])])
+    #expect(scene.reconcile() == [.assign(remove: [old.id], add: [])])
   }
 
   @Test("a lost node's task stays in the log while there is nowhere else")
@@ -258,7 +258,7 @@ struct PlacementTests {
     scene.settle()
     scene.silence("a1")
     scene.act(after: .seconds(2))
-    #expect(scene.look() == [])
+    #expect(scene.reconcile() == [])
     #expect(scene.tasks.count == 1)
   }
 
@@ -268,8 +268,8 @@ struct PlacementTests {
     scene.accept(.drain(node: "b1"), .deploy(.replicated(4)))
     scene.settle()
     scene.accept(.activate(node: "b1"))
-    #expect(scene.look() == [])
-    #expect(scene.look(after: .milliseconds(29_999)) == [])
+    #expect(scene.reconcile() == [])
+    #expect(scene.reconcile(after: .milliseconds(29_999)) == [])
     let intents = scene.act(after: .milliseconds(1))
     #expect(intents.removed == [])
     #expect(intents.added.map(\.node) == ["b1"])
@@ -284,8 +284,8 @@ struct PlacementTests {
     scene.accept(.drain(node: "b1"), .deploy(.replicated(4)) { $0.restart.condition = .none })
     scene.settle()
     scene.accept(.activate(node: "b1"))
-    #expect(scene.look() == [])
-    #expect(scene.look(after: .seconds(60)) == [])
+    #expect(scene.reconcile() == [])
+    #expect(scene.reconcile(after: .seconds(60)) == [])
   }
 
   @Test("a zone that goes and comes again begins to wait anew")
@@ -294,12 +294,12 @@ struct PlacementTests {
     scene.accept(.drain(node: "b1"), .deploy(.replicated(2)))
     scene.settle()
     scene.accept(.activate(node: "b1"))
-    #expect(scene.look() == [])
+    #expect(scene.reconcile() == [])
     scene.accept(.drain(node: "b1"))
-    #expect(scene.look(after: .seconds(20)) == [])
+    #expect(scene.reconcile(after: .seconds(20)) == [])
     scene.accept(.activate(node: "b1"))
-    #expect(scene.look(after: .seconds(20)) == [])
-    #expect(scene.look(after: .seconds(29)) == [])
-    #expect(scene.look(after: .seconds(1)).added.map(\.node) == ["b1"])
+    #expect(scene.reconcile(after: .seconds(20)) == [])
+    #expect(scene.reconcile(after: .seconds(29)) == [])
+    #expect(scene.reconcile(after: .seconds(1)).added.map(\.node) == ["b1"])
   }
 }

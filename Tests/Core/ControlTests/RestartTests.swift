@@ -23,17 +23,17 @@ struct RestartTests {
     #expect(replacement.removed == [first.id])
     #expect(replacement.added.map(\.attempt) == [1])
     scene.phases[scene.task(1).id] = Self.boom
-    #expect(scene.look() == [])
-    #expect(scene.look(after: .milliseconds(4_999)) == [])
-    #expect(scene.controllers.nextLook <= scene.now + .milliseconds(1))
-    #expect(scene.look(after: .milliseconds(1)).added.map(\.attempt) == [2])
+    #expect(scene.reconcile() == [])
+    #expect(scene.reconcile(after: .milliseconds(4_999)) == [])
+    #expect(scene.controllers.nextPass <= scene.now + .milliseconds(1))
+    #expect(scene.reconcile(after: .milliseconds(1)).added.map(\.attempt) == [2])
   }
 
   @Test("an unhealthy task is replaced like a failed one")
   func unhealthy() {
     var scene = running()
     scene.phases[scene.task(1).id] = .unhealthy
-    #expect(scene.look().removed == [scene.task(1).id])
+    #expect(scene.reconcile().removed == [scene.task(1).id])
   }
 
   @Test(
@@ -45,7 +45,7 @@ struct RestartTests {
   func condition(condition: RestartPolicy.Condition, succeeded: Bool, isReplaced: Bool) {
     var scene = running(RestartPolicy(condition: condition))
     scene.phases[scene.task(1).id] = .ended(succeeded: succeeded, message: "")
-    #expect(scene.look().added.count == (isReplaced ? 1 : 0))
+    #expect(scene.reconcile().added.count == (isReplaced ? 1 : 0))
   }
 
   @Test("after its maximum of attempts a slot is given up, and the problem says so with the last reason")
@@ -56,12 +56,12 @@ struct RestartTests {
       #expect(scene.act().added.count == 1)
     }
     scene.phases[scene.task(1).id] = Self.boom
-    #expect(scene.look(after: .seconds(60)) == [])
+    #expect(scene.reconcile(after: .seconds(60)) == [])
     #expect(scene.controllers.problems == ["shop/web slot 1 failed 3 times and is given up: exit code 1"])
   }
 
   @Test("what was given up stays so when its node is lost, and is tried twice at most by a new leader")
-  func staysGivenUp() {
+  func staysAbandoned() {
     var scene = running(RestartPolicy(maximumAttempts: 2))
     func attempts(during seconds: Int) -> Int {
       (0..<seconds).count { _ in
@@ -96,10 +96,10 @@ struct RestartTests {
     scene.phases[scene.task(1).id] = Self.boom
     scene.act()
     scene.serveAll()
-    #expect(scene.look() == [])
+    #expect(scene.reconcile() == [])
     scene.pass(.seconds(60))
     scene.phases[scene.task(1).id] = Self.boom
-    #expect(scene.look().added.map(\.attempt) == [0])
+    #expect(scene.reconcile().added.map(\.attempt) == [0])
   }
 
   @Test("an ended task's place goes to where there is room, not back to where there is none")
@@ -110,7 +110,7 @@ struct RestartTests {
     scene.silence("a1")
     scene.pass(.milliseconds(1_500))
     scene.phases[scene.task(1).id] = Self.boom
-    #expect(scene.look().added.map(\.node) == ["b1"])
+    #expect(scene.reconcile().added.map(\.node) == ["b1"])
   }
 
   @Test("what ran well for long is not given up by a new leader, who cannot know")
@@ -119,14 +119,14 @@ struct RestartTests {
     scene.phases[scene.task(1).id] = Self.boom
     scene.act()
     scene.serveAll()
-    #expect(scene.look() == [])
+    #expect(scene.reconcile() == [])
     scene.pass(.seconds(86_400))
     scene.controllers = Controllers()
     scene.leadingSince = scene.now
-    #expect(scene.look() == [])
+    #expect(scene.reconcile() == [])
     scene.pass(.seconds(30))
     scene.phases[scene.task(1).id] = Self.boom
-    #expect(scene.look().added.count == 1)
+    #expect(scene.reconcile().added.count == 1)
   }
 
   @Test("what fails rarely enough never uses its limit up, and a new leader starts it again at once, too")
@@ -171,9 +171,9 @@ struct RestartTests {
       scene.phases[scene.task(1).id] = Self.boom
       scene.act()
     }
-    #expect(scene.look(after: .seconds(60)) == [])
+    #expect(scene.reconcile(after: .seconds(60)) == [])
     scene.accept(.deploy(image: "web:2", .replicated(1)) { $0.restart = restart })
-    #expect(scene.look().added.map(\.revision) == [scene.revision])
+    #expect(scene.reconcile().added.map(\.revision) == [scene.revision])
   }
 
   @Test("what fails again and again on one node is tried on another, and later on the first one again")
@@ -188,8 +188,8 @@ struct RestartTests {
     }
     #expect(scene.places == ["b1", "b1"])
     scene.serveAll()
-    #expect(scene.look(after: .seconds(29)) == [])
-    #expect(scene.look(after: .seconds(1)).added.map(\.node) == ["a1"])
+    #expect(scene.reconcile(after: .seconds(29)) == [])
+    #expect(scene.reconcile(after: .seconds(1)).added.map(\.node) == ["a1"])
   }
 
   @Test("what serves is not moved to a node where it keeps failing")
@@ -217,12 +217,12 @@ struct RestartTests {
     scene.accept(.deploy(.replicated(2)))
     scene.settle()
     scene.engineless = ["a1"]
-    #expect(scene.look() == [])
+    #expect(scene.reconcile() == [])
     scene.accept(.scale(.web, replicas: 4))
     #expect(scene.act().added.map(\.node) == ["b1", "b1"])
     scene.serveAll()
-    #expect(scene.look(after: .milliseconds(29_999)) == [])
-    #expect(scene.look(after: .milliseconds(1)).added.map(\.node) == ["b1"])
+    #expect(scene.reconcile(after: .milliseconds(29_999)) == [])
+    #expect(scene.reconcile(after: .milliseconds(1)).added.map(\.node) == ["b1"])
   }
 
   // MARK: What has done its work
@@ -244,15 +244,15 @@ struct RestartTests {
   func once() {
     var scene = done()
     let job = scene.task(1)
-    #expect(scene.look() == [])
-    #expect(scene.look(after: .milliseconds(9_999)) == [])
+    #expect(scene.reconcile() == [])
+    #expect(scene.reconcile(after: .milliseconds(9_999)) == [])
     #expect(scene.act(after: .milliseconds(1)) == [.done([job.id])])
-    #expect(scene.look() == [])
+    #expect(scene.reconcile() == [])
     scene.phases[job.id] = .preparing
-    #expect(scene.look() == [])
+    #expect(scene.reconcile() == [])
     scene.silence(job.node)
     #expect(scene.act(after: .seconds(2)) == [.health(node: job.node, .lost)])
-    #expect(scene.look(after: .seconds(60)) == [])
+    #expect(scene.reconcile(after: .seconds(60)) == [])
   }
 
   @Test("a job that failed, and is not to run again, is not done elsewhere when its node is lost")
@@ -263,11 +263,11 @@ struct RestartTests {
     scene.settle()
     let job = scene.task(1)
     scene.phases[job.id] = .ended(succeeded: false, message: "code 3")
-    #expect(scene.look() == [])
+    #expect(scene.reconcile() == [])
     #expect(scene.act(after: .seconds(10)) == [.failed([job.id])])
     scene.silence(job.node)
     #expect(scene.act(after: .seconds(2)) == [.health(node: job.node, .lost)])
-    #expect(scene.look(after: .seconds(60)) == [])
+    #expect(scene.reconcile(after: .seconds(60)) == [])
   }
 
   @Test("…but a new revision of it is, wherever there is room")
@@ -295,16 +295,16 @@ struct RestartTests {
     var other = Service(name: "other", template: TaskTemplate(image: "x"), mode: .replicated(1))
     other.template.resources.reservedMemoryBytes = 4 << 30
     scene.accept(.deploy(Stack(name: "other", services: [other])))
-    #expect(scene.look().added.map(\.node) == ["a1"])
+    #expect(scene.reconcile().added.map(\.node) == ["a1"])
   }
 
   @Test("what ended with its machine, and said that it succeeded, is replaced elsewhere")
   func shutDown() {
     var scene = done()
-    #expect(scene.look() == [])
+    #expect(scene.reconcile() == [])
     scene.silence("a1")
     scene.act(after: .seconds(2))
-    #expect(scene.look().added.map(\.node) == ["b1"])
+    #expect(scene.reconcile().added.map(\.node) == ["b1"])
   }
 
   @Test("a job that ends while its node is drained is not done again elsewhere")
@@ -320,7 +320,7 @@ struct RestartTests {
     #expect(successor.map(\.node) == ["b1"])
     scene.phases[job.id] = .ended(succeeded: true, message: "")
     scene.phases[scene.task(1).id] = .serving
-    #expect(scene.look() == [])
+    #expect(scene.reconcile() == [])
     #expect(scene.act(after: .seconds(10)) == [.done([job.id])])
     scene.act()
     #expect(scene.tasks.map(\.id) == [job.id])
@@ -335,7 +335,7 @@ struct RestartTests {
       ({ $0.template.healthcheck = check }, true),
     ] as [((inout Service) -> Void, Bool)] {
       var scene = done(change)
-      #expect(scene.look().added.isEmpty == !isReplaced)
+      #expect(scene.reconcile().added.isEmpty == !isReplaced)
     }
   }
 }

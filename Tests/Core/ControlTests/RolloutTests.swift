@@ -21,10 +21,10 @@ struct RolloutTests {
     var scene = updating(UpdatePolicy(order: .stopFirst))
     let old = scene.task(1)
     #expect(scene.act() == [.assign(remove: [old.id], add: [])])
-    scene.leftovers = [TaskReport(task: old.id, name: old.containerName, phase: .serving)]
-    #expect(scene.look() == [])
-    scene.leftovers = []
-    let next = scene.look()
+    scene.orphans = [TaskReport(task: old.id, name: old.containerName, phase: .serving)]
+    #expect(scene.reconcile() == [])
+    scene.orphans = []
+    let next = scene.reconcile()
     #expect(next.added.map(\.slot) == [1])
     #expect(next.added.map(\.revision) == [scene.revision])
   }
@@ -36,12 +36,12 @@ struct RolloutTests {
     let start = scene.act()
     #expect(start.removed == [])
     #expect(start.added.map(\.revision) == [scene.revision])
-    for phase in [TaskReport.Phase.preparing, .starting, .well] {
+    for phase in [TaskReport.Phase.preparing, .starting, .healthy] {
       scene.phases[scene.task(1).id] = phase
-      #expect(scene.look() == [], "\(phase)")
+      #expect(scene.reconcile() == [], "\(phase)")
     }
     scene.phases[scene.task(1).id] = .serving
-    #expect(scene.look().removed == [old.id])
+    #expect(scene.reconcile().removed == [old.id])
   }
 
   @Test(
@@ -49,7 +49,7 @@ struct RolloutTests {
   func parallelism(parallelism: Int, expected: Int) {
     var scene = updating(replicas: 4, UpdatePolicy(parallelism: parallelism, order: .startFirst))
     #expect(scene.act().added.count == expected)
-    #expect(scene.look() == [])
+    #expect(scene.reconcile() == [])
   }
 
   @Test("between two batches the delay passes")
@@ -58,9 +58,9 @@ struct RolloutTests {
     scene.act()
     scene.serveAll()
     scene.act()
-    #expect(scene.look() == [])
-    #expect(scene.look(after: .milliseconds(9_999)) == [])
-    #expect(scene.look(after: .milliseconds(1)).added.map(\.slot) == [2])
+    #expect(scene.reconcile() == [])
+    #expect(scene.reconcile(after: .milliseconds(9_999)) == [])
+    #expect(scene.reconcile(after: .milliseconds(1)).added.map(\.slot) == [2])
   }
 
   @Test("an update is complete once all have served for the time of watching")
@@ -69,10 +69,10 @@ struct RolloutTests {
     scene.settle()
     #expect(scene.tasks.allSatisfy { $0.revision == scene.revision })
     #expect(scene.rollout == .updating)
-    #expect(scene.look(after: .milliseconds(4_999)) == [])
+    #expect(scene.reconcile(after: .milliseconds(4_999)) == [])
     #expect(scene.act(after: .milliseconds(1)).events == [.completed])
     #expect(scene.rollout == .completed)
-    #expect(scene.look() == [])
+    #expect(scene.reconcile() == [])
   }
 
   @Test("a delay between two batches is no want of progress, however long")
@@ -81,9 +81,9 @@ struct RolloutTests {
     scene.act()
     scene.serveAll()
     scene.act()
-    #expect(scene.look() == [])
-    #expect(scene.look(after: .seconds(899)) == [])
-    #expect(scene.look(after: .seconds(1)).added.map(\.slot) == [2])
+    #expect(scene.reconcile() == [])
+    #expect(scene.reconcile(after: .seconds(899)) == [])
+    #expect(scene.reconcile(after: .seconds(1)).added.map(\.slot) == [2])
   }
 
   @Test("what was lost while the update went on, and had no other place, follows once it is back")
@@ -111,7 +111,7 @@ struct RolloutTests {
     scene.silence("a1")
     scene.act(after: .seconds(2))
     scene.accept(.deploy(image: "web:2", .replicated(1)))
-    #expect(scene.look(after: .seconds(3_600)) == [])
+    #expect(scene.reconcile(after: .seconds(3_600)) == [])
     scene.speak("a1")
     scene.settle()
     #expect(scene.act(after: .seconds(60)).events == [.completed])
@@ -156,7 +156,7 @@ struct RolloutTests {
     #expect(scene.act().events == [.failed(count: 1), .rollBack(reason: "exit code 1")])
     #expect(scene.act() == [.assign(remove: [new.id], add: [])])
     #expect(scene.tasks.allSatisfy { $0.revision == scene.revision })
-    #expect(scene.look() == [])
+    #expect(scene.reconcile() == [])
     #expect(scene.act(after: .seconds(5)).events == [.completed])
     #expect(scene.rollout == .rolledBack(reason: "exit code 1"))
   }
@@ -180,7 +180,7 @@ struct RolloutTests {
   @Test("…or goes on with another attempt")
   func proceed() {
     var scene = failing(.proceed)
-    let intents = scene.look()
+    let intents = scene.reconcile()
     #expect(intents.events == [.failed(count: 1)])
     #expect(intents.added.map(\.attempt) == [1])
   }
@@ -190,7 +190,7 @@ struct RolloutTests {
     arguments: [(499, true), (500, false)])
   func tolerance(permille: Int, ends: Bool) {
     var scene = failing(.pause, tolerated: permille)
-    let events = scene.look().events
+    let events = scene.reconcile().events
     #expect(events.first == .failed(count: 1))
     #expect((events.count == 2) == ends)
   }
@@ -201,11 +201,11 @@ struct RolloutTests {
       replicas: 4, UpdatePolicy(parallelism: 2, maximumFailurePermille: 250, order: .stopFirst))
     let old = scene.task(1)
     #expect(scene.act().removed.count == 2)
-    scene.leftovers = [TaskReport(task: old.id, name: old.containerName, phase: .serving)]
+    scene.orphans = [TaskReport(task: old.id, name: old.containerName, phase: .serving)]
     scene.act()
     #expect(scene.tasks.map(\.slot) == [2, 3, 4])
     scene.phases[scene.task(2).id] = Self.boom
-    #expect(scene.look().events == [.failed(count: 1)])
+    #expect(scene.reconcile().events == [.failed(count: 1)])
   }
 
   @Test("a rollout without progress for 10 minutes has failed")
@@ -213,8 +213,8 @@ struct RolloutTests {
     var scene = updating(UpdatePolicy(order: .startFirst))
     scene.act()
     scene.phases[scene.task(1).id] = .starting
-    #expect(scene.look(after: .seconds(599)) == [])
-    #expect(scene.look(after: .seconds(1)).events == [.paused(reason: "no progress for 600 s")])
+    #expect(scene.reconcile(after: .seconds(599)) == [])
+    #expect(scene.reconcile(after: .seconds(1)).events == [.paused(reason: "no progress for 600 s")])
   }
 
   @Test("a paused update replaces nothing more; a new deployment goes on")
@@ -237,7 +237,7 @@ struct RolloutTests {
     let old = scene.task(2)
     scene.act()
     scene.phases[old.id] = Self.boom
-    let intents = scene.look()
+    let intents = scene.reconcile()
     #expect(intents.events == [])
     #expect(intents.removed == [old.id])
     #expect(intents.added.map(\.revision) == [old.revision])
@@ -253,8 +253,8 @@ struct RolloutTests {
     scene.act()
     scene.phases[scene.task(1).id] = Self.boom
     scene.accept(.deploy(image: "web:2", .replicated(1), update: update))
-    #expect(scene.look() == [])
-    let added = scene.look(after: .seconds(5)).added
+    #expect(scene.reconcile() == [])
+    let added = scene.reconcile(after: .seconds(5)).added
     #expect(added.map(\.revision) == [scene.revision])
     #expect(added.map(\.attempt) == [0])
   }
@@ -281,14 +281,14 @@ struct RolloutTests {
     let old = scene.tasks.last { $0.node == "b1" }!
     scene.silence("b1")
     scene.act(after: .seconds(2))
-    #expect(!scene.look().removed.contains(old.id))
+    #expect(!scene.reconcile().removed.contains(old.id))
     scene.speak("b1")
     scene.act()
     #expect(scene.tasks.last { $0.node == "b1" } == old)
     var late = scene.state.nodes["b1"]!.description
     late.name = "b2"
     scene.accept(.register(late))
-    #expect(scene.look().added.filter { $0.node == "b2" }.map(\.revision) == [old.revision])
+    #expect(scene.reconcile().added.filter { $0.node == "b2" }.map(\.revision) == [old.revision])
   }
 
   @Test("a node that is lost while its next task takes over holds up no other")
@@ -302,7 +302,7 @@ struct RolloutTests {
     scene.silence("a1")
     scene.act(after: .seconds(2))
     #expect(scene.act().added.map(\.node) == ["b1"])
-    #expect(scene.look() == [], "a1 is waited for")
+    #expect(scene.reconcile() == [], "a1 is waited for")
   }
 
   @Test("an update that goes back has as long for it as the update had")
@@ -310,7 +310,7 @@ struct RolloutTests {
     var scene = updating(replicas: 1, UpdatePolicy(failureAction: .rollBack))
     scene.act()
     scene.act()
-    scene.phases[scene.task(1).id] = .well
+    scene.phases[scene.task(1).id] = .healthy
     #expect(scene.act(after: .seconds(600)).events == [.rollBack(reason: "no progress for 600 s")])
     // That it serves nobody shows after a while.
     for _ in 0..<3 { #expect(scene.act(after: .seconds(2)).events == []) }
@@ -390,19 +390,19 @@ struct RolloutTests {
     let old = scene.tasks[0]
     scene.accept(.deploy(image: "web:2", .global))
     #expect(scene.act().removed == [old.id])
-    scene.leftovers = [TaskReport(task: old.id, name: old.containerName, phase: .serving)]
-    #expect(scene.look() == [])
-    scene.leftovers = []
-    #expect(scene.look().added.map(\.node) == ["a1"])
+    scene.orphans = [TaskReport(task: old.id, name: old.containerName, phase: .serving)]
+    #expect(scene.reconcile() == [])
+    scene.orphans = []
+    #expect(scene.reconcile().added.map(\.node) == ["a1"])
   }
 
   @Test("stop-first: what serves goes on until its node has the new image")
   func image() {
     var scene = updating(UpdatePolicy())
     scene.accept(.raise(.fetchesImages))
-    #expect(scene.look() == [])
+    #expect(scene.reconcile() == [])
     scene.images["b1"] = [ImageReport(image: "web:2", failure: nil)]
-    #expect(scene.look().removed == [scene.tasks.first { $0.node == "b1" }!.id])
+    #expect(scene.reconcile().removed == [scene.tasks.first { $0.node == "b1" }!.id])
   }
 
   @Test("…and nothing stops for one that cannot be had")
@@ -449,11 +449,11 @@ struct RolloutTests {
     scene.phases[scene.task(2).id] = .starting
     let stopped = scene.act().removed
     #expect(stopped.count == 2)
-    scene.leftovers = before.filter { stopped.contains($0.id) }.map {
+    scene.orphans = before.filter { stopped.contains($0.id) }.map {
       TaskReport(task: $0.id, name: $0.containerName, phase: .serving)
     }
-    #expect(scene.look() == [], "what is still ending wants its room as well")
-    scene.leftovers = []
+    #expect(scene.reconcile() == [], "what is still ending wants its room as well")
+    scene.orphans = []
 
     for _ in 0..<10 {
       scene.act()
@@ -484,7 +484,7 @@ struct RolloutTests {
     scene.accept(
       .raise(.fetchesImages),
       .deploy(image: "web:3") { $0.template.resources.reservedMemoryBytes = 64 << 30 })
-    #expect(scene.look() == [])
+    #expect(scene.reconcile() == [])
     #expect(scene.controllers.problems.count == 1)
     #expect(scene.controllers.problems.first?.contains("has not enough memory left") == true)
   }

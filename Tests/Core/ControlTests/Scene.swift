@@ -10,7 +10,7 @@ struct Scene {
   /// What the nodes say of the tasks; a task that is missing here has not been spoken of.
   var phases = SortedMap<TaskID, TaskReport.Phase>()
   /// Containers of tasks that are no longer in the state, all on one node.
-  var leftovers: [TaskReport] = []
+  var orphans: [TaskReport] = []
   /// What each node says of the database.
   var databases = SortedMap<String, DatabaseObservation>()
   var caches = SortedMap<String, CacheReport>()
@@ -69,7 +69,7 @@ struct Scene {
   // MARK: What the controllers say
 
   /// What the controllers propose now.
-  mutating func look() -> [Intent] {
+  mutating func reconcile() -> [Intent] {
     var reports = SortedMap<String, Report>()
     var heard = SortedMap<String, Instant>()
     sequence += 1
@@ -78,22 +78,22 @@ struct Scene {
       heard[node.name] = silent[node.name] ?? now
       if !unreported.contains(node.name) { reports[node.name] = report(of: node) }
     }
-    var situation = Situation(
+    var input = ControllerInput(
       state: state, reports: reports, heard: heard, listeningSince: listeningSince,
       leadingSince: leadingSince, now: now)
-    situation.wallClockMilliseconds = wallClockOrigin + now.nanoseconds / 1_000_000
-    return controllers.decide(situation)
+    input.wallClockMilliseconds = wallClockOrigin + now.nanoseconds / 1_000_000
+    return controllers.decide(input)
   }
 
-  mutating func look(after duration: Duration) -> [Intent] {
+  mutating func reconcile(after duration: Duration) -> [Intent] {
     pass(duration)
-    return look()
+    return reconcile()
   }
 
   /// Looks, and commits what is proposed.
   @discardableResult
   mutating func act(after duration: Duration = .zero) -> [Intent] {
-    let intents = look(after: duration)
+    let intents = reconcile(after: duration)
     for intent in intents { apply(intent) }
     return intents
   }
@@ -122,7 +122,7 @@ struct Scene {
       guard let phase = phases[task.id] else { continue }
       report.tasks.append(TaskReport(task: task.id, name: task.containerName, phase: phase))
     }
-    if node.name == state.nodes.keys.first { report.tasks += leftovers }
+    if node.name == state.nodes.keys.first { report.tasks += orphans }
     if let database = databases[node.name] { report.databases = [database] }
     report.caches = caches[node.name].map { [$0] } ?? []
     return report

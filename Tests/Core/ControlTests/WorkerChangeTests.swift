@@ -18,10 +18,10 @@ struct WorkerChangeTests {
       reports["a1"] = Report(
         description: description, process: 1, sequence: UInt64(step), appliedIndex: scene.state.appliedIndex)
       heard["a1"] = scene.now
-      let situation = Situation(
+      let input = ControllerInput(
         state: scene.state, reports: reports, heard: heard, listeningSince: .origin, leadingSince: .origin,
         now: scene.now)
-      for intent in scene.controllers.decide(situation) {
+      for intent in scene.controllers.decide(input) {
         if case .register = intent { registrations += 1 }
         scene.apply(intent)
       }

@@ -22,7 +22,7 @@ struct HeldAppendTests {
   }
 
   @Test("the news of a commit goes with the next entry, and alone after 12 ms if there is none")
-  func commitNews() {
+  func commitNotice() {
     var subject = Subject.inStream()
     let committed = subject.manager.state.appliedIndex
     subject.purge(storedBy: 2)

@@ -22,10 +22,10 @@ struct IdentityTests {
     subject.sent.compactMap { if case .raft(let message) = $0.message { message.term } else { nil } }
   }
 
-  private func own(_ subject: Subject) -> String? { complaint(subject, 1) }
+  private func own(_ subject: Subject) -> String? { diagnostic(subject, 1) }
 
-  private func complaint(_ subject: Subject, _ id: UInt64) -> String? {
-    subject.manager.view(at: subject.now).managers.first { $0.id == NodeID(id) }?.complaint
+  private func diagnostic(_ subject: Subject, _ id: UInt64) -> String? {
+    subject.manager.view(at: subject.now).managers.first { $0.id == NodeID(id) }?.diagnostic
   }
 
   @Test("a cluster begins when all its managers have met, and not with a majority of them")
@@ -85,7 +85,7 @@ struct IdentityTests {
     #expect(
       identities(subject, to: 2) == [Identity(isAdmitted: true, known: Subject.disk(2), wantsAnswer: false)])
     #expect(subject.sent.count == 1)
-    #expect(complaint(subject, 2)?.contains("tercet manager replace b") == true)
+    #expect(diagnostic(subject, 2)?.contains("tercet manager replace b") == true)
     #expect(subject.alarms.count == 1)
     subject.receive(request, from: 2, disk: 2)
     #expect(subject.alarms.count == 1, "it is said once")
@@ -94,7 +94,7 @@ struct IdentityTests {
   }
 
   @Test("who learns that it is known by another disk stands aside, answers why, and says it in its view")
-  func standsAside() {
+  func quarantined() {
     var subject = Subject(admission: nil)
     subject.submit(.drain(node: "x"), token: 1)
     subject.receive(word(7, isAdmitted: true), from: 2)
@@ -129,8 +129,8 @@ struct IdentityTests {
     subject.receive(word(nil, isAdmitted: false), from: 2, disk: 1)
     subject.receive(word(nil, isAdmitted: true), from: 2, disk: 2)
     subject.receive(word(nil, isAdmitted: true), from: 2, disk: 3)
-    #expect(complaint(subject, 2) != nil, "from the second disk on, no other is taken")
+    #expect(diagnostic(subject, 2) != nil, "from the second disk on, no other is taken")
     subject.receive(word(nil, isAdmitted: true), from: 2, disk: 2)
-    #expect(complaint(subject, 2) == nil)
+    #expect(diagnostic(subject, 2) == nil)
   }
 }

@@ -36,7 +36,7 @@ struct LostMajorityTests {
     let record = subject.manager.state.history.records(after: 0).first
     #expect(record?.origin == "operator/ana")
     #expect(record?.summary == "recovery: manager 1 goes on alone, without 2 and 3: fire")
-    #expect(subject.manager.state.managers.givenUp == [NodeID(2), NodeID(3)])
+    #expect(subject.manager.state.managers.excluded == [NodeID(2), NodeID(3)])
     let member = ManagerMember(id: 4, name: "b", zone: "b", address: "10.0.0.2")
     subject.submit(.managers(ManagerChange(adding: member, removing: NodeID(2))), token: 1)
     subject.pass(.milliseconds(300))
@@ -60,7 +60,7 @@ struct LostMajorityTests {
   }
 
   @Test("one that is told so stands aside, and still does after a restart")
-  func standsAside() {
+  func quarantined() {
     var subject = Subject()
     let farewell = Identity(isAdmitted: true, known: nil, wantsAnswer: false, isFarewell: true)
     subject.receive(.identity(farewell), from: 2)

@@ -68,7 +68,7 @@ struct WorkerLinkTests {
       description: NodeDescription(name: "w", zone: "a", address: ""), process: 1, sequence: 1,
       appliedIndex: 0)
     report.tasks = [
-      TaskReport(task: TaskID(1), name: String(repeating: "x", count: kibibytes << 10), phase: .well)
+      TaskReport(task: TaskID(1), name: String(repeating: "x", count: kibibytes << 10), phase: .healthy)
     ]
     send(WorkerMessage.report(report).encoded(), to: &subject)
     #expect(subject.reportedNodes.contains("w") == (kibibytes == 500))

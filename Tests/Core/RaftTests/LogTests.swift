@@ -42,10 +42,10 @@ struct LogTests {
         return term
       }
       let log = log(terms, base: base)
-      let wanted = Term(random.int(0...8))
+      let desired = Term(random.int(0...8))
       let through = Index(random.int(0...18))
-      let expected = (0...through).reversed().first { log.term(at: $0).map { $0 <= wanted } ?? false }
-      #expect(log.lastPosition(termAtMost: wanted, through: through)?.index == expected)
+      let expected = (0...through).reversed().first { log.term(at: $0).map { $0 <= desired } ?? false }
+      #expect(log.lastPosition(termAtMost: desired, through: through)?.index == expected)
     }
   }
 

@@ -114,7 +114,7 @@ struct RecoveryTests {
     for node: NodeID in [2, 3] { store.admission?[node] = Incarnation(high: node.rawValue, low: 1) }
     let recovered = try store.recovered(at: 1, voters: [1, 3], record: Self.record)
     let admission = try #require(recovered.admission)
-    #expect(admission[2] == nil && admission[3] != nil && admission.givenUp == [2])
+    #expect(admission[2] == nil && admission[3] != nil && admission.excluded == [2])
     #expect(try Admission(decoding: admission.encoded()) == admission)
   }
 }

@@ -157,7 +157,7 @@ struct SnapshotTests {
     disk.submit(write)
     _ = disk.sync()
     #expect(disk.durable.entries.isEmpty && disk.durable.snapshot.position == at(4, 3))
-    #expect(disk.complaint == nil)
+    #expect(disk.diagnostic == nil)
     cluster.drop()
   }
 

@@ -43,7 +43,7 @@ struct TransferTests {
   }
 
   @Test("a transfer to a member that does not answer is given up after an election timeout")
-  func givenUp() {
+  func excluded() {
     var cluster = RaftCluster(3)
     cluster.elect(1)
     cluster.step(1, .transfer(to: 2))

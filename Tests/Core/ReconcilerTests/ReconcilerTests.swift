@@ -364,7 +364,7 @@ struct ReconcilerTests {
   @Test("a task of an old revision serves though one of its ports is published no longer")
   mutating func fewerPorts() {
     let task = serve(at: [80, 90])
-    #expect(phase(of: task) == .well, "nothing reaches port 90")
+    #expect(phase(of: task) == .healthy, "nothing reaches port 90")
     subject.commit(deployment([80]))
     #expect(phase(of: task) == .serving)
   }
@@ -377,7 +377,7 @@ struct ReconcilerTests {
     subject.pass(.seconds(5))
     #expect(phase(of: task) == .serving)
     subject.step(.observed(.balancer(BalancerObservation(serving: []))))
-    #expect(phase(of: task) == .well)
+    #expect(phase(of: task) == .healthy)
     see([])
     #expect(phase(of: task) == .preparing)
   }

@@ -58,11 +58,11 @@ extension RealContainers {
 
   @Test("without a socket the message names it, and is reported once; attempts go on")
   func missingSocket() async throws {
-    let folder = FileManager.default.temporaryDirectory.appending(
+    let directory = FileManager.default.temporaryDirectory.appending(
       path: "tercet-absence-\(UUID().uuidString.prefix(8))")
-    try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
-    defer { try? FileManager.default.removeItem(at: folder) }
-    let socket = folder.appending(path: "docker.sock").path
+    try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true)
+    defer { try? FileManager.default.removeItem(at: directory) }
+    let socket = directory.appending(path: "docker.sock").path
     let engine = DockerEngine(socket: socket, cluster: "c", node: "a", logger: Logger(label: "test"))
     let sightings = Sightings()
     let watch = _Concurrency.Task { await engine.run { sightings.add($0) } }

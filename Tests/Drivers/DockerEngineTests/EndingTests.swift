@@ -47,14 +47,14 @@ extension RealContainers {
     @Test("a container has its grace period to end, and is removed")
     func grace() async throws {
       try await Lab.with { lab in
-        let (folder, mount) = try lab.shareFolder()
+        let (directory, mount) = try lab.shareDirectory()
         let launch = lab.launch(
           1, "trap 'sleep 1; touch /out/ended; exit 0' TERM; touch /out/ready; while true; do sleep 0.1; done"
         ) { $0.mounts = [mount] }
         #expect(await lab.engine.perform(runTask: launch) == .done)
-        try await eventually("it is ready") { FileManager.default.fileExists(atPath: "\(folder)/ready") }
+        try await eventually("it is ready") { FileManager.default.fileExists(atPath: "\(directory)/ready") }
         #expect(await lab.remove(launch, grace: .seconds(10)) == .done)
-        #expect(FileManager.default.fileExists(atPath: "\(folder)/ended"))
+        #expect(FileManager.default.fileExists(atPath: "\(directory)/ended"))
         #expect(try await lab.engine.details(of: launch.task.containerName) == nil)
         #expect(await lab.remove(launch) == .done, "gone is done")
       }
@@ -77,7 +77,7 @@ extension RealContainers {
     @Test("a container has its own grace period, also when who stops it has forgotten it")
     func forgottenGrace() async throws {
       try await Lab.with { lab in
-        let (folder, mount) = try lab.shareFolder()
+        let (directory, mount) = try lab.shareDirectory()
         let launch = lab.launch(
           1, "trap 'sleep 2; touch /out/ended; exit 0' TERM; touch /out/ready; while true; do sleep 0.1; done"
         ) {
@@ -85,22 +85,22 @@ extension RealContainers {
           $0.stopGracePeriod = .seconds(20)
         }
         #expect(await lab.engine.perform(runTask: launch) == .done)
-        try await eventually("it is ready") { FileManager.default.fileExists(atPath: "\(folder)/ready") }
+        try await eventually("it is ready") { FileManager.default.fileExists(atPath: "\(directory)/ready") }
         #expect(await lab.remove(launch, grace: .zero) == .done)
-        #expect(FileManager.default.fileExists(atPath: "\(folder)/ended"))
+        #expect(FileManager.default.fileExists(atPath: "\(directory)/ended"))
       }
     }
 
     @Test("a task whose container is just being removed by hand gets another one")
     func removedByHand() async throws {
       try await Lab.with { lab in
-        let (folder, mount) = try lab.shareFolder()
+        let (directory, mount) = try lab.shareDirectory()
         // So many files take a while to be removed.
         let launch = lab.launch(
           1, "i=0; while [ $i -lt 30000 ]; do : >/f$i; i=$((i+1)); done; touch /out/ready; sleep 1000"
         ) { $0.mounts = [mount] }
         #expect(await lab.engine.perform(runTask: launch) == .done)
-        try await eventually("it is ready") { FileManager.default.fileExists(atPath: "\(folder)/ready") }
+        try await eventually("it is ready") { FileManager.default.fileExists(atPath: "\(directory)/ready") }
         let old = try await lab.details(launch).id
         async let removal = lab.engine.client.send(
           EngineRequest(.delete, "/containers/\(old)", query: ["force": "true"], what: "remove it by hand"))

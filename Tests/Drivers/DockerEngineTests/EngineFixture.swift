@@ -24,15 +24,15 @@ final class EngineFixture: Sendable {
     get async throws { try await starting.value }
   }
 
-  let folder: String
+  let directory: String
   private let process: Process
   private let input: FileHandle
   private let output: FileHandle
 
-  var socket: String { "\(folder)/docker.sock" }
+  var socket: String { "\(directory)/docker.sock" }
 
   private init() throws {
-    folder = "/tmp/tercet-docker-\(getpid())"
+    directory = "/tmp/tercet-docker-\(getpid())"
     let script = Repository.url("Tests/Support/docker-engine").path
     let (commands, answers) = (Pipe(), Pipe())
     // Other programs that this process starts must not hold the pipe open.
@@ -41,7 +41,7 @@ final class EngineFixture: Sendable {
     output = answers.fileHandleForReading
     process = Process()
     process.executableURL = URL(filePath: script)
-    process.arguments = [folder]
+    process.arguments = [directory]
     process.standardInput = commands
     process.standardOutput = answers
     try process.run()

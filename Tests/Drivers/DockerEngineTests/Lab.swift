@@ -64,9 +64,9 @@ final class Lab: Sendable {
       removeTask: launch.task.id, containerName: launch.task.containerName, stopGracePeriod: grace)
   }
 
-  /// Makes a folder of the test's own, and what lets its containers see it as `/out`.
-  func shareFolder() throws -> (path: String, mount: Mount) {
-    let path = "\(fixture.folder)/\(stack)"
+  /// Makes a directory of the test's own, and what lets its containers see it as `/out`.
+  func shareDirectory() throws -> (path: String, mount: Mount) {
+    let path = "\(fixture.directory)/\(stack)"
     try FileManager.default.createDirectory(atPath: path, withIntermediateDirectories: true)
     return (path, Mount(kind: .bind, source: path, target: "/out"))
   }

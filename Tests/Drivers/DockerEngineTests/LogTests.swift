@@ -12,7 +12,7 @@ extension RealContainers {
     func ended() async throws {
       try await Lab.with { lab in
         // The engine reads both outputs apart: each line waits until the one before has arrived.
-        let (folder, mount) = try lab.shareFolder()
+        let (directory, mount) = try lab.shareDirectory()
         func until(_ name: String) -> String { "until test -e /out/\(name); do sleep 0.1; done" }
         let launch = lab.launch(1, "echo one; \(until("one")); echo two >&2; \(until("two")); echo -n three")
         {
@@ -23,7 +23,7 @@ extension RealContainers {
           try await eventually("\(word) is in the log") {
             try await lab.engine.lastLogLines(of: launch.task.id, count: 1) == [word]
           }
-          try Data().write(to: URL(filePath: "\(folder)/\(word)"))
+          try Data().write(to: URL(filePath: "\(directory)/\(word)"))
         }
         try await eventually("it ended") { try await lab.details(launch).state.status == "exited" }
 

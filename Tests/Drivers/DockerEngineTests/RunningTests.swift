@@ -69,7 +69,7 @@ extension RealContainers {
     @Test("a health check is seen to start, and to pass")
     func health() async throws {
       try await Lab.with { lab in
-        let (folder, mount) = try lab.shareFolder()
+        let (directory, mount) = try lab.shareDirectory()
         let launch = lab.launch(1, "sleep 100") { template in
           template.mounts = [mount]
           template.healthcheck = Healthcheck(
@@ -79,7 +79,7 @@ extension RealContainers {
         try await lab.watching { sightings in
           #expect(await lab.engine.perform(runTask: launch) == .done)
           try await sightings.wait(for: launch, "the check has begun") { $0.health == .starting }
-          try Data().write(to: URL(filePath: "\(folder)/ok"))
+          try Data().write(to: URL(filePath: "\(directory)/ok"))
           try await sightings.wait(for: launch, "the check passes") { $0.health == .healthy }
         }
       }

@@ -10,21 +10,21 @@ import Testing
 struct HAProxy {
   static let trustedProxy = "127.0.0.8"
 
-  let folder: URL
+  let directory: URL
 
   static func run(_ body: (HAProxy, LoadBalancer) async throws -> Void) async throws {
-    try await inFolder { haproxy in
+    try await inDirectory { haproxy in
       try await haproxy.running { balancer in try await body(haproxy, balancer) }
     }
   }
 
   /// One that does not run yet.
-  static func inFolder(_ body: (HAProxy) async throws -> Void) async throws {
-    let folder = FileManager.default.temporaryDirectory.appending(
+  static func inDirectory(_ body: (HAProxy) async throws -> Void) async throws {
+    let directory = FileManager.default.temporaryDirectory.appending(
       path: "haproxy-\(UUID().uuidString.prefix(8))")
-    try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
-    defer { try? FileManager.default.removeItem(at: folder) }
-    let haproxy = HAProxy(folder: folder)
+    try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true)
+    defer { try? FileManager.default.removeItem(at: directory) }
+    let haproxy = HAProxy(directory: directory)
     try haproxy.writeFirstFile()
     try await body(haproxy)
   }
@@ -54,22 +54,22 @@ struct HAProxy {
 
   var configuration: LoadBalancer.Configuration {
     var configuration = LoadBalancer.Configuration(
-      file: file, masterSocket: folder.appending(path: "master.sock").path,
-      adminSocket: folder.appending(path: "admin.sock").path, bind: "127.0.0.1",
+      file: file, masterSocket: directory.appending(path: "master.sock").path,
+      adminSocket: directory.appending(path: "admin.sock").path, bind: "127.0.0.1",
       user: getuid() == 0 ? "haproxy" : nil)
-    configuration.purgerSocket = folder.appending(path: "purger.sock").path
+    configuration.purgerSocket = directory.appending(path: "purger.sock").path
     configuration.trustedProxies = [Self.trustedProxy]
     return configuration
   }
 
-  var file: String { folder.appending(path: "haproxy.cfg").path }
+  var file: String { directory.appending(path: "haproxy.cfg").path }
 
   /// What HAProxy would start with.
   func text() throws -> String { try String(contentsOfFile: file, encoding: .utf8) }
 
   func output() throws -> String { try String(contentsOf: outputFile, encoding: .utf8) }
 
-  private var outputFile: URL { folder.appending(path: "output") }
+  private var outputFile: URL { directory.appending(path: "output") }
 
   private func writeFirstFile() throws {
     try "global\n  stats socket \(configuration.adminSocket) mode 600 level admin expose-fd listeners\n"

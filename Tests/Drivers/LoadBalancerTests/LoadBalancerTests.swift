@@ -250,19 +250,19 @@ struct LoadBalancerTests {
 
   @Test("a HAProxy that stopped starts without the port that another program has taken meanwhile")
   func portTakenMeanwhile() async throws {
-    try await HAProxy.inFolder { haproxy in
+    try await HAProxy.inDirectory { haproxy in
       let (one, port) = (try await Web.start("one"), FreePorts.take())
-      let wanted = Balancing(
+      let desired = Balancing(
         frontends: [FreePorts.take(), port].flatMap { balancing($0, [one.server]).frontends })
-      try await haproxy.running { try await $0.carryOut(wanted) }
+      try await haproxy.running { try await $0.carryOut(desired) }
 
       var other: Web?
       try await eventually("HAProxy's worker has ended with its master") {
-        other = try? await Web.start("other", port: wanted.frontends[0].port)
+        other = try? await Web.start("other", port: desired.frontends[0].port)
         return other != nil
       }
       await #expect {
-        try await haproxy.balancer().carryOut(wanted)
+        try await haproxy.balancer().carryOut(desired)
       } throws: {
         if case LoadBalancerError.unreachable = $0 { true } else { false }
       }
@@ -270,13 +270,13 @@ struct LoadBalancerTests {
         #expect(try await Visitor.visit(port: port) { try await $0.get("/") }.server == "one")
         // A master that was just started starts itself anew, and cannot be asked for a moment.
         try await eventually("the taken port is told") {
-          do { try await balancer.carryOut(wanted) } catch LoadBalancerError.portsTaken(let ports) {
-            return ports == [wanted.frontends[0].port]
+          do { try await balancer.carryOut(desired) } catch LoadBalancerError.portsTaken(let ports) {
+            return ports == [desired.frontends[0].port]
           } catch {}
           return false
         }
         await other?.stop()
-        try await balancer.carryOut(wanted)
+        try await balancer.carryOut(desired)
       }
       await one.stop()
     }
@@ -353,7 +353,7 @@ struct LoadBalancerTests {
         if case LoadBalancerError.fileRefused(_, let output) = $0 { output.contains("bind") } else { false }
       }
       #expect(try haproxy.text() == before)
-      let files = try FileManager.default.contentsOfDirectory(atPath: haproxy.folder.path)
+      let files = try FileManager.default.contentsOfDirectory(atPath: haproxy.directory.path)
       #expect(!files.contains("haproxy.cfg.new"))
     }
   }

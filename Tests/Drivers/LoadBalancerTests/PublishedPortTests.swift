@@ -180,7 +180,9 @@ struct PublishedPortTests {
 
   @Test("draining ends long before the grace period if HAProxy does not run")
   func drainingWithoutHAProxy() async throws {
-    try await HAProxy.inFolder { await $0.balancer().finishRequests(of: TaskID(1), within: .seconds(3_600)) }
+    try await HAProxy.inDirectory {
+      await $0.balancer().finishRequests(of: TaskID(1), within: .seconds(3_600))
+    }
     #expect(!_Concurrency.Task.isCancelled, "only the test's time limit has ended it")
   }
 
@@ -216,7 +218,7 @@ struct PublishedPortTests {
       let (node, port) = (nodes[0], nodes[1].port)
       let (old, new) = (try await Origin("old"), try await Origin("new"))
       node.isOnNetwork = isOnNetwork
-      try await HAProxy.inFolder { haproxy in
+      try await HAProxy.inDirectory { haproxy in
         let text =
           try haproxy.text() + previousConfiguration(port: port, task: old.server.port, peer: node.port)
         try text.write(toFile: haproxy.file, atomically: true, encoding: .utf8)

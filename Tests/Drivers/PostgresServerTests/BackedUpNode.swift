@@ -11,8 +11,8 @@ struct BackedUpNode {
   /// Runs a test on a database with the table `notes` and one backup.
   static func run(_ test: (BackedUpNode) async throws -> Void) async throws {
     try await Lab.run { lab in
-      let repository = lab.folder + "/repository"
-      try Folder.make(repository, mode: 0o700, owner: Tools.owner(user: Lab.user))
+      let repository = lab.directory + "/repository"
+      try Directory.make(repository, mode: 0o700, owner: Tools.owner(user: Lab.user))
       var specification = lab.a.specification
       specification.backup = BackupSettings(repository: repository, schedule: try Schedule("@yearly"))
       (specification.backup!.stanza, specification.backup!.retention) = ("shop-1", 1)
@@ -21,7 +21,7 @@ struct BackedUpNode {
       try await site.start(epoch: 1)
       // The script lies in the manager's directory on a tmpfs.
       let script = try site.query("SHOW archive_command")[0].split(separator: " ")[1]
-      defer { try? Folder.remove("/" + script.split(separator: "/").dropLast(2).joined(separator: "/")) }
+      defer { try? Directory.remove("/" + script.split(separator: "/").dropLast(2).joined(separator: "/")) }
       try site.query("CREATE TABLE notes (id serial, text text)")
       try await site.succeed(BackupRequest(.backup))
       try await test(site)
@@ -42,7 +42,9 @@ struct BackedUpNode {
   /// As the superuser. Returns the first column.
   @discardableResult
   func query(_ statements: String..., in database: String = "shop") throws -> [String] {
-    guard let server = ServerProcess.running(in: node.folder.data) else { throw LabError("no server runs") }
+    guard let server = ServerProcess.running(in: node.directory.data) else {
+      throw LabError("no server runs")
+    }
     let connection = try Connection(to: server, database: database, within: .seconds(30))
     _ = try connection.query("SET search_path = public", within: .seconds(30))
     return try statements.map { try connection.query($0, within: .seconds(60)) }.last?.compactMap { $0[0] }

@@ -26,7 +26,7 @@ extension RealServers {
         try DurableFile.write("exit 0\n", to: script)
         try site.note("two")
         let segment = try site.query(Self.switchWAL)[0]
-        let done = "\(site.node.folder.data)/pg_wal/archive_status/\(segment).done"
+        let done = "\(site.node.directory.data)/pg_wal/archive_status/\(segment).done"
         try await eventually("the segment counts as archived") { access(done, F_OK) == 0 }
         try DurableFile.write(text, to: script)
         try await site.archive { $0.confirmedSegment ?? "" >= segment }
@@ -54,7 +54,7 @@ extension RealServers {
     func tablespaces() async throws {
       try await BackedUpNode.run { site in
         let location = site.repository + "/extra"
-        try Folder.make(location, mode: 0o700, owner: Tools.owner(user: Lab.user))
+        try Directory.make(location, mode: 0o700, owner: Tools.owner(user: Lab.user))
         try site.note("one")
         let before = try site.now(after: 1.1)
         try site.query(
@@ -71,7 +71,8 @@ extension RealServers {
         try site.query("DROP DATABASE other")
         #expect(try await site.succeed(.restore()).contains("merged into pg_default: extra"))
         #expect(
-          try site.notes == ["one", "two"] && Folder.names(in: site.node.folder.data + "/pg_tblspc").isEmpty)
+          try site.notes == ["one", "two"]
+            && Directory.names(in: site.node.directory.data + "/pg_tblspc").isEmpty)
       }
     }
 
@@ -81,7 +82,7 @@ extension RealServers {
         let path = try site.query(
           "CREATE TABLE pages AS SELECT repeat('x', 500) FROM generate_series(1, 200)", "VACUUM FREEZE pages",
           "CHECKPOINT", "SELECT pg_relation_filepath('pages')")[0]
-        let file = open(site.node.folder.data + "/" + path, O_WRONLY)
+        let file = open(site.node.directory.data + "/" + path, O_WRONLY)
         defer { close(file) }
         try #require(pwrite(file, "damage", 6, 3 * 8_192 + 4_000) == 6)
         var full = BackupRequest(.backup)

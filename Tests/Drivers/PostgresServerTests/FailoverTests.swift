@@ -46,7 +46,7 @@ extension RealServers {
         load.start()
         try await eventually { load.acknowledged.count > 300 }
         let killed = ContinuousClock.now
-        for pid in ServerProcess.all(in: lab.a.folder.data) { kill(pid, SIGKILL) }
+        for pid in ServerProcess.all(in: lab.a.directory.data) { kill(pid, SIGKILL) }
         try await lab.b.succeed(.promote, epoch: 4, identity)
         let promoted = ContinuousClock.now
         _ = try lab.b.client().query("INSERT INTO keys VALUES (-1)")
@@ -97,8 +97,8 @@ extension RealServers {
         _ = try await lab.b.observation { $0.isRecovering }
         _ = try lab.a.client().query("INSERT INTO keys VALUES (1)", within: .seconds(5))
         _ = await follow
-        #expect(ServerProcess.running(in: lab.b.folder.data)?.status == "starting")
-        for pid in ServerProcess.all(in: lab.a.folder.data) { kill(pid, SIGKILL) }
+        #expect(ServerProcess.running(in: lab.b.directory.data)?.status == "starting")
+        for pid in ServerProcess.all(in: lab.a.directory.data) { kill(pid, SIGKILL) }
         try await lab.b.succeed(.promote, epoch: 4, identity)
         #expect(try lab.b.keys() == [1])
         // Until here its transaction was open.
@@ -147,8 +147,8 @@ extension RealServers {
         try await lab.b.succeed(.promote, epoch: 4, identity)
         _ = try lab.b.client().query("INSERT INTO keys VALUES (1)")
         func killB() async throws {
-          for pid in ServerProcess.all(in: lab.b.folder.data) { kill(pid, SIGKILL) }
-          try await eventually { ServerProcess.all(in: lab.b.folder.data).isEmpty }
+          for pid in ServerProcess.all(in: lab.b.directory.data) { kill(pid, SIGKILL) }
+          try await eventually { ServerProcess.all(in: lab.b.directory.data).isEmpty }
         }
         try await killB()
         try await lab.b.succeed(.promote, epoch: 4, identity)
@@ -172,7 +172,7 @@ extension RealServers {
         try await lab.b.succeed(.admit(standby: name), epoch: 4, identity)
         try await lab.a.succeed(.stop, epoch: 4, identity)
         // As an earlier release left it, which started a former primary without examining it.
-        try DurableFile.write("1\n", to: lab.a.folder.data + "/standby.signal")
+        try DurableFile.write("1\n", to: lab.a.directory.data + "/standby.signal")
         try await lab.a.succeed(.follow(lab.b.upstream(for: name)), epoch: 4, identity)
         // Postgres itself takes it for one that streams, each time that it has been sent all up to the fork.
         let client = try lab.b.administrator()

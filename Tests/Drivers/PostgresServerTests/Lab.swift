@@ -12,17 +12,17 @@ final class Lab: Sendable {
   /// Postgres refuses to run as root.
   static let user: String? = geteuid() == 0 ? "postgres" : nil
 
-  let folder: String
+  let directory: String
   let a: Node
   let b: Node
 
   private init(
-    folder: String, tls: Bool, startTimeout: Duration, specification: DatabaseSpecification
+    directory: String, tls: Bool, startTimeout: Duration, specification: DatabaseSpecification
   ) async throws {
-    self.folder = folder
-    if tls { try await TestCertificates.make(in: folder, nodes: ["a", "b"]) }
+    self.directory = directory
+    if tls { try await TestCertificates.make(in: directory, nodes: ["a", "b"]) }
     func node(_ name: String) -> Node {
-      Node(name: name, lab: folder, tls: tls, startTimeout: startTimeout, specification: specification)
+      Node(name: name, lab: directory, tls: tls, startTimeout: startTimeout, specification: specification)
     }
     a = node("a")
     b = node("b")
@@ -36,11 +36,11 @@ final class Lab: Sendable {
   ) async throws {
     var template = Array("/tmp/tercet-postgres-XXXXXX".utf8CString)
     guard mkdtemp(&template) != nil else { throw LabError("no temporary folder") }
-    let folder = String(decoding: template.dropLast().map { UInt8(bitPattern: $0) }, as: UTF8.self)
-    chmod(folder, 0o755)
-    defer { try? Folder.remove(folder) }
+    let directory = String(decoding: template.dropLast().map { UInt8(bitPattern: $0) }, as: UTF8.self)
+    chmod(directory, 0o755)
+    defer { try? Directory.remove(directory) }
     let lab = try await Lab(
-      folder: folder, tls: tls, startTimeout: startTimeout, specification: specification)
+      directory: directory, tls: tls, startTimeout: startTimeout, specification: specification)
     do {
       try await test(lab)
     } catch {
@@ -80,12 +80,12 @@ extension DatabaseSpecification {
   }
 }
 
-/// One node: a data folder, a port and a driver that can be replaced by a new one, as by a restart.
+/// One node: a data directory, a port and a driver that can be replaced by a new one, as by a restart.
 final class Node: Sendable {
   let name: String
   let specification: DatabaseSpecification
   let configuration: PostgresServer.Configuration
-  let folder: DatabaseFolder
+  let directory: DatabaseDirectory
   private let state: Mutex<State>
 
   private struct State: Sendable {
@@ -104,9 +104,9 @@ final class Node: Sendable {
       own.port = FreePorts.take()
       return own
     }()
-    folder = DatabaseFolder(dataFolder: data, database: specification.name)
+    directory = DatabaseDirectory(dataDirectory: data, database: specification.name)
     configuration = PostgresServer.Configuration(
-      binaries: Lab.binaries, dataFolder: data, user: Lab.user, address: "127.0.0.1", node: name,
+      binaries: Lab.binaries, dataDirectory: data, user: Lab.user, address: "127.0.0.1", node: name,
       tls: tls ? TestCertificates.files(in: lab, node: name) : nil, stopTimeout: .seconds(10),
       startTimeout: startTimeout)
     state = Mutex(State(driver: PostgresServer(configuration: configuration, logger: quiet)))
@@ -114,7 +114,7 @@ final class Node: Sendable {
   }
 
   var driver: PostgresServer { state.withLock { $0.driver } }
-  var pid: Int32? { ServerProcess.running(in: folder.data)?.pid }
+  var pid: Int32? { ServerProcess.running(in: directory.data)?.pid }
   var observations: [DatabaseObservation] { state.withLock { $0.observations } }
   var troubles: [String] { state.withLock { $0.troubles } }
 
@@ -152,8 +152,8 @@ final class Node: Sendable {
   func end() async {
     await driver.shutdown()
     state.withLock { $0.observing }?.cancel()
-    for part in Folder.names(in: folder.path) {
-      try? ServerProcess.kill(allIn: folder.path + "/" + part)
+    for part in Directory.names(in: directory.path) {
+      try? ServerProcess.kill(allIn: directory.path + "/" + part)
     }
   }
 
@@ -216,7 +216,7 @@ final class Node: Sendable {
 
   /// All that the server has logged.
   var log: String {
-    Folder.names(in: folder.log).compactMap { DurableFile.text(folder.log + "/" + $0) }.joined()
+    Directory.names(in: directory.log).compactMap { DurableFile.text(directory.log + "/" + $0) }.joined()
   }
 }
 

@@ -41,7 +41,7 @@ extension RealServers {
         try await lab.a.succeed(.initialize, epoch: 1)
         let identity = try await lab.a.observation(until: \.isPrimary).systemIdentifier
         try await lab.a.succeed(.stop, epoch: 1, identity)
-        #expect(ServerProcess.all(in: lab.a.folder.data).isEmpty)
+        #expect(ServerProcess.all(in: lab.a.directory.data).isEmpty)
         let stopped = try await lab.a.observation { $0.server == .stopped }
         #expect(stopped.shutdown != nil)
         try await lab.a.succeed(.stop, epoch: 1, identity)
@@ -87,18 +87,18 @@ extension RealServers {
         try await lab.a.succeed(.startPrimary(synchronousStandby: nil), epoch: 2, observed.systemIdentifier)
         #expect(lab.a.pid == pid)
         try await lab.a.succeed(.stop, epoch: 3)
-        #expect(ServerProcess.all(in: lab.a.folder.data).isEmpty)
+        #expect(ServerProcess.all(in: lab.a.directory.data).isEmpty)
       }
     }
 
     @Test("a server holds none of the manager's files and is no child of it")
     func descriptors() async throws {
       try await Lab.run { lab in
-        let secret = open(lab.folder + "/secret", O_RDWR | O_CREAT, 0o600)
+        let secret = open(lab.directory + "/secret", O_RDWR | O_CREAT, 0o600)
         defer { close(secret) }
         try await lab.a.succeed(.initialize, epoch: 1)
         let pid = try #require(lab.a.pid)
-        let links = Folder.names(in: "/proc/\(pid)/fd").map { name in
+        let links = Directory.names(in: "/proc/\(pid)/fd").map { name in
           var target = [CChar](repeating: 0, count: 4096)
           let count = readlink("/proc/\(pid)/fd/\(name)", &target, target.count)
           return String(decoding: target.prefix(max(0, count)).map { UInt8(bitPattern: $0) }, as: UTF8.self)
@@ -120,10 +120,10 @@ extension RealServers {
       try await Lab.run { lab in
         try await lab.a.succeed(.initialize, epoch: 1)
         for day in 10...30 {
-          try DurableFile.write("", to: lab.a.folder.log + "/postgres-2020-01-\(day)T000000.log")
+          try DurableFile.write("", to: lab.a.directory.log + "/postgres-2020-01-\(day)T000000.log")
         }
         await lab.a.restartDriver()
-        try await eventually { Folder.names(in: lab.a.folder.log).count <= 11 }
+        try await eventually { Directory.names(in: lab.a.directory.log).count <= 11 }
         #expect(lab.a.log.contains("ready to accept connections"))
       }
     }
@@ -147,10 +147,10 @@ extension RealServers {
       try await Lab.run { lab in
         try await lab.a.succeed(.initialize, epoch: 1)
         _ = try await lab.a.observation(until: \.isPrimary)
-        for pid in ServerProcess.all(in: lab.a.folder.data) { kill(pid, SIGSTOP) }
+        for pid in ServerProcess.all(in: lab.a.directory.data) { kill(pid, SIGSTOP) }
         _ = try await lab.a.observation { $0.server == .busy }
         try await lab.a.refuse(.stop, epoch: 2, saying: "ended without a checkpoint")
-        #expect(ServerProcess.all(in: lab.a.folder.data).isEmpty)
+        #expect(ServerProcess.all(in: lab.a.directory.data).isEmpty)
       }
     }
 
@@ -159,13 +159,14 @@ extension RealServers {
       try await Lab.run { lab in
         try await lab.a.succeed(.initialize, epoch: 1)
         try await lab.a.succeed(.stop, epoch: 1)
-        let control = lab.a.folder.data + "/global/pg_control"
+        let control = lab.a.directory.data + "/global/pg_control"
         try DurableFile.write(String(repeating: "x", count: 8192), to: control)
         try await lab.a.refuse(
-          .startPrimary(synchronousStandby: nil), epoch: 2, saying: lab.a.folder.data, "does not hold usable")
+          .startPrimary(synchronousStandby: nil), epoch: 2, saying: lab.a.directory.data,
+          "does not hold usable")
         try await lab.a.refuse(.initialize, epoch: 3, saying: "in the way")
         #expect(DurableFile.text(control)?.hasPrefix("xxx") == true)
-        try await eventually { lab.a.troubles.contains { $0.contains(lab.a.folder.data) } }
+        try await eventually { lab.a.troubles.contains { $0.contains(lab.a.directory.data) } }
       }
     }
 
@@ -229,7 +230,7 @@ extension RealServers {
           try await eventually {
             (try? node.client(password: "another word").query("SHOW work_mem")) == [["7MB"]]
           }
-          #expect(DurableFile.text(node.folder.data + "/pg_hba.conf")?.contains("127.0.0.1/32") == true)
+          #expect(DurableFile.text(node.directory.data + "/pg_hba.conf")?.contains("127.0.0.1/32") == true)
         }
         // A standby begins anew with what needs a start; of a primary it is told.
         let hard: (inout DatabaseSpecification) -> Void = {

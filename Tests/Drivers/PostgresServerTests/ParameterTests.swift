@@ -20,7 +20,7 @@ extension RealServers {
           #expect(reason.hasPrefix("Postgres rejects \(bad.name): "), "\(reason)")
         }
         #expect(await lab.a.driver.validateParameters(of: lab.a.specification) == .done)
-        #expect(Folder.names(in: lab.a.folder.path).isEmpty)
+        #expect(Directory.names(in: lab.a.directory.path).isEmpty)
       }
     }
 

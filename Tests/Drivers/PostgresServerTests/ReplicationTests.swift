@@ -47,11 +47,11 @@ extension RealServers {
             return "\(error)"
           }
         }
-        let own = TestCertificates.files(in: lab.folder, node: "b")
+        let own = TestCertificates.files(in: lab.directory, node: "b")
         #expect(replicate([("sslcert", own.certificate), ("sslkey", own.key)]) == "connected")
         #expect(replicate([]).contains("certificate"))
-        try await TestCertificates.make(in: lab.folder, nodes: ["stranger"])
-        let forged = TestCertificates.files(in: lab.folder, node: "stranger")
+        try await TestCertificates.make(in: lab.directory, nodes: ["stranger"])
+        let forged = TestCertificates.files(in: lab.directory, node: "stranger")
         #expect(replicate([("sslcert", forged.certificate), ("sslkey", forged.key)]) != "connected")
       }
     }
@@ -162,27 +162,27 @@ extension RealServers {
         // Enough to be caught in the middle.
         try lab.a.fill()
         async let first = lab.b.perform(.clone(from: lab.a.upstream(for: "tercet_b_3")), epoch: 3, identity)
-        try await eventually { Folder.exists(lab.b.folder.cloning + "/base") }
-        for pid in ServerProcess.all(in: lab.b.folder.cloning) { kill(pid, SIGKILL) }
+        try await eventually { Directory.exists(lab.b.directory.cloning + "/base") }
+        for pid in ServerProcess.all(in: lab.b.directory.cloning) { kill(pid, SIGKILL) }
         guard case .failed = await first else { throw LabError("the copy was not caught in the middle") }
-        #expect(!Folder.exists(lab.b.folder.cloning), "what was copied fills the disk no longer")
+        #expect(!Directory.exists(lab.b.directory.cloning), "what was copied fills the disk no longer")
         let observed = try await lab.b.observation { $0.epoch == 3 }
         #expect(observed.systemIdentifier == identity && observed.server == .stopped)
         try await lab.b.succeed(.clone(from: lab.a.upstream(for: "tercet_b_3")), epoch: 3, identity)
-        #expect(!Folder.exists(lab.b.folder.cloning))
+        #expect(!Directory.exists(lab.b.directory.cloning))
         #expect(lab.b.kept.isEmpty)
         try await lab.b.succeed(.follow(lab.a.upstream(for: "tercet_b_3")), epoch: 3, identity)
         _ = try await lab.a.observation { $0.streamingStandbys == ["tercet_b_3"] }
         // A step of a higher epoch ends a copy under way.
         try await lab.a.succeed(.admit(standby: "tercet_b_4"), epoch: 4, identity)
         async let second = lab.b.perform(.clone(from: lab.a.upstream(for: "tercet_b_4")), epoch: 4, identity)
-        try await eventually { Folder.exists(lab.b.folder.cloning + "/base") }
+        try await eventually { Directory.exists(lab.b.directory.cloning + "/base") }
         try await lab.b.succeed(.stop, epoch: 5, identity)
         guard case .failed(let message) = await second else {
           throw LabError("it should have been overtaken")
         }
         #expect(message.contains("later one"))
-        #expect(ServerProcess.all(in: lab.b.folder.cloning).isEmpty)
+        #expect(ServerProcess.all(in: lab.b.directory.cloning).isEmpty)
       }
     }
 
@@ -194,11 +194,11 @@ extension RealServers {
         try await lab.a.succeed(.admit(standby: "tercet_b_3"), epoch: 3, identity)
         try lab.a.fill()
         async let copy = lab.b.perform(.clone(from: lab.a.upstream(for: "tercet_b_3")), epoch: 3, identity)
-        try await eventually { Folder.exists(lab.b.folder.cloning + "/base") }
-        let copying = ServerProcess.all(in: lab.b.folder.cloning)
+        try await eventually { Directory.exists(lab.b.directory.cloning + "/base") }
+        let copying = ServerProcess.all(in: lab.b.directory.cloning)
         for pid in copying { kill(pid, SIGSTOP) }
         try await Task.sleep(for: .seconds(3))
-        #expect(ServerProcess.all(in: lab.b.folder.cloning) == copying, "it was caught in the middle")
+        #expect(ServerProcess.all(in: lab.b.directory.cloning) == copying, "it was caught in the middle")
         for pid in copying { kill(pid, SIGCONT) }
         #expect(await copy == .done)
       }
@@ -223,21 +223,21 @@ extension RealServers {
         let identity = try await lab.replicate()
         try await lab.b.succeed(.stop, epoch: 2, identity)
         // A file without content counts with its length.
-        let huge = lab.a.folder.data + "/huge"
+        let huge = lab.a.directory.data + "/huge"
         try DurableFile.write("", to: huge, mode: 0o644)
-        let free = try #require(Folder.freeBytes(of: lab.folder))
+        let free = try #require(Directory.freeBytes(of: lab.directory))
         #expect(truncate(huge, Int(free)) == 0)
         try await lab.b.refuse(
           .clone(from: lab.a.upstream(for: "tercet_b_2")), epoch: 2, identity, saying: "MB are free",
-          lab.b.folder.data)
-        #expect(!Folder.exists(lab.b.folder.cloning))
+          lab.b.directory.data)
+        #expect(!Directory.exists(lab.b.directory.cloning))
         unlink(huge)
         try await lab.b.succeed(.follow(lab.a.upstream(for: "tercet_b_2")), epoch: 2, identity)
       }
     }
 
     @Test("a copy takes a standby's place; of former primaries' data the newest stays")
-    func keptFolders() async throws {
+    func keptDirectories() async throws {
       try await Lab.run { lab in
         let identity = try await lab.replicate()
         func copy(_ epoch: UInt64) async throws {
@@ -257,7 +257,7 @@ extension RealServers {
         // An earlier release marked a former primary as a standby without examining it.
         try await lab.b.succeed(.promote, epoch: 7, identity)
         try await lab.b.succeed(.stop, epoch: 7, identity)
-        try DurableFile.write("2\n", to: lab.b.folder.data + "/standby.signal")
+        try DurableFile.write("2\n", to: lab.b.directory.data + "/standby.signal")
         try await lab.b.succeed(.follow(lab.a.upstream(for: "tercet_b_7")), epoch: 7, identity)
         try await copy(8)
         #expect(lab.b.kept.count == 1 && lab.b.kept[0].hasPrefix("kept-8-"))
@@ -267,7 +267,7 @@ extension RealServers {
 }
 
 extension Node {
-  var kept: [String] { Folder.names(in: folder.path).filter { $0.hasPrefix("kept-") } }
+  var kept: [String] { Directory.names(in: directory.path).filter { $0.hasPrefix("kept-") } }
 
   /// Makes a copy last long enough to be caught in the middle.
   func fill() throws {
@@ -278,7 +278,9 @@ extension Node {
 
   /// The superuser's connection through the socket.
   func administrator() throws -> Connection {
-    guard let server = ServerProcess.running(in: folder.data) else { throw LabError("\(name) does not run") }
+    guard let server = ServerProcess.running(in: directory.data) else {
+      throw LabError("\(name) does not run")
+    }
     return try Connection(to: server, within: .seconds(5))
   }
 }

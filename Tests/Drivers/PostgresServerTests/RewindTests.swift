@@ -20,7 +20,8 @@ extension RealServers {
         _ = try await lab.b.observation { $0.streamingStandbys == ["tercet_a_4"] }
         try await eventually { (try? lab.a.side()) == [["new"]] }
         let kept = try #require(lab.a.kept.first)
-        #expect(Folder.names(in: lab.a.folder.path + "/" + kept).allSatisfy { $0.hasPrefix("00000001") })
+        #expect(
+          Directory.names(in: lab.a.directory.path + "/" + kept).allSatisfy { $0.hasPrefix("00000001") })
         // It can take over again.
         try await lab.b.succeed(.synchronize(standby: "tercet_a_4"), epoch: 5, identity)
         _ = try lab.b.client().query("INSERT INTO side VALUES ('newer')")
@@ -58,11 +59,11 @@ extension RealServers {
         try await lab.killOldPrimary()
         let upstream = lab.b.upstream(for: "tercet_a_4")
         async let clone = lab.a.perform(.clone(from: upstream), epoch: 4, identity)
-        try await eventually { !ServerProcess.all(in: lab.a.folder.rewinding).isEmpty }
-        for pid in ServerProcess.all(in: lab.a.folder.rewinding) { kill(pid, SIGKILL) }
+        try await eventually { !ServerProcess.all(in: lab.a.directory.rewinding).isEmpty }
+        for pid in ServerProcess.all(in: lab.a.directory.rewinding) { kill(pid, SIGKILL) }
         #expect(await clone == .done)
         #expect(lab.a.origin == "streamed")
-        #expect(!Folder.exists(lab.a.folder.rewinding))
+        #expect(!Directory.exists(lab.a.directory.rewinding))
         try await lab.a.succeed(.follow(upstream), epoch: 4, identity)
         _ = try await lab.b.observation { $0.streamingStandbys == ["tercet_a_4"] }
       }
@@ -73,14 +74,14 @@ extension RealServers {
       try await Lab.run { lab in
         let identity = try await lab.part()
         try await lab.killOldPrimary()
-        #expect(rename(lab.a.folder.data, lab.a.folder.rewinding) == 0)
+        #expect(rename(lab.a.directory.data, lab.a.directory.rewinding) == 0)
         await lab.a.restartDriver()
         _ = try await lab.a.observation { $0.data == .absent }
         let upstream = lab.b.upstream(for: "tercet_a_4")
         try await lab.a.refuse(.follow(upstream), epoch: 4, identity, saying: "holds no database")
         try await lab.a.succeed(.clone(from: upstream), epoch: 4, identity)
         #expect(lab.a.origin == "streamed")
-        #expect(!Folder.exists(lab.a.folder.rewinding))
+        #expect(!Directory.exists(lab.a.directory.rewinding))
       }
     }
 
@@ -110,8 +111,8 @@ extension RealServers {
         try await lab.a.succeed(.clone(from: upstream), epoch: 4, identity)
         #expect(lab.a.origin == "pg_rewind")
         try lab.b.turnLogOver()
-        let log = lab.a.folder.data + "/pg_wal/"
-        for name in Folder.names(in: log) where name.count == 24 && name.hasPrefix("00000002") {
+        let log = lab.a.directory.data + "/pg_wal/"
+        for name in Directory.names(in: log) where name.count == 24 && name.hasPrefix("00000002") {
           unlink(log + name)
         }
         // This start never ends. The others may take their time on a busy machine.
@@ -138,12 +139,12 @@ extension RealServers {
           _ = try lab.a.administrator().query(query, within: .seconds(60))
         }
         try await lab.killOldPrimary()
-        let log = lab.a.folder.data + "/pg_wal/"
-        for name in Folder.names(in: log) where name <= last { unlink(log + name) }
+        let log = lab.a.directory.data + "/pg_wal/"
+        for name in Directory.names(in: log) where name <= last { unlink(log + name) }
         try await lab.a.succeed(.clone(from: lab.b.upstream(for: "tercet_a_4")), epoch: 4, identity)
         #expect(lab.a.origin == "streamed")
         let kept = try #require(lab.a.kept.first)
-        #expect(lab.a.kept.count == 1 && Folder.exists(lab.a.folder.path + "/" + kept + "/base"))
+        #expect(lab.a.kept.count == 1 && Directory.exists(lab.a.directory.path + "/" + kept + "/base"))
       }
     }
 
@@ -184,8 +185,8 @@ extension Lab {
   }
 
   fileprivate func killOldPrimary() async throws {
-    for pid in ServerProcess.all(in: a.folder.data) { kill(pid, SIGKILL) }
-    try await eventually { ServerProcess.all(in: a.folder.data).isEmpty }
+    for pid in ServerProcess.all(in: a.directory.data) { kill(pid, SIGKILL) }
+    try await eventually { ServerProcess.all(in: a.directory.data).isEmpty }
   }
 }
 
@@ -196,7 +197,7 @@ extension Node {
 
   /// How the data came here, as the server's own label tells.
   var origin: String? {
-    ["backup_label", "backup_label.old"].compactMap { DurableFile.text(folder.data + "/" + $0) }.first?
+    ["backup_label", "backup_label.old"].compactMap { DurableFile.text(directory.data + "/" + $0) }.first?
       .split(separator: "\n").first { $0.hasPrefix("BACKUP METHOD: ") }
       .map { String($0.dropFirst("BACKUP METHOD: ".count)) }
   }

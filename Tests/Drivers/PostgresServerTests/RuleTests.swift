@@ -81,7 +81,7 @@ import Testing
     func text(_ role: ServerSettings.Role, _ parameters: [Setting] = []) throws -> String {
       try ServerSettings(
         role: role, address: "10.0.0.1", port: 5433,
-        folder: DatabaseFolder(dataFolder: "/srv/it's", database: "shop"), usesTLS: true,
+        directory: DatabaseDirectory(dataDirectory: "/srv/it's", database: "shop"), usesTLS: true,
         parameters: parameters
       ).text()
     }
@@ -109,7 +109,7 @@ import Testing
   func parameters(name: String, value: String) {
     let settings = ServerSettings(
       role: .primary(synchronousStandby: nil), address: "127.0.0.1", port: 5432,
-      folder: DatabaseFolder(dataFolder: "/srv", database: "shop"), usesTLS: false,
+      directory: DatabaseDirectory(dataDirectory: "/srv", database: "shop"), usesTLS: false,
       parameters: [Setting(name, value)])
     #expect(throws: PostgresError.self) { try settings.text() }
   }

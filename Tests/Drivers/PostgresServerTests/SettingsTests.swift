@@ -75,13 +75,13 @@ extension RealServers {
         }
         func check() throws -> String? {
           try Connection(
-            to: try #require(ServerProcess.running(in: lab.a.folder.data)),
+            to: try #require(ServerProcess.running(in: lab.a.directory.data)),
             database: DatabaseSpecification.example.name, within: .seconds(10)
           ).firstUnreadableTable()
         }
         #expect(try check() == nil)
         let file = try #require(try owner.query("SELECT pg_relation_filepath('empty')")[0][0])
-        try Folder.remove(lab.a.folder.data + "/" + file)
+        try Directory.remove(lab.a.directory.data + "/" + file)
         #expect(try check()?.contains("empty cannot be read") == true)
       }
     }
@@ -112,7 +112,7 @@ extension RealServers {
   func language(desired: String, written: String) throws {
     let text = try ServerSettings(
       role: .standby(upstream: nil), address: "127.0.0.1", port: 5432,
-      folder: DatabaseFolder(dataFolder: "/data", database: "shop"), usesTLS: false,
+      directory: DatabaseDirectory(dataDirectory: "/data", database: "shop"), usesTLS: false,
       parameters: [Setting("lc_messages", desired)]
     ).text()
     #expect(

@@ -11,7 +11,7 @@ final class ProcessListWatcher: Sendable {
   init(for word: String) {
     queue.async { [self] in
       while state.withLock({ !$0.isEnded }) {
-        for name in Folder.names(in: "/proc") where name.first?.isNumber == true {
+        for name in Directory.names(in: "/proc") where name.first?.isNumber == true {
           if let line = DurableFile.text("/proc/\(name)/cmdline"), line.contains(word) {
             state.withLock { _ = $0.found.insert(line) }
           }

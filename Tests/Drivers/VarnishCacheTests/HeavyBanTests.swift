@@ -21,7 +21,7 @@ struct HeavyBanTests {
     var random = ExpressionSource(seed: seed)
     let drawn = (0..<2_000).map { _ in random.expression() }
     let taken = drawn.filter { $0.contains(where: "*+{".contains) }
-      .map { "obj.http.x-url ~ \($0)" }.filter { Purge.ban(expression: $0).complaint == nil }
+      .map { "obj.http.x-url ~ \($0)" }.filter { Purge.ban(expression: $0).diagnostic == nil }
     #expect(taken.count > 100 && taken.count < 1_900)
     try await Varnish.run { varnish, _ in
       let cache = varnish.client()
@@ -64,7 +64,7 @@ struct HeavyBanTests {
       let instance = await cache.observe().instance
       try await Visitor.visit(port: varnish.publicPort) { visit in
         for (expression, address) in Self.worst {
-          try #require(Purge.ban(expression: "req.url ~ \(expression)").complaint == nil)
+          try #require(Purge.ban(expression: "req.url ~ \(expression)").diagnostic == nil)
           _ = try await visit.request(address, host: "one")
           try await cache.ban("obj.http.x-url ~ \(expression)")
           let began = ContinuousClock.now
@@ -80,7 +80,7 @@ struct HeavyBanTests {
   @Test("what is refused for its steps Varnish would not survive")
   func refused() async throws {
     let expression = "^/.*a.*a=1"
-    #expect(Purge.ban(expression: "req.url ~ \(expression)").complaint != nil)
+    #expect(Purge.ban(expression: "req.url ~ \(expression)").diagnostic != nil)
     try await Varnish.run { varnish, _ in
       let cache = varnish.client()
       let instance = await cache.observe().instance
@@ -90,8 +90,8 @@ struct HeavyBanTests {
       // Past the check.
       let command = try RunningProcess(
         "/usr/bin/varnishadm",
-        ["-n", varnish.folder.appending(path: "work").path, "ban", "obj.http.x-url ~ \(expression)"],
-        log: varnish.folder.appending(path: "ban.txt"))
+        ["-n", varnish.directory.appending(path: "work").path, "ban", "obj.http.x-url ~ \(expression)"],
+        log: varnish.directory.appending(path: "ban.txt"))
       try await eventually("the lurker has come to the page, and Varnish's worker is another") {
         let now = await cache.observe()
         return now.isReachable && now.instance != instance

@@ -10,15 +10,15 @@ import VarnishCache
 
 /// A real varnishd on the loopback with the rules of `deploy/varnish`, for the length of one test.
 final class Varnish: Sendable {
-  let folder: URL
+  let directory: URL
   let publicPort: Int
   let purgePort: Int
   let commandLinePort: Int
 
   private let parameters: [String]
 
-  private init(folder: URL, parameters: [String]) {
-    self.folder = folder
+  private init(directory: URL, parameters: [String]) {
+    self.directory = directory
     self.parameters = parameters
     (publicPort, purgePort, commandLinePort) = (FreePorts.take(), FreePorts.take(), FreePorts.take())
   }
@@ -36,13 +36,13 @@ final class Varnish: Sendable {
     parameters: [String] = [],
     _ body: (Varnish, Origin) async throws -> Void
   ) async throws {
-    let folder = FileManager.default.temporaryDirectory.appending(
+    let directory = FileManager.default.temporaryDirectory.appending(
       path: "varnish-\(UUID().uuidString.prefix(8))")
-    try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
-    defer { try? FileManager.default.removeItem(at: folder) }
+    try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true)
+    defer { try? FileManager.default.removeItem(at: directory) }
     let origin = try await Origin.start()
     do {
-      let varnish = Varnish(folder: folder, parameters: parameters)
+      let varnish = Varnish(directory: directory, parameters: parameters)
       try varnish.writeFiles(
         originPort: origin.port, before: rules, site: site, hasKeys: hasKeys && !isPlain, isPlain: isPlain)
       let process = try await varnish.start()
@@ -64,7 +64,7 @@ final class Varnish: Sendable {
     var configuration = VarnishCache.Configuration(
       name: "a", commandLine: Endpoint(host: "127.0.0.1", port: commandLinePort), secretFile: secretFile,
       purges: Endpoint(host: "127.0.0.1", port: purgePort))
-    configuration.statistics = VarnishCache.Statistics(folder: folder.appending(path: "work").path)
+    configuration.statistics = VarnishCache.Statistics(directory: directory.appending(path: "work").path)
     return configuration
   }
 
@@ -72,8 +72,8 @@ final class Varnish: Sendable {
 
   /// The value of one of varnishd's parameters, with its unit.
   func parameter(_ name: String) async throws -> String {
-    let log = folder.appending(path: "\(name).txt")
-    let arguments = ["-n", folder.appending(path: "work").path, "param.show", name]
+    let log = directory.appending(path: "\(name).txt")
+    let arguments = ["-n", directory.appending(path: "work").path, "param.show", name]
     let process = try RunningProcess("/usr/bin/varnishadm", arguments, log: log)
     var value: Substring?
     try await eventually("varnishadm tells \(name)") {
@@ -87,16 +87,16 @@ final class Varnish: Sendable {
     return value.map(String.init) ?? ""
   }
 
-  var secretFile: String { folder.appending(path: "secret").path }
+  var secretFile: String { directory.appending(path: "secret").path }
 
   /// Starts varnishd, also again after it has ended, at the same addresses; fails with its words when it ends.
   func start() async throws -> RunningProcess {
-    let log = folder.appending(path: "varnishd.log")
+    let log = directory.appending(path: "varnishd.log")
     let process = try RunningProcess(
       "/usr/sbin/varnishd",
       [
-        "-F", "-n", folder.appending(path: "work").path, "-i", "a", "-f",
-        folder.appending(path: "test.vcl").path, "-a", "public=127.0.0.1:\(publicPort)", "-a",
+        "-F", "-n", directory.appending(path: "work").path, "-i", "a", "-f",
+        directory.appending(path: "test.vcl").path, "-a", "public=127.0.0.1:\(publicPort)", "-a",
         "tercet=127.0.0.1:\(purgePort)", "-T", "127.0.0.1:\(commandLinePort)", "-S", secretFile, "-s",
         "malloc,32m", "-p", "ban_lurker_age=0.1", "-p", "ban_lurker_sleep=0.001",
       ] + parameters.flatMap { ["-p", $0] }, log: log)
@@ -120,16 +120,16 @@ final class Varnish: Sendable {
   private func writeFiles(originPort: Int, before: String, site: String, hasKeys: Bool, isPlain: Bool) throws
   {
     // The worker runs as a user of its own and has to get through.
-    try FileManager.default.setAttributes([.posixPermissions: 0o755], ofItemAtPath: folder.path)
+    try FileManager.default.setAttributes([.posixPermissions: 0o755], ofItemAtPath: directory.path)
     try "a secret that no message may show\n".write(
       toFile: secretFile, atomically: true, encoding: .utf8)
     let shipped = Repository.url("deploy/varnish")
     for name in ["tercet.vcl", "tercet-xkey.vcl", "purger-flush.vcl"] {
-      try FileManager.default.copyItem(at: shipped.appending(path: name), to: folder.appending(path: name))
+      try FileManager.default.copyItem(at: shipped.appending(path: name), to: directory.appending(path: name))
     }
     let isFile = site.hasPrefix("vcl ")
     if isFile {
-      try site.write(to: folder.appending(path: "site.vcl"), atomically: true, encoding: .utf8)
+      try site.write(to: directory.appending(path: "site.vcl"), atomically: true, encoding: .utf8)
     }
     try """
     vcl 4.1;
@@ -139,7 +139,7 @@ final class Varnish: Sendable {
     backend origin { .host = "127.0.0.1"; .port = "\(originPort)"; }
     \(isFile ? #"include "./site.vcl";"# : site)
 
-    """.write(to: folder.appending(path: "test.vcl"), atomically: true, encoding: .utf8)
+    """.write(to: directory.appending(path: "test.vcl"), atomically: true, encoding: .utf8)
   }
 }
 

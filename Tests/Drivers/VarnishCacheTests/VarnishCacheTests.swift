@@ -228,7 +228,7 @@ struct VarnishCacheTests {
   func wrongSecret() async throws {
     try await Varnish.run { varnish, _ in
       var configuration = varnish.configuration
-      configuration.secretFile = varnish.folder.appending(path: "wrong").path
+      configuration.secretFile = varnish.directory.appending(path: "wrong").path
       try "quite another".write(toFile: configuration.secretFile, atomically: true, encoding: .utf8)
       let error = await failure(of: makeClient(configuration))
       #expect(error == .secretRefused(configuration.commandLine, path: configuration.secretFile))

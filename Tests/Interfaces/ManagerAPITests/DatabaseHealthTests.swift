@@ -22,9 +22,9 @@ struct DatabaseHealthTests {
 
   /// The paths that are answered with 200.
   private static func confirmed(_ manager: FakeManager) async throws -> Set<String> {
-    try await DoorServerTests.withDoor(manager) { port, _ async throws in
+    try await ZoneEndpointServerTests.withEndpoint(manager) { port, _ async throws in
       var confirmed: Set<String> = []
-      for path in all where try await DoorServerTests.ask(port, "GET \(path)").contains(" 200 OK") {
+      for path in all where try await ZoneEndpointServerTests.ask(port, "GET \(path)").contains(" 200 OK") {
         confirmed.insert(path)
       }
       return confirmed
@@ -108,34 +108,34 @@ struct DatabaseHealthTests {
     arguments: [("1000", true), ("999", false), ("1kB", true), ("1MB", true), ("0", false)])
   func lag(bound: String, isWithin: Bool) async throws {
     let manager = Self.scene(node: "b")
-    try await DoorServerTests.withDoor(manager) { port, _ async throws in
-      let answer = try await DoorServerTests.ask(port, "GET /replica?lag=\(bound)")
+    try await ZoneEndpointServerTests.withEndpoint(manager) { port, _ async throws in
+      let answer = try await ZoneEndpointServerTests.ask(port, "GET /replica?lag=\(bound)")
       #expect(answer.contains(" 200 OK") == isWithin)
       manager.ageReport(of: "a", to: .seconds(9))
-      #expect(try await DoorServerTests.ask(port, "GET /replica?lag=\(bound)").contains(" 503 "))
-      #expect(try await DoorServerTests.ask(port, "GET /replica").contains(" 200 OK"))
+      #expect(try await ZoneEndpointServerTests.ask(port, "GET /replica?lag=\(bound)").contains(" 503 "))
+      #expect(try await ZoneEndpointServerTests.ask(port, "GET /replica").contains(" 200 OK"))
     }
   }
 
   @Test("HEAD and OPTIONS are answered like GET; HEAD without a body")
   func methods() async throws {
-    try await DoorServerTests.withDoor(Self.scene(node: "a")) { port, _ async throws in
-      let get = try await DoorServerTests.ask(port, "GET /primary")
+    try await ZoneEndpointServerTests.withEndpoint(Self.scene(node: "a")) { port, _ async throws in
+      let get = try await ZoneEndpointServerTests.ask(port, "GET /primary")
       for part in [
         "\"role\":\"primary\"", "\"mode\":\"sync\"", "\"epoch\":5", "\"timeline\":4", "\"writable\":true",
       ] {
         #expect(get.contains(part))
       }
-      let head = try await DoorServerTests.ask(port, "HEAD /primary")
+      let head = try await ZoneEndpointServerTests.ask(port, "HEAD /primary")
       #expect(head.contains(" 200 OK") && head.hasSuffix("\r\n\r\n"))
-      #expect(try await DoorServerTests.ask(port, "OPTIONS /replica").contains(" 503 "))
-      #expect(try await DoorServerTests.ask(port, "POST /primary").contains(" 405 "))
+      #expect(try await ZoneEndpointServerTests.ask(port, "OPTIONS /replica").contains(" 503 "))
+      #expect(try await ZoneEndpointServerTests.ask(port, "POST /primary").contains(" 405 "))
     }
   }
 
   @Test("HAProxy's default check, OPTIONS / without a host, finds the primary", arguments: ["a", "b"])
   func defaultCheck(node: String) async throws {
-    try await DoorServerTests.withDoor(Self.scene(node: node)) { port, _ async throws in
+    try await ZoneEndpointServerTests.withEndpoint(Self.scene(node: node)) { port, _ async throws in
       for method in ["OPTIONS", "HEAD"] {
         let answer = try await RawConnection.exchange(port, "\(method) / HTTP/1.0\r\n\r\n")
         #expect(answer.contains(node == "a" ? " 200 OK" : " 503 "), "\(answer)")
@@ -175,19 +175,19 @@ struct DatabaseHealthTests {
   @Test("the database may be left out while there is one only")
   func naming() async throws {
     let manager = Self.scene(node: "a")
-    try await DoorServerTests.withDoor(manager) { port, _ async throws in
-      #expect(try await DoorServerTests.ask(port, "GET /primary?database=plone").contains(" 200 OK"))
-      #expect(try await DoorServerTests.ask(port, "GET /primary?database=other").contains(" 404 "))
-      #expect(try await DoorServerTests.ask(port, "GET /replica?lag=much").contains(" 400 "))
+    try await ZoneEndpointServerTests.withEndpoint(manager) { port, _ async throws in
+      #expect(try await ZoneEndpointServerTests.ask(port, "GET /primary?database=plone").contains(" 200 OK"))
+      #expect(try await ZoneEndpointServerTests.ask(port, "GET /primary?database=other").contains(" 404 "))
+      #expect(try await ZoneEndpointServerTests.ask(port, "GET /replica?lag=much").contains(" 400 "))
       var stack = FakeManager.databaseStack()
       stack.databases.append(
         DatabaseSpecification(name: "second", zones: ["zone-a"], port: 5_433, owner: "x"))
       manager.decide(.deploy(stack))
-      #expect(try await DoorServerTests.ask(port, "GET /primary").contains(" 400 "))
-      #expect(try await DoorServerTests.ask(port, "GET /primary?database=plone").contains(" 200 OK"))
+      #expect(try await ZoneEndpointServerTests.ask(port, "GET /primary").contains(" 400 "))
+      #expect(try await ZoneEndpointServerTests.ask(port, "GET /primary?database=plone").contains(" 200 OK"))
     }
-    try await DoorServerTests.withDoor(FakeManager()) { port, _ async throws in
-      #expect(try await DoorServerTests.ask(port, "GET /primary").contains(" 503 "))
+    try await ZoneEndpointServerTests.withEndpoint(FakeManager()) { port, _ async throws in
+      #expect(try await ZoneEndpointServerTests.ask(port, "GET /primary").contains(" 503 "))
     }
   }
 }

@@ -73,10 +73,10 @@ struct OperatorClientTests {
   @Test("a manager without a quorum is passed over, with the same request to the next")
   func minority() async throws {
     let cluster = try TestCluster()
-    let (cut, well) = (FakeManager(), FakeManager(node: "b"))
+    let (cut, healthy) = (FakeManager(), FakeManager(node: "b"))
     cut.fail(with: .noQuorum)
-    well.registerNodes()
-    try await Self.withThree([cut, well], cluster: cluster) { ports async throws in
+    healthy.registerNodes()
+    try await Self.withThree([cut, healthy], cluster: cluster) { ports async throws in
       try await Self.using(try cluster.client(ports)) { client async throws in
         let request = RequestID.random()
         let first = try await client.submit(.drain(node: "a"), request: request)
@@ -283,10 +283,10 @@ struct OperatorClientTests {
   @Test("a stream leaves a manager that hears no leader any more, and goes on at one that does")
   func isolated() async throws {
     let cluster = try TestCluster()
-    let (cut, well) = (FakeManager(), FakeManager(node: "b"))
-    for manager in [cut, well] { manager.registerNodes() }
-    well.decide(.drain(node: "a"))
-    try await Self.withThree([cut, well], cluster: cluster) { ports async throws in
+    let (cut, healthy) = (FakeManager(), FakeManager(node: "b"))
+    for manager in [cut, healthy] { manager.registerNodes() }
+    healthy.decide(.drain(node: "a"))
+    try await Self.withThree([cut, healthy], cluster: cluster) { ports async throws in
       try await Self.using(try cluster.client(ports)) { client async throws in
         var reports = client.progress().makeAsyncIterator()
         #expect(try await reports.next()?.answeredBy == "a")

@@ -4,8 +4,8 @@ import ZoneEndpoint
 
 @Suite("What a PURGE names")
 struct PurgeTargetTests {
-  private static func names() -> DoorNames {
-    var names = DoorNames(["a", "10.0.0.11", "localhost", "Purger"], port: 7_480)
+  private static func names() -> EndpointNames {
+    var names = EndpointNames(["a", "10.0.0.11", "localhost", "Purger"], port: 7_480)
     names.local = "10.0.0.12"
     return names
   }
@@ -75,13 +75,13 @@ struct PurgeTargetTests {
     var read = 0
     for _ in 0..<100_000 {
       let target = (0...random.below(8)).map { _ in fragments[random.below(fragments.count)] }.joined()
-      let purges = try? PurgeTarget.purges(target: target, host: "e.org", names: Self.doorNames)
+      let purges = try? PurgeTarget.purges(target: target, host: "e.org", names: Self.endpointNames)
       if purges != nil { read += 1 }
     }
     #expect((1_000..<99_000).contains(read), "both happened")
   }
 
-  private static let doorNames = names()
+  private static let endpointNames = names()
 
   /// Numbers that are the same in each run (Numerical Recipes, section 7.1: a linear congruential generator).
   private struct Steps {
@@ -148,7 +148,8 @@ struct PurgeTargetTests {
   func namedSites() throws {
     let sites = PurgeSites(all: ["www.a.org"], byHost: ["a": ["www.b.org"]])
     for host in ["a", "A:7480", "a:80"] {
-      let purges = try PurgeTarget.purges(target: "/news", host: host, names: Self.doorNames, sites: sites)
+      let purges = try PurgeTarget.purges(
+        target: "/news", host: host, names: Self.endpointNames, sites: sites)
       #expect(purges == [.address(host: "www.b.org", path: "/news")], "\(host)")
     }
   }

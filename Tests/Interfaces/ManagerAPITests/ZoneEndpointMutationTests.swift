@@ -32,7 +32,7 @@ struct ZoneEndpointMutationTests {
   func requests() async throws {
     try await Mutation.isolated {
       let manager = FakeManager()
-      try await DoorServerTests.withDoor(manager) { port, _ async throws in
+      try await ZoneEndpointServerTests.withEndpoint(manager) { port, _ async throws in
         let address = try SocketAddress(ipAddress: "127.0.0.1", port: port)
         var checked = 0
         try await Mutation.forEachInput(seeds: 500) {
@@ -40,11 +40,11 @@ struct ZoneEndpointMutationTests {
         } check: { request in
           let status = try await Mutation.status(of: request, at: address)
           let calls = manager.purgeCalls
-          try #require(calls.dropFirst(checked).joined().allSatisfy { $0.complaint == nil })
+          try #require(calls.dropFirst(checked).joined().allSatisfy { $0.diagnostic == nil })
           checked = calls.count
           return status == 200
         }
-        #expect(try await DoorServerTests.ask(port, "GET /healthz").hasPrefix("HTTP/1.1 200"))
+        #expect(try await ZoneEndpointServerTests.ask(port, "GET /healthz").hasPrefix("HTTP/1.1 200"))
       }
     }
   }

@@ -15,7 +15,7 @@ struct AlertRulesTests {
       .init(
         name: $0, zone: $0, address: "", availability: "active", health: "ready", reportAgeMilliseconds: 0,
         problems: [], version: "")
-    }, stacks: ["shop"], services: [.init(name: "shop/web", wanted: 2, serving: 2, converged: true)],
+    }, stacks: ["shop"], services: [.init(name: "shop/web", desired: 2, serving: 2, converged: true)],
     databases: [
       DatabaseStatus(
         name: "db", stack: "shop", zones: ["a", "b"], mode: "sync", summary: "", primary: "a", secondary: "b",

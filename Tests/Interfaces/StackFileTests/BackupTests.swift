@@ -41,7 +41,7 @@ struct BackupTests {
       "repository: /a, passphrase_secret: unknown",
     ])
   func mistakes(_ keys: String) {
-    #expect(complaints(text(keys)).map { "\($0.severity) \($0.line)" } == ["error 5"])
+    #expect(diagnostics(text(keys)).map { "\($0.severity) \($0.line)" } == ["error 5"])
   }
 
   @Test(
@@ -53,12 +53,12 @@ struct BackupTests {
   func label(_ mode: String, _ database: String, _ expected: [String]) {
     let rest = "\n  e: {zones: [a], port: 5433}\nservices:\n  pack:\n    image: x:1\n"
     let deploy = "    deploy: {\(mode), labels: [tercet.backup-first=\(database)]}"
-    #expect(complaints(text("repository: /a") + rest + deploy).map { "\($0.severity)" } == expected)
+    #expect(diagnostics(text("repository: /a") + rest + deploy).map { "\($0.severity)" } == expected)
   }
 
   @Test("an operator's archive_command excludes it")
   func ownCommand() {
-    let found = complaints(text("repository: /a", parameters: "{archive_command: 'true'}"))
+    let found = diagnostics(text("repository: /a", parameters: "{archive_command: 'true'}"))
     #expect(found.map(\.message) == ["`backup` archives the WAL itself"])
   }
 }

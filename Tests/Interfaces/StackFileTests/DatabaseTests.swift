@@ -18,8 +18,8 @@ struct DatabaseTests {
           clients: [10.1.0.0/16, fd00::/8]
           relax_after: never
       """
-    let (stack, complaints) = try parse(text, variables: ["DB_PASSWORD": "s3cret"])
-    #expect(complaints.isEmpty)
+    let (stack, diagnostics) = try parse(text, variables: ["DB_PASSWORD": "s3cret"])
+    #expect(diagnostics.isEmpty)
     #expect(
       stack.databases == [
         DatabaseSpecification(
@@ -66,7 +66,7 @@ struct DatabaseTests {
     ])
   func mistakes(_ keys: String, _ expected: String) {
     let lines = keys.split(separator: "\n").map { "    " + $0 }.joined(separator: "\n")
-    let found = complaints("x-databases:\n  d:\n" + lines)
+    let found = diagnostics("x-databases:\n  d:\n" + lines)
     #expect(found.map { "\($0.path): \($0.message)" } == [expected])
     #expect(found.first?.line == 2 + lines.split(separator: "\n").count)
   }
@@ -82,13 +82,13 @@ struct DatabaseTests {
       "wal_level: logical", "fsync: on", "synchronous_commit: true", "max_wal_senders: 20", "ssl: on",
     ])
   func ownedParameters(_ parameter: String) {
-    let found = complaints("x-databases: {d: {zones: [a], parameters: {\n  \(parameter)}}}")
+    let found = diagnostics("x-databases: {d: {zones: [a], parameters: {\n  \(parameter)}}}")
     #expect(found.map(\.severity) == [.error] && found.first?.line == 2)
   }
 
   @Test("two databases of one file cannot have one port")
   func samePort() {
-    let found = complaints("x-databases:\n  a: {zones: [a]}\n  b: {zones: [b], port: 5432}")
+    let found = diagnostics("x-databases:\n  a: {zones: [a]}\n  b: {zones: [b], port: 5432}")
     #expect(found.map { "\($0.line) \($0.message)" } == ["3 port 5432 belongs to the database `a` already"])
   }
 }

@@ -45,6 +45,6 @@ struct EndpointTests {
       "deploy: {labels: [tercet.http-ports=http]}", "deploy: {labels: [tercet.movable=yes]}",
     ])
   func errors(keys: String) {
-    #expect(complaints(file(keys)).filter { $0.severity == .error }.map(\.line) == [4])
+    #expect(diagnostics(file(keys)).filter { $0.severity == .error }.map(\.line) == [4])
   }
 }

@@ -26,7 +26,7 @@ struct EngineRuleTests {
       ("healthcheck: {interval: 5us}", "at least 1ms"), ("isolation: hyperv", "is none of `default`"),
     ])
   func refused(_ keys: String, _ message: String) {
-    let found = complaints(file(keys))
+    let found = diagnostics(file(keys))
     #expect(found.map(\.line) == [4] && found.first?.severity == .error)
     #expect(found.first?.description.contains(message) == true, "\(found)")
   }
@@ -41,7 +41,7 @@ struct EngineRuleTests {
       "healthcheck: {test: [CMD-SHELL, a, b], retries: 0}", "sysctls: [net.core.somaxconn=1, kernel.sem=1]",
     ])
   func accepted(_ keys: String) {
-    #expect(complaints(file(keys)).isEmpty)
+    #expect(diagnostics(file(keys)).isEmpty)
   }
 
   @Test(
@@ -51,8 +51,8 @@ struct EngineRuleTests {
     ])
   func localDriver(_ options: String, _ message: String) {
     let rest = "volumes: {data: {driver_opts: \(options)}}"
-    #expect(complaints(file("volumes: ['data:/a']", rest: rest)).first?.message.contains(message) == true)
-    #expect(complaints(file("", rest: rest)).isEmpty)
+    #expect(diagnostics(file("volumes: ['data:/a']", rest: rest)).first?.message.contains(message) == true)
+    #expect(diagnostics(file("", rest: rest)).isEmpty)
   }
 
   @Test(
@@ -64,6 +64,6 @@ struct EngineRuleTests {
       ("a:1@sha256:\(String(repeating: "0f", count: 32))", true),
     ])
   func images(_ image: String, _ isValid: Bool) {
-    #expect(complaints("services: {web: {image: '\(image)'}}").isEmpty == isValid)
+    #expect(diagnostics("services: {web: {image: '\(image)'}}").isEmpty == isValid)
   }
 }

@@ -10,7 +10,7 @@ struct ExpansionTests {
     "the variables, files and definitions used up to here expand to more than 16 MiB"
 
   private func errors(_ text: String) -> [String] {
-    complaints(text, variables: ["BIG": Self.big], files: ["big": "A=\(Self.big)"])
+    diagnostics(text, variables: ["BIG": Self.big], files: ["big": "A=\(Self.big)"])
       .filter { $0.severity == .error }.map { "\($0.line): \($0.message)" }
   }
 
@@ -80,15 +80,15 @@ struct ExpansionTests {
         Array("A=$BIG\nB=\(value)\nC=1\n".utf8), fileName: "f.env", environment: [:], into: &variables)
     }
     #expect(
-      error?.complaints.map { "\($0.line): \($0.message)" } == ["2: the variables are larger than 1 MiB"])
+      error?.diagnostics.map { "\($0.line): \($0.message)" } == ["2: the variables are larger than 1 MiB"])
   }
 
   @Test("long keys and values are shortened in diagnostics")
-  func diagnostics() {
+  func shortening() {
     let keys = (1...300).map { "k\($0): 1" }.joined(separator: ", ")
     let found =
-      complaints(file("user: u", rest: "volumes:\n  ? \(Self.big)\n  : {\(keys)}"))
-      + complaints(file("init: $BIG"), variables: ["BIG": Self.big])
+      diagnostics(file("user: u", rest: "volumes:\n  ? \(Self.big)\n  : {\(keys)}"))
+      + diagnostics(file("init: $BIG"), variables: ["BIG": Self.big])
     #expect(found.count == 202 && found.allSatisfy { $0.description.utf8.count < 3_000 })
   }
 

@@ -4,12 +4,12 @@ import Testing
 
 /// The stack of a file without errors.
 func parse(
-  _ text: String, variables: [String: String] = [:], files: [String: String] = [:], folder: String? = nil
-) throws -> (Stack, [Complaint]) {
+  _ text: String, variables: [String: String] = [:], files: [String: String] = [:], directory: String? = nil
+) throws -> (Stack, [Diagnostic]) {
   try StackFile.parse(
     text: text, fileName: "shop.yml", stackName: "shop",
     surroundings: StackFile.Surroundings(
-      variables: { variables[$0] }, readFile: { files[$0].map { Array($0.utf8) } }, folder: folder))
+      variables: { variables[$0] }, readFile: { files[$0].map { Array($0.utf8) } }, directory: directory))
 }
 
 /// The only service of a file whose service `web` has the image `i` and the given keys, each indented by four.
@@ -24,13 +24,13 @@ func file(_ keys: String, rest: String = "") -> String {
 }
 
 /// All complaints about a file, whether it has errors or not.
-func complaints(_ text: String, variables: [String: String] = [:], files: [String: String] = [:])
-  -> [Complaint]
+func diagnostics(_ text: String, variables: [String: String] = [:], files: [String: String] = [:])
+  -> [Diagnostic]
 {
   do {
     return try parse(text, variables: variables, files: files).1
   } catch {
-    return (error as? StackFileError)?.complaints ?? []
+    return (error as? StackFileError)?.diagnostics ?? []
   }
 }
 

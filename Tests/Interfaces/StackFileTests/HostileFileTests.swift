@@ -32,7 +32,7 @@ struct HostileFileTests {
       ("services:\n  web:\n    <<: text\n    image: i\n", 3, "only a mapping"),
     ])
   func clearErrors(_ text: String, _ line: Int, _ message: String) {
-    let found = complaints(text)
+    let found = diagnostics(text)
     #expect(found.first?.severity == .error)
     #expect(found.first?.line == line)
     #expect(found.first?.description.contains(message) == true, "\(found)")
@@ -72,7 +72,7 @@ struct HostileFileTests {
 
   @Test("a file of 10 MB is refused by its size")
   func tooLarge() {
-    let found = complaints(String(repeating: "# nothing at all\n", count: 10 << 16))
+    let found = diagnostics(String(repeating: "# nothing at all\n", count: 10 << 16))
     #expect(found.map(\.message) == ["the file has 11141120 bytes; a stack file has at most 1048576"])
   }
 
@@ -84,36 +84,36 @@ struct HostileFileTests {
       let aliases = Array(repeating: "*a\(level - 1)", count: 9).joined(separator: ", ")
       text += "x-\(level): &a\(level) [\(aliases)]\n"
     }
-    let lists = complaints(text + "services: {web: {image: i, command: *a9}}")
+    let lists = diagnostics(text + "services: {web: {image: i, command: *a9}}")
     #expect(lists.map(\.severity) == [.error] && lists.first?.line == 6)
-    #expect(complaints(text + "services: {web: {image: i}}").map(\.line) == [6])
+    #expect(diagnostics(text + "services: {web: {image: i}}").map(\.line) == [6])
     let long =
       "x-a: &a \(String(repeating: "x", count: 500_000))\nx-b: [\(String(repeating: "*a, ", count: 40))]"
-    #expect(complaints(long).map(\.message) == ["the aliases up to here stand for more than 16 MiB"])
+    #expect(diagnostics(long).map(\.message) == ["the aliases up to here stand for more than 16 MiB"])
 
     text = "x-0: &a0 {k: v}\n"
     for level in 1...9 {
       let aliases = Array(repeating: "*a\(level - 1)", count: 9).joined(separator: ", ")
       text += "x-\(level): &a\(level) {<<: [\(aliases)]}\n"
     }
-    let merges = complaints(text + "services: {web: {image: i, environment: *a9}}")
+    let merges = diagnostics(text + "services: {web: {image: i, environment: *a9}}")
     #expect(merges.first?.message.contains("more than 100000 values") == true)
   }
 
   @Test("chains, nests and repetitions end in an error, not in a crash", .timeLimit(.minutes(3)))
   func depth() {
     #expect(
-      complaints(String(repeating: "[", count: 100_000)).first?.message.contains("no valid YAML") == true)
+      diagnostics(String(repeating: "[", count: 100_000)).first?.message.contains("no valid YAML") == true)
     let nested = String(repeating: "${A:-", count: 100_000)
-    #expect(complaints(file("hostname: '\(nested)'")).first?.message.contains("too deeply") == true)
+    #expect(diagnostics(file("hostname: '\(nested)'")).first?.message.contains("too deeply") == true)
     let aliases = "x: &x i\nx-many: [" + String(repeating: "*x, ", count: 2000) + "]\n"
-    #expect(complaints(aliases + "services: {}").first?.message.contains("more than 1000 aliases") == true)
+    #expect(diagnostics(aliases + "services: {}").first?.message.contains("more than 1000 aliases") == true)
     var chain = "x-0: &a0 {k: v}\n"
     for level in 1...150 { chain += "x-\(level): &a\(level) {<<: *a\(level - 1)}\n" }
-    let merged = complaints(chain + "services: {web: {image: i, environment: *a150}}")
+    let merged = diagnostics(chain + "services: {web: {image: i, environment: *a150}}")
     #expect(merged.first?.message.contains("merged through more than 100") == true)
     let services = (0..<5000).map { "  s\($0): {imag: i}\n" }.joined()
-    #expect(complaints("services:\n" + services).count == 201)
+    #expect(diagnostics("services:\n" + services).count == 201)
   }
 
   @Test("a name that no stack can have is refused")
@@ -121,37 +121,37 @@ struct HostileFileTests {
     let error = #expect(throws: StackFileError.self) {
       try StackFile.parse(text: "services: {web: {image: i}}", fileName: "f.yml", stackName: "-a/b")
     }
-    #expect(error?.complaints.first?.message == "`-a/b` cannot name a stack")
+    #expect(error?.diagnostics.first?.message == "`-a/b` cannot name a stack")
   }
 
   @Test("the stack's name is looked for only in a file that may be parsed")
   func nameOfAHostileFile() throws {
-    func complaints(_ text: String) -> [String] {
+    func diagnostics(_ text: String) -> [String] {
       do {
         return try StackFile.parse(text: text, fileName: "x.yml", stackName: nil).1.map(\.message)
       } catch {
-        return error.complaints.map(\.message)
+        return error.diagnostics.map(\.message)
       }
     }
     #expect(
-      complaints("name: shop\na: &a [b]\n*a : c\n") == ["an alias of a list or mapping cannot be a key"])
+      diagnostics("name: shop\na: &a [b]\n*a : c\n") == ["an alias of a list or mapping cannot be a key"])
     let long = "name: shop\n" + String(repeating: "# remark\n", count: 200_000)
-    #expect(complaints(long).first?.contains("a stack file has at most") == true)
+    #expect(diagnostics(long).first?.contains("a stack file has at most") == true)
   }
 
   @Test("a stack has the name that is told, else its file's, else its folder's")
   func names() throws {
-    func name(_ told: String?, _ first: String, folder: String?) throws -> String {
-      let surroundings = StackFile.Surroundings(variables: { $0 == "X" ? "site" : nil }, folder: folder)
+    func name(_ told: String?, _ first: String, directory: String?) throws -> String {
+      let surroundings = StackFile.Surroundings(variables: { $0 == "X" ? "site" : nil }, directory: directory)
       return try StackFile.parse(
         text: first + "services: {web: {image: i}}\n", fileName: "x.yml", stackName: told,
         surroundings: surroundings
       ).0.name
     }
-    #expect(try name("told", "name: own\n", folder: "/srv/shop") == "told")
-    #expect(try name(nil, "name: own\n", folder: "/srv/shop") == "own")
-    #expect(try name(nil, "name: ${X}\n", folder: "/srv/shop") == "site")
-    #expect(try name(nil, "", folder: "/srv/shop") == "shop")
-    #expect(throws: StackFileError.self) { try name(nil, "", folder: nil) }
+    #expect(try name("told", "name: own\n", directory: "/srv/shop") == "told")
+    #expect(try name(nil, "name: own\n", directory: "/srv/shop") == "own")
+    #expect(try name(nil, "name: ${X}\n", directory: "/srv/shop") == "site")
+    #expect(try name(nil, "", directory: "/srv/shop") == "shop")
+    #expect(throws: StackFileError.self) { try name(nil, "", directory: nil) }
   }
 }

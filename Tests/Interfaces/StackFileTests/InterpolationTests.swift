@@ -26,10 +26,10 @@ struct InterpolationTests {
 
   @Test("an unset variable warns with its line and stands for nothing")
   func unset() throws {
-    let (stack, complaints) = try parse(file("user: root\nlabels: {l: 'a${GONE}b'}"))
+    let (stack, diagnostics) = try parse(file("user: root\nlabels: {l: 'a${GONE}b'}"))
     #expect(stack.services[0].template.labels["l"] == "ab")
     #expect(
-      complaints.map(\.description) == [
+      diagnostics.map(\.description) == [
         "shop.yml:5:17: warning: services.web.labels.l: the variable `GONE` is not set and stands for an empty text; "
           + "set it, or write a default: ${GONE:-value}"
       ])
@@ -47,13 +47,13 @@ struct InterpolationTests {
       ("${}", "`${` is not followed by a variable's name"),
     ])
   func errors(_ text: String, _ message: String) {
-    let found = complaints(file("hostname: '\(text)'"), variables: Self.variables)
+    let found = diagnostics(file("hostname: '\(text)'"), variables: Self.variables)
     #expect(found.map(\.message) == [message])
     #expect(found.map(\.line) == [4] && found.map(\.severity) == [.error])
   }
 
   @Test("what nobody reads is not looked up: comments, extensions, ignored keys")
   func unread() {
-    #expect(complaints(file("x-note: $5\n# $5", rest: "x-more: [$GONE]\n")).isEmpty)
+    #expect(diagnostics(file("x-note: $5\n# $5", rest: "x-more: [$GONE]\n")).isEmpty)
   }
 }

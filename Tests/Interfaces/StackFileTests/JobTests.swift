@@ -12,7 +12,7 @@ struct JobTests {
     return (["deploy:", "  \(deploy)", "  labels:"] + lines).joined(separator: "\n")
   }
 
-  private static func read(_ text: String) throws -> (Stack, [Complaint]) {
+  private static func read(_ text: String) throws -> (Stack, [Diagnostic]) {
     try StackFile.parse(
       text: text, fileName: "shop.yml", stackName: "shop",
       surroundings: .init(readFile: { FileManager.default.contents(atPath: $0).map { Array($0) } }))
@@ -55,7 +55,7 @@ struct JobTests {
       ("other=label", 7, "has no schedule"),
     ])
   func errors(label: String, line: Int, message: String) {
-    let found = complaints(file(Self.cron(label)))
+    let found = diagnostics(file(Self.cron(label)))
     #expect(
       found.contains { $0.severity == .error && $0.line == line && $0.message.contains(message) }, "\(found)")
   }

@@ -21,17 +21,17 @@ struct MergeTests {
           <<: *one
           image: i
       """
-    let (stack, complaints) = try parse(text)
+    let (stack, diagnostics) = try parse(text)
     let web = try #require(stack.services.last?.template)
     #expect(web.user == "own" && web.hostname == "two" && web.workingDirectory == "/two")
     #expect(web.runsInit == true)
     #expect(stack.services.first?.template.user == "one")
-    #expect(complaints.isEmpty)
+    #expect(diagnostics.isEmpty)
   }
 
   @Test("a mistake behind an anchor is told once, at the anchor's line")
   func mistakeBehindAnchor() {
-    let found = complaints(
+    let found = diagnostics(
       """
       x-deploy: &deploy
         replicas: many

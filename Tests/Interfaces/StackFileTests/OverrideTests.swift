@@ -6,7 +6,7 @@ import Testing
 struct OverrideTests {
   private static let definitions = "networks: {a: , b: }\n"
 
-  private func merged(_ texts: String..., files: [String: String] = [:]) throws -> (Stack, [Complaint]) {
+  private func merged(_ texts: String..., files: [String: String] = [:]) throws -> (Stack, [Diagnostic]) {
     let surroundings = StackFile.Surroundings(readFile: { files[$0].map { Array($0.utf8) } })
     return try StackFile.parse(
       texts.enumerated().map {
@@ -122,6 +122,6 @@ struct OverrideTests {
     let error = #expect(throws: StackFileError.self) {
       try merged("\n\n" + web("image: i, usr: a"), "services:\n  web: {deploy: {replicas: x}}")
     }
-    #expect(error?.complaints.map { "\($0.fileName):\($0.line)" } == ["0.yml:3", "1.yml:2"])
+    #expect(error?.diagnostics.map { "\($0.fileName):\($0.line)" } == ["0.yml:3", "1.yml:2"])
   }
 }

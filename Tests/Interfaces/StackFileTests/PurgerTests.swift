@@ -69,7 +69,7 @@ struct PurgerTests {
       ("{cache: varnish, site: a.org}", "", "did you mean `sites`"),
     ])
   func errors(key: String, variables: String, words: String) throws {
-    let error = try #require(complaints(Self.file(key, variables)).first { $0.severity == .error })
+    let error = try #require(diagnostics(Self.file(key, variables)).first { $0.severity == .error })
     #expect(error.line == 4 && error.remedy != nil && error.description.contains(words), "\(error)")
   }
 }

@@ -60,7 +60,7 @@ struct SecretTests {
       ("[s, {source: s, mode: 0400}]", "{file: small}", 4, "target of another mount"),
     ])
   func mistakes(mounts: String, definition: String, line: Int, message: String) {
-    let found = complaints(
+    let found = diagnostics(
       file("secrets: \(mounts)", rest: "secrets:\n  s: \(definition)"), variables: ["S": "hunter2"],
       files: ["small": "hunter2", "empty": "", "large": String(repeating: "x", count: 1 << 20 + 1)])
     #expect(found.count == 1 && found[0].severity == .error && found[0].line == line, "\(found)")

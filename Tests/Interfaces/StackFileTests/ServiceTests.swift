@@ -46,9 +46,9 @@ struct ServiceTests {
   func passedOn() throws {
     let variables = ["HOME_TOWN": "Berlin"]
     let text = file("environment:\n  HOME_TOWN:\n  MISSING:")
-    let (stack, complaints) = try parse(text, variables: variables)
+    let (stack, diagnostics) = try parse(text, variables: variables)
     #expect(stack.services[0].template.environment == settings(["HOME_TOWN": "Berlin"]))
-    #expect(complaints.map(\.line) == [6])
+    #expect(diagnostics.map(\.line) == [6])
     #expect(
       try service("environment: [HOME_TOWN]", variables: variables).template.environment["HOME_TOWN"]
         == "Berlin")
@@ -62,17 +62,17 @@ struct ServiceTests {
     #expect(stack.services[0].template.environment == settings(["A": "2", "B": "own", "C": "x=y"]))
     let (single, _) = try parse(file("env_file: one.env"), files: files)
     #expect(single.services[0].template.environment["B"] == "'quoted'")
-    let (without, complaints) = try parse(file("env_file: one.env\nenvironment: [A]"), files: files)
+    let (without, diagnostics) = try parse(file("env_file: one.env\nenvironment: [A]"), files: files)
     #expect(without.services[0].template.environment["A"] == nil)
-    #expect(complaints.contains { "\($0)".contains("`A` is not set and is left out") })
+    #expect(diagnostics.contains { "\($0)".contains("`A` is not set and is left out") })
   }
 
   @Test("an environment file may be missing when it is not required, and may begin with a byte-order mark")
   func lenientEnvironmentFiles() throws {
-    let (stack, complaints) = try parse(
+    let (stack, diagnostics) = try parse(
       file("env_file: [{path: none.env, required: false}, {path: marked.env}]"),
       files: ["marked.env": "\u{feff}A=1\r\nB=2\r\n"])
-    #expect(stack.services[0].template.environment == settings(["A": "1", "B": "2"]) && complaints.isEmpty)
+    #expect(stack.services[0].template.environment == settings(["A": "1", "B": "2"]) && diagnostics.isEmpty)
   }
 
   @Test("of a size that is no whole number of bytes the rest is dropped, as by Docker")
@@ -130,7 +130,7 @@ struct ServiceTests {
       rest:
         "volumes:\n  data:\n  shared: {external: true}\n  named: {name: exact, driver_opts: {type: nfs, device: d}}\n"
     )
-    let template = try parse(text, folder: "/home/ops").0.services[0].template
+    let template = try parse(text, directory: "/home/ops").0.services[0].template
     #expect(
       template.mounts == [
         Mount(kind: .bind, source: "/srv/a", target: "/a", isReadOnly: true),

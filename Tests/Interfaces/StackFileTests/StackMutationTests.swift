@@ -66,13 +66,13 @@ struct StackMutationTests {
 
   /// A refusal has an error with a line. A stack can be encoded, and applied to a state.
   private static func accepts(_ bytes: [UInt8]) throws -> Bool {
-    let surroundings = StackFile.Surroundings(variables: { variables[$0] }, folder: "/srv/shop")
+    let surroundings = StackFile.Surroundings(variables: { variables[$0] }, directory: "/srv/shop")
     let stack: Stack
     do {
       stack = try StackFile.parse(bytes: bytes, fileName: "f.yml", stackName: nil, surroundings: surroundings)
         .0
     } catch {
-      try #require(error.complaints.contains { $0.severity == .error && $0.line >= 1 })
+      try #require(error.diagnostics.contains { $0.severity == .error && $0.line >= 1 })
       return false
     }
     var state = State(cluster: "c")
@@ -86,7 +86,7 @@ struct StackMutationTests {
   @Test("the samples are valid before they are damaged", arguments: samples)
   func undamaged(_ sample: String) throws {
     let text = Self.render(sample) { Self.quoted($1) }
-    _ = try parse(text, variables: Self.variables, folder: "/srv/shop")
+    _ = try parse(text, variables: Self.variables, directory: "/srv/shop")
   }
 
   @Test("a value is refused with its line, or deployed")

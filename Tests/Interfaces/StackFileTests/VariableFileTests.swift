@@ -27,7 +27,7 @@ struct VariableFileTests {
     arguments: ["s3cret!", "A='s3cret", "A='s3cret'x", "=s3cret"])
   func mistakes(_ line: String) {
     let error = #expect(throws: StackFileError.self) { try read("B=1\n\(line)") }
-    #expect(error?.complaints.map(\.line) == [2] && error?.description.contains("s3cret") == false)
+    #expect(error?.diagnostics.map(\.line) == [2] && error?.description.contains("s3cret") == false)
   }
 
   @Test("values that double line by line are refused")
@@ -35,6 +35,6 @@ struct VariableFileTests {
     let error = #expect(throws: StackFileError.self) {
       try read("A=x\n" + String(repeating: "A=$A$A\n", count: 99))
     }
-    #expect(error?.complaints.first?.message == "the variables are larger than 1 MiB")
+    #expect(error?.diagnostics.first?.message == "the variables are larger than 1 MiB")
   }
 }

@@ -43,7 +43,7 @@ struct WholeFileTests {
 
   @Test("services, variables, labels, mounts and networks are read together")
   func whole() throws {
-    let (stack, complaints) = try parse(text, variables: ["DB_PASSWORD": "p$w"])
+    let (stack, diagnostics) = try parse(text, variables: ["DB_PASSWORD": "p$w"])
     try #require(stack.services.map(\.name) == ["app", "db", "proxy"])
     let (app, db, proxy) = (stack.services[0], stack.services[1], stack.services[2])
 
@@ -67,7 +67,7 @@ struct WholeFileTests {
       db.template.mounts == [
         Mount(kind: .volume(driverOptions: options), source: "shop_data", target: "/data")
       ])
-    #expect(complaints.map { "\($0.line) \($0.path)" } == ["33 networks.back.internal"])
-    #expect(complaints.allSatisfy { $0.severity == .warning })
+    #expect(diagnostics.map { "\($0.line) \($0.path)" } == ["33 networks.back.internal"])
+    #expect(diagnostics.allSatisfy { $0.severity == .warning })
   }
 }

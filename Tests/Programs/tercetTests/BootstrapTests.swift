@@ -19,8 +19,8 @@ struct BootstrapTests {
 
   @Test("every machine gets a folder with its certificate; keys are their owner's alone")
   func files() async throws {
-    try await withFolder { folder in
-      let output = "\(folder)/shop"
+    try await withDirectory { directory in
+      let output = "\(directory)/shop"
       let tool = try await CommandLineTool.run(
         ["bootstrap", "--output", output, "--cluster", "shop", "--operator", "ana"] + Self.managers)
       #expect(tool.code == 0)
@@ -45,13 +45,13 @@ struct BootstrapTests {
 
   @Test("another operator, or the same with a new certificate, gets a folder of its own, without the cluster")
   func anotherOperator() async throws {
-    try await withFolder { folder in
-      let output = "\(folder)/shop"
+    try await withDirectory { directory in
+      let output = "\(directory)/shop"
       _ = try await CommandLineTool.run(
         ["bootstrap", "--output", output, "--cluster", "shop", "--operator", "ana"] + Self.managers)
       let arguments = ["operator", "add", "ben", "--home", "\(output)/operator", "--output", "\(output)/ben"]
-      let lost = try await CommandLineTool.run(arguments + ["--authority", folder])
-      #expect(lost.code == 1 && lost.errors.contains("\(folder)/authority.pem cannot be read"))
+      let lost = try await CommandLineTool.run(arguments + ["--authority", directory])
+      #expect(lost.code == 1 && lost.errors.contains("\(directory)/authority.pem cannot be read"))
       let authority = ["--authority", "\(output)/authority"]
       #expect(try await CommandLineTool.run(arguments + authority).code == 0)
       let (old, new) = (OperatorHome(path: "\(output)/operator"), OperatorHome(path: "\(output)/ben"))
@@ -71,7 +71,7 @@ struct BootstrapTests {
       try #require(ManagerArgument(argument: $0))
     }
     let text = DaemonConfigurationText(
-      cluster: "shop-1", manager: managers[1], managers: managers, dataFolder: "/srv/tercet"
+      cluster: "shop-1", manager: managers[1], managers: managers, dataDirectory: "/srv/tercet"
     ).text
     let root = try #require(try YAML.parse(text))
     let values = ["cluster", "node", "zone", "id", "address", "dataFolder"].compactMap { root[$0]?.text }
@@ -91,8 +91,8 @@ struct BootstrapTests {
     "the examples in a manager's configuration are what its daemon takes, once the marks before them are gone"
   )
   func examples() async throws {
-    try await withFolder { folder in
-      let output = "\(folder)/shop"
+    try await withDirectory { directory in
+      let output = "\(directory)/shop"
       _ = try await CommandLineTool.run(
         ["bootstrap", "--output", output, "--cluster", "shop"] + Self.managers)
       let file = "\(output)/a/tercetd.yaml"
@@ -108,9 +108,9 @@ struct BootstrapTests {
   }
 
   @Test("the operator's folder is what the other commands read")
-  func operatorFolder() async throws {
-    try await withFolder { folder in
-      let output = "\(folder)/shop"
+  func operatorDirectory() async throws {
+    try await withDirectory { directory in
+      let output = "\(directory)/shop"
       _ = try await CommandLineTool.run(
         ["bootstrap", "--output", output, "--cluster", "shop"] + Self.managers)
       let configuration = try OperatorHome(path: "\(output)/operator").read()
@@ -122,14 +122,14 @@ struct BootstrapTests {
 
   @Test("a folder that is there is left alone, and a failure leaves nothing behind")
   func refusal() async throws {
-    try await withFolder { folder in
+    try await withDirectory { directory in
       let again = try await CommandLineTool.run(
-        ["bootstrap", "--output", folder, "--cluster", "shop"] + Self.managers)
+        ["bootstrap", "--output", directory, "--cluster", "shop"] + Self.managers)
       #expect(again.code == 1 && again.errors.contains("is not overwritten"))
       let bad = try await CommandLineTool.run(
-        ["bootstrap", "--output", "\(folder)/x", "--cluster", "_shop"] + Self.managers)
+        ["bootstrap", "--output", "\(directory)/x", "--cluster", "_shop"] + Self.managers)
       #expect(bad.code == 1 && bad.errors.contains("cannot be the name of a cluster"))
-      #expect(try FileManager.default.contentsOfDirectory(atPath: folder) == [])
+      #expect(try FileManager.default.contentsOfDirectory(atPath: directory) == [])
     }
   }
 

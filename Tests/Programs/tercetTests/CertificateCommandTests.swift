@@ -12,11 +12,11 @@ func postgresIdentity(in directory: String) throws -> PostgresIdentity? {
 struct CertificateCommandTests {
   /// Runs `body` with the directory of a cluster that is bootstrapped and not started.
   private static func withCluster(_ body: (String) async throws -> Void) async throws {
-    try await withFolder { folder in
+    try await withDirectory { directory in
       let made = try await CommandLineTool.run(
-        ["bootstrap", "--output", "\(folder)/shop", "--cluster", "shop", "--manager", "a@a=127.0.0.9"])
+        ["bootstrap", "--output", "\(directory)/shop", "--cluster", "shop", "--manager", "a@a=127.0.0.9"])
       try #require(made.code == 0, "\(made.errors)")
-      try await body("\(folder)/shop")
+      try await body("\(directory)/shop")
     }
   }
 

@@ -37,8 +37,8 @@ struct CommandLineTool: Sendable {
   struct Killed: Error {}
 }
 
-/// A folder that is gone when the test has ended.
-func withFolder<Value>(_ body: (String) async throws -> Value) async throws -> Value {
+/// A directory that is gone when the test has ended.
+func withDirectory<Value>(_ body: (String) async throws -> Value) async throws -> Value {
   let path = FileManager.default.temporaryDirectory.appendingPathComponent("tercet-\(UUID().uuidString)").path
   try FileManager.default.createDirectory(atPath: path, withIntermediateDirectories: true)
   do {
@@ -51,7 +51,7 @@ func withFolder<Value>(_ body: (String) async throws -> Value) async throws -> V
   }
 }
 
-/// An operator at work: a manager that listens, and a home folder that names it.
+/// An operator at work: a manager that listens, and a home directory that names it.
 struct Operator: Sendable {
   let home: String
 
@@ -61,18 +61,18 @@ struct Operator: Sendable {
     _ body: @escaping @Sendable (Operator) async throws -> Void
   ) async throws {
     let cluster = try TestCluster()
-    try await withFolder { folder in
+    try await withDirectory { directory in
       try await RunningServer.run { onListening in
         try cluster.server(manager, name: "a", configure, onListening: onListening)
       } _: { port, _ async throws in
         try write(
-          try cluster.authority.issueOperator(name: "ana", validity: validity), port: port, to: folder)
-        try await body(Operator(home: folder))
+          try cluster.authority.issueOperator(name: "ana", validity: validity), port: port, to: directory)
+        try await body(Operator(home: directory))
       }
     }
   }
 
-  private static func write(_ credentials: Credentials, port: Int, to folder: String) throws {
+  private static func write(_ credentials: Credentials, port: Int, to directory: String) throws {
     let files = [
       "authority.pem": credentials.authorityPEM, "operator.pem": credentials.certificatePEM,
       "operator.key": credentials.keyPEM,
@@ -83,7 +83,7 @@ struct Operator: Sendable {
       """,
     ]
     for (name, text) in files {
-      try text.write(toFile: "\(folder)/\(name)", atomically: false, encoding: .utf8)
+      try text.write(toFile: "\(directory)/\(name)", atomically: false, encoding: .utf8)
     }
   }
 

@@ -32,7 +32,7 @@ struct CommandTests {
           for (name, service) in state.services {
             let tasks = state.tasks(of: name)
             let isPlaced =
-              tasks.count == state.wantedTasks(of: service)
+              tasks.count == state.desiredTasks(of: service)
               && tasks.allSatisfy { $0.revision == service.revision }
             if !isPlaced { await manager.place(name) }
             let view = await manager.view()

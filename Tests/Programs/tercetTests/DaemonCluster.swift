@@ -9,15 +9,15 @@ actor DaemonCluster {
   static let founders = ["a", "b", "c"]
 
   /// All that the cluster writes lies in it.
-  private let folder: String
+  private let directory: String
   /// The first three numbers of the managers' addresses.
   private let network = "127.\(Int.random(in: 1...254)).\(Int.random(in: 0...254))"
   private var daemons: [String: Process] = [:]
 
   /// Runs `body` with three managers that know a leader, and ends all daemons whatever happens.
   static func run(_ body: (DaemonCluster) async throws -> Void) async throws {
-    try await withFolder { folder in
-      let cluster = DaemonCluster(folder: folder)
+    try await withDirectory { directory in
+      let cluster = DaemonCluster(directory: directory)
       do {
         try await cluster.begin()
         try await body(cluster)
@@ -29,18 +29,18 @@ actor DaemonCluster {
     }
   }
 
-  private init(folder: String) { self.folder = folder }
+  private init(directory: String) { self.directory = directory }
 
   nonisolated func address(_ number: Int) -> String { "\(network).\(number)" }
 
-  nonisolated func dataFolder(_ name: String) -> String { "\(folder)/data-\(name)" }
+  nonisolated func dataDirectory(_ name: String) -> String { "\(directory)/data-\(name)" }
 
-  /// A manager's folder, as bootstrap names those of the founders.
-  nonisolated func home(_ name: String) -> String { "\(folder)/cluster/\(name)" }
+  /// A manager's directory, as bootstrap names those of the founders.
+  nonisolated func home(_ name: String) -> String { "\(directory)/cluster/\(name)" }
 
-  /// What makes a manager's folder needs: the authority, and where the folder and the log are to be.
+  /// What makes a manager's directory needs: the authority, and where the directory and the log are to be.
   nonisolated func joining(_ name: String) -> [String] {
-    ["--authority", home("authority"), "--output", home(name), "--data-folder", dataFolder(name)]
+    ["--authority", home("authority"), "--output", home(name), "--data-folder", dataDirectory(name)]
   }
 
   /// The cluster's name as bootstrap made it unique.
@@ -56,27 +56,30 @@ actor DaemonCluster {
       ["--manager", "\(name)@\(name)=\(address(ordinal + 1))"]
     }
     let made = try await CommandLineTool.run(
-      ["bootstrap", "--output", "\(folder)/cluster", "--cluster", "shop", "--data-folder", "\(folder)/data"]
+      [
+        "bootstrap", "--output", "\(directory)/cluster", "--cluster", "shop", "--data-folder",
+        "\(directory)/data",
+      ]
         + managers)
     guard made.code == 0 else { throw DaemonFailure(description: made.errors) }
     for name in Self.founders {
       // On their machines all of them have the same one.
       let file = "\(home(name))/tercetd.yaml"
       let text = try String(contentsOfFile: file, encoding: .utf8)
-      try text.replacing("dataFolder: \"\(folder)/data\"", with: "dataFolder: \"\(dataFolder(name))\"")
+      try text.replacing("dataFolder: \"\(directory)/data\"", with: "dataFolder: \"\(dataDirectory(name))\"")
         .write(toFile: file, atomically: false, encoding: .utf8)
       try start(name)
     }
-    try await untilManagers { $0.count == 3 && $0.allSatisfy { $0.isWell && $0.part == "voter" } }
+    try await untilManagers { $0.count == 3 && $0.allSatisfy { $0.isHealthy && $0.part == "voter" } }
   }
 }
 
 // MARK: Daemons
 
 extension DaemonCluster {
-  /// - Parameter home: the name of the manager's folder, if it is not the manager's own.
+  /// - Parameter home: the name of the manager's directory, if it is not the manager's own.
   func start(_ name: String, from home: String? = nil) throws {
-    let log = "\(folder)/\(name).log"
+    let log = "\(directory)/\(name).log"
     let descriptor = open(log, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0o600)
     guard descriptor >= 0 else { throw DaemonFailure(description: "\(log) cannot be written") }
     let output = FileHandle(fileDescriptor: descriptor, closeOnDealloc: true)
@@ -101,7 +104,7 @@ extension DaemonCluster {
     }
   }
 
-  func wipe(_ name: String) throws { try FileManager.default.removeItem(atPath: dataFolder(name)) }
+  func wipe(_ name: String) throws { try FileManager.default.removeItem(atPath: dataDirectory(name)) }
 
   private func end() async {
     for process in daemons.values { kill(process.processIdentifier, SIGKILL) }
@@ -110,9 +113,9 @@ extension DaemonCluster {
 
   /// What the managers logged, each one's last lines.
   private var logs: String {
-    let files = (try? FileManager.default.contentsOfDirectory(atPath: folder)) ?? []
+    let files = (try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? []
     return files.filter { $0.hasSuffix(".log") }.sorted().map { file in
-      let lines = ((try? String(contentsOfFile: "\(folder)/\(file)", encoding: .utf8)) ?? "").split(
+      let lines = ((try? String(contentsOfFile: "\(directory)/\(file)", encoding: .utf8)) ?? "").split(
         separator: "\n")
       return "\(file):\n" + lines.suffix(15).joined(separator: "\n")
     }.joined(separator: "\n")
@@ -156,7 +159,8 @@ extension DaemonCluster {
   func untilLogged(_ words: String, by name: String, times: Int) async throws {
     do {
       try await eventually {
-        try String(contentsOfFile: "\(folder)/\(name).log", encoding: .utf8).ranges(of: words).count >= times
+        try String(contentsOfFile: "\(directory)/\(name).log", encoding: .utf8).ranges(of: words).count
+          >= times
       }
     } catch {
       throw DaemonFailure(description: "\(name) has not logged '\(words)' \(times) times\n\(logs)")
@@ -166,13 +170,13 @@ extension DaemonCluster {
   /// Waits until the voters are these identities, and all of them are well.
   func untilVoters(_ ids: [UInt64]) async throws {
     try await untilManagers { managers in
-      managers.map(\.id) == ids && managers.allSatisfy { $0.isWell && $0.part == "voter" }
+      managers.map(\.id) == ids && managers.allSatisfy { $0.isHealthy && $0.part == "voter" }
     }
   }
 }
 
 extension ClusterStatus.Manager {
-  var isWell: Bool { reachable && complaint == nil }
+  var isHealthy: Bool { reachable && diagnostic == nil }
 }
 
 struct DaemonFailure: Error, CustomStringConvertible {

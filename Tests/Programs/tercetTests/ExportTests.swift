@@ -7,8 +7,10 @@ import Testing
 struct ExportTests {
   @Test("another cluster gets the stacks, secrets and configs from an export and its authority")
   func roundTrip() async throws {
-    try await withFolder { folder in
-      let (stack, export, authority) = ("\(folder)/stack.yml", "\(folder)/export", "\(folder)/authority")
+    try await withDirectory { directory in
+      let (stack, export, authority) = (
+        "\(directory)/stack.yml", "\(directory)/export", "\(directory)/authority"
+      )
       let files = [
         "token": "hunter2-token", "large": String(repeating: "x", count: 1 << 20),
         "stack.yml": """
@@ -25,18 +27,19 @@ struct ExportTests {
         """,
       ]
       for (name, text) in files {
-        try text.write(toFile: "\(folder)/\(name)", atomically: false, encoding: .utf8)
+        try text.write(toFile: "\(directory)/\(name)", atomically: false, encoding: .utf8)
       }
 
       try await DaemonCluster.run { cluster in
-        try await eventuallySucceeds(cluster, ["secret", "create", "other", "\(folder)/token"])
+        try await eventuallySucceeds(cluster, ["secret", "create", "other", "\(directory)/token"])
         let plan = try await cluster.tercet("plan", stack)
         #expect(plan.code == 2 && plan.errors.contains("warning: the external secret token does not exist"))
         let refused = try await cluster.tercet("deploy", stack)
         #expect(
           refused.code == 1 && refused.errors.contains("tercet secret create token"), "\(refused.errors)")
         for command in [
-          ["secret", "create", "token", "\(folder)/token"], ["deploy", stack], ["cluster", "export", export],
+          ["secret", "create", "token", "\(directory)/token"], ["deploy", stack],
+          ["cluster", "export", export],
         ] {
           let tool = try await cluster.tercet(command)
           #expect(tool.code == 0, "\(command): \(tool.errors)")
@@ -61,7 +64,7 @@ struct ExportTests {
         let plan = try await cluster.tercet("plan", stack)
         #expect(plan.code == 0, "\(plan.output) \(plan.errors)")
         #expect(
-          try await cluster.tercet("secret", "create", "other", "\(folder)/token").output.contains(
+          try await cluster.tercet("secret", "create", "other", "\(directory)/token").output.contains(
             "nothing had"))
         let configs = try await cluster.tercet("config", "ls").output
         #expect(configs.contains("shop_two") && configs.contains("1048576") && configs.contains("shop/web"))

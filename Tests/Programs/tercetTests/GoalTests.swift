@@ -38,7 +38,7 @@ struct GoalTests {
   @Test(
     "a service is not done while a task does less",
     arguments: [
-      TaskReport.Phase.preparing, .starting, .well, .unhealthy, .ended(succeeded: false, message: ""),
+      TaskReport.Phase.preparing, .starting, .healthy, .unhealthy, .ended(succeeded: false, message: ""),
       .ended(succeeded: true, message: ""),
     ])
   func unfinishedPhases(phase: TaskReport.Phase) async {
@@ -53,7 +53,7 @@ struct GoalTests {
     manager.registerNodes(balanced: false)
     manager.decide(.deploy(FakeManager.webStack()))
     await manager.place(Self.web)
-    await manager.reportTasks(.well)
+    await manager.reportTasks(.healthy)
     #expect(await Self.progress(manager, Self.goal()) == .done)
   }
 
@@ -77,7 +77,7 @@ struct GoalTests {
   }
 
   @Test("too few tasks, an old task, or a container on its way out keep a service from being done")
-  func leftovers() async {
+  func orphans() async {
     let manager = await Self.deployed()
     manager.decide(.scale(Self.web, replicas: 3))
     #expect(await Self.progress(manager, Self.goal()) == .moving)

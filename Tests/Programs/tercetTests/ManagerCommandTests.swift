@@ -14,7 +14,7 @@ struct ManagerCommandTests {
       try await cluster.stop("b")
       try await cluster.wipe("b")
       try await cluster.start("b")
-      try await cluster.untilManagers { $0.contains { $0.name == "b" && $0.complaint != nil } }
+      try await cluster.untilManagers { $0.contains { $0.name == "b" && $0.diagnostic != nil } }
       try await cluster.stop("b")
       let replaced = try await cluster.tercet(["manager", "replace", "b"] + cluster.joining("b-2"))
       #expect(replaced.code == 0, "\(replaced.errors)")
@@ -69,7 +69,7 @@ struct ManagerCommandTests {
       try await refuse(["replace", "x"] + cluster.joining("x"), "there is no such manager x")
 
       #expect(try await cluster.tercet(["manager", "add", fourth] + cluster.joining("d")).code == 0)
-      // The second one shows that the first one's folder is gone.
+      // The second one shows that the first one's directory is gone.
       for _ in 1...2 { try await refuse(["add", fifth] + cluster.joining("e"), "one change at a time") }
       #expect(try await cluster.tercet("manager", "remove", "d").code == 0)
       try await cluster.untilVoters([1, 2, 3])

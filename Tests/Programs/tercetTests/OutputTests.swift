@@ -12,13 +12,13 @@ struct OutputTests {
   /// A pipe at descriptor 4 whose reader has gone.
   private static let gone = "mkfifo pipe; exec 3<>pipe 4>pipe 3<&-"
 
-  /// Runs bash in a folder of its own; `$1` is the program.
+  /// Runs bash in a directory of its own; `$1` is the program.
   private static func bash(
     _ script: String, program: String = "tercet", home: String = "/nonexistent"
   ) async throws -> CommandLineTool {
-    try await withFolder { folder in
+    try await withDirectory { directory in
       try await CommandLineTool.run(
-        ["-c", "cd \(folder); \(script)", "bash", try CommandLineTool.path(program)],
+        ["-c", "cd \(directory); \(script)", "bash", try CommandLineTool.path(program)],
         environment: ["TERCET_HOME": home], executable: "/bin/bash")
     }
   }
@@ -50,7 +50,7 @@ struct OutputTests {
   }
 
   @Test("a complaint that cannot be written leaves the exit code")
-  func complaint() async throws {
+  func diagnostic() async throws {
     #expect(try await Self.bash("\"$1\" status 2>/dev/full").code == 1)
     #expect(try await Self.bash("\"$1\" explode 2>/dev/full").code == 64)
     #expect(try await Self.bash("\(Self.gone); \"$1\" status 2>&4").code == 1)

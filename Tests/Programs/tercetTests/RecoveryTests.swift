@@ -47,7 +47,7 @@ struct RecoveryTests {
         #expect(replaced.code == 0, "\(replaced.errors)")
         try await cluster.start(name, from: "\(name)-2")
         try await cluster.untilManagers { managers in
-          managers.filter { $0.part == "voter" && $0.isWell }.map(\.id) == voters
+          managers.filter { $0.part == "voter" && $0.isHealthy }.map(\.id) == voters
         }
       }
     }

@@ -28,7 +28,7 @@ struct SetupTests {
       "varnishd -a :6081 -a tercet=127.0.0.1:6083 -T localhost:6082 -S /etc/varnish/secret",
     ].map { $0.components(separatedBy: " ") }
     let found = LocalPrograms(processes: processes, environment: [:], root: root).detect(
-      node: "a", dataFolder: "/data")
+      node: "a", dataDirectory: "/data")
     #expect(
       found.compactMap(\.section).joined(separator: "\n") == """
         docker: {socket: "/var/run/docker.sock"}
@@ -40,7 +40,7 @@ struct SetupTests {
         varnish: {name: "a", cli: "127.0.0.1:6082", secret: "/etc/varnish/secret", http: "127.0.0.1:6083"}
         """)
     let empty = LocalPrograms(processes: [], environment: [:], root: root + "/none").detect(
-      node: "a", dataFolder: nil)
+      node: "a", dataDirectory: nil)
     #expect(empty.count == 3 && empty.allSatisfy { $0.section == nil })
   }
 

@@ -18,20 +18,20 @@ struct SimulatorTests {
     reach       rows>=1000
     """
 
-  /// Runs the program with that story in a folder, whose path takes the place of `FOLDER`.
-  private static func simulator(_ arguments: String, in folder: String) async throws -> CommandLineTool {
-    let file = "\(folder)/small.scn"
+  /// Runs the program with that story in a directory, whose path takes the place of `FOLDER`.
+  private static func simulator(_ arguments: String, in directory: String) async throws -> CommandLineTool {
+    let file = "\(directory)/small.scn"
     if !FileManager.default.fileExists(atPath: file) {
       try failing.write(toFile: file, atomically: true, encoding: .utf8)
     }
-    let words = arguments.split(separator: " ").map { String($0).replacing("FOLDER", with: folder) }
+    let words = arguments.split(separator: " ").map { String($0).replacing("FOLDER", with: directory) }
     return try await CommandLineTool.run(words, program: "tercet-sim")
   }
 
   @Test("a failure names the seed, the broken rule and the command that shows it again")
   func failure() async throws {
-    try await withFolder { folder in
-      let first = try await Self.simulator("run FOLDER/small.scn --seed 7", in: folder)
+    try await withDirectory { directory in
+      let first = try await Self.simulator("run FOLDER/small.scn --seed 7", in: directory)
       #expect(first.code == 1)
       let lines = first.output.split(separator: "\n").map(String.init)
       #expect(lines.first?.hasPrefix("FAILED small, seed 7, after ") == true)
@@ -39,33 +39,33 @@ struct SimulatorTests {
       #expect(lines.last?.hasPrefix("1 runs, ") == true && lines.last?.hasSuffix(", 1 failed") == true)
       let command = try #require(lines.first { $0.contains("again: tercet-sim ") })
       let again = command.replacing("  again: tercet-sim ", with: "")
-      #expect(try await Self.simulator(again, in: folder).output.hasPrefix(lines[0]))
+      #expect(try await Self.simulator(again, in: directory).output.hasPrefix(lines[0]))
     }
   }
 
   @Test("what is made small is a file that breaks the same rule, with nothing in it that does not matter")
   func shrink() async throws {
-    try await withFolder { folder in
-      let small = try await Self.simulator("shrink FOLDER/small.scn --seed 1 --seconds 120", in: folder)
+    try await withDirectory { directory in
+      let small = try await Self.simulator("shrink FOLDER/small.scn --seed 1 --seconds 120", in: directory)
       #expect(small.code == 0 && !small.output.contains("kill"))
-      try small.output.write(toFile: "\(folder)/smaller.scn", atomically: true, encoding: .utf8)
-      let again = try await Self.simulator("run FOLDER/smaller.scn", in: folder)
+      try small.output.write(toFile: "\(directory)/smaller.scn", atomically: true, encoding: .utf8)
+      let again = try await Self.simulator("run FOLDER/smaller.scn", in: directory)
       #expect(again.code == 1 && again.output.contains("not >=1000"))
-      let nothing = try await Self.simulator("shrink --seed 1 --seconds 5", in: folder)
+      let nothing = try await Self.simulator("shrink --seed 1 --seconds 5", in: directory)
       #expect(nothing.code == 1 && nothing.errors.contains("keeps every promise with seed 1"))
     }
   }
 
   @Test("a world is told line by line, within the times asked for, or with its state at a moment")
   func replay() async throws {
-    try await withFolder { folder in
-      let told = try await Self.simulator("replay FOLDER/small.scn --from 6 --to 7", in: folder)
+    try await withDirectory { directory in
+      let told = try await Self.simulator("replay FOLDER/small.scn --from 6 --to 7", in: directory)
       #expect(told.code == 1 && told.output.contains("BEFALLS: kill m3"))
       let times = told.output.split(separator: "\n").dropLast().compactMap { line in
         line.split(separator: " ").first.flatMap { Double($0) }
       }
       #expect(!times.isEmpty && times.allSatisfy { (6...7).contains($0) })
-      let still = try await Self.simulator("replay FOLDER/small.scn --at 8", in: folder)
+      let still = try await Self.simulator("replay FOLDER/small.scn --at 8", in: directory)
       #expect(still.code == 0)
       for machine in ["m1 in zone a: ", "m2 in zone b: ", "m3 in zone c: "] {
         #expect(still.output.contains("\n\(machine)"))
@@ -75,20 +75,22 @@ struct SimulatorTests {
 
   @Test("a world is drawn as one page that needs no network and shows the broken rule")
   func render() async throws {
-    try await withFolder { folder in
-      #expect(try await Self.simulator("render FOLDER/small.scn -o FOLDER/page.html", in: folder).code == 0)
-      let page = try String(contentsOfFile: "\(folder)/page.html", encoding: .utf8)
+    try await withDirectory { directory in
+      #expect(
+        try await Self.simulator("render FOLDER/small.scn -o FOLDER/page.html", in: directory).code == 0)
+      let page = try String(contentsOfFile: "\(directory)/page.html", encoding: .utf8)
       #expect(page.contains("not >=1000") || page.contains("not \\u003e=1000"))
       for reference in ["src=", "href=", "@import", "url("] { #expect(!page.contains(reference)) }
-      let nowhere = try await Self.simulator("render FOLDER/small.scn -o FOLDER/none/page.html", in: folder)
+      let nowhere = try await Self.simulator(
+        "render FOLDER/small.scn -o FOLDER/none/page.html", in: directory)
       #expect(nowhere.code == 1 && nowhere.errors.contains("none/page.html cannot be written"))
     }
   }
 
   @Test("a search tells how far it came")
   func check() async throws {
-    try await withFolder { folder in
-      let search = try await Self.simulator("check --terms 1 --entries 1 --depth 8", in: folder)
+    try await withDirectory { directory in
+      let search = try await Self.simulator("check --terms 1 --entries 1 --depth 8", in: directory)
       #expect(search.code == 0)
       #expect(search.output.contains(" different, to depth 8, ") && search.output.contains("no rule broken"))
     }
@@ -96,12 +98,12 @@ struct SimulatorTests {
 
   @Test("a file that cannot be read is refused with its place")
   func badFile() async throws {
-    try await withFolder { folder in
+    try await withDirectory { directory in
       try "scenario x v1\nnodes m1@a\nat 1s explode m1\n"
-        .write(toFile: "\(folder)/x.scn", atomically: true, encoding: .utf8)
-      let bad = try await Self.simulator("run FOLDER/x.scn", in: folder)
+        .write(toFile: "\(directory)/x.scn", atomically: true, encoding: .utf8)
+      let bad = try await Self.simulator("run FOLDER/x.scn", in: directory)
       #expect(bad.code == 1 && bad.errors.contains("x.scn:3:7: error: expected "))
-      let none = try await Self.simulator("run FOLDER/none.scn", in: folder)
+      let none = try await Self.simulator("run FOLDER/none.scn", in: directory)
       #expect(none.code == 1 && none.errors.contains("none.scn cannot be read"))
     }
   }

@@ -19,17 +19,17 @@ struct Mistake: Sendable, CustomTestStringConvertible {
   }
 
   var testDescription: String { name }
-  var text: String { ManagerFolder.sound.replacingOccurrences(of: replacing, with: with) }
+  var text: String { ManagerDirectory.sound.replacingOccurrences(of: replacing, with: with) }
 }
 
 @Suite("The daemon's configuration")
 struct ConfigurationTests {
   @Test("a sound file is called sound, with the manager and the cluster that it names")
   func soundFile() async throws {
-    try await ManagerFolder.with { folder in
-      let daemon = try await folder.check()
+    try await ManagerDirectory.with { directory in
+      let daemon = try await directory.check()
       #expect(daemon.code == 0)
-      #expect(daemon.output == "\(folder.configuration) is sound: manager a of cluster portal\n")
+      #expect(daemon.output == "\(directory.configuration) is sound: manager a of cluster portal\n")
       #expect(daemon.errors.isEmpty)
     }
   }
@@ -37,45 +37,45 @@ struct ConfigurationTests {
   @Test("what is not named has a default or is not managed: a short file is sound too")
   func shortFile() async throws {
     let optional = ["listen:", "door:", "timings:", "docker:", "varnish:", "log:", "caches:", "purge:"]
-    let short = ManagerFolder.sound.split(separator: "\n")
+    let short = ManagerDirectory.sound.split(separator: "\n")
       .filter { line in !optional.contains { line.hasPrefix($0) } }.joined(separator: "\n")
       .replacingOccurrences(of: ", peers: 17444", with: "")
-    try await ManagerFolder.with(short) { folder in
-      let daemon = try await folder.check()
+    try await ManagerDirectory.with(short) { directory in
+      let daemon = try await directory.check()
       #expect(daemon.code == 0, "\(daemon.errors)")
     }
   }
 
   @Test("the database timings take 0 to 3600 seconds", arguments: [0, 3_600])
   func databaseTimings(seconds: Int) async throws {
-    let text = ManagerFolder.sound.replacing(
+    let text = ManagerDirectory.sound.replacing(
       "nodeLostMilliseconds: 2000",
       with: "databaseGraceSeconds: \(seconds), databaseFlapHoldSeconds: \(seconds)")
-    try await ManagerFolder.with(text) { folder in
-      let daemon = try await folder.check()
+    try await ManagerDirectory.with(text) { directory in
+      let daemon = try await directory.check()
       #expect(daemon.code == 0, "\(daemon.errors)")
     }
   }
 
   @Test("fewer networks may purge than may come in")
   func purgers() async throws {
-    let text = ManagerFolder.sound.replacing(
+    let text = ManagerDirectory.sound.replacing(
       "\"::1\"]}", with: "\"::1\"], purge: [\"127.0.0.0/24\", \"::1\"]}")
-    try await ManagerFolder.with(text) { folder in
-      let daemon = try await folder.check()
+    try await ManagerDirectory.with(text) { directory in
+      let daemon = try await directory.check()
       #expect(daemon.code == 0, "\(daemon.errors)")
     }
   }
 
   @Test("HAProxy's settings are accepted", arguments: ["off", "stdout", "/dev/log", "'[::1]:514'"])
   func haproxy(accessLog: String) async throws {
-    let text = ManagerFolder.sound.replacing(
+    let text = ManagerDirectory.sound.replacing(
       "docker: {socket: /var/run/docker.sock}",
       with:
         "haproxy: {configuration: h, masterSocket: m, adminSocket: a, accessLog: \(accessLog), threads: 2, "
         + "trustedProxies: [10.0.0.0/8], timeouts: {serverSeconds: 30}}")
-    try await ManagerFolder.with(text) { folder in
-      let daemon = try await folder.check()
+    try await ManagerDirectory.with(text) { directory in
+      let daemon = try await directory.check()
       #expect(daemon.code == 0, "\(daemon.errors)")
     }
   }
@@ -277,30 +277,31 @@ struct ConfigurationTests {
 
   @Test("a mistake is told with file, line and key, and the daemon does not start", arguments: mistakes)
   func mistake(_ mistake: Mistake) async throws {
-    #expect(mistake.text != ManagerFolder.sound, "the mistake is not in the text")
-    try await ManagerFolder.with(mistake.text) { folder in
-      let daemon = try await folder.check()
+    #expect(mistake.text != ManagerDirectory.sound, "the mistake is not in the text")
+    try await ManagerDirectory.with(mistake.text) { directory in
+      let daemon = try await directory.check()
       #expect(daemon.code == 78)
       #expect(daemon.output.isEmpty)
-      let place = "\(folder.configuration):\(mistake.line):"
+      let place = "\(directory.configuration):\(mistake.line):"
       #expect(
         daemon.errorLines.contains {
           $0.hasPrefix(place) && $0.contains("error: ") && $0.contains(mistake.message)
         },
         "\(daemon.errors)")
-      #expect(daemon.errorLines.allSatisfy { $0.hasPrefix("\(folder.configuration):") }, "\(daemon.errors)")
+      #expect(
+        daemon.errorLines.allSatisfy { $0.hasPrefix("\(directory.configuration):") }, "\(daemon.errors)")
     }
   }
 
   @Test("all mistakes of a file are told at once, in the order of their lines")
   func allAtOnce() async throws {
-    let text = ManagerFolder.sound.replacingOccurrences(of: "id: 1\n", with: "id: none\n")
+    let text = ManagerDirectory.sound.replacingOccurrences(of: "id: 1\n", with: "id: none\n")
       .replacingOccurrences(of: "log:", with: "lock:")
       .replacingOccurrences(of: "node: a\n", with: "node: a/b\n")
-    try await ManagerFolder.with(text) { folder in
-      let lines = try await folder.check().errorLines
+    try await ManagerDirectory.with(text) { directory in
+      let lines = try await directory.check().errorLines
       let numbers = lines.compactMap {
-        Int($0.dropFirst(folder.configuration.count + 1).prefix { $0 != ":" })
+        Int($0.dropFirst(directory.configuration.count + 1).prefix { $0 != ":" })
       }
       #expect(numbers == numbers.sorted())
       #expect(Set(numbers).isSuperset(of: [2, 3, 17]))
@@ -315,11 +316,11 @@ struct ConfigurationTests {
       (PeerIdentity.operator(cluster: "portal", name: "ana"), "not that of a manager"),
     ])
   func foreignCertificate(_ identity: PeerIdentity, _ whose: String) async throws {
-    try await ManagerFolder.with(identity: identity) { folder in
-      let daemon = try await folder.check()
+    try await ManagerDirectory.with(identity: identity) { directory in
+      let daemon = try await directory.check()
       #expect(daemon.code == 78)
       #expect(daemon.errorLines.count == 1)
-      #expect(daemon.errors.hasPrefix("\(folder.configuration):8:"))
+      #expect(daemon.errors.hasPrefix("\(directory.configuration):8:"))
       #expect(daemon.errors.contains(whose), "\(daemon.errors)")
     }
   }
@@ -333,15 +334,15 @@ struct ConfigurationTests {
       ("key", "manager.key", other.keyPEM, "the private key does not belong to the certificate"),
       ("authority", "authority.pem", other.authorityPEM, "the authority did not issue the certificate"),
     ] {
-      try await ManagerFolder.with { folder in
-        try folder.write(foreign, to: file)
-        let checked = try await folder.check()
-        let started = try await DaemonProgram.run("--configuration", folder.configuration)
+      try await ManagerDirectory.with { directory in
+        try directory.write(foreign, to: file)
+        let checked = try await directory.check()
+        let started = try await DaemonProgram.run("--configuration", directory.configuration)
         for daemon in [checked, started] {
           #expect(daemon.code == 78)
           #expect(
-            daemon.errors.hasPrefix("\(folder.configuration):8:")
-              && daemon.errors.contains("certificates.\(key): \(folder.path)/\(file): \(reason)")
+            daemon.errors.hasPrefix("\(directory.configuration):8:")
+              && daemon.errors.contains("certificates.\(key): \(directory.path)/\(file): \(reason)")
               && daemon.errors.contains("copy the manager's folder"), "\(daemon.errors)")
         }
       }
@@ -355,18 +356,19 @@ struct ConfigurationTests {
       ("address: 127.0.0.1\n", "address: \"::\"\n"),
     ])
   func start(_ sound: String, _ wrong: String) async throws {
-    try await ManagerFolder.with(ManagerFolder.sound.replacingOccurrences(of: sound, with: wrong)) { folder in
-      let daemon = try await DaemonProgram.run("--configuration", folder.configuration)
+    try await ManagerDirectory.with(ManagerDirectory.sound.replacingOccurrences(of: sound, with: wrong)) {
+      directory in
+      let daemon = try await DaemonProgram.run("--configuration", directory.configuration)
       #expect(daemon.code == 78, "\(daemon.errors)")
     }
   }
 
   @Test("a disk that is not mounted yet is no mistake of the file: systemd tries again")
   func lateDisk() async throws {
-    let late = ManagerFolder.sound.replacingOccurrences(
+    let late = ManagerDirectory.sound.replacingOccurrences(
       of: "dataFolder: log", with: "dataFolder: /nonexistent/tercet/log")
-    try await ManagerFolder.with(late) { folder in
-      let daemon = try await DaemonProgram.run("--configuration", folder.configuration)
+    try await ManagerDirectory.with(late) { directory in
+      let daemon = try await DaemonProgram.run("--configuration", directory.configuration)
       #expect(daemon.code == 1)
       #expect(
         daemon.errors.contains("/nonexistent/tercet") && !daemon.errors.contains("NSCocoa"),
@@ -381,8 +383,8 @@ struct ConfigurationTests {
       ("- a\n- b\n", "the file must be a mapping of keys to values"),
     ])
   func wholeFile(_ text: String, _ message: String) async throws {
-    try await ManagerFolder.with(text) { folder in
-      let daemon = try await folder.check()
+    try await ManagerDirectory.with(text) { directory in
+      let daemon = try await directory.check()
       #expect(daemon.code == 78)
       #expect(daemon.errorLines.first?.hasSuffix(":1:1: error: \(message)") == true, "\(daemon.errors)")
     }
@@ -390,16 +392,16 @@ struct ConfigurationTests {
 
   @Test("a file that is not there, or is no text, is named with the remedy")
   func unreadableFile() async throws {
-    try await ManagerFolder.with { folder in
-      let missing = try await DaemonProgram.run("--configuration", "\(folder.path)/none.yaml", "--check")
+    try await ManagerDirectory.with { directory in
+      let missing = try await DaemonProgram.run("--configuration", "\(directory.path)/none.yaml", "--check")
       #expect(missing.code == 78)
       #expect(
         missing.errors
-          == "\(folder.path)/none.yaml: error: cannot be read; name another file with --configuration\n")
-      try Data([0xff, 0xfe, 0x00]).write(to: URL(fileURLWithPath: folder.configuration))
-      let binary = try await folder.check()
+          == "\(directory.path)/none.yaml: error: cannot be read; name another file with --configuration\n")
+      try Data([0xff, 0xfe, 0x00]).write(to: URL(fileURLWithPath: directory.configuration))
+      let binary = try await directory.check()
       #expect(binary.code == 78)
-      #expect(binary.errors == "\(folder.configuration): error: is not text in UTF-8\n")
+      #expect(binary.errors == "\(directory.configuration): error: is not text in UTF-8\n")
     }
   }
 

@@ -41,8 +41,8 @@ struct DaemonProgram: Sendable {
   struct Killed: Error {}
 }
 
-/// A manager's folder as `tercet bootstrap` makes it, gone when the test has ended.
-struct ManagerFolder: Sendable {
+/// A manager's directory as `tercet bootstrap` makes it, gone when the test has ended.
+struct ManagerDirectory: Sendable {
   let path: String
 
   var configuration: String { "\(path)/tercetd.yaml" }
@@ -73,21 +73,21 @@ struct ManagerFolder: Sendable {
 
   static let manager = PeerIdentity.manager(cluster: "portal", id: 1, name: "a")
 
-  /// Runs `body` with a folder that holds this configuration and a certificate for `identity`.
+  /// Runs `body` with a directory that holds this configuration and a certificate for `identity`.
   static func with<Value>(
-    _ text: String = sound, identity: PeerIdentity = manager, _ body: (ManagerFolder) async throws -> Value
+    _ text: String = sound, identity: PeerIdentity = manager, _ body: (ManagerDirectory) async throws -> Value
   ) async throws -> Value {
     let path = FileManager.default.temporaryDirectory.appendingPathComponent("tercetd-\(UUID().uuidString)")
       .path
     try FileManager.default.createDirectory(atPath: path, withIntermediateDirectories: true)
     defer { try? FileManager.default.removeItem(atPath: path) }
-    let folder = ManagerFolder(path: path)
+    let directory = ManagerDirectory(path: path)
     let credentials = try issue(identity)
-    try folder.write(text, to: "tercetd.yaml")
-    try folder.write(credentials.authorityPEM, to: "authority.pem")
-    try folder.write(credentials.certificatePEM, to: "manager.pem")
-    try folder.write(credentials.keyPEM, to: "manager.key")
-    return try await body(folder)
+    try directory.write(text, to: "tercetd.yaml")
+    try directory.write(credentials.authorityPEM, to: "authority.pem")
+    try directory.write(credentials.certificatePEM, to: "manager.pem")
+    try directory.write(credentials.keyPEM, to: "manager.key")
+    return try await body(directory)
   }
 
   private static func issue(_ identity: PeerIdentity) throws -> Credentials {

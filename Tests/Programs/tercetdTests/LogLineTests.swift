@@ -3,15 +3,15 @@ import Testing
 
 @Suite("The daemon's log lines")
 struct LogLineTests {
-  /// Starts a daemon that must fail because its data folder, of this name, is a file, and gives its lines.
+  /// Starts a daemon that must fail because its data directory, of this name, is a file, and gives its lines.
   ///
   /// - Parameter quoted: the same in the file, if it has to be written otherwise.
-  private func lines(dataFolder: String, quoted: String? = nil) async throws -> [String] {
-    let text = ManagerFolder.sound.replacingOccurrences(
-      of: "dataFolder: log", with: "dataFolder: \(quoted ?? dataFolder)")
-    return try await ManagerFolder.with(text) { folder in
-      try folder.write("no folder", to: dataFolder)
-      let daemon = try await DaemonProgram.run("--configuration", folder.configuration)
+  private func lines(dataDirectory: String, quoted: String? = nil) async throws -> [String] {
+    let text = ManagerDirectory.sound.replacingOccurrences(
+      of: "dataFolder: log", with: "dataFolder: \(quoted ?? dataDirectory)")
+    return try await ManagerDirectory.with(text) { directory in
+      try directory.write("no folder", to: dataDirectory)
+      let daemon = try await DaemonProgram.run("--configuration", directory.configuration)
       #expect(daemon.code == 1)
       #expect(daemon.output.isEmpty)
       return daemon.errorLines
@@ -20,7 +20,7 @@ struct LogLineTests {
 
   @Test("a daemon that cannot start says why in one critical line and exits with 1")
   func failsLoudly() async throws {
-    let lines = try await lines(dataFolder: "taken")
+    let lines = try await lines(dataDirectory: "taken")
     #expect(lines.count == 2, "\(lines)")
     let first = try #require(lines.first)
     #expect(first.contains(" level=info message=starting cluster=portal "))
@@ -32,7 +32,7 @@ struct LogLineTests {
   @Test("newlines, quotes and control characters stay on one line, escaped")
   func quoting() async throws {
     let lines = try await lines(
-      dataFolder: "a\nlevel=info \"b\"\t\u{1b}[31m\\c", quoted: #""a\nlevel=info \"b\"\t\e[31m\\c""#)
+      dataDirectory: "a\nlevel=info \"b\"\t\u{1b}[31m\\c", quoted: #""a\nlevel=info \"b\"\t\e[31m\\c""#)
     #expect(lines.count == 2, "\(lines)")
     let last = try #require(lines.last)
     #expect(last.hasPrefix("time="))
@@ -43,7 +43,7 @@ struct LogLineTests {
 
   @Test("each line begins with a time that sorts and a level")
   func shape() async throws {
-    for line in try await lines(dataFolder: "taken") {
+    for line in try await lines(dataDirectory: "taken") {
       #expect(
         line.wholeMatch(of: /time=\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d+Z level=\w+ message=.*/) != nil,
         "\(line)")

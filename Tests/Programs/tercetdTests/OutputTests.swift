@@ -12,14 +12,14 @@ struct OutputTests {
   ///   - after: bash, run when the daemon listens; then it gets SIGTERM, and `ended with` its code is printed.
   private func run(before: String = "", log: String, after: String = "") async throws -> DaemonProgram {
     let address = "127.\(Int.random(in: 1...254)).\(Int.random(in: 0...254)).1"
-    let text = ManagerFolder.sound.replacingOccurrences(of: "127.0.0.1:174", with: "\(address):174")
+    let text = ManagerDirectory.sound.replacingOccurrences(of: "127.0.0.1:174", with: "\(address):174")
       .split(separator: "\n").filter { !$0.hasPrefix("varnish:") && !$0.hasPrefix("docker:") }
       .joined(separator: "\n")
-    return try await ManagerFolder.with(text) { folder in
+    return try await ManagerDirectory.with(text) { directory in
       try await DaemonProgram.bash(
         """
-        cd \(folder.path); mkfifo pipe; \(before)
-        "$1" -c \(folder.configuration) 2>\(log) & daemon=$!
+        cd \(directory.path); mkfifo pipe; \(before)
+        "$1" -c \(directory.configuration) 2>\(log) & daemon=$!
         for try in {1..200}; do
           (: </dev/tcp/\(address)/17480) 2>/dev/null && break
           kill -0 $daemon 2>/dev/null || break
@@ -70,13 +70,14 @@ struct OutputTests {
 
   @Test("an answer that cannot be written is no success: a sentence and 1, or 141 when nobody reads it")
   func answer() async throws {
-    try await ManagerFolder.with { folder in
+    try await ManagerDirectory.with { directory in
       let full = try await DaemonProgram.bash(
-        "cd \(folder.path); \"$1\" -c \(folder.configuration) --check >/dev/full")
+        "cd \(directory.path); \"$1\" -c \(directory.configuration) --check >/dev/full")
       #expect(full.code == 1)
       #expect(full.errors == "tercetd: standard output cannot be written: No space left on device\n")
       let gone = try await DaemonProgram.bash(
-        "cd \(folder.path); mkfifo p; exec 3<>p 4>p 3<&-; \"$1\" -c \(folder.configuration) --check >&4")
+        "cd \(directory.path); mkfifo p; exec 3<>p 4>p 3<&-; \"$1\" -c \(directory.configuration) --check >&4"
+      )
       #expect(gone.code == 141 && gone.errors.isEmpty, "\(gone)")
       // The exit code is all that is left.
       let silent = try await DaemonProgram.bash("\"$1\" -c /nonexistent --check 2>/dev/full")

@@ -4,8 +4,9 @@ import Testing
 struct OutsideConfigurationTests {
   private func check(_ targets: String) async throws -> (code: Int, errors: String) {
     var result = (code: -1, errors: "")
-    try await ManagerFolder.with(ManagerFolder.sound + "\noutside: {targets: [\(targets)]}\n") { folder in
-      let daemon = try await folder.check()
+    try await ManagerDirectory.with(ManagerDirectory.sound + "\noutside: {targets: [\(targets)]}\n") {
+      directory in
+      let daemon = try await directory.check()
       result = (Int(daemon.code), daemon.errors)
     }
     return result

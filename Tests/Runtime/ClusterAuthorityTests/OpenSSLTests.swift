@@ -81,16 +81,16 @@ struct OpenSSLTests {
 
 /// One authority, a certificate of each kind, and a foreign authority, on disk.
 private struct Files {
-  private let folder: TemporaryFolder
-  var authority: String { folder.file("authority.pem") }
-  var foreign: String { folder.file("foreign.pem") }
-  var manager: String { folder.file("manager.pem") }
-  var managerKey: String { folder.file("manager-key.pem") }
-  var postgres: String { folder.file("postgres.pem") }
-  var `operator`: String { folder.file("operator.pem") }
+  private let directory: TemporaryDirectory
+  var authority: String { directory.file("authority.pem") }
+  var foreign: String { directory.file("foreign.pem") }
+  var manager: String { directory.file("manager.pem") }
+  var managerKey: String { directory.file("manager-key.pem") }
+  var postgres: String { directory.file("postgres.pem") }
+  var `operator`: String { directory.file("operator.pem") }
 
   init() throws {
-    folder = try TemporaryFolder()
+    directory = try TemporaryDirectory()
     let made = try Authority.create(cluster: "portal")
     let zoneA = try made.issueManager(name: "zone-a", id: 1, addresses: ["10.0.0.1", "fd00::1"])
     try SecretFile.write(made.certificatePEM, to: authority)

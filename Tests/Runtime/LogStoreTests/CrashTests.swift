@@ -9,11 +9,11 @@ import Testing
 /// Processes that end, and disks that fail, in the middle of writing. Each happens in a process of its own.
 @Suite("A crash", .timeLimit(.minutes(2)))
 struct CrashTests {
-  let folder: TemporaryFolder
-  var path: String { folder.path }
+  let directory: TemporaryDirectory
+  var path: String { directory.path }
 
   init() throws {
-    folder = try TemporaryFolder()
+    directory = try TemporaryDirectory()
   }
 
   @Test("SIGKILL at any moment loses no acknowledged write", arguments: 1...8)
@@ -72,7 +72,7 @@ struct CrashTests {
       #expect(outcome == .failed(from: 1, reason: text))
       await session.store.close()
 
-      let fresh = try TemporaryFolder()
+      let fresh = try TemporaryDirectory()
       #expect(await refusal(fresh.path) == .diskFull(file: fresh.path + "/raft.sqlite"))
       succeedAgain()
       #expect(await refusal(fresh.path) == nil)
@@ -88,9 +88,9 @@ extension LogStoreTests {
 
 /// Appends, compacts now and then, and notes in a file what is acknowledged, until a second thread kills the
 /// process.
-private func appendUntilKilled(_ folder: String, afterMilliseconds delay: Int) async throws {
-  let note = open(folder + "/acknowledged-index", O_WRONLY | O_CREAT, 0o600)
-  let session = try Session(folder)
+private func appendUntilKilled(_ directory: String, afterMilliseconds delay: Int) async throws {
+  let note = open(directory + "/acknowledged-index", O_WRONLY | O_CREAT, 0o600)
+  let session = try Session(directory)
   var last: Index = 0
   for id in 1...WriteID.max {
     var write = Write(id: id, hardState: HardState(term: 1, vote: NodeID(1)), commit: last)
@@ -111,8 +111,8 @@ private func appendUntilKilled(_ folder: String, afterMilliseconds delay: Int) a
   }
 }
 
-private func acknowledgedIndex(_ folder: String) throws -> Index {
-  let bytes = try #require(FileManager.default.contents(atPath: folder + "/acknowledged-index"))
+private func acknowledgedIndex(_ directory: String) throws -> Index {
+  let bytes = try #require(FileManager.default.contents(atPath: directory + "/acknowledged-index"))
   return bytes.withUnsafeBytes { $0.loadUnaligned(as: Index.self) }
 }
 

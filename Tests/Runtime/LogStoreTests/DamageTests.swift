@@ -4,12 +4,12 @@ import Testing
 
 @Suite("A damaged log", .timeLimit(.minutes(2)))
 struct DamageTests {
-  let folder: TemporaryFolder
-  var path: String { folder.path }
+  let directory: TemporaryDirectory
+  var path: String { directory.path }
   var database: String { path + "/raft.sqlite" }
 
   init() throws {
-    folder = try TemporaryFolder()
+    directory = try TemporaryDirectory()
   }
 
   /// A closed store with a snapshot at 10 and the entries 6 to 30, the last ten of term 2.
@@ -68,7 +68,7 @@ struct DamageTests {
   @Test("is refused when a file is missing")
   func missingFiles() async throws {
     try await makeStore()
-    let whole = FolderImage(of: path)
+    let whole = DirectoryImage(of: path)
 
     var image = whole
     image.database = nil
@@ -87,7 +87,7 @@ struct DamageTests {
   @Test("is refused when the file of acknowledgements is damaged")
   func acknowledgedFile() async throws {
     try await makeStore()
-    let whole = FolderImage(of: path)
+    let whole = DirectoryImage(of: path)
     let bytes = try #require(whole.acknowledged)
     for length in 0..<bytes.count {
       var image = whole
@@ -106,11 +106,11 @@ struct DamageTests {
   @Test("is refused when the database is replaced by an older copy of itself")
   func olderCopy() async throws {
     try await makeStore()
-    let older = FolderImage(of: path)
+    let older = DirectoryImage(of: path)
     let session = try Session(path)
     await session.write(Write(id: 1, hardState: HardState(term: 3, vote: NodeID(2))))
     await session.store.close()
-    var image = FolderImage(of: path)
+    var image = DirectoryImage(of: path)
     image.database = older.database
     try image.write(to: path)
     let lost = try #require(await refusal(path)).description
@@ -156,7 +156,7 @@ struct DamageTests {
 
   /// The files of an open store, as a crash of the process leaves them, and what they hold: some of it in
   /// the main file, the rest in the write-ahead log.
-  private func openStore() async throws -> (FolderImage, Restored) {
+  private func openStore() async throws -> (DirectoryImage, Restored) {
     let first = try Session(path)
     await first.write(
       Write(id: 1, entries: entries(1...60, size: 300), hardState: HardState(term: 1)),
@@ -169,12 +169,12 @@ struct DamageTests {
           id: id, entries: entries(60 + id * 5 - 4...60 + id * 5, 2, size: 300),
           hardState: HardState(term: 2, vote: NodeID(1)), commit: 50))
     }
-    let image = FolderImage(of: path)
+    let image = DirectoryImage(of: path)
     await second.store.close()
     return (image, try await reopened(path))
   }
 
-  private func damage(_ image: inout FolderImage, _ random: inout SplitMix64) {
+  private func damage(_ image: inout DirectoryImage, _ random: inout SplitMix64) {
     switch UInt8.random(in: 0..<8, using: &random) {
     case 0: damage(&image.acknowledged, &random)
     case 1...3: damage(&image.writeAheadLog, &random)
@@ -195,7 +195,7 @@ struct DamageTests {
     bytes = changed
   }
 
-  private func expectWholeOrRefused(_ image: FolderImage, _ expected: Restored) async throws {
+  private func expectWholeOrRefused(_ image: DirectoryImage, _ expected: Restored) async throws {
     try image.write(to: path)
     do {
       let session = try Session(path)

@@ -17,58 +17,58 @@ private struct MaskKey: StoreKey, StoreCipher {
 
 @Suite("Encryption")
 struct EncryptionTests {
-  private func hasPlaintext(_ folder: String) -> Bool {
-    let image = FolderImage(of: folder)
+  private func hasPlaintext(_ directory: String) -> Bool {
+    let image = DirectoryImage(of: directory)
     let bytes = Data((image.database ?? []) + (image.writeAheadLog ?? []))
     return ["command ", "state after"].contains { bytes.range(of: Data($0.utf8)) != nil }
   }
 
-  private func restored(_ folder: String) async throws -> Restored {
-    let session = try Session(folder, key: MaskKey())
+  private func restored(_ directory: String) async throws -> Restored {
+    let session = try Session(directory, key: MaskKey())
     await session.store.close()
     return session.restored
   }
 
   /// A plain log with compacted entries in its free pages.
-  private func fill(_ folder: String) async throws -> Restored {
-    let session = try Session(folder)
+  private func fill(_ directory: String) async throws -> Restored {
+    let session = try Session(directory)
     await session.write(Write(id: 1, entries: entries(1...60, size: 9_000), hardState: HardState(term: 1)))
     await session.write(Write(id: 2, snapshot: snapshot(50), compactThrough: 45))
     await session.store.close()
-    return try await reopened(folder)
+    return try await reopened(directory)
   }
 
   @Test("a new log is encrypted from its first write, and opens with its key alone")
   func new() async throws {
-    let folder = try TemporaryFolder()
-    let session = try Session(folder.path, key: MaskKey())
+    let directory = try TemporaryDirectory()
+    let session = try Session(directory.path, key: MaskKey())
     await session.write(Write(id: 1, entries: entries(1...5), hardState: HardState(term: 1)))
     await session.write(Write(id: 2, snapshot: snapshot(3)))
-    #expect(!hasPlaintext(folder.path))
+    #expect(!hasPlaintext(directory.path))
     await session.store.close()
-    let found = try await restored(folder.path)
+    let found = try await restored(directory.path)
     #expect(found.entries == entries(1...5) && found.snapshot == snapshot(3))
-    let wrong = LogStoreError.wrongKey(file: folder.path + "/raft.sqlite")
-    #expect(await refusal(folder.path) == wrong)
-    #expect(throws: wrong) { try Session(folder.path, key: MaskKey(mask: 1)) }
+    let wrong = LogStoreError.wrongKey(file: directory.path + "/raft.sqlite")
+    #expect(await refusal(directory.path) == wrong)
+    #expect(throws: wrong) { try Session(directory.path, key: MaskKey(mask: 1)) }
   }
 
   @Test("a plain log stays plain until it is told, then keeps its content and loses all plaintext")
   func conversion() async throws {
-    let folder = try TemporaryFolder()
-    let before = try await fill(folder.path)
-    #expect(try await restored(folder.path) == before && hasPlaintext(folder.path))
-    #expect(await refusal(folder.path) == nil)
+    let directory = try TemporaryDirectory()
+    let before = try await fill(directory.path)
+    #expect(try await restored(directory.path) == before && hasPlaintext(directory.path))
+    #expect(await refusal(directory.path) == nil)
 
-    let session = try Session(folder.path, key: MaskKey())
+    let session = try Session(directory.path, key: MaskKey())
     session.store.encrypt()
     #expect(await session.write(Write(id: 1, entries: entries(61...62))) == .stored(through: 1))
-    #expect(!hasPlaintext(folder.path))
+    #expect(!hasPlaintext(directory.path))
     // As after a crash of the process.
-    let copy = try TemporaryFolder()
-    try FolderImage(of: folder.path).write(to: copy.path)
+    let copy = try TemporaryDirectory()
+    try DirectoryImage(of: directory.path).write(to: copy.path)
     await session.store.close()
-    for path in [folder.path, copy.path] {
+    for path in [directory.path, copy.path] {
       let after = try await restored(path)
       #expect(after.entries == before.entries + entries(61...62))
       #expect(after.snapshot == before.snapshot && after.hardState == before.hardState)

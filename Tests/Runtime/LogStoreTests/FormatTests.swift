@@ -26,9 +26,9 @@ struct FormatTests {
 
   @Test("a log of version 1 is read, checked and written on")
   func version1() async throws {
-    let folder = try TemporaryFolder()
-    try edit(folder.path, FormatTests.version1)
-    try Data(FormatTests.acknowledged).write(to: URL(fileURLWithPath: folder.path + "/raft.acknowledged"))
+    let directory = try TemporaryDirectory()
+    try edit(directory.path, FormatTests.version1)
+    try Data(FormatTests.acknowledged).write(to: URL(fileURLWithPath: directory.path + "/raft.acknowledged"))
 
     let membership = Membership(
       voters: [NodeID(1), NodeID(4)], outgoing: [NodeID(1), NodeID(2)], learners: [NodeID(9)])
@@ -39,53 +39,53 @@ struct FormatTests {
         Entry(position: Position(index: 5, term: 2), payload: .membership(membership)),
         Entry(position: Position(index: 6, term: 2), payload: .command([])),
       ], commit: 4)
-    let session = try Session(folder.path)
+    let session = try Session(directory.path)
     #expect(session.restored == expected)
     #expect(session.restored.admission == Admission(), "it has taken part, so its disk is the cluster's")
     #expect(session.store.incarnation.bytes.prefix(4) == [0x6d, 0xf8, 0x5d, 0xe1])
     await session.write(Write(id: 1, entries: entries(7...7, 3)))
     await session.store.close()
-    #expect(try await reopened(folder.path).entries == expected.entries + entries(7...7, 3))
+    #expect(try await reopened(directory.path).entries == expected.entries + entries(7...7, 3))
   }
 
   @Test("a log whose rows are not bound to each other is read as it is; its next write binds them")
   func unboundRows() async throws {
-    let folder = try TemporaryFolder()
-    try writeUnbound(folder)
-    let session = try Session(folder.path)
+    let directory = try TemporaryDirectory()
+    try writeUnbound(directory)
+    let session = try Session(directory.path)
     #expect(session.restored.admission == Admission())
     #expect(session.restored.entries.count == 5)
     await session.write(Write(id: 1, hardState: HardState(term: 4)))
     await session.store.close()
-    try edit(folder.path, "DELETE FROM admission")
+    try edit(directory.path, "DELETE FROM admission")
     #expect(
-      await refusal(folder.path)
+      await refusal(directory.path)
         == .damaged(
-          file: folder.path + "/raft.sqlite",
+          file: directory.path + "/raft.sqlite",
           .record(table: "state", reason: "it does not fit the snapshot and the admission beside it")))
   }
 
   @Test("a program that binds no rows reads and writes on what this one wrote, and this one what that did")
   func backAndForth() async throws {
-    let folder = try TemporaryFolder()
-    try writeUnbound(folder)
-    let session = try Session(folder.path)
+    let directory = try TemporaryDirectory()
+    try writeUnbound(directory)
+    let session = try Session(directory.path)
     await session.write(Write(id: 1, hardState: HardState(term: 4)))
     await session.store.close()
     // That program takes the lower half for the number, and compares the checksum over the row's own columns.
     let own = try number(
-      folder.path, "SELECT base_checksum & 0xffffffff FROM state WHERE base_checksum >> 32 <> 0")
+      directory.path, "SELECT base_checksum & 0xffffffff FROM state WHERE base_checksum >> 32 <> 0")
     #expect(own == 4_241_675_578)
-    #expect(try number(folder.path, "PRAGMA user_version") == 2)
-    let old = try number(folder.path, "SELECT checksum FROM state")
+    #expect(try number(directory.path, "PRAGMA user_version") == 2)
+    let old = try number(directory.path, "SELECT checksum FROM state")
     try edit(
-      folder.path, "UPDATE state SET base_checksum = base_checksum & 0xffffffff; DELETE FROM admission")
-    #expect(try await reopened(folder.path).hardState == HardState(term: 4))
-    #expect(try number(folder.path, "SELECT checksum FROM state") == old)
+      directory.path, "UPDATE state SET base_checksum = base_checksum & 0xffffffff; DELETE FROM admission")
+    #expect(try await reopened(directory.path).hardState == HardState(term: 4))
+    #expect(try number(directory.path, "SELECT checksum FROM state") == old)
   }
 
   /// A log of version 2 as programs wrote it that bound no rows to each other.
-  private func writeUnbound(_ folder: TemporaryFolder) throws {
+  private func writeUnbound(_ directory: TemporaryDirectory) throws {
     var checksum = Checksum()
     checksum.add([UInt8]())
     let version2 = """
@@ -97,19 +97,19 @@ struct FormatTests {
       PRAGMA user_version = 2;
       INSERT INTO admission VALUES (1, x'', \(checksum.value));
       """
-    try edit(folder.path, FormatTests.version1 + version2)
-    try Data(FormatTests.acknowledged).write(to: URL(fileURLWithPath: folder.path + "/raft.acknowledged"))
+    try edit(directory.path, FormatTests.version1 + version2)
+    try Data(FormatTests.acknowledged).write(to: URL(fileURLWithPath: directory.path + "/raft.acknowledged"))
   }
 
   @Test("a log of an older version that is damaged is refused")
   func damagedOlderVersion() async throws {
-    let folder = try TemporaryFolder()
-    try edit(folder.path, FormatTests.version1 + "; UPDATE state SET vote = 3")
-    try Data(FormatTests.acknowledged).write(to: URL(fileURLWithPath: folder.path + "/raft.acknowledged"))
+    let directory = try TemporaryDirectory()
+    try edit(directory.path, FormatTests.version1 + "; UPDATE state SET vote = 3")
+    try Data(FormatTests.acknowledged).write(to: URL(fileURLWithPath: directory.path + "/raft.acknowledged"))
     #expect(
-      await refusal(folder.path)
+      await refusal(directory.path)
         == .damaged(
-          file: folder.path + "/raft.sqlite",
+          file: directory.path + "/raft.sqlite",
           .record(table: "state", reason: "its row does not match its checksum")))
   }
 

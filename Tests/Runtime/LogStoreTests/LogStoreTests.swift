@@ -6,11 +6,11 @@ import Testing
 
 @Suite("A log store", .timeLimit(.minutes(3)))
 struct LogStoreTests {
-  let folder: TemporaryFolder
-  var path: String { folder.path }
+  let directory: TemporaryDirectory
+  var path: String { directory.path }
 
   init() throws {
-    folder = try TemporaryFolder()
+    directory = try TemporaryDirectory()
   }
 
   @Test("a new store is empty, and keeps the membership it was founded with")
@@ -148,7 +148,7 @@ struct LogStoreTests {
     let allSubmitted = DispatchSemaphore(value: 0)
     let (completions, continuation) = AsyncStream.makeStream(of: LogStore.Completion.self)
     let (store, _) = try LogStore.open(
-      folder: path, identity: StoreIdentity(cluster: cluster, node: NodeID(1)),
+      directory: path, identity: StoreIdentity(cluster: cluster, node: NodeID(1)),
       founding: founders
     ) { completion in
       if completion == .stored(through: 1) {
@@ -203,7 +203,7 @@ struct LogStoreTests {
     #expect(again.store.incarnation == first)
     await again.store.close()
 
-    let wiped = try TemporaryFolder()
+    let wiped = try TemporaryDirectory()
     let other = try Session(wiped.path)
     #expect(other.store.incarnation != first)
     await other.store.close()
@@ -233,11 +233,11 @@ struct LogStoreTests {
       await session.write(
         Write(id: id, entries: entries(id * 20 - 19...id * 20, size: 3000), hardState: HardState(term: 1)))
     }
-    let writeAheadLog = try #require(FolderImage(of: path).writeAheadLog)
+    let writeAheadLog = try #require(DirectoryImage(of: path).writeAheadLog)
     #expect(writeAheadLog.count < 1100 * 4120)
     await session.store.close()
     #expect(session.store.statistics.longestCheckpoint > .zero)
-    #expect(FolderImage(of: path).writeAheadLog == [])
+    #expect(DirectoryImage(of: path).writeAheadLog == [])
     #expect(try await reopened(path).entries.count == 4000)
   }
 }

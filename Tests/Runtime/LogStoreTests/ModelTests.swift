@@ -81,14 +81,14 @@ struct ModelTests {
     "restores what a plain model holds, whatever was written and whenever it was reopened",
     arguments: 1...6 as ClosedRange<UInt64>)
   func equivalence(seed: UInt64) async throws {
-    let folder = try TemporaryFolder()
+    let directory = try TemporaryDirectory()
     var source = WriteSource(random: SplitMix64(seed: seed))
     for _ in 0..<20 {
-      let session = try Session(folder.path)
+      let session = try Session(directory.path)
       #expect(session.restored == source.model.restored)
       for _ in 0..<Int.random(in: 1...40, using: &source.random) { session.store.submit(source.next()) }
       await session.store.close()
     }
-    #expect(try await reopened(folder.path) == source.model.restored)
+    #expect(try await reopened(directory.path) == source.model.restored)
   }
 }

@@ -6,12 +6,12 @@ import Testing
 
 @Suite("A log store refuses", .timeLimit(.minutes(3)))
 struct RefusalTests {
-  let folder: TemporaryFolder
-  var path: String { folder.path }
+  let directory: TemporaryDirectory
+  var path: String { directory.path }
   var database: String { path + "/raft.sqlite" }
 
   init() throws {
-    folder = try TemporaryFolder()
+    directory = try TemporaryDirectory()
   }
 
   private func makeStore() async throws {
@@ -21,12 +21,12 @@ struct RefusalTests {
   }
 
   @Test("a folder that does not exist, rather than make one on the wrong disk")
-  func missingFolder() async {
-    #expect(await refusal(path + "/data") == .folderMissing(folder: path + "/data"))
+  func missingDirectory() async {
+    #expect(await refusal(path + "/data") == .directoryMissing(directory: path + "/data"))
   }
 
   @Test("a file where the folder should be")
-  func fileForFolder() async throws {
+  func fileForDirectory() async throws {
     try Data().write(to: URL(fileURLWithPath: path + "/data"))
     guard case .unusable = await refusal(path + "/data") else {
       Issue.record("a file was taken for a folder")
@@ -37,13 +37,13 @@ struct RefusalTests {
   @Test("another cluster's and another node's file, and leaves both untouched")
   func foreign() async throws {
     try await makeStore()
-    let before = FolderImage(of: path)
+    let before = DirectoryImage(of: path)
     #expect(
       await refusal(path, cluster: "c-other")
         == .foreignCluster(file: database, found: cluster, expected: "c-other"))
     #expect(
       await refusal(path, node: 2) == .foreignNode(file: database, found: NodeID(1), expected: NodeID(2)))
-    #expect(FolderImage(of: path) == before)
+    #expect(DirectoryImage(of: path) == before)
   }
 
   @Test("a newer format")
@@ -69,20 +69,20 @@ struct RefusalTests {
   @Test("what is not a SQLite file, and leaves it untouched")
   func notSQLite() async throws {
     try await makeStore()
-    var image = FolderImage(of: path)
+    var image = DirectoryImage(of: path)
     image.database = Array(repeating: Array("no database".utf8), count: 1000).flatMap { $0 }
     try image.write(to: path)
     #expect(await refusal(path) == .notALog(file: database))
-    #expect(FolderImage(of: path).database == image.database)
+    #expect(DirectoryImage(of: path).database == image.database)
   }
 
   @Test("another program's SQLite file, and leaves it untouched")
   func foreignSQLite() async throws {
     try edit(path, "CREATE TABLE photos (name TEXT)")
     try Data().write(to: URL(fileURLWithPath: path + "/raft.acknowledged"))
-    let before = FolderImage(of: path)
+    let before = DirectoryImage(of: path)
     #expect(await refusal(path) == .notALog(file: database))
-    #expect(FolderImage(of: path).database == before.database)
+    #expect(DirectoryImage(of: path).database == before.database)
   }
 
   @Test("a folder that this process has open")
@@ -122,7 +122,7 @@ struct RefusalTests {
   @Test("every refusal's text names the file and says what to do")
   func texts() {
     let refusals: [(LogStoreError, String)] = [
-      (.folderMissing(folder: "/data"), "create it"),
+      (.directoryMissing(directory: "/data"), "create it"),
       (.unusable(file: "/data/x", reason: "no right"), "may read and write"),
       (.inUse(path: "/data"), "stop that one"),
       (.notALog(file: "/data/x"), "name another data folder"),

@@ -7,8 +7,8 @@ let founders = Membership(voters: [NodeID(1), NodeID(2), NodeID(3)])
 /// What a log holds that was just made: no cluster knows its disk.
 let newLog = Restored.fresh(founders, admission: nil)
 
-/// A folder that lives as long as the value.
-final class TemporaryFolder: Sendable {
+/// A directory that lives as long as the value.
+final class TemporaryDirectory: Sendable {
   let path: String
 
   init() throws {
@@ -25,12 +25,12 @@ final class Session: Sendable {
   let restored: Restored
   private let completions: AsyncStream<LogStore.Completion>
 
-  init(_ folder: String, node: UInt64 = 1, cluster: String = cluster, key: (any StoreKey)? = nil)
+  init(_ directory: String, node: UInt64 = 1, cluster: String = cluster, key: (any StoreKey)? = nil)
     throws(LogStoreError)
   {
     let (completions, continuation) = AsyncStream.makeStream(of: LogStore.Completion.self)
     (store, restored) = try LogStore.open(
-      folder: folder, identity: StoreIdentity(cluster: cluster, node: NodeID(node)), founding: founders,
+      directory: directory, identity: StoreIdentity(cluster: cluster, node: NodeID(node)), founding: founders,
       key: key
     ) { continuation.yield($0) }
     self.completions = completions
@@ -55,16 +55,16 @@ final class Session: Sendable {
 }
 
 /// Opens the store, takes what it restores, and closes it again.
-func reopened(_ folder: String) async throws -> Restored {
-  let session = try Session(folder)
+func reopened(_ directory: String) async throws -> Restored {
+  let session = try Session(directory)
   await session.store.close()
   return session.restored
 }
 
-/// What opening the folder is refused with; nil if it is not.
-func refusal(_ folder: String, node: UInt64 = 1, cluster: String = cluster) async -> LogStoreError? {
+/// What opening the directory is refused with; nil if it is not.
+func refusal(_ directory: String, node: UInt64 = 1, cluster: String = cluster) async -> LogStoreError? {
   do {
-    let session = try Session(folder, node: node, cluster: cluster)
+    let session = try Session(directory, node: node, cluster: cluster)
     await session.store.close()
     return nil
   } catch {
@@ -90,26 +90,26 @@ func snapshot(_ index: Index, _ term: Term = 1) -> Snapshot {
 }
 
 /// The bytes of a store's files, to put aside, damage and bring back.
-struct FolderImage: Equatable {
+struct DirectoryImage: Equatable {
   var database: [UInt8]?
   var writeAheadLog: [UInt8]?
   var acknowledged: [UInt8]?
 
   /// Of a store that is closed, or open and idle.
-  init(of folder: String) {
+  init(of directory: String) {
     func bytes(_ name: String) -> [UInt8]? {
-      FileManager.default.contents(atPath: folder + "/" + name).map { Array($0) }
+      FileManager.default.contents(atPath: directory + "/" + name).map { Array($0) }
     }
     database = bytes("raft.sqlite")
     writeAheadLog = bytes("raft.sqlite-wal")
     acknowledged = bytes("raft.acknowledged")
   }
 
-  func write(to folder: String) throws {
+  func write(to directory: String) throws {
     for (name, bytes) in [
       ("raft.sqlite", database), ("raft.sqlite-wal", writeAheadLog), ("raft.acknowledged", acknowledged),
     ] {
-      let url = URL(fileURLWithPath: folder + "/" + name)
+      let url = URL(fileURLWithPath: directory + "/" + name)
       try? FileManager.default.removeItem(at: url)
       if let bytes { try Data(bytes).write(to: url) }
     }

@@ -6,21 +6,21 @@ import Testing
 /// `raft.acknowledged` may be older than both.
 @Suite("After a power failure", .timeLimit(.minutes(2)))
 struct TornTailTests {
-  let folder: TemporaryFolder
-  var path: String { folder.path }
+  let directory: TemporaryDirectory
+  var path: String { directory.path }
 
   init() throws {
-    folder = try TemporaryFolder()
+    directory = try TemporaryDirectory()
   }
 
   /// The files after each of some transactions of several frames, and the number of the last entry then.
-  private func history() async throws -> [(image: FolderImage, last: Index)] {
+  private func history() async throws -> [(image: DirectoryImage, last: Index)] {
     let session = try Session(path)
-    var states: [(FolderImage, Index)] = [(FolderImage(of: path), 0)]
+    var states: [(DirectoryImage, Index)] = [(DirectoryImage(of: path), 0)]
     for id in 1...6 as ClosedRange<WriteID> {
       await session.write(
         Write(id: id, entries: entries(id * 10 - 9...id * 10, size: 1000), hardState: HardState(term: 1)))
-      states.append((FolderImage(of: path), id * 10))
+      states.append((DirectoryImage(of: path), id * 10))
     }
     await session.store.close()
     return states
@@ -100,7 +100,7 @@ struct TornTailTests {
     for id in 61...64 as ClosedRange<WriteID> {
       await session.write(Write(id: id, entries: entries(1140 + id...1140 + id)))
     }
-    let image = FolderImage(of: path)
+    let image = DirectoryImage(of: path)
     await session.store.close()
     #expect(session.store.statistics.longestCheckpoint > .zero)
     try image.write(to: path)

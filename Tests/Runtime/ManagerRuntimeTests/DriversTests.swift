@@ -16,12 +16,12 @@ struct DriversTests {
   @Test(
     "a drain ends only when the load balancer has no request to the task any more; a removal does not wait")
   func lastRequests() async throws {
-    let folder = FileManager.default.temporaryDirectory.appending(
+    let directory = FileManager.default.temporaryDirectory.appending(
       path: "drivers-\(UUID().uuidString.prefix(8))")
-    try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
-    defer { try? FileManager.default.removeItem(at: folder) }
+    try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true)
+    defer { try? FileManager.default.removeItem(at: directory) }
     let logger = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
-    func path(_ name: String) -> String { folder.appending(path: name).path }
+    func path(_ name: String) -> String { directory.appending(path: name).path }
     let balancer = BusyBalancer()
     let channels = [
       try await balancer.listen(at: path("admin")), try await balancer.listen(at: path("master")),

@@ -57,11 +57,12 @@ extension Suites {
     @Test(
       "a data folder belongs to its manager until the shutdown, and is free after it", .timeLimit(.minutes(2))
     )
-    func folder() async throws {
+    func directory() async throws {
       try await Managers.run { managers in
         func open() throws -> LogStore {
           try LogStore.open(
-            folder: managers.folder(1), identity: StoreIdentity(cluster: Managers.cluster, node: NodeID(1)),
+            directory: managers.directory(1),
+            identity: StoreIdentity(cluster: Managers.cluster, node: NodeID(1)),
             founding: Membership(voters: Managers.all.map { NodeID(UInt64($0)) }), key: managers.key(1),
             onCompletion: { _ in }
           ).store

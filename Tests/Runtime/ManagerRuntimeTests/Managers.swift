@@ -52,7 +52,7 @@ actor Managers {
 
   static func name(_ number: Int) -> String { "zone-\(number)" }
 
-  nonisolated func folder(_ number: Int) -> String { "\(root)/\(number)" }
+  nonisolated func directory(_ number: Int) -> String { "\(root)/\(number)" }
 
   nonisolated func key(_ number: Int) throws -> StorageKey { try StorageKey(credentials[number - 1]) }
 
@@ -67,7 +67,7 @@ actor Managers {
       Peers.Member(node: id(number), name: Self.name(number), host: "127.0.0.1", port: port)
     }
     running[number] = try await ManagerRuntime.start(
-      configuration(number), dataFolder: folder(number), key: try StorageKey(credentials),
+      configuration(number), dataDirectory: directory(number), key: try StorageKey(credentials),
       peers: { @Sendable incarnation in
         Peers.Configuration(
           credentials: credentials, incarnation: incarnation,

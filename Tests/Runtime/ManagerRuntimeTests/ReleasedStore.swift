@@ -27,7 +27,7 @@ struct ReleasedStore {
     defer { try? FileManager.default.removeItem(at: copy) }
     let manager = try #require(status.managers.first { $0.name == status.answeredBy })
     let (store, restored) = try LogStore.open(
-      folder: copy.path, identity: StoreIdentity(cluster: status.cluster, node: NodeID(manager.id)),
+      directory: copy.path, identity: StoreIdentity(cluster: status.cluster, node: NodeID(manager.id)),
       founding: Membership(voters: []), key: key, onCompletion: { _ in })
     await store.close()
     (cluster, answeredIndex, self.restored) = (status.cluster, status.appliedIndex, restored)

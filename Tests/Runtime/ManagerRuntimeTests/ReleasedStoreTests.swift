@@ -90,7 +90,7 @@ struct ReleasedStoreTests {
     let shown: Shown.Services = try release.document("services")
     let found = state.services.map { name, service in
       Shown.Service(
-        name: name.description, revision: service.revision, wanted: state.wantedTasks(of: service),
+        name: name.description, revision: service.revision, desired: state.desiredTasks(of: service),
         rollout: service.rollout.map(Shown.Rollout.init),
         tasks: state.tasks(of: name).map {
           Shown.Task(
@@ -155,9 +155,14 @@ private enum Shown {
   struct Service: Decodable, Equatable {
     let name: String
     let revision: UInt64
-    let wanted: Int
+    let desired: Int
     let rollout: Rollout?
     let tasks: [Task]
+
+    private enum CodingKeys: String, CodingKey {
+      case name, revision, rollout, tasks
+      case desired = "wanted"
+    }
   }
 
   struct Task: Decodable, Equatable {

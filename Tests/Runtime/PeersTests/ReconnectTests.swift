@@ -117,7 +117,7 @@ struct ReconnectTests {
     var timings = Peers.Timings()
     timings.shortestRedial = .milliseconds(2)
     timings.longestRedial = .milliseconds(2)
-    let closed = try await ClosedDoor.open()
+    let closed = try await ClosedPort.open()
     let absent = Peers.Member(node: NodeID(2), name: "zone-2", host: "127.0.0.1", port: closed.port)
     let one = try await TestManager.start(1, members: [absent], timings: timings)
     try await TestManager.stopping([one]) {

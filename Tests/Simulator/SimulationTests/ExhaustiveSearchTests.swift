@@ -47,7 +47,7 @@ struct ExhaustiveSearchTests {
   @Test("every slice begins without a broken rule", arguments: SearchSlice.all.map(\.name))
   func slices(name: String) throws {
     let slice = try #require(SearchSlice.all.first { $0.name == name })
-    #expect(slice.bounds.complaint == nil)
+    #expect(slice.bounds.diagnostic == nil)
     var search = ExhaustiveSearch(slice.bounds)
     while search.advance(1_000, maximumDepth: 3) {}
     #expect(search.counterexample == nil, "\(search.counterexample?.steps ?? [])")
@@ -55,13 +55,13 @@ struct ExhaustiveSearchTests {
   }
 
   @Test("bounds that cannot be searched are refused with the reason")
-  func complaints() {
+  func diagnostics() {
     var bounds = SearchBounds()
-    #expect(bounds.complaint == nil)
+    #expect(bounds.diagnostic == nil)
     bounds.nodes = 7
-    #expect(bounds.complaint?.contains("nodes") == true)
+    #expect(bounds.diagnostic?.contains("nodes") == true)
     bounds = SearchBounds()
     bounds.entries = 14
-    #expect(bounds.complaint?.contains("entries") == true)
+    #expect(bounds.diagnostic?.contains("entries") == true)
   }
 }

@@ -5,16 +5,16 @@ import Testing
 
 @Suite("The checks of volumes and addresses can fail")
 struct PlacementCheckerTests {
-  private static let settled: World = {
+  private static let settled: ClusterSimulation = {
     var scenario = Scenario(name: "settled")
     scenario.settings = [.volume, .network]
     scenario.eventually = .init(within: .seconds(10), goals: [.networkReady])
     var run = ScenarioRun(scenario, seed: 1)
     _ = run.run()
-    return run.world
+    return run.simulation
   }()
 
-  private var world = Self.settled
+  private var simulation = Self.settled
   private let state: State
   /// The tasks on the first machine.
   private let tasks: [Cluster.Task]
@@ -29,10 +29,10 @@ struct PlacementCheckerTests {
   mutating func movedStore() {
     var stack = ExampleStack.stack(hasStore: true, namesDatabase: true)
     stack.services[0].labels = [Setting(Service.movableLabel, "true")]
-    world.submit(.deploy(stack), to: 2)
-    world.kill(0)
-    world.run(for: .seconds(8))
-    #expect(world.violation?.invariant == .dataStaysWithTask)
+    simulation.submit(.deploy(stack), to: 2)
+    simulation.kill(0)
+    simulation.run(for: .seconds(8))
+    #expect(simulation.violation?.invariant == .dataStaysWithTask)
   }
 
   @Test("shared, foreign and changed addresses in the log are found")
@@ -59,19 +59,19 @@ struct PlacementCheckerTests {
     let launch = TaskLaunch(
       task: tasks[0], template: TaskTemplate(image: "shop:1"), networks: [], cluster: state.cluster,
       network: state.interface(of: tasks[1].id))
-    world.checkInterface(of: launch, on: machine)
-    #expect(world.violation?.invariant == broken)
+    simulation.checkInterface(of: launch, on: machine)
+    #expect(simulation.violation?.invariant == broken)
   }
 
   @Test("an address that is released under a running container is found")
   mutating func earlyRelease() {
-    world.befall(.docker(.all, .slow(.seconds(5))))
-    world.submit(.scale(ExampleStack.web, replicas: 0), to: 2)
-    world.run(for: .seconds(1))
-    #expect(world.violation == nil)
-    world.submit(.network(.release(state.tasks.keys)), to: 2)
-    world.run(for: .seconds(1))
-    #expect(world.violation?.invariant == .addressHeldWhileUsed)
+    simulation.befall(.docker(.all, .slow(.seconds(5))))
+    simulation.submit(.scale(ExampleStack.web, replicas: 0), to: 2)
+    simulation.run(for: .seconds(1))
+    #expect(simulation.violation == nil)
+    simulation.submit(.network(.release(state.tasks.keys)), to: 2)
+    simulation.run(for: .seconds(1))
+    #expect(simulation.violation?.invariant == .addressHeldWhileUsed)
   }
 
   @Test(
@@ -82,9 +82,9 @@ struct PlacementCheckerTests {
       (.haproxy(.all, .failing), .promote, "does not lead to the primary"),
     ] as [(Incident, Simulation.Operation, String)])
   mutating func convergence(fault: Incident, operation: Simulation.Operation, shortfall: String) {
-    world.befall(fault)
-    world.befall(.operate(operation, via: nil))
-    world.run(for: .seconds(4))
-    #expect(world.networkShortfall?.hasSuffix(shortfall) == true)
+    simulation.befall(fault)
+    simulation.befall(.operate(operation, via: nil))
+    simulation.run(for: .seconds(4))
+    #expect(simulation.networkShortfall?.hasSuffix(shortfall) == true)
   }
 }

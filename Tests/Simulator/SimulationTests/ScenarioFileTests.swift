@@ -6,15 +6,16 @@ import Testing
 
 /// The files of `simulations/`.
 enum ScenarioFiles {
-  static let folder = Repository.url("simulations")
+  static let directory = Repository.url("simulations")
 
   static let names: [String] = {
-    let all = (try? FileManager.default.contentsOfDirectory(atPath: folder.path(percentEncoded: false))) ?? []
+    let all =
+      (try? FileManager.default.contentsOfDirectory(atPath: directory.path(percentEncoded: false))) ?? []
     return all.filter { $0.hasSuffix(".scn") }.sorted()
   }()
 
   static func text(_ name: String) throws -> String {
-    try String(contentsOf: folder.appending(path: name), encoding: .utf8)
+    try String(contentsOf: directory.appending(path: name), encoding: .utf8)
   }
 }
 
@@ -47,7 +48,7 @@ struct ScenarioFileTests {
 }
 
 @Suite("Where incidents can be brought about")
-struct WorldsTests {
+struct RunnersTests {
   /// Incidents as the README's table has them, with whether real zones can do them.
   private static func rows() throws -> [(incidents: [String], inRealZones: String)] {
     try ScenarioFiles.text("README.md").split(separator: "\n").compactMap { line in
@@ -66,7 +67,7 @@ struct WorldsTests {
       // The first of a row is whole; what follows it may be short, such as `release` after `disk m1 stall`.
       let line = "at 1s kill m1; \(row.incidents[0])"
       let scenario = try Scenario(parsing: "scenario x v1\nnodes m1@a m2@b m3@c\n\(line)", file: "README.md")
-      let worlds = scenario.steps[0].incidents[1].worlds
+      let worlds = scenario.steps[0].incidents[1].runners
       seen += 1
       #expect(worlds.contains(.simulated), "\(line)")
       #expect(worlds.contains(.real) == !row.inRealZones.isEmpty, "\(line)")
@@ -82,11 +83,11 @@ struct WorldsTests {
       .clockJump(machine, .seconds(1)), .docker(machine, .halfDone), .container(machine, .hang),
       .image("shop:2", .broken), .postgres(machine, .slow), .postgres(machine, .halfDone),
       .varnish(machine, .halfDone),
-    ] { #expect(incident.worlds == .simulated, "\(incident.text)") }
+    ] { #expect(incident.runners == .simulated, "\(incident.text)") }
     for incident: Incident in [
       .cut(machine, .all, .oneWay), .kill(machine), .disk(machine, .fill), .docker(machine, .down),
       .container(machine, .crash), .postgres(machine, .freeze), .varnish(machine, .unreachable),
       .operate(.promote, via: nil),
-    ] { #expect(incident.worlds == .both, "\(incident.text)") }
+    ] { #expect(incident.runners == .both, "\(incident.text)") }
   }
 }

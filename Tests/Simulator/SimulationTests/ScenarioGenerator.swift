@@ -133,7 +133,7 @@ struct ScenarioGenerator {
   }
 
   private mutating func engineFault() -> EngineFault {
-    pick([.down, .up, .slow(duration()), .failing, .halfDone, .answersTwice, .well])
+    pick([.down, .up, .slow(duration()), .failing, .halfDone, .answersTwice, .healthy])
   }
 
   private mutating func operation() -> Operation {
@@ -153,7 +153,7 @@ struct ScenarioGenerator {
 
   private mutating func target() -> Target {
     pick(
-      [.all, .leader, .follower, .primary, .secondary, .lastKilled, .decider]
+      [.all, .leader, .follower, .primary, .secondary, .lastKilled, .witness]
         + nodes.flatMap { [.named($0.name), .zone($0.zone), .named($0.zone)] })
   }
 

@@ -10,12 +10,12 @@ struct FoundBugTests {
   func failedCreation() throws {
     var opened = 0
     for calls in 0..<120 {
-      let folder = SimulatedFolder()
-      folder.disk.fault = DiskFault(kind: .inputOutput, callsLeft: calls, hasEffect: false, lasts: false)
-      let isAhead = try? folder.process { log in
-        folder.disk.fault = nil
+      let directory = SimulatedDirectory()
+      directory.disk.fault = DiskFault(kind: .inputOutput, callsLeft: calls, hasEffect: false, lasts: false)
+      let isAhead = try? directory.process { log in
+        directory.disk.fault = nil
         _ = try log.store([Write(id: 1, entries: entries(1...3), hardState: HardState(term: 1))])
-        return folder.disk.image[SimulatedDisk.writeAheadLog]?.isEmpty == false
+        return directory.disk.image[SimulatedDisk.writeAheadLog]?.isEmpty == false
       }
       #expect(isAhead != false, "after \(calls) calls")
       if isAhead != nil { opened += 1 }
@@ -26,63 +26,63 @@ struct FoundBugTests {
   @Test("keeps what it has read, though the sync before had failed, whenever the power goes then")
   func failedSync() throws {
     for seed in 1...150 as ClosedRange<UInt64> {
-      let folder = SimulatedFolder(seed: seed)
-      try folder.write(
+      let directory = SimulatedDirectory(seed: seed)
+      try directory.write(
         Write(id: 1, entries: entries(1...3), hardState: HardState(term: 1)),
         Write(id: 2, entries: entries(4...9, size: 3000)))
-      try folder.process { log in
+      try directory.process { log in
         _ = try log.store([Write(id: 3, entries: entries(10...12))])
-        folder.disk.fault = DiskFault(kind: .failedSync, callsLeft: 0, hasEffect: false, lasts: false)
+        directory.disk.fault = DiskFault(kind: .failedSync, callsLeft: 0, hasEffect: false, lasts: false)
         #expect(throws: (any Error).self) { try log.store([Write(id: 4, entries: entries(13...40))]) }
       }
 
-      let read = try folder.restored()
-      folder.disk.cutPower()
-      #expect(try folder.restored() == read, "seed \(seed)")
+      let read = try directory.restored()
+      directory.disk.cutPower()
+      #expect(try directory.restored() == read, "seed \(seed)")
     }
   }
 
   @Test("refuses a write-ahead log that brings back an unfinished vote in place of an acknowledged one")
   func unfinishedTransaction() throws {
-    let folder = SimulatedFolder()
-    let before = try folder.process { log in
+    let directory = SimulatedDirectory()
+    let before = try directory.process { log in
       _ = try log.store([Write(id: 1, hardState: HardState(term: 1))])
-      let image = folder.disk.image
+      let image = directory.disk.image
       _ = try log.store([Write(id: 2, hardState: HardState(term: 2, vote: NodeID(2)))])
       return image
     }
-    let unfinished = folder.disk.image[SimulatedDisk.writeAheadLog]
+    let unfinished = directory.disk.image[SimulatedDisk.writeAheadLog]
     // As after a power failure during the sync.
-    folder.disk.image = before
-    try folder.write(Write(id: 3, hardState: HardState(term: 2, vote: NodeID(3))))
+    directory.disk.image = before
+    try directory.write(Write(id: 3, hardState: HardState(term: 2, vote: NodeID(3))))
 
-    folder.disk.image[SimulatedDisk.writeAheadLog] = unfinished
+    directory.disk.image[SimulatedDisk.writeAheadLog] = unfinished
     let lost = LogStoreError.Damage.writesLost(acknowledged: 5, found: 3)
-    #expect(folder.refusal() == .damaged(file: SimulatedDisk.database, lost))
+    #expect(directory.refusal() == .damaged(file: SimulatedDisk.database, lost))
   }
 
   @Test("that was closed needs no room to be opened")
   func openingOnFullDisk() throws {
-    let folder = SimulatedFolder()
-    try folder.process { log in
+    let directory = SimulatedDirectory()
+    try directory.process { log in
       _ = try log.store([Write(id: 1, hardState: HardState(term: 1))])
       try log.tidy()
     }
-    folder.disk.fault = DiskFault(kind: .full, callsLeft: 0, hasEffect: false, lasts: true)
-    #expect(folder.refusal() == nil)
+    directory.disk.fault = DiskFault(kind: .full, callsLeft: 0, hasEffect: false, lasts: true)
+    #expect(directory.refusal() == nil)
   }
 
   @Test("does not take an I/O error for damage, at whichever call it comes")
   func readError() throws {
-    let folder = SimulatedFolder()
-    try folder.write(Write(id: 1, entries: entries(1...90, size: 2000), hardState: HardState(term: 1)))
-    _ = try folder.restored()
-    let image = folder.disk.image
+    let directory = SimulatedDirectory()
+    try directory.write(Write(id: 1, entries: entries(1...90, size: 2000), hardState: HardState(term: 1)))
+    _ = try directory.restored()
+    let image = directory.disk.image
     var failed = 0
     for calls in 0..<400 {
-      folder.disk.image = image
-      folder.disk.fault = DiskFault(kind: .inputOutput, callsLeft: calls, hasEffect: false, lasts: false)
-      switch folder.refusal() {
+      directory.disk.image = image
+      directory.disk.fault = DiskFault(kind: .inputOutput, callsLeft: calls, hasEffect: false, lasts: false)
+      switch directory.refusal() {
       case nil: continue
       case .ioFailed, .unusable: failed += 1
       case let refusal?: Issue.record("call \(calls): \(refusal)")
@@ -93,23 +93,23 @@ struct FoundBugTests {
 
   @Test("takes a new file of acknowledgements that has no content yet for new, and only then")
   func blankNumber() throws {
-    let folder = SimulatedFolder()
-    _ = try folder.restored()
-    folder.disk.image[SimulatedDisk.acknowledged] = [UInt8](repeating: 0, count: 20)
-    #expect(folder.refusal() == nil)
-    try folder.write(Write(id: 1, hardState: HardState(term: 1)))
-    folder.disk.image[SimulatedDisk.acknowledged] = [UInt8](repeating: 0, count: 20)
-    #expect(folder.refusal() == .damaged(file: SimulatedDisk.acknowledged, .checksum))
+    let directory = SimulatedDirectory()
+    _ = try directory.restored()
+    directory.disk.image[SimulatedDisk.acknowledged] = [UInt8](repeating: 0, count: 20)
+    #expect(directory.refusal() == nil)
+    try directory.write(Write(id: 1, hardState: HardState(term: 1)))
+    directory.disk.image[SimulatedDisk.acknowledged] = [UInt8](repeating: 0, count: 20)
+    #expect(directory.refusal() == .damaged(file: SimulatedDisk.acknowledged, .checksum))
   }
 
   @Test("leaves an empty file as it is, and the write-ahead log beside it")
   func emptyDatabase() throws {
-    let folder = SimulatedFolder()
-    try folder.write(Write(id: 1, entries: entries(1...3), hardState: HardState(term: 1)))
-    folder.disk.image[SimulatedDisk.database] = []
-    let image = folder.disk.image
-    #expect(folder.refusal() == .damaged(file: SimulatedDisk.database, .structure("it is empty")))
-    #expect(folder.disk.image == image)
+    let directory = SimulatedDirectory()
+    try directory.write(Write(id: 1, entries: entries(1...3), hardState: HardState(term: 1)))
+    directory.disk.image[SimulatedDisk.database] = []
+    let image = directory.disk.image
+    #expect(directory.refusal() == .damaged(file: SimulatedDisk.database, .structure("it is empty")))
+    #expect(directory.disk.image == image)
   }
 
   @Test(
@@ -121,16 +121,16 @@ struct FoundBugTests {
         snapshot: Snapshot(position: Position(index: 3, term: 1), membership: founders, state: [1, 2, 3])),
     ])
   func olderRow(newer: Write) throws {
-    let folder = SimulatedFolder()
-    try folder.write(
+    let directory = SimulatedDirectory()
+    try directory.write(
       Write(id: 1, entries: entries(1...9), hardState: HardState(term: 1), commit: 5))
-    _ = try folder.restored()
-    let older = folder.disk.image[SimulatedDisk.database]
-    try folder.write(newer)
-    try folder.write(Write(id: 3, entries: entries(10...10)))
-    folder.disk.image[SimulatedDisk.database] = older
+    _ = try directory.restored()
+    let older = directory.disk.image[SimulatedDisk.database]
+    try directory.write(newer)
+    try directory.write(Write(id: 3, entries: entries(10...10)))
+    directory.disk.image[SimulatedDisk.database] = older
     #expect(
-      folder.refusal()
+      directory.refusal()
         == .damaged(
           file: SimulatedDisk.database,
           .record(table: "state", reason: "it does not fit the snapshot and the admission beside it")))
@@ -138,20 +138,20 @@ struct FoundBugTests {
 
   @Test("sees that a transaction was damaged though the damage takes the header of the next one with it")
   func headerBetween() throws {
-    let folder = SimulatedFolder()
-    _ = try folder.restored()
-    let acknowledged = folder.disk.image[SimulatedDisk.acknowledged]
-    try folder.process { log in
+    let directory = SimulatedDirectory()
+    _ = try directory.restored()
+    let acknowledged = directory.disk.image[SimulatedDisk.acknowledged]
+    try directory.process { log in
       for id in 1...3 as ClosedRange<UInt64> {
         _ = try log.store([Write(id: id, hardState: HardState(term: id))])
       }
     }
     // As after a power failure: it says nothing of them.
-    folder.disk.image[SimulatedDisk.acknowledged] = acknowledged
+    directory.disk.image[SimulatedDisk.acknowledged] = acknowledged
     // Each of them is one frame of 4,120 bytes behind the header of 32.
     let sector = 4_096..<4_608
-    folder.disk.image[SimulatedDisk.writeAheadLog]?.replaceSubrange(sector, with: sector.map { _ in 0 })
+    directory.disk.image[SimulatedDisk.writeAheadLog]?.replaceSubrange(sector, with: sector.map { _ in 0 })
     #expect(
-      folder.refusal() == .damaged(file: SimulatedDisk.writeAheadLog, .writeAheadLog(frame: 1)))
+      directory.refusal() == .damaged(file: SimulatedDisk.writeAheadLog, .writeAheadLog(frame: 1)))
   }
 }

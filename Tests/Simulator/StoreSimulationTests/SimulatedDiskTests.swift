@@ -5,12 +5,12 @@ import Testing
 
 @Suite("A disk in memory", .timeLimit(.minutes(3)))
 struct SimulatedDiskTests {
-  private static let path = SimulatedDisk.folder + "/file"
+  private static let path = SimulatedDisk.directory + "/file"
 
   private func disk(seed: UInt64) throws -> (disk: SimulatedDisk, file: CInt) {
     let disk = SimulatedDisk(seed: seed)
     let file = try disk.open(Self.path, creating: true)
-    try disk.syncFolder()
+    try disk.syncDirectory()
     return (disk, file)
   }
 
@@ -48,9 +48,9 @@ struct SimulatedDiskTests {
       try disk.write(file, [7], at: 0)
       try disk.sync(file)
       try disk.truncate(file, to: 0)
-      _ = try disk.open(SimulatedDisk.folder + "/new", creating: true)
+      _ = try disk.open(SimulatedDisk.directory + "/new", creating: true)
       lengths.insert(try #require(cut(disk)).count)
-      made.insert(disk.exists(SimulatedDisk.folder + "/new"))
+      made.insert(disk.exists(SimulatedDisk.directory + "/new"))
       try disk.delete(Self.path)
       removed.insert(cut(disk) == nil)
     }
@@ -76,21 +76,21 @@ struct SimulatedDiskTests {
 
   @Test("SQLite makes the same files on it as on a real one, and knows the same of it")
   func sameAsReal() throws {
-    let folder = NSTemporaryDirectory() + "store-simulation-tests-" + UUID().uuidString
-    try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: false)
-    defer { try? FileManager.default.removeItem(atPath: folder) }
-    let real = try traits(of: folder + "/raft.sqlite", vfs: nil)
+    let directory = NSTemporaryDirectory() + "store-simulation-tests-" + UUID().uuidString
+    try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: false)
+    defer { try? FileManager.default.removeItem(atPath: directory) }
+    let real = try traits(of: directory + "/raft.sqlite", vfs: nil)
     let disk = SimulatedDisk(seed: 1)
     let sqlite = SQLiteDisk(disk)
     let simulated = try withExtendedLifetime(sqlite) {
       try traits(of: SimulatedDisk.database, vfs: sqlite.name)
     }
     #expect(simulated == real)
-    let bytes = try #require(FileManager.default.contents(atPath: folder + "/raft.sqlite"))
+    let bytes = try #require(FileManager.default.contents(atPath: directory + "/raft.sqlite"))
     #expect(disk.image[SimulatedDisk.database] == Array(bytes))
     #expect(bytes.count > 100_000)
-    let names = try FileManager.default.contentsOfDirectory(atPath: folder).sorted()
-    #expect(disk.image.keys.sorted() == names.map { SimulatedDisk.folder + "/" + $0 })
+    let names = try FileManager.default.contentsOfDirectory(atPath: directory).sorted()
+    #expect(disk.image.keys.sorted() == names.map { SimulatedDisk.directory + "/" + $0 })
   }
 
   /// Writes in both of SQLite's ways. Returns what SQLite knows of the file: its characteristics and its sectors.

@@ -6,7 +6,7 @@ let identity = StoreIdentity(cluster: "c-7f3a", node: NodeID(1))
 let founders = Membership(voters: [NodeID(1), NodeID(2), NodeID(3)])
 
 /// A store on a disk in memory.
-struct SimulatedFolder {
+struct SimulatedDirectory {
   let disk: SimulatedDisk
   private let sqlite: SQLiteDisk
   private let host: SimulatedHost
@@ -20,7 +20,7 @@ struct SimulatedFolder {
   func open(checkpointFrames: Int = LogFile.usualCheckpointFrames) throws(LogStoreError) -> OpenedLog {
     do {
       return try LogFile.open(
-        folder: SimulatedDisk.folder, identity: identity, founding: founders, on: host,
+        directory: SimulatedDisk.directory, identity: identity, founding: founders, on: host,
         checkpointFrames: checkpointFrames)
     } catch {
       throw LogStoreError(error, file: SimulatedDisk.database)

@@ -52,7 +52,7 @@ extension FakeManager {
   public func place(_ name: ServiceName) async {
     let state = await view().state
     guard let service = state.services[name] else { return }
-    let count = state.wantedTasks(of: service)
+    let count = state.desiredTasks(of: service)
     decide(
       .assign(
         remove: state.tasks(of: name).map(\.id),

@@ -9,9 +9,9 @@ import Synchronization
 
 public final class FakeManager: ManagerGateway {
   /// Guards everything against the servers' tasks and the test's.
-  private let world: Mutex<World>
+  private let simulation: Mutex<ClusterSimulation>
 
-  private struct World: Sendable {
+  private struct ClusterSimulation: Sendable {
     var view: ClusterView
     var failure: GatewayError?
     var watchers: [Int: AsyncStream<Void>.Continuation] = [:]
@@ -32,8 +32,8 @@ public final class FakeManager: ManagerGateway {
       ClusterView.ManagerStatus(
         id: NodeID(UInt64(ordinal + 1)), name: name, zone: "zone-\(name)", isReachable: true, appliedIndex: 0)
     }
-    world = Mutex(
-      World(
+    simulation = Mutex(
+      ClusterSimulation(
         view: ClusterView(
           node: node, leadership: Leadership(term: 3, leader: NodeID(3), isLeader: node == "c"),
           commitIndex: 0,
@@ -44,44 +44,44 @@ public final class FakeManager: ManagerGateway {
 
   /// Every request fails with this until it is nil again.
   public func fail(with failure: GatewayError?) {
-    world.withLock { $0.failure = failure }
+    simulation.withLock { $0.failure = failure }
   }
 
   /// What this manager learns when it has to be current.
   public func setAtBarrier(_ catchUp: @escaping @Sendable () -> Void) {
-    world.withLock { $0.atBarrier = catchUp }
+    simulation.withLock { $0.atBarrier = catchUp }
   }
 
   /// Barriers wait from now on until `release`, as they do at a manager that was just cut off.
-  public func stallBarriers() { world.withLock { ($0.isHolding, $0.stallsBarriers) = (true, true) } }
+  public func stallBarriers() { simulation.withLock { ($0.isHolding, $0.stallsBarriers) = (true, true) } }
 
-  public var origins: [String] { world.withLock { $0.origins } }
+  public var origins: [String] { simulation.withLock { $0.origins } }
 
   /// What each call of `purge` brought.
-  public var purgeCalls: [[Purge]] { world.withLock { $0.purgeCalls } }
+  public var purgeCalls: [[Purge]] { simulation.withLock { $0.purgeCalls } }
 
   /// What is asked for waits from now on until `release`: batches of purges, intents, and the end of logs.
-  public func hold() { world.withLock { $0.isHolding = true } }
+  public func hold() { simulation.withLock { $0.isHolding = true } }
 
   public func release() {
-    let held = world.withLock { world in
-      defer { world.held = [] }
-      world.isHolding = false
-      return world.held
+    let held = simulation.withLock { simulation in
+      defer { simulation.held = [] }
+      simulation.isHolding = false
+      return simulation.held
     }
     for continuation in held { continuation.resume() }
   }
 
   /// How much waits.
-  public var heldCount: Int { world.withLock { $0.held.count } }
+  public var heldCount: Int { simulation.withLock { $0.held.count } }
 
-  public func setLogs(_ lines: [LogLine]) { world.withLock { $0.logs = lines } }
+  public func setLogs(_ lines: [LogLine]) { simulation.withLock { $0.logs = lines } }
 
   /// Changes what this manager sees, and tells the watchers.
   public func see(_ change: (inout ClusterView) -> Void) {
-    let watchers = world.withLock { world in
-      change(&world.view)
-      return Array(world.watchers.values)
+    let watchers = simulation.withLock { simulation in
+      change(&simulation.view)
+      return Array(simulation.watchers.values)
     }
     for watcher in watchers { watcher.yield() }
   }
@@ -117,9 +117,9 @@ public final class FakeManager: ManagerGateway {
   ) async throws(GatewayError) -> Applied {
     await waitWhileHeld()
     try check()
-    world.withLock { $0.origins.append(origin) }
+    simulation.withLock { $0.origins.append(origin) }
     // What an entry brings comes after all entries before it.
-    world.withLock { $0.atBarrier }?()
+    simulation.withLock { $0.atBarrier }?()
     return apply(Proposal(request: request, origin: origin, wallClockMilliseconds: 0, intent: intent))
   }
 
@@ -130,9 +130,9 @@ public final class FakeManager: ManagerGateway {
 
   private func waitWhileHeld() async {
     await withCheckedContinuation { continuation in
-      let isHeld = world.withLock { world in
-        if world.isHolding { world.held.append(continuation) }
-        return world.isHolding
+      let isHeld = simulation.withLock { simulation in
+        if simulation.isHolding { simulation.held.append(continuation) }
+        return simulation.isHolding
       }
       if !isHeld { continuation.resume() }
     }
@@ -152,44 +152,44 @@ public final class FakeManager: ManagerGateway {
 
   private func take(_ purges: [Purge], origin: String) throws(GatewayError) {
     try check()
-    world.withLock { $0.purgeCalls.append(purges) }
+    simulation.withLock { $0.purgeCalls.append(purges) }
     _ = apply(
       Proposal(request: nil, origin: origin, wallClockMilliseconds: 0, intent: .purge(purges)))
   }
 
   private func check() throws(GatewayError) {
-    if let failure = world.withLock({ $0.failure }) { throw failure }
+    if let failure = simulation.withLock({ $0.failure }) { throw failure }
   }
 
   public func barrier() async throws(GatewayError) {
-    if world.withLock({ $0.stallsBarriers }) { await waitWhileHeld() }
+    if simulation.withLock({ $0.stallsBarriers }) { await waitWhileHeld() }
     try check()
-    world.withLock { $0.atBarrier }?()
+    simulation.withLock { $0.atBarrier }?()
   }
 
-  public func view() async -> ClusterView { world.withLock { $0.view } }
+  public func view() async -> ClusterView { simulation.withLock { $0.view } }
 
   public func changes() async -> AsyncStream<Void> {
     let (stream, continuation) = AsyncStream<Void>.makeStream(bufferingPolicy: .bufferingNewest(1))
-    let number = world.withLock { world in
-      world.nextWatcher += 1
-      world.watchers[world.nextWatcher] = continuation
-      return world.nextWatcher
+    let number = simulation.withLock { simulation in
+      simulation.nextWatcher += 1
+      simulation.watchers[simulation.nextWatcher] = continuation
+      return simulation.nextWatcher
     }
     continuation.onTermination = { [weak self] _ in
-      self?.world.withLock { _ = $0.watchers.removeValue(forKey: number) }
+      self?.simulation.withLock { _ = $0.watchers.removeValue(forKey: number) }
     }
     return stream
   }
 
   /// Whoever watches changes now.
-  public var watchers: Int { world.withLock { $0.watchers.count } }
+  public var watchers: Int { simulation.withLock { $0.watchers.count } }
 
   public func logs(
     of service: ServiceName, tail: Int?, sinceMilliseconds: Int64?, follows: Bool
   ) async throws(GatewayError) -> AsyncThrowingStream<LogLine, any Error> {
     try check()
-    let all = world.withLock { $0.logs }.filter { $0.wallClockMilliseconds >= sinceMilliseconds ?? 0 }
+    let all = simulation.withLock { $0.logs }.filter { $0.wallClockMilliseconds >= sinceMilliseconds ?? 0 }
     let lines = tail.map { all.suffix($0) } ?? all[...]
     return AsyncThrowingStream { continuation in
       for line in lines { continuation.yield(line) }

@@ -19,9 +19,14 @@ enum Cluster {
     }
     struct Service: Decodable, Sendable {
       var name: String
-      var wanted: Int
+      var desired: Int
       var serving: Int
       var converged: Bool
+
+      private enum CodingKeys: String, CodingKey {
+        case name, serving, converged
+        case desired = "wanted"
+      }
     }
     struct Database: Decodable, Sendable {
       var name: String

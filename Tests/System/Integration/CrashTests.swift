@@ -23,7 +23,7 @@ extension ThreeZones {
 
       let after = try await Cluster.whole()
       #expect(after.appliedIndex >= before.appliedIndex)
-      #expect(after.services.map(\.wanted) == before.services.map(\.wanted))
+      #expect(after.services.map(\.desired) == before.services.map(\.desired))
       #expect(after.databases.map(\.primary) == before.databases.map(\.primary))
       #expect(zip(before.caches, after.caches).allSatisfy { $0.position <= $1.position })
       #expect(try await Shop.containers() == containers)
@@ -39,7 +39,7 @@ extension ThreeZones {
       try await Lab.run("stop", "a")
       // Started by the test, so that its exit code can be seen.
       async let daemon = Lab.attempt(
-        in: .a, ["tercetd", "--configuration", "\(Lab.folder)/cluster/a/tercetd.yaml"])
+        in: .a, ["tercetd", "--configuration", "\(Lab.directory)/cluster/a/tercetd.yaml"])
       try await Cluster.whole()
 
       let (_, elapsed) = try await measured { try await Lab.run("stop", "a") }

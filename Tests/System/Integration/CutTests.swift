@@ -31,10 +31,10 @@ extension ThreeZones {
 
       try await Lab.run("heal")
       let whole = try await Cluster.whole(within: .seconds(90))
-      #expect(whole.services.first { $0.name == Shop.service }?.wanted == 4)
+      #expect(whole.services.first { $0.name == Shop.service }?.desired == 4)
       try await eventually("the zone that was cut off knows it too", within: .seconds(10)) {
         let status = try await Cluster.status(from: leader)
-        return status.leader != nil && status.services.first { $0.name == Shop.service }?.wanted == 4
+        return status.leader != nil && status.services.first { $0.name == Shop.service }?.desired == 4
       }
     }
 

@@ -2,7 +2,7 @@ import Foundation
 import Testing
 
 extension ThreeZones {
-  @Suite struct Door {
+  @Suite struct ZoneEndpointCases {
     @Test("of 10,000 PURGE over 64 connections at each zone's door none is lost")
     func manyPurges() async throws {
       try await Cluster.whole()
@@ -15,7 +15,7 @@ extension ThreeZones {
     }
 
     @Test("PURGE at one zone's door makes the page a miss in both zones")
-    func purgeAtTheDoor() async throws {
+    func purgeAtEndpoint() async throws {
       try await Cluster.whole()
       let path = try await Shop.cacheNewPage()
 
@@ -63,11 +63,11 @@ extension ThreeZones {
 
       var answers: [String] = []
       for zone in Lab.Zone.allCases {
-        let door = "http://\(zone.address):7480"
-        answers.append(try await Self.purge("\(door)\(path)", "--interface", stranger))
+        let zoneEndpoint = "http://\(zone.address):7480"
+        answers.append(try await Self.purge("\(zoneEndpoint)\(path)", "--interface", stranger))
         let batch = #"{"urls": ["http://\#(Shop.host)\#(path)"], "bans": ["obj.status == 200"]}"#
         answers.append(
-          try await Self.status("--interface", stranger, "--data", batch, "\(door)/v1/purge"))
+          try await Self.status("--interface", stranger, "--data", batch, "\(zoneEndpoint)/v1/purge"))
       }
 
       #expect(answers == Array(repeating: "403", count: 6))
@@ -135,7 +135,7 @@ private struct Balancer {
   let path: String
 
   static func run(asking path: String, _ body: (Balancer) async throws -> Void) async throws {
-    let file = "\(Lab.folder)/balancer"
+    let file = "\(Lab.directory)/balancer"
     let servers = Lab.Zone.data.map { "  server \($0) \($0.address):6081 check port 7480 inter 200ms" }
     let configuration = """
       defaults

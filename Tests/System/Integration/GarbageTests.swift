@@ -31,7 +31,7 @@ extension ThreeZones {
       "a length of 1 GiB, by a manager with a good certificate": """
       { printf '\\x40\\x00\\x00\\x00'; head -c 100000 /dev/zero; sleep 1; } \\
         | timeout 3 openssl s_client -quiet -connect $address:7444 \\
-        -cert '\(Lab.folder)/cluster/c/manager.pem' -key '\(Lab.folder)/cluster/c/manager.key'
+        -cert '\(Lab.directory)/cluster/c/manager.pem' -key '\(Lab.directory)/cluster/c/manager.key'
       """,
       "addresses in Zope's form that are none": """
       for path in /VirtualHostBase/VirtualHostRoot /VirtualHostBase/VirtualHostRoot/x /VirtualHostBase/; do
@@ -60,7 +60,7 @@ extension ThreeZones {
       let after = try await Cluster.whole(within: .seconds(20))
       #expect(try await managerProcesses() == managers, "the same processes")
       #expect(try await Shop.containers() == containers)
-      #expect(after.services.map(\.wanted) == before.services.map(\.wanted))
+      #expect(after.services.map(\.desired) == before.services.map(\.desired))
       #expect(after.databases.map(\.epoch) == before.databases.map(\.epoch))
     }
 
@@ -162,8 +162,8 @@ extension ThreeZones {
 
     @Test("a misspelled key in tercetd.yaml is named with its line, and the daemon does not start")
     func misspelledConfiguration() async throws {
-      let original = "\(Lab.folder)/cluster/a/tercetd.yaml"
-      let file = "\(Lab.folder)/cluster/a/misspelled.yaml"
+      let original = "\(Lab.directory)/cluster/a/tercetd.yaml"
+      let file = "\(Lab.directory)/cluster/a/misspelled.yaml"
       let text = try String(contentsOfFile: original, encoding: .utf8)
       try text.replacing("\ndataFolder:", with: "\ndataFoldr:")
         .write(toFile: file, atomically: true, encoding: .utf8)
@@ -181,7 +181,7 @@ extension ThreeZones {
     @Test("a stack file that is no YAML is refused with its line, and nothing changes")
     func brokenStackFile() async throws {
       let before = try await Cluster.whole()
-      let file = "\(Lab.folder)/broken.yml"
+      let file = "\(Lab.directory)/broken.yml"
       try "services:\n  web:\n    image: [busybox\n  : :\n".write(
         toFile: file, atomically: true, encoding: .utf8)
 
@@ -190,7 +190,7 @@ extension ThreeZones {
       #expect(finished.status == 1)
       #expect(finished.errors.contains("\(file):"), "\(finished.errors)")
       let after = try await Cluster.status()
-      #expect(after.services.map(\.wanted) == before.services.map(\.wanted))
+      #expect(after.services.map(\.desired) == before.services.map(\.desired))
     }
   }
 }

@@ -3,7 +3,7 @@ import Testing
 
 extension ThreeZones {
   @Suite struct Jobs {
-    private static let directory = "\(Lab.folder)/jobs"
+    private static let directory = "\(Lab.directory)/jobs"
 
     /// A line of `tercet job history --json`.
     private struct Run: Decodable {

@@ -23,14 +23,14 @@ enum Lab {
 
   static let repository = Repository.root.path
   static let network = variable("TERCET_LAB_NET", or: "10.211")
-  static let folder = variable("TERCET_LAB", or: "/var/tmp/tercet-test")
+  static let directory = variable("TERCET_LAB", or: "/var/tmp/tercet-test")
 
   /// Those that were built with these tests.
   static let programs = variable(
     "TERCET_BIN", or: URL(fileURLWithPath: CommandLine.arguments[0]).deletingLastPathComponent().path)
 
   @TaskLocal private static var environment = [
-    "TERCET_LAB_NAME": variable("TERCET_LAB_NAME", or: "tercet-test"), "TERCET_LAB": folder,
+    "TERCET_LAB_NAME": variable("TERCET_LAB_NAME", or: "tercet-test"), "TERCET_LAB": directory,
     "TERCET_LAB_NET": network, "TERCET_BIN": programs,
   ]
 
@@ -98,7 +98,7 @@ enum Lab {
 
   /// A manager's log so far.
   static func log(of zone: Zone) -> String {
-    (try? String(contentsOfFile: "\(folder)/\(zone)/log/tercetd.log", encoding: .utf8)) ?? ""
+    (try? String(contentsOfFile: "\(directory)/\(zone)/log/tercetd.log", encoding: .utf8)) ?? ""
   }
 }
 

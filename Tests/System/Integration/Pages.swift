@@ -6,19 +6,19 @@ struct Pages: Sendable {
   let count: Int
 
   private static let script = "\(Lab.repository)/Tests/System/Integration/purging.py"
-  private static let folder = "\(Lab.folder)/pages"
-  private static let editions = "\(folder)/editions"
-  private static let acked = "\(folder)/acked"
+  private static let directory = "\(Lab.directory)/pages"
+  private static let editions = "\(directory)/editions"
+  private static let acked = "\(directory)/acked"
   private static let port = "8999"
-  static let doorPort = "7480"
+  static let zoneEndpointPort = "7480"
 
   /// Puts the application behind both Varnish for the length of `body`; the lab's own is back afterwards.
   static func served(_ count: Int, _ body: (Pages) async throws -> Void) async throws {
     try await Cluster.whole()
-    try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
-    defer { try? FileManager.default.removeItem(atPath: folder) }
+    try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
+    defer { try? FileManager.default.removeItem(atPath: directory) }
     // Varnish's own user reads it.
-    try FileManager.default.setAttributes([.posixPermissions: 0o755], ofItemAtPath: folder)
+    try FileManager.default.setAttributes([.posixPermissions: 0o755], ofItemAtPath: directory)
     let rules = """
       vcl 4.1;
       include "\(Lab.repository)/deploy/varnish/tercet-xkey.vcl";
@@ -26,11 +26,11 @@ struct Pages: Sendable {
       backend pages { .host = "127.0.0.1"; .port = "\(port)"; }
 
       """
-    try rules.write(toFile: "\(folder)/pages.vcl", atomically: true, encoding: .utf8)
+    try rules.write(toFile: "\(directory)/pages.vcl", atomically: true, encoding: .utf8)
     for zone in Lab.Zone.data {
       try await Lab.bash(
         in: zone,
-        "python3 \(script) origin \(port) \(editions) >/dev/null 2>&1 & echo $! >\(folder)/origin-\(zone)")
+        "python3 \(script) origin \(port) \(editions) >/dev/null 2>&1 & echo $! >\(directory)/origin-\(zone)")
       try await use("pages", in: zone)
     }
     let pages = Pages(count: count)
@@ -45,16 +45,16 @@ struct Pages: Sendable {
 
   private static func restore() async {
     for zone in Lab.Zone.data {
-      _ = try? await Lab.bash(in: zone, "kill $(cat \(folder)/origin-\(zone))")
+      _ = try? await Lab.bash(in: zone, "kill $(cat \(directory)/origin-\(zone))")
       _ = try? await use("boot", in: zone)
     }
   }
 
   /// - Parameter rules: `pages`, or `boot`, which Varnish was started with.
   static func use(_ rules: String, in zone: Lab.Zone) async throws {
-    let admin = "varnishadm -T 127.0.0.1:6082 -S \(Lab.folder)/\(zone)/varnish/secret"
+    let admin = "varnishadm -T 127.0.0.1:6082 -S \(Lab.directory)/\(zone)/varnish/secret"
     let load =
-      rules == "boot" ? "" : "\(admin) vcl.load \(rules) \(folder)/\(rules).vcl >/dev/null 2>&1 || true;"
+      rules == "boot" ? "" : "\(admin) vcl.load \(rules) \(directory)/\(rules).vcl >/dev/null 2>&1 || true;"
     try await Lab.bash(in: zone, "\(load) \(admin) vcl.use \(rules)")
   }
 
@@ -82,7 +82,8 @@ struct Pages: Sendable {
     in zone: Lab.Zone, pages: Range<Int>, connections: Int, seconds: Int
   ) async throws -> Int {
     let answered = try await Lab.exec(
-      in: zone, "python3", Self.script, "edit", zone.address, Self.doorPort, Self.editions, Self.acked,
+      in: zone, "python3", Self.script, "edit", zone.address, Self.zoneEndpointPort, Self.editions,
+      Self.acked,
       "\(pages.lowerBound)", "\(pages.count)", "\(connections)", "\(seconds)")
     return Int(answered.output.split(separator: " ").first ?? "") ?? 0
   }
@@ -101,7 +102,7 @@ struct Pages: Sendable {
     at zone: Lab.Zone, hasVirtualHosts: Bool, python: String
   ) async throws -> [String] {
     let finished = try await Lab.exec(
-      in: zone, python, Self.script, "plone", zone.address, Self.doorPort, Self.editions, Self.acked,
+      in: zone, python, Self.script, "plone", zone.address, Self.zoneEndpointPort, Self.editions, Self.acked,
       "\(count)", hasVirtualHosts ? "virtual" : "plain")
     guard finished.lines.last == "purged \(count)" else {
       throw ShellError(description: "plone.cachepurging did not come to its end: \(finished.output)")

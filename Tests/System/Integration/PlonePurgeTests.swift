@@ -46,10 +46,10 @@ extension ThreeZones {
       try await Pages.served(1_000) { pages in
         try await pages.fill()
         try await trouble.begin()
-        let complaints: [String]
+        let diagnostics: [String]
         do {
           async let meanwhile: Void = trouble.goOn(pages)
-          complaints = try await pages.purgeAsPlone(
+          diagnostics = try await pages.purgeAsPlone(
             at: .a, hasVirtualHosts: trouble != .restarted, python: Self.python)
           try await meanwhile
         } catch {
@@ -57,7 +57,7 @@ extension ThreeZones {
           throw error
         }
         try await trouble.end()
-        #expect(complaints.isEmpty, "\(complaints.prefix(5)) of \(complaints.count)")
+        #expect(diagnostics.isEmpty, "\(diagnostics.prefix(5)) of \(diagnostics.count)")
         try await Cluster.whole(within: .seconds(90))
         try await Pages.applied()
         for zone in Lab.Zone.data {

@@ -36,7 +36,7 @@ extension ThreeZones {
 /// Clients in the zone without data that insert rows with keys of their own, and note each that was acknowledged:
 /// three that look for the primary as applications do, and one at each node, whatever its role.
 struct InsertLoad: Sendable {
-  private let folder: String
+  private let directory: String
   private let clients: Task<Finished, any Error>
 
   /// A write acknowledged by one node, in seconds of one clock.
@@ -46,21 +46,21 @@ struct InsertLoad: Sendable {
   }
 
   static func start() async throws -> InsertLoad {
-    let folder = "\(Lab.folder)/load-\(UInt32.random(in: 0 ... .max))"
-    try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
+    let directory = "\(Lab.directory)/load-\(UInt32.random(in: 0 ... .max))"
+    try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
     try await Shop.Database.query("create table if not exists load (key text primary key)")
     let both = Shop.Database.connection(to: Lab.Zone.data, "target_session_attrs=read-write")
     let nodes = Lab.Zone.data.map { "client \($0) '\(Shop.Database.connection(to: [$0]))' &" }
     let script = """
       export PGPASSWORD='\(Shop.Database.password)' PGCONNECT_TIMEOUT=1
-      cd '\(folder)'
+      cd '\(directory)'
       client() {
         local number=0 began
         until [[ -e stop ]]; do
           number=$((number + 1))
           began=$EPOCHREALTIME
-          if timeout 5 \(Shop.Database.psql) -qX "$2" -c "insert into load values ('\(folder)/$1/$number')" 2>/dev/null
-          then echo "\(folder)/$1/$number $began $EPOCHREALTIME" >>"acknowledged.$1"
+          if timeout 5 \(Shop.Database.psql) -qX "$2" -c "insert into load values ('\(directory)/$1/$number')" 2>/dev/null
+          then echo "\(directory)/$1/$number $began $EPOCHREALTIME" >>"acknowledged.$1"
           else sleep 0.02
           fi
         done
@@ -70,11 +70,11 @@ struct InsertLoad: Sendable {
       wait
       """
     return InsertLoad(
-      folder: folder, clients: Task { try await Lab.attempt(in: .c, ["bash", "-c", script]) })
+      directory: directory, clients: Task { try await Lab.attempt(in: .c, ["bash", "-c", script]) })
   }
 
   func stop() async throws {
-    try "".write(toFile: "\(folder)/stop", atomically: false, encoding: .utf8)
+    try "".write(toFile: "\(directory)/stop", atomically: false, encoding: .utf8)
     _ = try await clients.value
   }
 
@@ -102,13 +102,13 @@ struct InsertLoad: Sendable {
   }
 
   private var files: [String] {
-    ((try? FileManager.default.contentsOfDirectory(atPath: folder)) ?? []).filter {
+    ((try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? []).filter {
       $0.hasPrefix("acknowledged.")
     }
   }
 
   private func keysAndTimes(in file: String) -> [(key: String, write: Write)] {
-    let text = (try? String(contentsOfFile: "\(folder)/\(file)", encoding: .utf8)) ?? ""
+    let text = (try? String(contentsOfFile: "\(directory)/\(file)", encoding: .utf8)) ?? ""
     // The last line may be half written.
     return text.split(separator: "\n", omittingEmptySubsequences: false).dropLast().compactMap { line in
       let words = line.split(separator: " ")

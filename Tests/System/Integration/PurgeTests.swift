@@ -96,7 +96,7 @@ extension ThreeZones {
       // What Varnish itself wrote down, the second passes left out: those come when no fetch is under way.
       let query = #"ReqMethod eq "PURGE" and ReqURL ~ "^/order/" and not ReqHeader:X-Tercet-Settle"#
       let log = try await Lab.exec(
-        in: .b, "varnishlog", "-d", "-g", "vxid", "-n", "\(Lab.folder)/b/varnish/work", "-q", query, "-i",
+        in: .b, "varnishlog", "-d", "-g", "vxid", "-n", "\(Lab.directory)/b/varnish/work", "-q", query, "-i",
         "ReqURL,Timestamp")
       // The addresses of one request follow one another by restarts; what each purges is its last. Those that were not
       // answered at once are purged again, and count where they came first.

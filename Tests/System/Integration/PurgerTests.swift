@@ -4,7 +4,7 @@ import Testing
 extension ThreeZones {
   @Suite struct PurgerByName {
     private static let stack = "purged"
-    private static let folder = "\(Lab.folder)/purged"
+    private static let directory = "\(Lab.directory)/purged"
 
     @Test("PURGE http://purger from a container reaches both caches, also one that is cut off meanwhile")
     func purgeByName() async throws {
@@ -90,8 +90,8 @@ extension ThreeZones {
       """
 
     private static func deploy() async throws {
-      try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
-      try rules.write(toFile: "\(folder)/site.vcl", atomically: true, encoding: .utf8)
+      try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
+      try rules.write(toFile: "\(directory)/site.vcl", atomically: true, encoding: .utf8)
       try """
       x-purger: purger
       services:
@@ -101,20 +101,20 @@ extension ThreeZones {
         varnish:
           image: example/varnish:1
           command: varnishd -F -n /tmp/varnish -f /rules/site.vcl -a :80 -T none -s malloc,32m -j none
-          volumes: ["/usr:/usr:ro", "\(folder):/rules:ro"]
+          volumes: ["/usr:/usr:ro", "\(directory):/rules:ro"]
           deploy: {replicas: 2, placement: {max_replicas_per_node: 1}}
 
-      """.write(toFile: "\(folder)/stack.yml", atomically: true, encoding: .utf8)
+      """.write(toFile: "\(directory)/stack.yml", atomically: true, encoding: .utf8)
       try await CachesInContainers.importImage()
       try await Lab.exec(
-        in: .c, "tercet", "deploy", "--stack", stack, "\(folder)/stack.yml", "--timeout", "60s")
+        in: .c, "tercet", "deploy", "--stack", stack, "\(directory)/stack.yml", "--timeout", "60s")
     }
 
     private static func remove() async throws {
       try await Lab.run("heal")
       _ = try await Cluster.tercet("remove", stack, "-y")
       try await Cluster.whole()
-      try? FileManager.default.removeItem(atPath: folder)
+      try? FileManager.default.removeItem(atPath: directory)
     }
   }
 }

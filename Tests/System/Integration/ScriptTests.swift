@@ -8,9 +8,9 @@ struct Scripts {
     "quickstart ends at once and loudly when what is missing cannot be installed",
     arguments: [[], ["--no-build"]])
   func quickstartWithoutInstall(_ options: [String]) async throws {
-    let folder = FileManager.default.temporaryDirectory.appending(path: "quickstart-\(UUID().uuidString)")
-    defer { try? FileManager.default.removeItem(at: folder) }
-    let deploy = folder.appending(path: "deploy")
+    let directory = FileManager.default.temporaryDirectory.appending(path: "quickstart-\(UUID().uuidString)")
+    defer { try? FileManager.default.removeItem(at: directory) }
+    let deploy = directory.appending(path: "deploy")
     try FileManager.default.createDirectory(at: deploy, withIntermediateDirectories: true)
     try FileManager.default.copyItem(
       at: URL(filePath: "\(Lab.repository)/deploy/quickstart"), to: deploy.appending(path: "quickstart"))
@@ -20,13 +20,13 @@ struct Scripts {
       ("deploy/lab", "echo 'the lab was started'"),
       ("swift", "echo 'swift was started'"),
     ] {
-      let path = folder.appending(path: program).path
+      let path = directory.appending(path: program).path
       try "#!/bin/sh\n\(text)\n".write(toFile: path, atomically: false, encoding: .utf8)
       try FileManager.default.setAttributes([.posixPermissions: 0o755], ofItemAtPath: path)
     }
     let walk = try await Shell.run(
       [deploy.appending(path: "quickstart").path] + options,
-      environment: ["PATH": "\(folder.path):/usr/bin:/bin:/usr/sbin"])
+      environment: ["PATH": "\(directory.path):/usr/bin:/bin:/usr/sbin"])
     #expect(walk.status == 1)
     #expect(
       walk.errors == "install: no mirror\n"
@@ -59,18 +59,20 @@ struct Scripts {
   }
 
   @Test("the lab does not start in a folder that another user has made")
-  func foreignFolder() async throws {
-    let folder = "/var/tmp/tercet-foreign"
+  func foreignDirectory() async throws {
+    let directory = "/var/tmp/tercet-foreign"
     // Of a run that was killed.
-    try? FileManager.default.removeItem(atPath: folder)
+    try? FileManager.default.removeItem(atPath: directory)
     try FileManager.default.createDirectory(
-      atPath: folder, withIntermediateDirectories: false, attributes: [.ownerAccountName: "nobody"])
-    defer { try? FileManager.default.removeItem(atPath: folder) }
-    let environment = ["TERCET_LAB_NAME": "tercet-foreign", "TERCET_LAB": folder, "TERCET_LAB_NET": "10.213"]
+      atPath: directory, withIntermediateDirectories: false, attributes: [.ownerAccountName: "nobody"])
+    defer { try? FileManager.default.removeItem(atPath: directory) }
+    let environment = [
+      "TERCET_LAB_NAME": "tercet-foreign", "TERCET_LAB": directory, "TERCET_LAB_NET": "10.213",
+    ]
     let lab = "\(Lab.repository)/deploy/lab"
     let up = try await Shell.run([lab, "up", "--without-managers"], environment: environment)
     #expect(up.status == 1)
-    #expect(up.errors.hasPrefix("lab: \(folder) is not root's; "), "\(up.errors)")
+    #expect(up.errors.hasPrefix("lab: \(directory) is not root's; "), "\(up.errors)")
     try await Shell.succeed([lab, "down"], environment: environment)
   }
 

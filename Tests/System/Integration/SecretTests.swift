@@ -3,7 +3,7 @@ import Testing
 
 extension ThreeZones {
   @Suite struct Secrets {
-    private static let directory = "\(Lab.folder)/vault"
+    private static let directory = "\(Lab.directory)/vault"
     private static let file = "\(directory)/stack.yml"
     /// Every secret value of this test starts with it.
     private static let marker = "s3cr3t-9f1c"
@@ -38,7 +38,9 @@ extension ThreeZones {
         }
         for zone in Lab.Zone.allCases {
           output += Lab.log(of: zone) + (try await Lab.exec(in: zone, "ps", "-eww", "-o", "args").output)
-          let found = try await Shell.run(["/bin/grep", "-rlF", Self.marker, "\(Lab.folder)/\(zone)/tercet"])
+          let found = try await Shell.run([
+            "/bin/grep", "-rlF", Self.marker, "\(Lab.directory)/\(zone)/tercet",
+          ])
           #expect(found.status == 1, "\(found)")
         }
         #expect(!output.contains(Self.marker))

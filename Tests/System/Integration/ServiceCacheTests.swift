@@ -4,7 +4,7 @@ import Testing
 extension ThreeZones {
   @Suite struct CachesInContainers {
     private static let stack = "caches"
-    private static let folder = "\(Lab.folder)/caches"
+    private static let directory = "\(Lab.directory)/caches"
 
     @Test(
       "the containers of a labelled service are caches, purged with the others; what replaces one is a cache again"
@@ -64,29 +64,29 @@ extension ThreeZones {
 
     /// This machine's own Varnish, in containers that see its programs.
     private static func deploy() async throws {
-      try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
+      try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
       try """
       vcl 4.1;
       include "/rules/tercet.vcl";
       backend web { .host = "\(Lab.Zone.a.address)"; .port = "8080"; }
 
-      """.write(toFile: "\(folder)/site.vcl", atomically: true, encoding: .utf8)
+      """.write(toFile: "\(directory)/site.vcl", atomically: true, encoding: .utf8)
       try """
       services:
         varnish:
           image: example/varnish:1
           command: ["varnishd", "-F", "-n", "/tmp/varnish", "-f", "/rules/site.vcl", "-a", "public=:6081",
                     "-T", "0.0.0.0:6082", "-S", "/secret", "-s", "malloc,32m", "-j", "none"]
-          volumes: ["/usr:/usr:ro", "\(folder):/rules:ro", "\(Lab.folder)/cache-secret:/secret:ro"]
+          volumes: ["/usr:/usr:ro", "\(directory):/rules:ro", "\(Lab.directory)/cache-secret:/secret:ro"]
           deploy:
             replicas: 2
             labels: {tercet.cache: "6082"}
 
-      """.write(toFile: "\(folder)/stack.yml", atomically: true, encoding: .utf8)
+      """.write(toFile: "\(directory)/stack.yml", atomically: true, encoding: .utf8)
       try await importImage()
-      try await Lab.bash(in: .a, "cp \(Lab.repository)/deploy/varnish/tercet.vcl \(folder)/")
+      try await Lab.bash(in: .a, "cp \(Lab.repository)/deploy/varnish/tercet.vcl \(directory)/")
       try await Lab.exec(
-        in: .c, "tercet", "deploy", "--stack", stack, "\(folder)/stack.yml", "--timeout", "60s")
+        in: .c, "tercet", "deploy", "--stack", stack, "\(directory)/stack.yml", "--timeout", "60s")
     }
 
     /// Makes `example/varnish:1`, which needs this machine's `/usr` mounted.
@@ -109,7 +109,7 @@ extension ThreeZones {
     private static func remove() async throws {
       try await Lab.exec(in: .c, "tercet", "remove", stack, "-y")
       try await Cluster.whole()
-      try? FileManager.default.removeItem(atPath: folder)
+      try? FileManager.default.removeItem(atPath: directory)
     }
   }
 }

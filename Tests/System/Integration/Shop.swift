@@ -7,14 +7,14 @@ enum Shop {
   static let path = "/"
   static let address = "http://\(host)\(path)"
 
-  private static let folder = "\(Lab.repository)/deploy/examples/shop"
+  private static let directory = "\(Lab.repository)/deploy/examples/shop"
 
   /// Its image in both engines, and the stack deployed.
   static func deploy() async throws {
     for zone in Lab.Zone.data {
-      try await Lab.exec(in: zone, "\(folder)/build-image")
+      try await Lab.exec(in: zone, "\(directory)/build-image")
     }
-    try await Lab.exec(in: .c, "tercet", "deploy", "--stack", stack, "\(folder)/stack.yml")
+    try await Lab.exec(in: .c, "tercet", "deploy", "--stack", stack, "\(directory)/stack.yml")
     try await Cluster.whole(within: .seconds(90))
     // Varnish asks its backend a few times before it believes in it.
     try await eventually("an entry can be written", within: .seconds(30)) {
@@ -115,7 +115,7 @@ enum Shop {
       var starts: [String] = []
       for zone in Lab.Zone.data {
         starts += try await Lab.bash(
-          in: zone, "head -n 3 \(Lab.folder)/\(zone)/postgres/\(name)/data/postmaster.pid | tail -n 1"
+          in: zone, "head -n 3 \(Lab.directory)/\(zone)/postgres/\(name)/data/postmaster.pid | tail -n 1"
         ).lines
       }
       return starts

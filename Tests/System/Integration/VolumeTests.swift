@@ -4,7 +4,7 @@ import Testing
 extension ThreeZones {
   @Suite struct Volumes {
     private static let service = "notes/store"
-    private static let file = "\(Lab.folder)/notes.yml"
+    private static let file = "\(Lab.directory)/notes.yml"
 
     @Test(
       "a single task with a named volume waits for its node's manager, and moves only when it is released")

@@ -137,7 +137,7 @@ extension State {
   ///
   /// - Parameter old: a manager whose name and address may be taken over.
   public func refusal(ofJoining node: ManagerMember, asWorker: Bool, replacing old: NodeID?) -> String? {
-    if let complaint = node.complaint { return complaint }
+    if let diagnostic = node.diagnostic { return diagnostic }
     guard node.node.isWorker == asWorker, !access.workers.has(node.node),
       !access.removedWorkers.contains(node.node)
     else { return "the identity \(node.id) cannot be used; run the command again" }

@@ -16,7 +16,7 @@ public enum Purge: Hashable, Codable, Sendable {
   ///
   /// An address that holds what no request can carry does: it is in no cache. One that is longer than a cache takes
   /// does not: asked to forget it, a cache would answer with an error, and wait with what follows.
-  public var complaint: String? {
+  public var diagnostic: String? {
     guard case .ban(let expression) = self else { return flaw }
     do throws(BanExpression.Malformed) {
       _ = try BanExpression(parsing: expression)

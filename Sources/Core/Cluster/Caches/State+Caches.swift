@@ -8,17 +8,17 @@ extension State {
   public static let maximumPurges = 10_000
 
   /// Why purges cannot be asked for together; nil when they can.
-  public static func complaint(of purges: [Purge]) -> String? {
-    complaint(ofCount: purges.count) ?? purges.lazy.compactMap(\.complaint).first
+  public static func diagnostic(of purges: [Purge]) -> String? {
+    diagnostic(ofCount: purges.count) ?? purges.lazy.compactMap(\.diagnostic).first
   }
 
-  private static func complaint(ofCount count: Int) -> String? {
+  private static func diagnostic(ofCount count: Int) -> String? {
     (1...maximumPurges).contains(count)
       ? nil : "a purge names 1 to \(maximumPurges) things to forget, not \(count)"
   }
 
   mutating func purge(_ requested: [Purge], proposedAt wallClock: Int64, at index: Index) -> Outcome {
-    let flaw = Self.complaint(ofCount: requested.count) ?? requested.lazy.compactMap(\.flaw).first
+    let flaw = Self.diagnostic(ofCount: requested.count) ?? requested.lazy.compactMap(\.flaw).first
     if let flaw { return .refused(reason: flaw) }
     let dropped = purges.append(
       PurgeQueue.Batch(index: index, purges: requested, wallClockMilliseconds: wallClock),
@@ -80,13 +80,13 @@ extension State {
   /// Every task of a service that is labelled so is a cache, for as long as it is wanted to run.
   mutating func setServiceCaches(at index: Index) {
     let labelled = services.keys.filter(isCache)
-    let wanted = tasks.values.filter { !$0.isDone && labelled.contains($0.service) }
+    let desired = tasks.values.filter { !$0.isDone && labelled.contains($0.service) }
     let known = caches.values.compactMap(\.task).sorted()
-    guard wanted.map(\.id) != known else { return }
+    guard desired.map(\.id) != known else { return }
     caches.removeAll { _, cache in
-      cache.task.map { id in !wanted.contains { $0.id == id } } ?? false
+      cache.task.map { id in !desired.contains { $0.id == id } } ?? false
     }
-    for task in wanted where !known.contains(task.id) {
+    for task in desired where !known.contains(task.id) {
       // A purger's cache cannot be flushed, and need not be when its container is yet to start.
       let isEmpty =
         task.id.placedAt == index && services[task.service, { $0.specification.cachePort == nil }] == true

@@ -35,7 +35,7 @@ public struct DatabaseAction: Hashable, Sendable {
 
   public var specification: DatabaseSpecification
   public var epoch: UInt64
-  /// The data's identity, once known: a folder with another one is never started.
+  /// The data's identity, once known: a directory with another one is never started.
   public var systemIdentifier: UInt64?
   /// The major version of Postgres, if the log or the primary's report tells it.
   public var majorVersion: Int?

@@ -2,11 +2,11 @@ public import Raft
 
 /// One database server of the node, running or not.
 public struct DatabaseObservation: Hashable, Sendable {
-  /// What lies in the data folder.
+  /// What lies in the data directory.
   public enum Data: Hashable, Sendable {
     /// Nothing, or the rest of an unfinished copy.
     case absent
-    /// `standby`: the folder is marked to start as a standby. `shutdown`: where the shutdown checkpoint's record
+    /// `standby`: the directory is marked to start as a standby. `shutdown`: where the shutdown checkpoint's record
     /// ends, when the server was stopped cleanly as a primary; a standby that received so far has everything.
     case present(systemIdentifier: UInt64, timeline: UInt64, standby: Bool, shutdown: LSN?)
   }

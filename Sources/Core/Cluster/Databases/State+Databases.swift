@@ -11,15 +11,15 @@ extension State {
     guard (1...65_535).contains(specification.port) else {
       return "database \(name): port \(specification.port) is not from 1 to 65535"
     }
-    if let complaint = specification.complaint { return "database \(name): \(complaint)" }
+    if let diagnostic = specification.diagnostic { return "database \(name): \(diagnostic)" }
     if let known = databases[name] {
       guard known.stack == stack else { return "database \(name) belongs to stack \(known.stack)" }
       guard known.specification.port == specification.port, known.specification.owner == specification.owner
       else { return "database \(name): its port and owner cannot be changed" }
       if featureLevel < .verifiedEffects,
-        let complaint = specification.complaint(asSuccessorOf: known.specification)
+        let diagnostic = specification.diagnostic(asSuccessorOf: known.specification)
       {
-        return "database \(name): \(complaint)"
+        return "database \(name): \(diagnostic)"
       }
     }
     let holder = databases.values.first {

@@ -98,7 +98,7 @@ extension ManagerRoster: WireCodable {
         $0.field(3, change.isTakenBack)
       }
     }
-    writer.packed(4, givenUp.lazy.map(\.rawValue))
+    writer.packed(4, excluded.lazy.map(\.rawValue))
   }
 
   public init(from reader: inout WireReader) throws(WireError) {
@@ -108,7 +108,7 @@ extension ManagerRoster: WireCodable {
       case 1: try readJoined(reader.nested())
       case 2: removed = try reader.packed().map(NodeID.init)
       case 3: change = try Self.begun(reader.nested())
-      case 4: givenUp = try reader.packed().map(NodeID.init)
+      case 4: excluded = try reader.packed().map(NodeID.init)
       default: throw reader.unknown(field)
       }
     }

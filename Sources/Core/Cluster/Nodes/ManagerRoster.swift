@@ -25,7 +25,7 @@ public struct ManagerMember: Hashable, Codable, Sendable {
   public var node: NodeID { NodeID(id) }
 
   /// Why it cannot be a manager; nil when it can.
-  public var complaint: String? {
+  public var diagnostic: String? {
     isValidName(name) && isValidName(zone) && !address.isEmpty
       ? nil : "\(name) in zone \(zone) at \(address) is no valid manager"
   }
@@ -73,13 +73,13 @@ public struct ManagerRoster: Hashable, Sendable {
   /// Identities that are never used again, sorted.
   public internal(set) var removed: [NodeID] = []
   /// Managers that the cluster went on without after a majority was lost, sorted: they are to be replaced or removed.
-  public internal(set) var givenUp: [NodeID] = []
+  public internal(set) var excluded: [NodeID] = []
   /// The change under way; there is at most one.
   public internal(set) var change: Begun?
 
   public init() {}
 
-  public var isEmpty: Bool { joined.isEmpty && removed.isEmpty && givenUp.isEmpty && change == nil }
+  public var isEmpty: Bool { joined.isEmpty && removed.isEmpty && excluded.isEmpty && change == nil }
 }
 
 extension State {
@@ -99,7 +99,7 @@ extension State {
       managers.remove(id)
       return .accepted
     }
-    if let member = change.adding, let reason = complaint(about: member, replacing: change.removing) {
+    if let member = change.adding, let reason = diagnostic(about: member, replacing: change.removing) {
       return .refused(reason: reason)
     }
     if let id = change.removing, managers.removed.contains(id) { return .unchanged }
@@ -109,8 +109,8 @@ extension State {
     return .accepted
   }
 
-  private func complaint(about member: ManagerMember, replacing old: NodeID?) -> String? {
-    if let complaint = member.complaint { return complaint }
+  private func diagnostic(about member: ManagerMember, replacing old: NodeID?) -> String? {
+    if let diagnostic = member.diagnostic { return diagnostic }
     if managers.removed.contains(member.node) || managers.joined[member.node] != nil {
       return "the identity \(member.id) was used before; a manager that joins has one of its own"
     }
@@ -148,13 +148,13 @@ extension State {
 
 extension ManagerRoster {
   mutating func giveUp(_ id: NodeID) {
-    guard !givenUp.contains(id) else { return }
-    givenUp.append(id)
-    givenUp.sort()
+    guard !excluded.contains(id) else { return }
+    excluded.append(id)
+    excluded.sort()
   }
 
   fileprivate mutating func remove(_ id: NodeID) {
-    givenUp.removeAll { $0 == id }
+    excluded.removeAll { $0 == id }
     guard !removed.contains(id) else { return }
     removed.append(id)
     removed.sort()

@@ -41,7 +41,7 @@ public struct NodeDescription: Hashable, Sendable {
   }
 
   /// A node without data: the leader's preferred place, so that losing a data zone needs no election.
-  public var onlyDecides: Bool { !runsContainers && !runsDatabases && cache == nil }
+  public var isWitness: Bool { !runsContainers && !runsDatabases && cache == nil }
 }
 
 /// A node as the log has it.

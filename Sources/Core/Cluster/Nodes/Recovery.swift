@@ -7,13 +7,13 @@ public struct Recovery: Hashable, Sendable {
   /// Whose log the cluster goes on with.
   public var survivor: NodeID
   /// The members that it goes on without, sorted. They are heard no more, whatever they hold.
-  public var givenUp: [NodeID]
+  public var excluded: [NodeID]
   /// In the operator's words.
   public var reason: String
 
-  public init(survivor: NodeID, givenUp: [NodeID], reason: String) {
+  public init(survivor: NodeID, excluded: [NodeID], reason: String) {
     self.survivor = survivor
-    self.givenUp = givenUp
+    self.excluded = excluded
     self.reason = reason
   }
 }
@@ -23,7 +23,7 @@ extension State {
   mutating func recover(_ recovery: Recovery) -> Outcome {
     let joining = managers.change?.change.adding?.node
     managers.change = nil
-    for id in recovery.givenUp + [joining].compactMap(\.self) where id != recovery.survivor {
+    for id in recovery.excluded + [joining].compactMap(\.self) where id != recovery.survivor {
       managers.giveUp(id)
     }
     if featureLevel >= .outlivesLostEntries { outliveLostEntries() }
@@ -51,7 +51,7 @@ extension State {
 extension Recovery {
   /// Such as `recovery: manager 1 goes on alone, without 2 and 3: both zones burnt`.
   var summary: String {
-    let lost = givenUp.map { String($0.rawValue) }.joined(separator: " and ")
+    let lost = excluded.map { String($0.rawValue) }.joined(separator: " and ")
     return "recovery: manager \(survivor.rawValue) goes on alone, without \(lost): \(reason)"
   }
 }
@@ -59,16 +59,16 @@ extension Recovery {
 extension Recovery: WireCodable {
   public func encode(into writer: inout WireWriter) {
     writer.field(1, survivor.rawValue)
-    writer.packed(2, givenUp.lazy.map(\.rawValue))
+    writer.packed(2, excluded.lazy.map(\.rawValue))
     writer.field(3, reason)
   }
 
   public init(from reader: inout WireReader) throws(WireError) {
-    self.init(survivor: NodeID(0), givenUp: [], reason: "")
+    self.init(survivor: NodeID(0), excluded: [], reason: "")
     while let field = try reader.next() {
       switch field {
       case 1: survivor = NodeID(try reader.uint())
-      case 2: givenUp = try reader.packed().map(NodeID.init)
+      case 2: excluded = try reader.packed().map(NodeID.init)
       case 3: reason = try reader.string()
       default: throw reader.unknown(field)
       }

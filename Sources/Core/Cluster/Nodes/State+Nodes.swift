@@ -9,7 +9,7 @@ extension State {
       return .refused(reason: "\(description.name) in zone \(description.zone) is no valid name for a node")
     }
     if let known = nodes[description.name], known.description == description { return .unchanged }
-    if let complaint = complaint(of: description) { return .refused(reason: complaint) }
+    if let diagnostic = diagnostic(of: description) { return .refused(reason: diagnostic) }
     var node = nodes[description.name] ?? Node(description: description)
     node.description = description
     nodes[description.name] = node
@@ -19,7 +19,7 @@ extension State {
   }
 
   /// Why a node cannot be what it says; nil when it can. Of two caches with one name only one would be told to forget.
-  public func complaint(of description: NodeDescription) -> String? {
+  public func diagnostic(of description: NodeDescription) -> String? {
     guard let cache = description.cache,
       let holder = nodes.values.first(where: {
         $0.name != description.name && $0.description.cache == cache
@@ -59,7 +59,7 @@ extension State {
   /// done its work elsewhere than everywhere has done it for good.
   mutating func forget(node name: String, at index: Index) -> Outcome {
     guard nodes[name] != nil else { return .unchanged }
-    if let complaint = complaintOfForgetting(name) { return .refused(reason: complaint) }
+    if let diagnostic = diagnosticForForgetting(name) { return .refused(reason: diagnostic) }
     nodes[name] = nil
     let ending = tasks.values.filter { $0.node == name && (!$0.isDone || isEverywhere($0.service)) }
     for task in ending { tasks[task.id] = nil }
@@ -71,7 +71,7 @@ extension State {
   }
 
   /// Why a node cannot be forgotten; nil when it can.
-  public func complaintOfForgetting(_ name: String) -> String? {
+  public func diagnosticForForgetting(_ name: String) -> String? {
     guard let node = nodes[name] else { return nil }
     guard node.health == .lost else { return "node \(name) is there; only one that is lost can be forgotten" }
     if let reason = pinConflict(ofForgetting: name) { return reason }

@@ -94,7 +94,7 @@ extension State {
       }
       result[keyPath: setting.value] = text
     }
-    if let reason = result.backupComplaint { throw SecretRefusal("database \(database.name): \(reason)") }
+    if let reason = result.backupDiagnostic { throw SecretRefusal("database \(database.name): \(reason)") }
     return result
   }
 

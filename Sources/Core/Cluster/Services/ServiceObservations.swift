@@ -67,7 +67,7 @@ public struct TaskReport: Hashable, Sendable {
     /// It runs and has not passed its first health check; or the log no longer wants it, and it serves nobody.
     case starting
     /// It runs and is well, but no traffic reaches it yet.
-    case well
+    case healthy
     /// It runs, is well, and receives traffic if it publishes a port.
     case serving
     /// It runs and fails its health check.

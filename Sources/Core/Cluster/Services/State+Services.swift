@@ -19,8 +19,8 @@ extension State {
       stacks.append(stack.name)
       stacks.sort()
     }
-    let wanted = Set(stack.services.map(\.name))
-    let gone = services.keys.filter { $0.stack == stack.name && !wanted.contains($0.service) }
+    let desired = Set(stack.services.map(\.name))
+    let gone = services.keys.filter { $0.stack == stack.name && !desired.contains($0.service) }
     for name in gone { removeService(name) }
     for service in stack.services {
       deploy(service, as: ServiceName(stack: stack.name, service: service.name), at: index)

@@ -8,22 +8,22 @@ extension Controllers {
   static let copyStartsWithin = Duration.seconds(300)
 
   /// Begins the backups and drills that are due, and moves each run on when its node has done its part.
-  mutating func decideBackups(_ situation: Situation, _ look: inout Look) {
-    for (name, database) in situation.state.databases {
+  mutating func decideBackups(_ input: ControllerInput, _ pass: inout ControllerPass) {
+    for (name, database) in input.state.databases {
       if let run = database.backups.run, run.phase == .opening, let copy = run.request.copy {
         let waiting = Condition.restoredCopyOpening(run: run.id)
-        guard timers.hasHeld(waiting, for: Self.copyStartsWithin, &look) else { continue }
+        guard timers.hasHeld(waiting, for: Self.copyStartsWithin, &pass) else { continue }
         let reason = "database \(copy) did not start; see `tercet db status \(copy)`"
-        look.propose(.backup(name, .finish(run: run.id, BackupOutcome(.failed, reason))))
+        pass.propose(.backup(name, .finish(run: run.id, BackupOutcome(.failed, reason))))
       } else if let run = database.backups.run {
-        if let change = next(of: run, database, situation) { look.propose(.backup(name, change)) }
-      } else if let kind = due(for: database, situation, &look) {
-        look.propose(.backup(name, .begin(BackupRequest(kind))))
+        if let change = next(of: run, database, input) { pass.propose(.backup(name, change)) }
+      } else if let kind = due(for: database, input, &pass) {
+        pass.propose(.backup(name, .begin(BackupRequest(kind))))
       }
     }
   }
 
-  private func next(of run: BackupRun, _ database: Database, _ situation: Situation) -> BackupChange? {
+  private func next(of run: BackupRun, _ database: Database, _ input: ControllerInput) -> BackupChange? {
     guard run.phase != .opening else { return nil }
     func failure(_ reason: String) -> BackupChange { .finish(run: run.id, BackupOutcome(.failed, reason)) }
     // A backup of a replaced primary may end in WAL that its successor never had.
@@ -31,31 +31,31 @@ extension Controllers {
       return failure("the primary moved away from \(run.node) meanwhile")
     }
     if run.request.isInPlace, database.primary != nil,
-      let reason = situation.state.refusalToRestore(run.request, database, on: run.node)
+      let reason = input.state.refusalToRestore(run.request, database, on: run.node)
     {
       return failure(reason)
     }
     // A manager that returns in time does the work again.
-    guard situation.silence(of: run.node) < settings.databaseManagerGrace else {
+    guard input.silence(of: run.node) < settings.databaseManagerGrace else {
       return failure("node \(run.node) was lost meanwhile")
     }
-    guard situation.silence(of: run.node) < settings.nodeHeardWithin else { return nil }
+    guard input.silence(of: run.node) < settings.nodeHeardWithin else { return nil }
     if run.phase == .stopping {
-      return hasStoppedTasks(of: database, situation) ? .replace(run: run.id) : nil
+      return hasStoppedTasks(of: database, input) ? .replace(run: run.id) : nil
     }
-    let seen = situation.database(database.specification.name, on: run.node)?.backup
+    let seen = input.database(database.specification.name, on: run.node)?.backup
     return seen?.token == run.token ? seen?.outcome.map { .finish(run: run.id, $0) } : nil
   }
 
   /// Whether every node that can tell has none of the stack's containers running.
-  private func hasStoppedTasks(of database: Database, _ situation: Situation) -> Bool {
-    let state = situation.state
+  private func hasStoppedTasks(of database: Database, _ input: ControllerInput) -> Bool {
+    let state = input.state
     let prefixes = state.services.keys.filter { $0.stack == database.stack }.map {
       "\($0.stack)_\($0.service)."
     }
     return state.nodes.values.allSatisfy { node in
-      guard node.health == .ready, !situation.engineless.contains(node.name) else { return true }
-      guard let report = situation.reports[node.name], report.appliedIndex >= database.backups.stoppedAt
+      guard node.health == .ready, !input.engineless.contains(node.name) else { return true }
+      guard let report = input.reports[node.name], report.appliedIndex >= database.backups.stoppedAt
       else {
         return false
       }
@@ -65,15 +65,15 @@ extension Controllers {
     }
   }
 
-  private mutating func due(for database: Database, _ situation: Situation, _ look: inout Look)
+  private mutating func due(for database: Database, _ input: ControllerInput, _ pass: inout ControllerPass)
     -> BackupRequest.Kind?
   {
-    guard let plan = database.specification.backup, let seen = readyPrimary(of: database, situation) else {
+    guard let plan = database.specification.backup, let seen = readyPrimary(of: database, input) else {
       return nil
     }
-    let (backups, now) = (database.backups, situation.wallClockMilliseconds)
+    let (backups, now) = (database.backups, input.wallClockMilliseconds)
     let steady = Condition.databaseSteady(database: database.specification.name, epoch: database.epoch)
-    let isSettled = timers.hasHeld(steady, for: Self.backupSettlesAfter, &look)
+    let isSettled = timers.hasHeld(steady, for: Self.backupSettlesAfter, &pass)
     // Only an operator can say which history counts.
     guard backups.lastBackup?.outcome.verdict != .foreignRepository else { return nil }
     let isNeeded = backups.generation == nil || backups.needsBackup || seen.backup?.hasGap == true
@@ -86,9 +86,9 @@ extension Controllers {
   }
 
   /// The primary's observation, if a backup could begin there now.
-  func readyPrimary(of database: Database, _ situation: Situation) -> DatabaseObservation? {
-    guard let primary = database.primary, situation.state.nodes[primary, \.health] == .ready,
-      let seen = situation.database(database.specification.name, on: primary), case .primary = seen.server,
+  func readyPrimary(of database: Database, _ input: ControllerInput) -> DatabaseObservation? {
+    guard let primary = database.primary, input.state.nodes[primary, \.health] == .ready,
+      let seen = input.database(database.specification.name, on: primary), case .primary = seen.server,
       !seen.pendingRestart.contains("archive_mode"), !database.isPaused || database.backups.generation != nil
     else { return nil }
     return seen

@@ -3,44 +3,44 @@ import Raft
 
 extension Controllers {
   /// Commits the nodes' verdict on changed parameters: rejected by one, or accepted by all that are reachable.
-  func decideParameters(of database: Database, _ situation: Situation, _ look: inout Look) {
+  func decideParameters(of database: Database, _ input: ControllerInput, _ pass: inout ControllerPass) {
     guard let change = database.parameterChange, change.rejection == nil else { return }
     let name = database.specification.name
-    let nodes = situation.state.nodes.values.filter {
-      database.isValidated(on: $0) && situation.silence(of: $0.name) < settings.nodeLostAfter
+    let nodes = input.state.nodes.values.filter {
+      database.isValidated(on: $0) && input.silence(of: $0.name) < settings.nodeLostAfter
     }
     var accepted = 0
     for node in nodes {
-      guard let verdict = situation.database(name, on: node.name)?.verdict, verdict.change == change.id else {
+      guard let verdict = input.database(name, on: node.name)?.verdict, verdict.change == change.id else {
         continue
       }
       if let rejection = verdict.rejection {
         let verdict = ParameterVerdict(change: change.id, rejection: "\(rejection) (on \(node.name))")
-        return look.propose(.databaseChange(name, .validated(verdict)))
+        return pass.propose(.databaseChange(name, .validated(verdict)))
       }
       accepted += 1
     }
     // A node that cannot run the trial, such as one with a full disk, must not block a change.
-    let able = nodes.count { situation.database(name, on: $0.name).map { $0.health != .diskFull } ?? false }
+    let able = nodes.count { input.database(name, on: $0.name).map { $0.health != .diskFull } ?? false }
     guard accepted > 0, accepted >= able else { return }
-    look.propose(.databaseChange(name, .validated(ParameterVerdict(change: change.id, rejection: nil))))
+    pass.propose(.databaseChange(name, .validated(ParameterVerdict(change: change.id, rejection: nil))))
   }
 
   /// Moves an operator's request on to the next node.
-  func decideRequest(of database: Database, _ situation: Situation, _ look: inout Look) {
+  func decideRequest(of database: Database, _ input: ControllerInput, _ pass: inout ControllerPass) {
     guard let request = database.request, let node = request.nodes.first else { return }
     let name = database.specification.name
-    let seen = situation.database(name, on: node)
+    let seen = input.database(name, on: node)
     var isOver = seen?.completedRequest == request.id
     if request.kind == .restart {
       switch seen?.server {
       case .primary?, .standby(_, _, streaming: true, _, _)?: break
       default: isOver = false
       }
-      if !database.members.contains(node) || situation.state.nodes[node, \.health] == .lost { isOver = true }
-    } else if !situation.state.nodes.has(node) || database.primary == node {
+      if !database.members.contains(node) || input.state.nodes[node, \.health] == .lost { isOver = true }
+    } else if !input.state.nodes.has(node) || database.primary == node {
       isOver = true
     }
-    if isOver { look.propose(.databaseChange(name, .completed(request: request.id, node: node))) }
+    if isOver { pass.propose(.databaseChange(name, .completed(request: request.id, node: node))) }
   }
 }

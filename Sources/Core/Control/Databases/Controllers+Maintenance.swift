@@ -3,35 +3,35 @@ import Raft
 
 extension Controllers {
   /// Moves a database's upgrade on. Returns whether its replication has to stand still meanwhile.
-  func decideUpgrade(of database: Database, _ situation: Situation, _ look: inout Look) -> Bool {
+  func decideUpgrade(of database: Database, _ input: ControllerInput, _ pass: inout ControllerPass) -> Bool {
     guard let upgrade = database.upgrade else { return false }
     let name = database.specification.name
     let decision: MaintenanceChange?
     switch upgrade.phase {
     case _ where upgrade.isUnderWay && database.activeUpgrade == nil:
       decision = .failed(upgrade.id, reason: "the database has changed roles meanwhile")
-    case .checking: decision = afterChecks(upgrade, of: database, situation)
-    case .converting: decision = afterConversion(upgrade, of: database, situation)
-    case .upgraded where upgrade.wantsRollback: decision = rollback(upgrade, of: name, situation)
+    case .checking: decision = afterChecks(upgrade, of: database, input)
+    case .converting: decision = afterConversion(upgrade, of: database, input)
+    case .upgraded where upgrade.wantsRollback: decision = rollback(upgrade, of: name, input)
     case .upgraded, .rolledBack, .finished, .failed, .checked: decision = nil
     }
-    if let decision { look.propose(.databaseChange(name, .maintenance(decision))) }
+    if let decision { pass.propose(.databaseChange(name, .maintenance(decision))) }
     // A primary that is stopped on purpose is not replaced.
     if decision != nil || upgrade.phase == .converting { return true }
     // No secondary may join a server that still runs on the replaced data.
     guard upgrade.keepsData, case .solo(let primary) = database.mode,
       let replaced = database.replacedIdentifier
     else { return false }
-    return situation.database(name, on: primary)?.systemIdentifier == replaced
+    return input.database(name, on: primary)?.systemIdentifier == replaced
   }
 
-  private func afterChecks(_ upgrade: DatabaseUpgrade, of database: Database, _ situation: Situation)
+  private func afterChecks(_ upgrade: DatabaseUpgrade, of database: Database, _ input: ControllerInput)
     -> MaintenanceChange?
   {
     var versions: [Int] = []
     for node in database.members {
-      if let failure = absence(of: node, upgrade, situation) { return failure }
-      guard let seen = situation.database(database.specification.name, on: node)?.maintenance,
+      if let failure = absence(of: node, upgrade, input) { return failure }
+      guard let seen = input.database(database.specification.name, on: node)?.maintenance,
         seen.version != 0
       else { continue }
       if seen.version >= upgrade.to {
@@ -48,11 +48,11 @@ extension Controllers {
       ? versions.first.map { .checked(upgrade.id, from: $0) } : nil
   }
 
-  private func afterConversion(_ upgrade: DatabaseUpgrade, of database: Database, _ situation: Situation)
+  private func afterConversion(_ upgrade: DatabaseUpgrade, of database: Database, _ input: ControllerInput)
     -> MaintenanceChange?
   {
-    if let failure = absence(of: upgrade.node, upgrade, situation) { return failure }
-    guard let seen = situation.database(database.specification.name, on: upgrade.node)?.maintenance else {
+    if let failure = absence(of: upgrade.node, upgrade, input) { return failure }
+    guard let seen = input.database(database.specification.name, on: upgrade.node)?.maintenance else {
       return nil
     }
     if let verdict = seen.verdict, verdict.upgrade == upgrade.id, let failure = verdict.failure {
@@ -60,29 +60,29 @@ extension Controllers {
     }
     // The commit makes this node's copy the only one, so the node has to be there.
     guard seen.convertedFor == upgrade.id, let converted = seen.converted,
-      situation.hasHeard(upgrade.node), situation.silence(of: upgrade.node) < settings.nodeHeardWithin
+      input.hasHeard(upgrade.node), input.silence(of: upgrade.node) < settings.nodeHeardWithin
     else { return nil }
     return .converted(upgrade.id, systemIdentifier: converted.systemIdentifier)
   }
 
   /// A manager may restart during an upgrade. When it stays away, the usual failover follows.
-  private func absence(of node: String, _ upgrade: DatabaseUpgrade, _ situation: Situation)
+  private func absence(of node: String, _ upgrade: DatabaseUpgrade, _ input: ControllerInput)
     -> MaintenanceChange?
   {
-    guard situation.silence(of: node) >= max(settings.databaseManagerGrace, settings.nodeLostAfter) else {
+    guard input.silence(of: node) >= max(settings.databaseManagerGrace, settings.nodeLostAfter) else {
       return nil
     }
     return .failed(upgrade.id, reason: "node \(node) is lost")
   }
 
   /// The former secondary's old data has every commit that was acknowledged, too.
-  private func rollback(_ upgrade: DatabaseUpgrade, of name: String, _ situation: Situation)
+  private func rollback(_ upgrade: DatabaseUpgrade, of name: String, _ input: ControllerInput)
     -> MaintenanceChange?
   {
     var isComplete = true
     for node in [upgrade.node, upgrade.secondary].compactMap(\.self)
-    where situation.silence(of: node) < settings.nodeLostAfter {
-      guard let seen = situation.database(name, on: node), situation.hasHeard(node) else {
+    where input.silence(of: node) < settings.nodeLostAfter {
+      guard let seen = input.database(name, on: node), input.hasHeard(node) else {
         isComplete = false
         continue
       }
@@ -96,20 +96,20 @@ extension Controllers {
   }
 
   /// Starts a vacuum when it is due, and records its end. Whichever node is the primary carries it out.
-  func decideVacuum(of database: Database, _ situation: Situation, _ look: inout Look) {
-    let (name, now) = (database.specification.name, situation.wallClockMilliseconds / 1_000)
+  func decideVacuum(of database: Database, _ input: ControllerInput, _ pass: inout ControllerPass) {
+    let (name, now) = (database.specification.name, input.wallClockMilliseconds / 1_000)
     guard let schedule = database.specification.vacuumSchedule, let primary = database.primary, now > 0 else {
       return
     }
     var next = VacuumRun(startedAt: now)
     if let last = database.vacuum, last.finishedAt == nil {
-      guard situation.database(name, on: primary)?.maintenance.vacuumed == last.startedAt else { return }
+      guard input.database(name, on: primary)?.maintenance.vacuumed == last.startedAt else { return }
       next = VacuumRun(startedAt: last.startedAt, finishedAt: now)
     } else if let last = database.vacuum {
       // A clock that was far ahead must not suspend the schedule.
       let isDue = schedule.next(after: last.startedAt).map { $0 <= now } ?? false
       guard isDue || last.startedAt > now + 86_400 else { return }
     }
-    look.propose(.databaseChange(name, .maintenance(.vacuum(next))))
+    pass.propose(.databaseChange(name, .maintenance(.vacuum(next))))
   }
 }

@@ -44,33 +44,33 @@ extension Controllers {
   ///
   /// - Parameter follows: whether the secondary streams from the primary and replies.
   mutating func decideOutside(
-    of database: Database, _ primary: String, _ secondary: String, follows: Bool, _ situation: Situation,
-    _ look: inout Look
+    of database: Database, _ primary: String, _ secondary: String, follows: Bool, _ input: ControllerInput,
+    _ pass: inout ControllerPass
   ) -> OutsideDecision {
     let name = database.specification.name
-    guard situation.onlyOutsideReaches(secondary, not: primary), !database.isInDoubt else { return .none }
+    guard input.onlyOutsideReaches(secondary, not: primary), !database.isInDoubt else { return .none }
     var lasted = timers.duration(of: .outsideLost(database: name))
     // One slow reply of the secondary must not cut the switchover's delay short.
     if !follows { lasted = min(lasted, timers.duration(of: .secondaryMissing(database: name))) }
-    if !follows, awaitsWitness(name, toHear: secondary, situation, &look) { return .wait }
-    guard canReplacePrimary(of: name, secondary, situation) else { return .none }
+    if !follows, awaitsWitness(name, toHear: secondary, input, &pass) { return .wait }
+    guard canReplacePrimary(of: name, secondary, input) else { return .none }
     // Without its secondary the primary would soon go on alone, and could then not be replaced without loss. The wait
     // only gives the secondary's probe time to fail too.
-    var delay = outsideDetectionTime(of: secondary, situation)
+    var delay = outsideDetectionTime(of: secondary, input)
     if follows {
       delay = max(
-        delay, (outsideMoves[name] ?? OutsideMoves()).delay(settings.databaseOutsideAfter, at: situation.now))
+        delay, (outsideMoves[name] ?? OutsideMoves()).delay(settings.databaseOutsideAfter, at: input.now))
     }
     guard lasted >= delay else {
-      look.wait(until: situation.now + Duration(nanoseconds: delay.nanoseconds - lasted.nanoseconds))
-      look.note(
+      pass.wait(until: input.now + Duration(nanoseconds: delay.nanoseconds - lasted.nanoseconds))
+      pass.note(
         "database \(name): moves to \(secondary) when \(primary) has been without the outside for "
           + "\(delay.milliseconds / 1_000) s")
       return follows ? .none : .wait
     }
-    guard isHeard(secondary, situation, &look) else { return follows ? .none : .wait }
+    guard isHeard(secondary, input, &pass) else { return follows ? .none : .wait }
     var moves = outsideMoves[name] ?? OutsideMoves()
-    moves.record(from: database.epoch, at: situation.now)
+    moves.record(from: database.epoch, at: input.now)
     outsideMoves[name] = moves
     return .move(
       follows ? .switching(from: primary, to: secondary) : .promoting(primary: secondary, from: primary))
@@ -79,63 +79,63 @@ extension Controllers {
   /// Whether a switchover whose last WAL does not arrive must go forward all the same: back on the old primary the
   /// database would run alone, out of the visitors' reach. The secondary has every acknowledged commit.
   mutating func finishesForOutside(
-    _ database: Database, _ from: String, _ to: String, _ situation: Situation, _ look: inout Look
+    _ database: Database, _ from: String, _ to: String, _ input: ControllerInput, _ pass: inout ControllerPass
   ) -> Bool {
     let name = database.specification.name
-    return situation.onlyOutsideReaches(to, not: from) && !database.isInDoubt
-      && canReplacePrimary(of: name, to, situation)
-      && timers.hasHeld(.outsideLost(database: name), for: settings.shutdownCheckpointWithin, &look)
-      && isHeard(to, situation, &look)
+    return input.onlyOutsideReaches(to, not: from) && !database.isInDoubt
+      && canReplacePrimary(of: name, to, input)
+      && timers.hasHeld(.outsideLost(database: name), for: settings.shutdownCheckpointWithin, &pass)
+      && isHeard(to, input, &pass)
   }
 
   /// Whether a leader in a data zone should leave a decision to its successor on the witness. It cannot hear the zone
   /// that visitors reach, and the witness may.
   mutating func awaitsWitness(
-    _ name: String, toHear node: String, _ situation: Situation, _ look: inout Look
+    _ name: String, toHear node: String, _ input: ControllerInput, _ pass: inout ControllerPass
   ) -> Bool {
-    guard situation.onlyOutsideReaches(node, not: situation.leader),
-      situation.silence(of: node) * 2 >= settings.databaseFailoverAfter,
-      situation.state.nodes[situation.leader, \.description.onlyDecides] == false,
-      situation.state.nodes.values.contains(where: { $0.description.onlyDecides && $0.health == .ready })
+    guard input.onlyOutsideReaches(node, not: input.leader),
+      input.silence(of: node) * 2 >= settings.databaseFailoverAfter,
+      input.state.nodes[input.leader, \.description.isWitness] == false,
+      input.state.nodes.values.contains(where: { $0.description.isWitness && $0.health == .ready })
     else { return false }
-    return !timers.hasHeld(.awaitsWitness(database: name), for: settings.switchoverWithin, &look)
+    return !timers.hasHeld(.awaitsWitness(database: name), for: settings.switchoverWithin, &pass)
   }
 
   /// How long a primary must at least wait for its secondary: one fault may have taken both the secondary and the
   /// outside from it, and its probe needs time to tell.
-  func leastPatience(of database: Database, _ situation: Situation) -> Duration {
-    guard case .sync(let primary, let secondary) = database.mode, situation.outsideReaches(secondary) == true,
-      situation.state.nodes[secondary, \.availability] == .active
+  func leastPatience(of database: Database, _ input: ControllerInput) -> Duration {
+    guard case .sync(let primary, let secondary) = database.mode, input.outsideReaches(secondary) == true,
+      input.state.nodes[secondary, \.availability] == .active
     else { return .zero }
-    return outsideDetectionTime(of: primary, situation)
+    return outsideDetectionTime(of: primary, input)
   }
 
   /// Says why a database stays where visitors cannot reach it.
-  func noteStranded(_ database: Database, _ situation: Situation, _ look: inout Look) {
-    guard let primary = database.primary, situation.outsideReaches(primary) == false else { return }
+  func noteStranded(_ database: Database, _ input: ControllerInput, _ pass: inout ControllerPass) {
+    guard let primary = database.primary, input.outsideReaches(primary) == false else { return }
     if case .sync = database.mode { return }
-    let other = situation.state.nodes.values.first {
+    let other = input.state.nodes.values.first {
       database.specification.zones.contains($0.zone) && $0.health == .ready
-        && situation.onlyOutsideReaches($0.name, not: primary)
+        && input.onlyOutsideReaches($0.name, not: primary)
     }
     guard let other else { return }
-    look.note(
+    pass.note(
       "database \(database.specification.name): cannot move to \(other.name), which reaches the outside, until that "
         + "has every commit")
   }
 
-  private func canReplacePrimary(of name: String, _ node: String, _ situation: Situation) -> Bool {
-    guard let seen = situation.database(name, on: node), case .standby = seen.server else { return false }
-    return seen.allowsSwitchover && situation.silence(of: node) < settings.nodeLostAfter
+  private func canReplacePrimary(of name: String, _ node: String, _ input: ControllerInput) -> Bool {
+    guard let seen = input.database(name, on: node), case .standby = seen.server else { return false }
+    return seen.allowsSwitchover && input.silence(of: node) < settings.nodeLostAfter
   }
 
-  private func outsideDetectionTime(of node: String, _ situation: Situation) -> Duration {
+  private func outsideDetectionTime(of node: String, _ input: ControllerInput) -> Duration {
     // A report may hold any number.
-    situation.reports[node]?.outside.map { min($0.detectionTime, .seconds(120)) + Self.reportTime } ?? .zero
+    input.reports[node]?.outside.map { min($0.detectionTime, .seconds(120)) + Self.reportTime } ?? .zero
   }
 }
 
-extension Situation {
+extension ControllerInput {
   /// Nil if the node has no probe.
   func outsideReaches(_ node: String) -> Bool? { reports[node, \.outside]??.isReachable }
 

@@ -5,61 +5,62 @@ import Raft
 extension Controllers {
   /// Why the secondary of a database in `sync` should take over; nil while the primary serves or may soon.
   mutating func failure(
-    of primary: String, _ database: Database, _ secondary: String, _ situation: Situation, _ look: inout Look
+    of primary: String, _ database: Database, _ secondary: String, _ input: ControllerInput,
+    _ pass: inout ControllerPass
   ) -> DatabaseTransition.Reason? {
     let name = database.specification.name
-    let follower = situation.database(name, on: secondary)
-    let silence = situation.silenceAsLeader(of: primary)
+    let follower = input.database(name, on: secondary)
+    let silence = input.silenceAsLeader(of: primary)
     let isSilent = silence >= settings.databaseFailoverAfter
     // Only the manager is away, as in an upgrade.
     if isSilent, follower?.reachesPrimary == true, !planted(.noManagerGrace) {
       guard silence < settings.databaseManagerGrace else { return .primaryManagerLost }
-      look.note(
+      pass.note(
         "database \(name): the manager on \(primary) is away; its server still streams to \(secondary)")
       return nil
     }
     if isSilent { return .primaryLost }
-    look.wait(
-      until: situation.now
+    pass.wait(
+      until: input.now
         + Duration(nanoseconds: settings.databaseFailoverAfter.nanoseconds - silence.nanoseconds))
 
     // A promotion cannot be taken back, and freeing space on the primary would no longer help.
     guard follower?.health != .diskFull, follower?.health != .damaged else { return nil }
-    let seen = situation.database(name, on: primary)
+    let seen = input.database(name, on: primary)
     let reason: DatabaseTransition.Reason
     switch (seen?.health, seen?.server) {
     case (.hung?, _) where !planted(.hungPrimaryKept): return .primaryHung
     case (.diskFull?, _): reason = .primaryDiskFull
     case (.damaged?, _):
-      reason = situation.state.featureLevel >= .verifiedEffects ? .primaryDamaged : .primaryDown
+      reason = input.state.featureLevel >= .verifiedEffects ? .primaryDamaged : .primaryDown
     case (_, .primary?): return nil
     case (.overloaded?, _) where !planted(.overloadedPrimaryReplaced): return nil
     default: reason = .primaryDown
     }
     let isRestarting = database.request?.kind == .restart && database.request?.nodes.first == primary
     let patience = isRestarting ? settings.switchoverWithin : settings.databaseRestartWithin
-    return timers.hasHeld(.primaryDown(database: name), for: patience, &look) ? reason : nil
+    return timers.hasHeld(.primaryDown(database: name), for: patience, &pass) ? reason : nil
   }
 
   /// The reason that the history records for a step.
   mutating func reason(
-    for next: Database.Mode, of database: Database, _ situation: Situation, _ look: inout Look
+    for next: Database.Mode, of database: Database, _ input: ControllerInput, _ pass: inout ControllerPass
   ) -> DatabaseTransition.Reason? {
     switch (database.mode, next) {
     case (.sync(let primary, let secondary), .promoting):
-      failure(of: primary, database, secondary, situation, &look) ?? .outsideUnreachable
+      failure(of: primary, database, secondary, input, &pass) ?? .outsideUnreachable
     case (.sync(_, let secondary), .solo)
-    where situation.state.featureLevel >= .verifiedEffects
-      && situation.database(database.specification.name, on: secondary)?.health == .damaged:
+    where input.state.featureLevel >= .verifiedEffects
+      && input.database(database.specification.name, on: secondary)?.health == .damaged:
       .secondaryDamaged
     case (.promoting, .promoting): .promotionAbandoned
     case (.promoting(_, let from), .solo(let primary)) where primary == from: .promotionAbandoned
     case (.sync(_, let secondary), .solo), (.syncing(_, let secondary), .solo):
-      situation.state.nodes[secondary, \.availability] == .drained ? .drained : .secondaryLost
+      input.state.nodes[secondary, \.availability] == .drained ? .drained : .secondaryLost
     case (.sync(let primary, _), .switching):
-      situation.state.nodes[primary, \.availability] == .drained ? .drained : .outsideUnreachable
+      input.state.nodes[primary, \.availability] == .drained ? .drained : .outsideUnreachable
     case (.switching(let from, _), .promoting):
-      situation.silence(of: from) < settings.nodeLostAfter ? .slowShutdown : .primaryLost
+      input.silence(of: from) < settings.nodeLostAfter ? .slowShutdown : .primaryLost
     case (.switching, .sync), (.stopped, .solo): .switchoverAbandoned
     default: nil
     }

@@ -7,163 +7,165 @@ extension Controllers {
   ///
   /// The rules that no commit is lost by stand in `Database.Mode.maySucceed`, checked at every manager; here
   /// stands only when it is time.
-  mutating func decideDatabases(_ situation: Situation, _ look: inout Look) {
-    flapDampers.removeAll { name, _ in !situation.state.databases.has(name) }
-    outsideMoves.removeAll { name, _ in !situation.state.databases.has(name) }
-    for (name, database) in situation.state.databases {
+  mutating func decideDatabases(_ input: ControllerInput, _ pass: inout ControllerPass) {
+    flapDampers.removeAll { name, _ in !input.state.databases.has(name) }
+    outsideMoves.removeAll { name, _ in !input.state.databases.has(name) }
+    for (name, database) in input.state.databases {
       if !flapDampers.has(name) { flapDampers[name] = FlapDamper() }
-      flapDampers.update(name) { $0.observe(database, at: situation.now) }
-      decideParameters(of: database, situation, &look)
-      decideRequest(of: database, situation, &look)
-      noteStranded(database, situation, &look)
-      decideVacuum(of: database, situation, &look)
-      if decideUpgrade(of: database, situation, &look) { continue }
-      guard let next = next(for: name, database, situation, &look) else {
-        offerTakeover(of: database, situation, &look)
+      flapDampers.update(name) { $0.observe(database, at: input.now) }
+      decideParameters(of: database, input, &pass)
+      decideRequest(of: database, input, &pass)
+      noteStranded(database, input, &pass)
+      decideVacuum(of: database, input, &pass)
+      if decideUpgrade(of: database, input, &pass) { continue }
+      guard let next = next(for: name, database, input, &pass) else {
+        offerTakeover(of: database, input, &pass)
         continue
       }
       var step = DatabaseStep(database: name, expectedEpoch: database.epoch, mode: next)
       if case (.initializing(let node), .solo) = (database.mode, next),
-        case .present(let identifier, _, _, _)? = situation.database(name, on: node)?.data
+        case .present(let identifier, _, _, _)? = input.database(name, on: node)?.data
       {
         step.systemIdentifier = identifier
       }
-      if situation.state.featureLevel >= .operatesDatabases {
-        step.reason = reason(for: next, of: database, situation, &look)
+      if input.state.featureLevel >= .operatesDatabases {
+        step.reason = reason(for: next, of: database, input, &pass)
       }
-      look.propose(.database(step))
+      pass.propose(.database(step))
     }
   }
 
   private mutating func next(
-    for name: String, _ database: Database, _ situation: Situation, _ look: inout Look
+    for name: String, _ database: Database, _ input: ControllerInput, _ pass: inout ControllerPass
   ) -> Database.Mode? {
     switch database.mode {
     case .waiting:
       if let node = database.backups.seed?.node {
-        return isFree(name, on: node, situation) ? .initializing(primary: node) : nil
+        return isFree(name, on: node, input) ? .initializing(primary: node) : nil
       }
       guard database.parameterChange == nil else { return nil }
-      return firstPrimary(of: name, database, situation, &look).map { .initializing(primary: $0) }
+      return firstPrimary(of: name, database, input, &pass).map { .initializing(primary: $0) }
     case .initializing(let primary):
-      return afterInitializing(name, database, primary, situation, &look)
+      return afterInitializing(name, database, primary, input, &pass)
     case .solo(let primary):
-      return secondary(for: name, database, primary, situation, &look)
+      return secondary(for: name, database, primary, input, &pass)
         .map { .syncing(primary: primary, secondary: $0) }
     case .syncing(let primary, let secondary):
-      return afterSyncing(name, database, primary, secondary, situation, &look)
+      return afterSyncing(name, database, primary, secondary, input, &pass)
     case .sync(let primary, let secondary):
-      return afterSync(name, database, primary, secondary, situation, &look)
+      return afterSync(name, database, primary, secondary, input, &pass)
     case .switching(let from, let to):
-      return afterSwitching(name, database, from, to, situation, &look)
+      return afterSwitching(name, database, from, to, input, &pass)
     case .stopped(let from, let to, let position):
-      return afterStopped(name, database, from, to, position, situation, &look)
+      return afterStopped(name, database, from, to, position, input, &pass)
     case .promoting(let primary, let from):
-      if situation.silence(of: primary) >= settings.nodeLostAfter {
-        look.note("database \(name) is being promoted on \(primary), which is lost")
+      if input.silence(of: primary) >= settings.nodeLostAfter {
+        pass.note("database \(name) is being promoted on \(primary), which is lost")
       }
-      if isPrimary(name, on: primary, situation) { return .solo(primary: primary) }
-      return whilePromotionIsUnfinished(of: database, primary, from, situation, &look)
+      if isPrimary(name, on: primary, input) { return .solo(primary: primary) }
+      return whilePromotionIsUnfinished(of: database, primary, from, input, &pass)
     }
   }
 
   // MARK: Making copies
 
   private func firstPrimary(
-    of name: String, _ database: Database, _ situation: Situation, _ look: inout Look
+    of name: String, _ database: Database, _ input: ControllerInput, _ pass: inout ControllerPass
   ) -> String? {
     // The preferred zone first, if it has a node that is there; that its driver has not spoken yet is no reason
     // to begin elsewhere.
     for zone in database.specification.zones {
-      guard let node = host(in: zone, situation) else { continue }
-      return isFree(name, on: node, situation) ? node : nil
+      guard let node = host(in: zone, input) else { continue }
+      return isFree(name, on: node, input) ? node : nil
     }
-    look.note("database \(name): no node of zone \(database.specification.zones[0]) runs databases")
+    pass.note("database \(name): no node of zone \(database.specification.zones[0]) runs databases")
     return nil
   }
 
   /// Whether a node's driver has reported, and holds no data of a removed database of that name.
-  private func isFree(_ name: String, on node: String, _ situation: Situation) -> Bool {
-    guard let seen = situation.database(name, on: node) else { return false }
-    return situation.state.removedDatabases[name]?.isPresent(in: seen) != true
+  private func isFree(_ name: String, on node: String, _ input: ControllerInput) -> Bool {
+    guard let seen = input.database(name, on: node) else { return false }
+    return input.state.removedDatabases[name]?.isPresent(in: seen) != true
   }
 
   private func afterInitializing(
-    _ name: String, _ database: Database, _ primary: String, _ situation: Situation, _ look: inout Look
+    _ name: String, _ database: Database, _ primary: String, _ input: ControllerInput,
+    _ pass: inout ControllerPass
   ) -> Database.Mode? {
-    let seen = situation.database(name, on: primary)
+    let seen = input.database(name, on: primary)
     // A server of an earlier cluster may still run there.
-    if isPrimary(name, on: primary, situation), seen?.epoch == database.epoch {
+    if isPrimary(name, on: primary, input), seen?.epoch == database.epoch {
       return .solo(primary: primary)
     }
-    if situation.silence(of: primary) >= settings.nodeLostAfter {
-      look.note(
+    if input.silence(of: primary) >= settings.nodeLostAfter {
+      pass.note(
         "database \(name) was to be made on \(primary), which is lost; it waits for it, for clients may have written there"
       )
     } else if case .present? = seen?.data, seen?.epoch != database.epoch {
-      look.note(
+      pass.note(
         "database \(name): its folder on \(primary) holds other data; stop its server and move it away")
     }
     return nil
   }
 
   private mutating func secondary(
-    for name: String, _ database: Database, _ primary: String, _ situation: Situation, _ look: inout Look
+    for name: String, _ database: Database, _ primary: String, _ input: ControllerInput,
+    _ pass: inout ControllerPass
   ) -> String? {
     guard !database.isPaused else { return nil }
-    guard isPrimary(name, on: primary, situation) else {
-      look.note("database \(name): its only server, on \(primary), is not up")
+    guard isPrimary(name, on: primary, input) else {
+      pass.note("database \(name): its only server, on \(primary), is not up")
       return nil
     }
     // Until it waits for nobody, a new epoch would only put off that it is told so.
-    guard case .primary(_, nil, _)? = situation.database(name, on: primary)?.server else { return nil }
-    let primaryZone = situation.state.nodes[primary, \.zone]
+    guard case .primary(_, nil, _)? = input.database(name, on: primary)?.server else { return nil }
+    let primaryZone = input.state.nodes[primary, \.zone]
     for zone in database.specification.zones where zone != primaryZone {
-      guard let node = host(in: zone, situation), isFree(name, on: node, situation) else { continue }
+      guard let node = host(in: zone, input), isFree(name, on: node, input) else { continue }
       let limit = settings.databaseFlapHoldLimit
-      guard let hold = flapDampers[name]?.hold(of: node, limit: limit, at: situation.now) else { return node }
-      look.note("database \(name): \(node) is held back after dropping out \(hold.dropOuts) times in a row")
-      look.wait(until: hold.until)
+      guard let hold = flapDampers[name]?.hold(of: node, limit: limit, at: input.now) else { return node }
+      pass.note("database \(name): \(node) is held back after dropping out \(hold.dropOuts) times in a row")
+      pass.wait(until: hold.until)
       return nil
     }
     if database.specification.zones.count > 1 {
-      look.note("database \(name) has no secondary: it runs alone")
+      pass.note("database \(name) has no secondary: it runs alone")
     }
     return nil
   }
 
-  private func host(in zone: String, _ situation: Situation) -> String? {
-    situation.state.nodes.values.first { node in
+  private func host(in zone: String, _ input: ControllerInput) -> String? {
+    input.state.nodes.values.first { node in
       node.zone == zone && node.description.runsDatabases && node.health == .ready
         && node.availability == .active
     }?.name
   }
 
   private mutating func afterSyncing(
-    _ name: String, _ database: Database, _ primary: String, _ secondary: String, _ situation: Situation,
-    _ look: inout Look
+    _ name: String, _ database: Database, _ primary: String, _ secondary: String, _ input: ControllerInput,
+    _ pass: inout ControllerPass
   ) -> Database.Mode? {
-    guard situation.silence(of: primary) < settings.nodeLostAfter else {
+    guard input.silence(of: primary) < settings.nodeLostAfter else {
       if planted(.promotedFromSyncing) { return .promoting(primary: secondary, from: primary) }
-      look.note(
+      pass.note(
         "database \(name): its only complete copy is on \(primary), which is lost. If that is for good: "
           + "`tercet promote \(name) --on \(secondary) --accept-lost-commits`")
       return nil
     }
-    let copying = situation.state.nodes[secondary]
+    let copying = input.state.nodes[secondary]
     if copying.map({ $0.availability == .drained }) ?? true { return .solo(primary: primary) }
     if copying?.health == .lost {
       // A copy may take hours: it goes on for as long as the primary's server has not lost it, too.
-      guard case .primary(_, nil, let standbys)? = situation.database(name, on: primary)?.server,
+      guard case .primary(_, nil, let standbys)? = input.database(name, on: primary)?.server,
         standbys.contains(where: { $0.name == Database.copyName })
       else { return .solo(primary: primary) }
     }
     let standby = Database.standbyName(node: secondary, epoch: database.incarnation)
-    guard isInStep(standby, of: name, primary, secondary, situation) else {
-      look.note("database \(name): the copy on \(secondary) is catching up")
+    guard isInStep(standby, of: name, primary, secondary, input) else {
+      pass.note("database \(name): the copy on \(secondary) is catching up")
       // Commits may wait for it already.
-      guard case .primary(_, .some, _)? = situation.database(name, on: primary)?.server else { return nil }
-      return withoutSecondary(name, database, primary, standby, situation, &look)
+      guard case .primary(_, .some, _)? = input.database(name, on: primary)?.server else { return nil }
+      return withoutSecondary(name, database, primary, standby, input, &pass)
     }
     return .sync(primary: primary, secondary: secondary)
   }
@@ -171,45 +173,45 @@ extension Controllers {
   // MARK: Losing one of two
 
   private mutating func afterSync(
-    _ name: String, _ database: Database, _ primary: String, _ secondary: String, _ situation: Situation,
-    _ look: inout Look
+    _ name: String, _ database: Database, _ primary: String, _ secondary: String, _ input: ControllerInput,
+    _ pass: inout ControllerPass
   ) -> Database.Mode? {
     let standby = Database.standbyName(node: secondary, epoch: database.incarnation)
-    let secondaryIsThere = situation.silence(of: secondary) < settings.nodeLostAfter
+    let secondaryIsThere = input.silence(of: secondary) < settings.nodeLostAfter
     guard !database.isPaused else {
-      return withoutSecondary(name, database, primary, standby, situation, &look)
+      return withoutSecondary(name, database, primary, standby, input, &pass)
     }
-    let failure = failure(of: primary, database, secondary, situation, &look)
+    let failure = failure(of: primary, database, secondary, input, &pass)
     let isLost = failure == .primaryLost || failure == .primaryManagerLost
-    if isLost, hasDoubts(name, database, primary, secondary, &look) { return nil }
-    if isLost, awaitsWitness(name, toHear: primary, situation, &look) { return nil }
+    if isLost, hasDoubts(name, database, primary, secondary, &pass) { return nil }
+    if isLost, awaitsWitness(name, toHear: primary, input, &pass) { return nil }
     if failure != nil {
-      guard canTakeOver(name, on: secondary, situation, &look), isHeard(secondary, situation, &look) else {
-        look.note("database \(name): \(primary) does not answer, and \(secondary) cannot take over")
+      guard canTakeOver(name, on: secondary, input, &pass), isHeard(secondary, input, &pass) else {
+        pass.note("database \(name): \(primary) does not answer, and \(secondary) cannot take over")
         return nil
       }
       return .promoting(primary: secondary, from: primary)
     }
     // Its last report says nothing about the present.
-    guard situation.silenceAsLeader(of: primary) < settings.databaseFailoverAfter else { return nil }
-    if database.isInDoubt, isInStep(standby, of: name, primary, secondary, situation) {
+    guard input.silenceAsLeader(of: primary) < settings.databaseFailoverAfter else { return nil }
+    if database.isInDoubt, isInStep(standby, of: name, primary, secondary, input) {
       return .sync(primary: primary, secondary: secondary)
     }
-    if mustReplaceDamaged(secondary, of: database, primary, situation, &look) {
+    if mustReplaceDamaged(secondary, of: database, primary, input, &pass) {
       return .solo(primary: primary)
     }
     // A drained zone gives the primary away in good order, to one that can take it.
-    if situation.state.nodes[primary, \.availability] == .drained, secondaryIsThere,
-      situation.state.nodes[secondary, \.availability] == .active,
-      situation.database(name, on: secondary)?.allowsSwitchover != false,
-      hasFollower(standby, of: name, on: primary, situation) == true
+    if input.state.nodes[primary, \.availability] == .drained, secondaryIsThere,
+      input.state.nodes[secondary, \.availability] == .active,
+      input.database(name, on: secondary)?.allowsSwitchover != false,
+      hasFollower(standby, of: name, on: primary, input) == true
     {
       return .switching(from: primary, to: secondary)
     }
-    let alone = withoutSecondary(name, database, primary, standby, situation, &look)
-    guard let isFollowed = hasFollower(standby, of: name, on: primary, situation) else { return alone }
-    let follows = isFollowed && situation.database(name, on: primary)?.standbySilence == nil
-    return switch decideOutside(of: database, primary, secondary, follows: follows, situation, &look) {
+    let alone = withoutSecondary(name, database, primary, standby, input, &pass)
+    guard let isFollowed = hasFollower(standby, of: name, on: primary, input) else { return alone }
+    let follows = isFollowed && input.database(name, on: primary)?.standbySilence == nil
+    return switch decideOutside(of: database, primary, secondary, follows: follows, input, &pass) {
     case .none: alone
     case .wait: nil
     case .move(let mode): mode
@@ -219,10 +221,10 @@ extension Controllers {
   /// Whether a secondary must not take over by itself: the primary may have gone on alone before the recovery, and while
   /// only its manager is lost, its server takes commits still.
   private func hasDoubts(
-    _ name: String, _ database: Database, _ primary: String, _ secondary: String, _ look: inout Look
+    _ name: String, _ database: Database, _ primary: String, _ secondary: String, _ pass: inout ControllerPass
   ) -> Bool {
     guard database.isInDoubt else { return false }
-    look.note(
+    pass.note(
       "database \(name): \(primary) is lost, and since the recovery nobody knows whether \(secondary) has all its "
         + "commits. If it is lost for good: `tercet promote \(name) --on \(secondary) --accept-lost-commits`")
     return true
@@ -231,90 +233,90 @@ extension Controllers {
   /// Whether a node's server can be promoted. One that is starting mostly takes connections soon, and never does without
   /// its primary if that was in a transaction with many savepoints.
   private mutating func canTakeOver(
-    _ name: String, on node: String, _ situation: Situation, _ look: inout Look
+    _ name: String, on node: String, _ input: ControllerInput, _ pass: inout ControllerPass
   ) -> Bool {
-    guard let seen = situation.database(name, on: node), seen.health != .hung, seen.health != .damaged else {
+    guard let seen = input.database(name, on: node), seen.health != .hung, seen.health != .damaged else {
       return false
     }
     if case .standby = seen.server { return true }
     guard seen.isRecovering else { return false }
-    return timers.hasHeld(.secondaryStarting(database: name), for: settings.databaseStartWithin, &look)
+    return timers.hasHeld(.secondaryStarting(database: name), for: settings.databaseStartWithin, &pass)
   }
 
   /// Whether a node is there beyond doubt. What fell silent together with the primary must not be promoted: that
   /// cannot be taken back, and a primary that returns alone would have to wait for it.
-  func isHeard(_ node: String, _ situation: Situation, _ look: inout Look) -> Bool {
-    let silence = situation.silence(of: node)
+  func isHeard(_ node: String, _ input: ControllerInput, _ pass: inout ControllerPass) -> Bool {
+    let silence = input.silence(of: node)
     if silence.nanoseconds < settings.databaseFailoverAfter.nanoseconds / 2 { return true }
-    if silence < settings.nodeLostAfter { look.wait(until: situation.now + .milliseconds(50)) }
+    if silence < settings.nodeLostAfter { pass.wait(until: input.now + .milliseconds(50)) }
     return false
   }
 
   private mutating func withoutSecondary(
-    _ name: String, _ database: Database, _ primary: String, _ standby: String, _ situation: Situation,
-    _ look: inout Look
+    _ name: String, _ database: Database, _ primary: String, _ standby: String, _ input: ControllerInput,
+    _ pass: inout ControllerPass
   ) -> Database.Mode? {
     // Postgres lists a silent standby until `wal_sender_timeout`; commits have waited since its last reply.
-    let silence = planted(.relaxCountedLate) ? nil : situation.database(name, on: primary)?.standbySilence
-    guard silence != nil || hasFollower(standby, of: name, on: primary, situation) == false else {
+    let silence = planted(.relaxCountedLate) ? nil : input.database(name, on: primary)?.standbySilence
+    guard silence != nil || hasFollower(standby, of: name, on: primary, input) == false else {
       return nil
     }
     guard let patience = database.specification.relaxAfter else {
-      let data = database.members.last.flatMap { situation.database(name, on: $0)?.data }
+      let data = database.members.last.flatMap { input.database(name, on: $0)?.data }
       let fate = data == .absent ? "has lost its data" : "does not answer"
       let remedy =
         "; deploy it with a time for relax_after to have it "
         + (data == .absent || database.isInDoubt ? "copied anew" : "go on alone")
-      look.note(
+      pass.note(
         "database \(name): its secondary \(fate), writes wait for it (relax_after: never)\(remedy)")
       return nil
     }
     // One that is drained was switched off, unless it only lost its connection for a moment.
-    let secondary = database.members.last.flatMap { situation.state.nodes[$0] }
+    let secondary = database.members.last.flatMap { input.state.nodes[$0] }
     let usual = secondary?.availability == .drained ? min(patience, .seconds(1)) : patience
-    let wait = max(usual, leastPatience(of: database, situation))
+    let wait = max(usual, leastPatience(of: database, input))
     let missing = Condition.secondaryMissing(database: name)
-    guard timers.hasHeld(missing, for: wait, &look) || (silence ?? .zero) >= wait else { return nil }
+    guard timers.hasHeld(missing, for: wait, &pass) || (silence ?? .zero) >= wait else { return nil }
     return .solo(primary: primary)
   }
 
   // MARK: Switchover
 
   private mutating func afterSwitching(
-    _ name: String, _ database: Database, _ from: String, _ to: String, _ situation: Situation,
-    _ look: inout Look
+    _ name: String, _ database: Database, _ from: String, _ to: String, _ input: ControllerInput,
+    _ pass: inout ControllerPass
   ) -> Database.Mode? {
     // Nobody could take over: to stop the primary would only leave the database without one.
     let standby = Database.standbyName(node: to, epoch: database.incarnation)
-    if hasFollower(standby, of: name, on: from, situation) == false {
+    if hasFollower(standby, of: name, on: from, input) == false {
       return .sync(primary: from, secondary: to)
     }
     // The primary's node sees the same report, and has not stopped its server.
-    if situation.database(name, on: to)?.allowsSwitchover == false, isPrimary(name, on: from, situation) {
+    if input.database(name, on: to)?.allowsSwitchover == false, isPrimary(name, on: from, input) {
       return .sync(primary: from, secondary: to)
     }
-    let isLost = situation.silence(of: from) >= settings.nodeLostAfter
-    if isLost, hasDoubts(name, database, from, to, &look) { return nil }
-    if isLost, isHeard(to, situation, &look),
-      case .standby? = situation.database(name, on: to)?.server
+    let isLost = input.silence(of: from) >= settings.nodeLostAfter
+    if isLost, hasDoubts(name, database, from, to, &pass) { return nil }
+    if isLost, isHeard(to, input, &pass),
+      case .standby? = input.database(name, on: to)?.server
     {
       // Until its stop every commit waited for the secondary, so that it holds them all.
       return .promoting(primary: to, from: from)
     }
-    if let seen = situation.database(name, on: from), seen.server == .stopped || seen.isStopping {
+    if let seen = input.database(name, on: from), seen.server == .stopped || seen.isStopping {
       // After its shutdown checkpoint a server writes nothing more, however long its archiver runs on.
       if case .present(_, _, _, let position?) = seen.data {
         return .stopped(from: from, to: to, at: position)
       }
       let isSlow = timers.hasHeld(
-        .shuttingDown(database: name), for: settings.shutdownCheckpointWithin, &look)
-      if isSlow, !database.isInDoubt, case .standby? = situation.database(name, on: to)?.server,
-        isHeard(to, situation, &look)
+        .shuttingDown(database: name), for: settings.shutdownCheckpointWithin, &pass)
+      if isSlow, !database.isInDoubt, case .standby? = input.database(name, on: to)?.server,
+        isHeard(to, input, &pass)
       {
         return .promoting(primary: to, from: from)
       }
     }
-    if timers.hasHeld(.switching(database: name), for: settings.switchoverWithin, &look) {
+    if timers.hasHeld(.switching(database: name), for: settings.switchoverWithin, &pass) {
       return .sync(primary: from, secondary: to)
     }
     return nil
@@ -322,28 +324,28 @@ extension Controllers {
 
   private mutating func afterStopped(
     _ name: String, _ database: Database, _ from: String, _ to: String, _ position: LSN,
-    _ situation: Situation, _ look: inout Look
+    _ input: ControllerInput, _ pass: inout ControllerPass
   ) -> Database.Mode? {
     // The shutdown checkpoint's record ends at `position`: so far, the secondary has all that was ever written.
-    if case .standby(let received, _, _, _, _)? = situation.database(name, on: to)?.server,
-      received >= position || planted(.switchoverLosesTail), isHeard(to, situation, &look)
+    if case .standby(let received, _, _, _, _)? = input.database(name, on: to)?.server,
+      received >= position || planted(.switchoverLosesTail), isHeard(to, input, &pass)
     {
       return .promoting(primary: to, from: from)
     }
-    if finishesForOutside(database, from, to, situation, &look) { return .promoting(primary: to, from: from) }
+    if finishesForOutside(database, from, to, input, &pass) { return .promoting(primary: to, from: from) }
     // One that is lost takes nothing over.
-    let isOver = timers.hasHeld(.stoppedForSwitchover(database: name), for: settings.switchoverWithin, &look)
-    guard isOver || situation.silence(of: to) >= settings.nodeLostAfter else { return nil }
+    let isOver = timers.hasHeld(.stoppedForSwitchover(database: name), for: settings.switchoverWithin, &pass)
+    guard isOver || input.silence(of: to) >= settings.nodeLostAfter else { return nil }
     // Back to the old primary, unless that is lost: the secondary lacks only what nobody was told of.
     let mayGoOnAlone = database.specification.relaxAfter != nil
-    if mayGoOnAlone, isHeard(from, situation, &look) { return .solo(primary: from) }
-    if !mayGoOnAlone || situation.silence(of: from) >= settings.nodeLostAfter, isHeard(to, situation, &look),
-      case .standby? = situation.database(name, on: to)?.server
+    if mayGoOnAlone, isHeard(from, input, &pass) { return .solo(primary: from) }
+    if !mayGoOnAlone || input.silence(of: from) >= settings.nodeLostAfter, isHeard(to, input, &pass),
+      case .standby? = input.database(name, on: to)?.server
     {
       return .promoting(primary: to, from: from)
     }
     if !mayGoOnAlone {
-      look.note(
+      pass.note(
         "database \(name): it is stopped until its copy on \(to) is there (relax_after: never); "
           + "deploy it with a time for relax_after to have it go on without")
     }
@@ -352,28 +354,28 @@ extension Controllers {
 
   /// Whether both say that every commit waits for the secondary and reaches it, and the secondary can be promoted.
   private func isInStep(
-    _ standby: String, of name: String, _ primary: String, _ secondary: String, _ situation: Situation
+    _ standby: String, of name: String, _ primary: String, _ secondary: String, _ input: ControllerInput
   ) -> Bool {
-    guard case .primary(_, standby, let standbys)? = situation.database(name, on: primary)?.server,
-      case .standby(_, _, true, standby, _)? = situation.database(name, on: secondary)?.server,
-      situation.database(name, on: secondary)?.promotionObstacle == nil
+    guard case .primary(_, standby, let standbys)? = input.database(name, on: primary)?.server,
+      case .standby(_, _, true, standby, _)? = input.database(name, on: secondary)?.server,
+      input.database(name, on: secondary)?.promotionObstacle == nil
     else { return false }
     return standbys.contains { $0.name == standby && $0.isStreaming && $0.isSynchronous }
   }
 
   /// Whether a primary says that the secondary of that name follows it; nil while it is not up.
-  private func hasFollower(_ standby: String, of name: String, on primary: String, _ situation: Situation)
+  private func hasFollower(_ standby: String, of name: String, on primary: String, _ input: ControllerInput)
     -> Bool?
   {
-    guard case .primary(_, _, let standbys)? = situation.database(name, on: primary)?.server else {
+    guard case .primary(_, _, let standbys)? = input.database(name, on: primary)?.server else {
       return nil
     }
     return standbys.contains { $0.name == standby && $0.isStreaming }
   }
 
   /// Whether a node reports that its server takes writes.
-  private func isPrimary(_ name: String, on node: String, _ situation: Situation) -> Bool {
-    guard case .primary? = situation.database(name, on: node)?.server else { return false }
-    return situation.silence(of: node) < settings.nodeLostAfter
+  private func isPrimary(_ name: String, on node: String, _ input: ControllerInput) -> Bool {
+    guard case .primary? = input.database(name, on: node)?.server else { return false }
+    return input.silence(of: node) < settings.nodeLostAfter
   }
 }

@@ -5,19 +5,21 @@ extension Controllers {
   /// Records due times, starts runs and follows them to their end.
   ///
   /// A due time is committed as a waiting run before anything starts, so a later leader cannot start it again.
-  mutating func decideJobs(_ situation: Situation, _ scheduler: inout Scheduler, _ look: inout Look) {
-    for (name, state) in situation.state.jobs {
-      guard let service = situation.state.services[name], let job = service.specification.job else {
+  mutating func decideJobs(
+    _ input: ControllerInput, _ scheduler: inout Scheduler, _ pass: inout ControllerPass
+  ) {
+    for (name, state) in input.state.jobs {
+      guard let service = input.state.services[name], let job = service.specification.job else {
         continue
       }
       let plan = JobPlan(
-        name: name, service: service, job: job, state: state, situation: situation, settings: settings)
-      for run in state.runs where run.phase == .running { plan.follow(run, &scheduler, &timers, &look) }
-      if plan.followSchedule(&look) { continue }
+        name: name, service: service, job: job, state: state, input: input, settings: settings)
+      for run in state.runs where run.phase == .running { plan.follow(run, &scheduler, &timers, &pass) }
+      if plan.followSchedule(&pass) { continue }
       if let run = state.runs.last(where: { $0.phase == .waiting }) {
-        plan.begin(run, heldBecause: hold(run, of: plan, &look), &scheduler, &look)
+        plan.begin(run, heldBecause: hold(run, of: plan, &pass), &scheduler, &pass)
       }
-      plan.coverNewNodes(&look)
+      plan.coverNewNodes(&pass)
     }
   }
 
@@ -26,8 +28,8 @@ extension Controllers {
   /// A held run has no start deadline. It is recorded as missed, with this reason, when the next one is due.
   ///
   /// - Returns: why the run must wait, or nil. Each new text is committed, so it must not contain the present time.
-  private mutating func hold(_ run: JobRun, of plan: JobPlan, _ look: inout Look) -> String? {
-    backupHold(of: run, plan, &look)
+  private mutating func hold(_ run: JobRun, of plan: JobPlan, _ pass: inout ControllerPass) -> String? {
+    backupHold(of: run, plan, &pass)
   }
 }
 
@@ -37,51 +39,53 @@ struct JobPlan {
   let service: ServiceState
   let job: Job
   let state: JobState
-  let situation: Situation
+  let input: ControllerInput
   let settings: ControlSettings
 
   /// Unix seconds.
-  var now: Int64 { situation.wallClockMilliseconds / 1_000 }
+  var now: Int64 { input.wallClockMilliseconds / 1_000 }
 
-  func propose(_ change: JobChange, _ look: inout Look) { look.propose(.job(name, change)) }
+  func propose(_ change: JobChange, _ pass: inout ControllerPass) { pass.propose(.job(name, change)) }
 
   /// Returns whether a due time is being recorded; it may supersede the waiting run.
-  func followSchedule(_ look: inout Look) -> Bool {
+  func followSchedule(_ pass: inout ControllerPass) -> Bool {
     guard (1...Schedule.endOfTime).contains(now) else { return false }
     if state.needsAdvance(of: job, at: now) {
-      propose(.advance(to: now), &look)
+      propose(.advance(to: now), &pass)
       return true
     }
     // Passes are a second apart at most, so a jump of the wall clock is noticed.
     if let due = state.nextDue(of: job, at: now), due <= now + 2 {
-      look.wait(until: situation.now + .milliseconds(Int(due * 1_000 - situation.wallClockMilliseconds)))
+      pass.wait(until: input.now + .milliseconds(Int(due * 1_000 - input.wallClockMilliseconds)))
     }
     return false
   }
 
   /// Starts a waiting run, or records why it cannot start.
-  func begin(_ run: JobRun, heldBecause hold: String?, _ scheduler: inout Scheduler, _ look: inout Look) {
-    func wait(_ reason: String, _ look: inout Look) {
-      if reason != run.reason { propose(.wait(run: run.number, reason: reason, isHeld: hold != nil), &look) }
+  func begin(
+    _ run: JobRun, heldBecause hold: String?, _ scheduler: inout Scheduler, _ pass: inout ControllerPass
+  ) {
+    func wait(_ reason: String, _ pass: inout ControllerPass) {
+      if reason != run.reason { propose(.wait(run: run.number, reason: reason, isHeld: hold != nil), &pass) }
     }
-    if let hold { return wait(hold, &look) }
+    if let hold { return wait(hold, &pass) }
     if run.trigger == .schedule, !run.wasHeld, job.isPastDeadline(due: run.due, at: now) {
       let reason = run.reason.isEmpty ? "its start deadline passed" : run.reason
-      return propose(.finish(run: run.number, .missed, reason: reason), &look)
+      return propose(.finish(run: run.number, .missed, reason: reason), &pass)
     }
     if run.trigger == .newNode, newNodes.isEmpty {
-      return propose(.finish(run: run.number, .skipped, reason: "its node is not available any more"), &look)
+      return propose(.finish(run: run.number, .skipped, reason: "its node is not available any more"), &pass)
     }
-    if let reason = predecessor(of: run, &look) { return wait(reason, &look) }
+    if let reason = predecessor(of: run, &pass) { return wait(reason, &pass) }
     let (assignments, obstacle) = firstTasks(of: run, &scheduler)
     guard !assignments.isEmpty else {
-      return wait(obstacle ?? "no available node fits its constraints", &look)
+      return wait(obstacle ?? "no available node fits its constraints", &pass)
     }
-    propose(.start(run: run.number, assignments), &look)
+    propose(.start(run: run.number, assignments), &pass)
   }
 
   /// Why an earlier run keeps this one waiting. A scheduled run replaces the earlier ones, as under swarm-cronjob.
-  private func predecessor(of run: JobRun, _ look: inout Look) -> String? {
+  private func predecessor(of run: JobRun, _ pass: inout ControllerPass) -> String? {
     for earlier in state.runs where earlier.phase == .running {
       guard run.trigger == .schedule, !job.skipsRunning else {
         return "run \(earlier.number) is still running"
@@ -89,12 +93,12 @@ struct JobPlan {
       // A task on a lost node cannot be stopped. Its result is recorded when the node returns.
       let running = earlier.tasks.filter { $0.phase == .running }
       guard running.contains(where: { !isLost($0.node) }) else { continue }
-      replace(earlier, &look)
+      replace(earlier, &pass)
       return "run \(earlier.number) is being stopped"
     }
     let replicas = if case .replicated(let count) = service.specification.mode { max(1, count) } else { 1 }
     guard service.replacement.order == .stopFirst,
-      (1...replicas).contains(where: { situation.hasLeftover(of: name, slot: $0) })
+      (1...replicas).contains(where: { input.hasOrphan(of: name, slot: $0) })
     else { return nil }
     return run.reason.hasSuffix("is being stopped") ? run.reason : "an earlier task is being stopped"
   }
@@ -103,7 +107,7 @@ struct JobPlan {
     if case .replicated(let count) = service.specification.mode {
       return place(slots: Array(1...max(1, count)), revision: service.revision, &scheduler)
     }
-    let nodes = run.trigger == .newNode ? newNodes : situation.state.eligibleNodes(for: service.specification)
+    let nodes = run.trigger == .newNode ? newNodes : input.state.eligibleNodes(for: service.specification)
     return (nodes.compactMap { place(on: $0, revision: service.revision, &scheduler) }, nil)
   }
 
@@ -132,18 +136,18 @@ struct JobPlan {
   }
 
   func isLost(_ node: String) -> Bool {
-    situation.state.nodes[node, \.health] != .ready || situation.engineless.contains(node)
+    input.state.nodes[node, \.health] != .ready || input.engineless.contains(node)
   }
 
   private var newNodes: [String] {
-    situation.state.eligibleNodes(for: service.specification).filter { !state.coveredNodes.contains($0) }
+    input.state.eligibleNodes(for: service.specification).filter { !state.coveredNodes.contains($0) }
   }
 
   /// A `global-job` also runs on nodes that appear later, as in Swarm.
-  func coverNewNodes(_ look: inout Look) {
+  func coverNewNodes(_ pass: inout ControllerPass) {
     guard !state.coveredNodes.isEmpty, service.specification.mode == .global, job.schedule == nil,
       state.runs.last?.phase != .stopped, state.activeRuns.isEmpty, !newNodes.isEmpty
     else { return }
-    propose(.coverNewNodes, &look)
+    propose(.coverNewNodes, &pass)
   }
 }

@@ -7,12 +7,14 @@ extension JobPlan {
   /// Records the tasks that ended, starts retries and slots that had no room, and ends the run.
   ///
   /// A running task stays where it is, whatever happens to its node or service: elsewhere it would start again.
-  func follow(_ run: JobRun, _ scheduler: inout Scheduler, _ timers: inout Timers, _ look: inout Look) {
+  func follow(
+    _ run: JobRun, _ scheduler: inout Scheduler, _ timers: inout Timers, _ pass: inout ControllerPass
+  ) {
     var run = run
     for index in run.tasks.indices {
       guard let (phase, message) = result(of: run.tasks[index]) else { continue }
       (run.tasks[index].phase, run.tasks[index].message) = (phase, message)
-      propose(.endTask(run.tasks[index].id, phase, message: message), &look)
+      propose(.endTask(run.tasks[index].id, phase, message: message), &pass)
     }
     let later = state.runs.filter { $0.number > run.number }
     let tasks = run.latestTasks
@@ -20,44 +22,44 @@ extension JobPlan {
     let unstarted = (0..<run.replicas).map { $0 + 1 }.filter { slot in !tasks.contains { $0.slot == slot } }
     if later.contains(where: { !$0.tasks.isEmpty }), isRunning {
       // Its node was lost when the later run started.
-      return replace(run, &look)
+      return replace(run, &pass)
     }
     let goesOn = !later.contains { $0.phase == .waiting || !$0.tasks.isEmpty }
     let retries = goesOn ? tasks.filter { mayRetry($0, of: run) } : []
     if isRunning || goesOn && !(retries.isEmpty && unstarted.isEmpty) {
-      if goesOn { start(retries, and: unstarted, of: run, &scheduler, &timers, &look) }
+      if goesOn { start(retries, and: unstarted, of: run, &scheduler, &timers, &pass) }
     } else if let failure = tasks.first(where: { $0.phase != .succeeded }) {
-      propose(.finish(run: run.number, .failed, reason: "on \(failure.node): \(failure.message)"), &look)
+      propose(.finish(run: run.number, .failed, reason: "on \(failure.node): \(failure.message)"), &pass)
     } else if !unstarted.isEmpty {
       propose(
-        .finish(run: run.number, .failed, reason: "\(unstarted.count) of its tasks never started"), &look)
+        .finish(run: run.number, .failed, reason: "\(unstarted.count) of its tasks never started"), &pass)
     } else {
-      propose(.finish(run: run.number, .succeeded, reason: ""), &look)
+      propose(.finish(run: run.number, .succeeded, reason: ""), &pass)
     }
   }
 
   /// Stops the tasks of a run that a later one takes the place of. Those on lost nodes wait for their node.
-  func replace(_ run: JobRun, _ look: inout Look) {
+  func replace(_ run: JobRun, _ pass: inout ControllerPass) {
     let running = run.tasks.filter { $0.phase == .running && result(of: $0) == nil }
     let reason = "it was still running when the next run was due"
     let changes: [JobChange] =
       !running.isEmpty && !running.contains { isLost($0.node) }
       ? [.finish(run: run.number, .replaced, reason: reason)]
       : running.filter { !isLost($0.node) }.map { .endTask($0.id, .stopped, message: reason) }
-    for change in changes where !look.intents.contains(.job(name, change)) { propose(change, &look) }
+    for change in changes where !pass.intents.contains(.job(name, change)) { propose(change, &pass) }
   }
 
   /// How a task has ended that the log still calls running.
   private func result(of record: JobTask) -> (JobTask.Phase, message: String)? {
     guard record.phase == .running else { return nil }
-    guard let task = situation.state.tasks[record.id] else {
+    guard let task = input.state.tasks[record.id] else {
       return (.lost, "its node was forgotten, or its data was released")
     }
-    switch situation.phase(of: task) {
+    switch input.phase(of: task) {
     case .ended(true, _)?: return (.succeeded, "")
     case .ended(false, let message)?: return (.failed, message)
     case .unhealthy?: return (.stopped, "its health check failed")
-    case .preparing?, .starting?, .well?, .serving?, nil: return nil
+    case .preparing?, .starting?, .healthy?, .serving?, nil: return nil
     }
   }
 
@@ -66,20 +68,20 @@ extension JobPlan {
     guard task.phase == .failed || task.phase == .stopped, policy.condition != .none,
       policy.maximumAttempts == 0 || task.attempt < policy.maximumAttempts
     else { return false }
-    return run.replicas > 0 || situation.state.eligibleNodes(for: service.specification).contains(task.node)
+    return run.replicas > 0 || input.state.eligibleNodes(for: service.specification).contains(task.node)
   }
 
   private func start(
     _ retries: [JobTask], and slots: [Int], of run: JobRun, _ scheduler: inout Scheduler,
     _ timers: inout Timers,
-    _ look: inout Look
+    _ pass: inout ControllerPass
   ) {
     let revision = service.template(of: run.revision) == nil ? service.revision : run.revision
     var (assignments, obstacle) = place(slots: slots, revision: revision, &scheduler)
     for task in retries
-    where timers.hasHeld(.failed(task.id), for: service.specification.restart.delay, &look) {
+    where timers.hasHeld(.failed(task.id), for: service.specification.restart.delay, &pass) {
       guard assignments.count < ServicePlan.startsAtOnce,
-        !situation.hasLeftover(of: name, slot: task.slot, on: task.node)
+        !input.hasOrphan(of: name, slot: task.slot, on: task.node)
       else { continue }
       if run.replicas == 0 {
         assignments += [place(on: task.node, revision: revision, attempt: task.attempt + 1, &scheduler)]
@@ -91,9 +93,9 @@ extension JobPlan {
       }
     }
     if !assignments.isEmpty {
-      propose(.start(run: run.number, assignments), &look)
+      propose(.start(run: run.number, assignments), &pass)
     } else if let obstacle, !run.tasks.contains(where: { $0.phase == .running }) {
-      look.note("job \(name): run \(run.number) cannot go on: \(obstacle)")
+      pass.note("job \(name): run \(run.number) cannot go on: \(obstacle)")
     }
   }
 }

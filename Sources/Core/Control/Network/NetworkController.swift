@@ -2,28 +2,28 @@ import Cluster
 
 extension Controllers {
   /// Activates the cluster network once it works between all nodes, and releases addresses that no container has.
-  mutating func decideNetwork(_ situation: Situation, _ look: inout Look) {
-    guard let network = situation.state.network else { return }
+  mutating func decideNetwork(_ input: ControllerInput, _ pass: inout ControllerPass) {
+    guard let network = input.state.network else { return }
     let limit = settings.nodeLostAfter
-    func report(of node: String) -> NetworkReport? { situation.report(of: node, within: limit)?.network }
-    let nodes = network.nodes.keys.filter { !situation.state.isRemovedWorker($0) }
+    func report(of node: String) -> NetworkReport? { input.report(of: node, within: limit)?.network }
+    let nodes = network.nodes.keys.filter { !input.state.isRemovedWorker($0) }
     if network.encryption != .off {
       for node in nodes {
         guard let key = report(of: node)?.publicKey, key != network.publicKeys[node] else { continue }
         if network.publicKeys.values.contains(key) {
-          look.note(
+          pass.note(
             "node \(node) has another node's WireGuard key; delete wireguard.key in its data directory")
-        } else if mayRecordChange(of: node, situation, &look) {
-          look.propose(.network(.publicKey(node: node, key)))
+        } else if mayRecordChange(of: node, input, &pass) {
+          pass.propose(.network(.publicKey(node: node, key)))
         }
       }
     }
     if network.encryption == .preparing {
       let waiting = nodes.filter { !network.publicKeys.has($0) }
       if waiting.isEmpty {
-        look.propose(.network(.startEncryption))
+        pass.propose(.network(.startEncryption))
       } else {
-        look.note(
+        pass.note(
           "the cluster network is not encrypted yet: waiting for \(waiting.joined(separator: ", ")); nodes need "
             + "wireguard-tools, and wireguard-go if their kernel lacks WireGuard")
       }
@@ -36,19 +36,19 @@ extension Controllers {
         return nodes.contains { $0 != node && !report.reached.contains($0) }
       }
       if nodes.isEmpty {
-        look.note("the cluster network is not active: no node has `docker` and `haproxy` in its tercetd.yaml")
+        pass.note("the cluster network is not active: no node has `docker` and `haproxy` in its tercetd.yaml")
       } else if waiting.isEmpty {
-        look.propose(.network(.activate(network.settings)))
+        pass.propose(.network(.activate(network.settings)))
       } else {
-        look.note("the cluster network is not active: waiting for " + waiting.joined(separator: ", "))
+        pass.note("the cluster network is not active: waiting for " + waiting.joined(separator: ", "))
       }
       return
     }
     let unused = nodes.flatMap { node in
       (report(of: node)?.unused ?? []).filter {
-        network.attachments[$0, \.node] == node && !situation.state.tasks.has($0)
+        network.attachments[$0, \.node] == node && !input.state.tasks.has($0)
       }
     }
-    if !unused.isEmpty { look.propose(.network(.release(unused))) }
+    if !unused.isEmpty { pass.propose(.network(.release(unused))) }
   }
 }

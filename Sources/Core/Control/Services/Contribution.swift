@@ -18,27 +18,27 @@ enum Contribution: Int, Comparable {
 extension ServicePlan {
   /// Finds out what each task does for the service. A manager that has only just started does not know yet what runs
   /// on its node, nor a new leader what the nodes say: what nobody has said to serve may do so for a while.
-  mutating func assess(_ timers: inout Timers, _ look: inout Look) {
+  mutating func assess(_ timers: inout Timers, _ pass: inout ControllerPass) {
     for (task, standing) in places.lazy.flatMap(\.tasks) {
       contributions[task.id] =
-        switch (standing, situation.phase(of: task)) {
+        switch (standing, input.phase(of: task)) {
         case (.finished, _): .serves
         case (.lost, _): .outOfSight
         case (_, .unhealthy?), (_, .ended?): .nothing
         // That this manager has heard nothing of its node says nothing of the task, however long that lasts.
-        case (_, nil) where !situation.reports.has(task.node): .unknown
+        case (_, nil) where !input.reports.has(task.node): .unknown
         // Nor does what a silent node has said: it may serve by now, or serve no more.
         case _ where isSilent(task.node): .unknown
         case (_, .serving?): .serves
         case (_, .starting?): .starting
-        case (_, .well?), (_, .preparing?), (_, nil):
-          timers.hasHeld(.notServing(task.id), for: settings.nodeLostAfter, &look) ? .nothing : .unknown
+        case (_, .healthy?), (_, .preparing?), (_, nil):
+          timers.hasHeld(.notServing(task.id), for: settings.nodeLostAfter, &pass) ? .nothing : .unknown
         }
     }
   }
 
   func isSilent(_ node: String) -> Bool {
-    situation.age(of: node) >= settings.nodeHeardWithin && !planted(.silentNodeServes)
+    input.age(of: node) >= settings.nodeHeardWithin && !planted(.silentNodeServes)
   }
 
   func contribution(of task: Task) -> Contribution { contributions[task.id] ?? .nothing }

@@ -21,14 +21,14 @@ public struct Forecast {
   public private(set) var shortfalls: [Shortfall] = []
   private var scheduler: Scheduler
   private let services: [(name: ServiceName, service: ServiceState)]
-  private var state: State { scheduler.situation.state }
+  private var state: State { scheduler.input.state }
 
   /// - Parameter state: a state in which the stack is deployed; its tasks need not be placed yet.
   public init(stack: String, in state: State) {
-    let situation = Situation(
+    let input = ControllerInput(
       state: state, reports: SortedMap(), heard: SortedMap(), listeningSince: .origin, leadingSince: .origin,
       now: .origin)
-    scheduler = Scheduler(situation, settings: ControlSettings(), setbacks: Setbacks())
+    scheduler = Scheduler(input, settings: ControlSettings(), setbacks: Setbacks())
     services = state.services.filter { $0.0.stack == stack }.map { (name: $0.0, service: $0.1) }
     for task in state.tasks.values where task.service.stack == stack { scheduler.release(task) }
     let kept = services.map { keepTasks(of: $0.name, $0.service) }
@@ -76,7 +76,7 @@ public struct Forecast {
 
   /// Counts the tasks that can stay where they are or are done, and returns their number.
   private mutating func keepTasks(of name: ServiceName, _ service: ServiceState) -> Int {
-    guard case .replicated(let wanted) = service.specification.mode else {
+    guard case .replicated(let desired) = service.specification.mode else {
       for node in state.nodes.values
       where node.takesTasks && node.satisfies(service.specification.placement.constraints) {
         scheduler.keep(name, on: node.name)
@@ -84,7 +84,7 @@ public struct Forecast {
       return state.eligibleNodes(for: service.specification).count
     }
     var slots: Set<Int> = []
-    for task in state.tasks(of: name) where slots.count < wanted && !slots.contains(task.slot) {
+    for task in state.tasks(of: name) where slots.count < desired && !slots.contains(task.slot) {
       if task.isDone, service.specification.job != nil { continue }
       if !task.isDone || task.revision != service.revision {
         guard let node = state.nodes[task.node], scheduler.misfit(of: name, service, on: node) == nil else {
@@ -101,12 +101,12 @@ public struct Forecast {
   private mutating func placeTasks(of name: ServiceName, _ service: ServiceState, besides kept: Int)
     -> String?
   {
-    guard case .replicated(let wanted) = service.specification.mode else {
+    guard case .replicated(let desired) = service.specification.mode else {
       return kept == 0 ? "no available node fits its constraints" : nil
     }
-    for placed in kept..<wanted {
+    for placed in kept..<desired {
       if case .failure(let failure) = scheduler.place(name, service, slot: placed + 1) {
-        return wanted == 1 ? failure.cause : "\(wanted - placed) of \(wanted) tasks: \(failure.cause)"
+        return desired == 1 ? failure.cause : "\(desired - placed) of \(desired) tasks: \(failure.cause)"
       }
     }
     return nil

@@ -4,7 +4,7 @@ import Raft
 
 extension ServicePlan {
   /// Replaces tasks of older revisions, a few at a time, and ends or gives up the rollout.
-  mutating func advanceRollout(_ timers: inout Timers, _ look: inout Look) {
+  mutating func advanceRollout(_ timers: inout Timers, _ pass: inout ControllerPass) {
     guard let rollout = service.rollout, rollout.isMoving || hasStragglers else { return }
     if newFailures > 0 {
       report(.failed(count: newFailures))
@@ -19,15 +19,15 @@ extension ServicePlan {
     }
     let updated = present.count { place in
       place.tasks.allSatisfy {
-        $0.standing.isServing && contribution(of: $0.task) == .serves || $0.standing.isGivenUp
+        $0.standing.isServing && contribution(of: $0.task) == .serves || $0.standing.isAbandoned
       }
     }
     guard rollout.isMoving else {
-      return replaceOutdated(among: present, updated: updated, &timers, &look)
+      return replaceOutdated(among: present, updated: updated, &timers, &pass)
     }
-    let givenUp = places.flatMap(\.tasks).filter { $0.standing.isGivenUp && !remove.contains($0.task.id) }
-    if case .givenUp(let message)? = givenUp.last?.standing,
-      isBeyondTolerance(rollout.failures + newFailures + givenUp.count), giveUp(rollout, because: message)
+    let abandoned = places.flatMap(\.tasks).filter { $0.standing.isAbandoned && !remove.contains($0.task.id) }
+    if case .abandoned(let message)? = abandoned.last?.standing,
+      isBeyondTolerance(rollout.failures + newFailures + abandoned.count), giveUp(rollout, because: message)
     {
       return
     }
@@ -40,22 +40,22 @@ extension ServicePlan {
     }
     // None can be tried.
     if present.isEmpty, !places.isEmpty, missing == 0 { return }
-    if updated == present.count, isQuiet, places.count >= situation.state.wantedTasks(of: service) {
+    if updated == present.count, isQuiet, places.count >= input.state.desiredTasks(of: service) {
       // Watch the last ones for a while before the update counts as a success.
       if timers.hasHeld(
-        .rolloutComplete(name, to: rollout.to), for: places.isEmpty ? .zero : policy.monitor, &look)
+        .rolloutComplete(name, to: rollout.to), for: places.isEmpty ? .zero : policy.monitor, &pass)
       {
         report(.completed)
       }
       return
     }
     let patience = settings.progressWithin + policy.delay
-    if timers.hasHeld(.rolloutStands(name, to: rollout.to, updated: updated), for: patience, &look),
+    if timers.hasHeld(.rolloutStands(name, to: rollout.to, updated: updated), for: patience, &pass),
       giveUp(rollout, because: "no progress for \(patience.milliseconds / 1_000) s")
     {
       return
     }
-    replaceOutdated(among: present, updated: updated, &timers, &look)
+    replaceOutdated(among: present, updated: updated, &timers, &pass)
   }
 
   /// Whether something stayed behind when the rollout ended: its node was lost then, and there was no room elsewhere.
@@ -68,7 +68,7 @@ extension ServicePlan {
 
   /// Starts on as many places as may change at the same time.
   private mutating func replaceOutdated(
-    among places: [Place], updated: Int, _ timers: inout Timers, _ look: inout Look
+    among places: [Place], updated: Int, _ timers: inout Timers, _ pass: inout ControllerPass
   ) {
     let outdated = places.filter { $0.tasks.count == 1 && $0.tasks[0].standing == .outdated }
     // What an earlier rollout has only just started serves nobody: it is replaced at once, and counts as missing until
@@ -77,25 +77,25 @@ extension ServicePlan {
     let serving = outdated.filter { contribution(of: $0) == .serves }
     let inProgress = places.count + missing - serving.count - updated
     let limit = policy.parallelism == 0 || planted(.rolloutAllAtOnce) ? Int.max : policy.parallelism
-    for place in idle { guard replace(place, &look) else { return } }
+    for place in idle { guard replace(place, &pass) else { return } }
     guard !serving.isEmpty, inProgress < limit else { return }
-    if updated > 0, !timers.hasHeld(.rolloutMayGoOn(name, updated: updated), for: policy.delay, &look) {
+    if updated > 0, !timers.hasHeld(.rolloutMayGoOn(name, updated: updated), for: policy.delay, &pass) {
       return
     }
-    for place in prepared(serving, besides: missing + idle.count, atMost: limit - inProgress, &look) {
-      guard replace(place, &look) else { return }
+    for place in prepared(serving, besides: missing + idle.count, atMost: limit - inProgress, &pass) {
+      guard replace(place, &pass) else { return }
     }
   }
 
   private var awaitedImage: String? {
-    situation.state.featureLevel >= .fetchesImages && !planted(.imageNotAwaited)
-      ? situation.state.awaitedImage(of: name) : nil
+    input.state.featureLevel >= .fetchesImages && !planted(.imageNotAwaited)
+      ? input.state.awaitedImage(of: name) : nil
   }
 
   /// The places whose tasks may stop now, so many at most: there is room for all that comes after them, on nodes that
   /// have the new image, besides that for `vacant` others, whose tasks may still be ending.
   private func prepared(
-    _ places: [Place], besides vacant: Int, atMost limit: Int, _ look: inout Look
+    _ places: [Place], besides vacant: Int, atMost limit: Int, _ pass: inout ControllerPass
   ) -> [Place] {
     guard let image = awaitedImage else { return Array(places.prefix(limit)) }
     var chosen: [Place] = []
@@ -120,7 +120,7 @@ extension ServicePlan {
       }
       waiting.insert(place.tasks[0].task.node)
     }
-    if chosen.isEmpty, let problem { look.note(problem.description) }
+    if chosen.isEmpty, let problem { pass.note(problem.description) }
     return chosen
   }
 
@@ -130,9 +130,9 @@ extension ServicePlan {
   ///   only one place always does.
   private mutating func missingImage(mayMove: Bool) -> String? {
     guard let image = awaitedImage else { return nil }
-    if mayMove || situation.state.wantedTasks(of: service) == 1 {
+    if mayMove || input.state.desiredTasks(of: service) == 1 {
       // At every look: a task whose predecessor takes long to end would find its place there after all.
-      for node in situation.reports.keys where report(of: image, on: node)?.failure != nil { avoid(node) }
+      for node in input.reports.keys where report(of: image, on: node)?.failure != nil { avoid(node) }
     }
     var seen: Set<String> = []
     for place in places where place.tasks[0].standing == .outdated {
@@ -156,23 +156,23 @@ extension ServicePlan {
 
   /// What a node has said of the new image since it knows of it.
   private func report(of image: String, on node: String) -> ImageReport? {
-    guard let applied = situation.reports[node, \.appliedIndex], applied >= service.revision else {
+    guard let applied = input.reports[node, \.appliedIndex], applied >= service.revision else {
       return nil
     }
-    return situation.reports[node, \.images]?.first { $0.image == image }
+    return input.reports[node, \.images]?.first { $0.image == image }
   }
 
   /// Lets the new revision into a place; says whether there was room for it.
-  private mutating func replace(_ place: Place, _ look: inout Look) -> Bool {
+  private mutating func replace(_ place: Place, _ pass: inout ControllerPass) -> Bool {
     let task = place.tasks[0].task
     // Whatever is over already has nobody to wait for.
-    if case .ended? = situation.phase(of: task) {
+    if case .ended? = input.phase(of: task) {
       drop(task)
     } else if policy.order == .stopFirst {
       drop(task)
     } else {
       scheduler.release(task)
-      return start(slot: place.slot, on: place.node, revision: service.revision, &look)
+      return start(slot: place.slot, on: place.node, revision: service.revision, &pass)
     }
     return true
   }
@@ -187,7 +187,7 @@ extension ServicePlan {
     case (.proceed, _): return false
     case (.rollBack, .updating):
       // Two services at one port would keep the load balancers from every change.
-      if let holder = situation.state.holder(ofPortsOf: rollout.from, of: name) {
+      if let holder = input.state.holder(ofPortsOf: rollout.from, of: name) {
         report(.paused(reason: "\(reason); it does not go back, because \(holder)"))
       } else {
         report(.rollBack(reason: reason))

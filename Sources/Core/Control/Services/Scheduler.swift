@@ -25,7 +25,7 @@ struct Setbacks: Hashable, Sendable {
 /// Local volumes add two preferences: single replicas that share a volume go to one node, and among nodes that are
 /// equally good for the spread a slot returns to its previous one.
 struct Scheduler {
-  let situation: Situation
+  let input: ControllerInput
   let settings: ControlSettings
   /// Tasks as they will be: the committed ones without those to be removed and those that are done, and the assignments
   /// made so far.
@@ -36,12 +36,12 @@ struct Scheduler {
   /// A zone that a forecast takes for lost.
   var excludedZone: String?
 
-  init(_ situation: Situation, settings: ControlSettings, setbacks: Setbacks) {
-    self.situation = situation
+  init(_ input: ControllerInput, settings: ControlSettings, setbacks: Setbacks) {
+    self.input = input
     self.settings = settings
     self.setbacks = setbacks
-    self.setbacks.forget(at: situation.now)
-    placed = Placements(situation.state)
+    self.setbacks.forget(at: input.now)
+    placed = Placements(input.state)
   }
 
   /// The node of each task of a service.
@@ -75,15 +75,15 @@ struct Scheduler {
   > {
     var reasons: [String] = []
     var fitting: [Node] = []
-    for node in situation.state.nodes.values where node.description.runsContainers {
+    for node in input.state.nodes.values where node.description.runsContainers {
       if let reason = obstacle(for: name, service, on: node) {
         reasons.append("\(node.name) \(reason)")
       } else {
         fitting.append(node)
       }
     }
-    let previous = slot.flatMap { situation.state.previousNode(of: name, slot: $0) }
-    let spread = Spread(of: nodes(of: name), over: service.specification.placement.spread, situation.state)
+    let previous = slot.flatMap { input.state.previousNode(of: name, slot: $0) }
+    let spread = Spread(of: nodes(of: name), over: service.specification.placement.spread, input.state)
     guard let best = fitting.map({ rank($0, name, service, spread, previous: previous) }).min() else {
       return .failure(Unplaceable(service: name, reasons: reasons))
     }
@@ -98,8 +98,8 @@ struct Scheduler {
 
   /// A node that only fails to reach others can still run tasks for its own clients.
   private func networkFault(on node: Node) -> String? {
-    guard situation.state.network?.isActive == true,
-      let report = situation.reports[node.name, \.network] ?? nil,
+    guard input.state.network?.isActive == true,
+      let report = input.reports[node.name, \.network] ?? nil,
       report.error != nil, report.settings == nil || !node.description.runsBalancer
     else { return nil }
     return "has not set up the cluster network"
@@ -107,21 +107,21 @@ struct Scheduler {
 
   /// Why a node has no address for one more task; nil when it has.
   func addressShortage(on node: String) -> String? {
-    situation.state.addressShortage(
+    input.state.addressShortage(
       on: node, adding: (added[node] ?? 0) + 1, attached: placed.attachments(on: node))
   }
 
   /// The obstacles that also apply to a task that has its address already.
   func misfit(of name: ServiceName, _ service: ServiceState, on node: Node) -> String? {
-    if let pinned = situation.state.pinnedNode(of: name), pinned != node.name {
+    if let pinned = input.state.pinnedNode(of: name), pinned != node.name {
       return "does not hold its data"
     }
     if node.zone == excludedZone { return "is lost" }
-    if node.health == .lost || situation.silence(of: node.name) >= settings.nodeLostAfter { return "is lost" }
+    if node.health == .lost || input.silence(of: node.name) >= settings.nodeLostAfter { return "is lost" }
     if node.availability == .drained { return "is drained" }
-    if situation.reports[node.name, \.lacksEngine] == true { return "has no container engine that answers" }
+    if input.reports[node.name, \.lacksEngine] == true { return "has no container engine that answers" }
     // Not lost yet, but a bad place for something new.
-    if situation.silence(of: node.name) >= settings.nodeLostAfter.half { return "does not answer" }
+    if input.silence(of: node.name) >= settings.nodeLostAfter.half { return "does not answer" }
     let placement = service.specification.placement
     if let constraint = placement.constraints.first(where: { !node.satisfies([$0]) }) {
       return "does not fit \(constraint)"
@@ -137,25 +137,25 @@ struct Scheduler {
   }
 
   private func shortage(for service: ServiceState, on node: Node) -> String? {
-    let wanted = service.specification.template.resources
-    guard wanted.reservedMemoryBytes > 0 || wanted.reservedNanoCPUs > 0 else { return nil }
+    let desired = service.specification.template.resources
+    guard desired.reservedMemoryBytes > 0 || desired.reservedNanoCPUs > 0 else { return nil }
     let load = placed.load(of: node.name)
     let memory = node.description.memoryBytes &- load.memoryBytes
     let processors = node.description.nanoCPUs &- load.nanoCPUs
-    if wanted.reservedMemoryBytes > memory { return "has not enough memory left" }
-    if wanted.reservedNanoCPUs > processors { return "has not enough processors left" }
+    if desired.reservedMemoryBytes > memory { return "has not enough memory left" }
+    if desired.reservedNanoCPUs > processors { return "has not enough processors left" }
     return nil
   }
 
   /// How many single replicas that share a volume with the service run on another node, or will have to.
   private func separations(of name: ServiceName, _ service: Service, on node: Node) -> Int {
     guard service.isSingle, !service.template.mounts.isEmpty else { return 0 }
-    return situation.state.services.count { otherName, state in
+    return input.state.services.count { otherName, state in
       let other = state.specification
       guard otherName != name, other.isSingle, other.template.sharesVolume(with: service.template) else {
         return false
       }
-      let host = situation.state.pinnedNode(of: otherName) ?? nodes(of: otherName).last
+      let host = input.state.pinnedNode(of: otherName) ?? nodes(of: otherName).last
       return host.map { $0 != node.name } ?? !node.satisfies(other.placement.constraints)
     }
   }
@@ -164,7 +164,7 @@ struct Scheduler {
     _ node: Node, _ name: ServiceName, _ service: ServiceState, _ spread: Spread, previous: String?
   ) -> Rank {
     Rank(
-      isAvoided: avoids(node.name, for: name) || situation.state.releasedNode(of: name) == node.name ? 1 : 0,
+      isAvoided: avoids(node.name, for: name) || input.state.releasedNode(of: name) == node.name ? 1 : 0,
       separations: separations(of: name, service.specification, on: node),
       zone: spread.zones[node.zone] ?? 0,
       labels: spread.labels.map { $0.counts[node.label($0.name)] ?? 0 },

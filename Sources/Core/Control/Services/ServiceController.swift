@@ -4,23 +4,23 @@ import Raft
 
 extension Controllers {
   /// Brings each service's tasks to their number, place, revision and health.
-  mutating func decideServices(_ situation: Situation, _ look: inout Look) {
+  mutating func decideServices(_ input: ControllerInput, _ pass: inout ControllerPass) {
     // One for all services: what one of them takes of a node in this look, the next does not have.
-    var scheduler = Scheduler(situation, settings: settings, setbacks: setbacks)
-    for (name, service) in situation.state.services where service.specification.job == nil {
-      if situation.state.isStoppedForRestore(stack: name.stack), !planted(.restoredUnderTasks) { continue }
+    var scheduler = Scheduler(input, settings: settings, setbacks: setbacks)
+    for (name, service) in input.state.services where service.specification.job == nil {
+      if input.state.isStoppedForRestore(stack: name.stack), !planted(.restoredUnderTasks) { continue }
       var plan = ServicePlan(
-        name: name, service: service, situation: situation, settings: settings, scheduler: scheduler)
-      plan.assess(&timers, &look)
-      plan.rememberWork(&timers, &look)
-      plan.settlePlaces(&timers, &look)
-      plan.adjustCount(&look)
-      plan.advanceRollout(&timers, &look)
-      plan.rebalance(&timers, &look)
-      for intent in plan.intents { look.propose(intent) }
+        name: name, service: service, input: input, settings: settings, scheduler: scheduler)
+      plan.assess(&timers, &pass)
+      plan.rememberWork(&timers, &pass)
+      plan.settlePlaces(&timers, &pass)
+      plan.adjustCount(&pass)
+      plan.advanceRollout(&timers, &pass)
+      plan.rebalance(&timers, &pass)
+      for intent in plan.intents { pass.propose(intent) }
       scheduler = plan.scheduler
     }
-    decideJobs(situation, &scheduler, &look)
+    decideJobs(input, &scheduler, &pass)
     setbacks = scheduler.setbacks
   }
 }
@@ -29,7 +29,7 @@ extension Controllers {
 struct ServicePlan {
   let name: ServiceName
   let service: ServiceState
-  let situation: Situation
+  let input: ControllerInput
   let settings: ControlSettings
   var places: [Place]
   var scheduler: Scheduler
@@ -44,14 +44,14 @@ struct ServicePlan {
   private let anchor = Anchor()
 
   init(
-    name: ServiceName, service: ServiceState, situation: Situation, settings: ControlSettings,
+    name: ServiceName, service: ServiceState, input: ControllerInput, settings: ControlSettings,
     scheduler: Scheduler
   ) {
     self.name = name
     self.service = service
-    self.situation = situation
+    self.input = input
     self.settings = settings
-    places = situation.places(of: name, service)
+    places = input.places(of: name, service)
     self.scheduler = scheduler
   }
 
@@ -75,11 +75,11 @@ struct ServicePlan {
 
   /// Places one more task in a slot; says whether there is room.
   mutating func start(
-    slot: Int, on fixed: String?, revision: UInt64, attempt: Int = 0, _ look: inout Look
+    slot: Int, on fixed: String?, revision: UInt64, attempt: Int = 0, _ pass: inout ControllerPass
   ) -> Bool {
     if let fixed {
       if let shortage = scheduler.addressShortage(on: fixed) {
-        look.note(Unplaceable(service: name, reasons: ["\(fixed) \(shortage)"]).description)
+        pass.note(Unplaceable(service: name, reasons: ["\(fixed) \(shortage)"]).description)
         return false
       }
       scheduler.count(name, on: fixed)
@@ -91,7 +91,7 @@ struct ServicePlan {
       add.append(Assignment(service: name, slot: slot, node: node, revision: revision, attempt: attempt))
       return true
     case .failure(let unplaceable):
-      look.note(unplaceable.description)
+      pass.note(unplaceable.description)
       return false
     }
   }
@@ -110,24 +110,24 @@ struct ServicePlan {
 extension ServicePlan {
   /// Has it committed: a report is gone with its node, and a container with the next clean-up. Only when its node is there
   /// for a while longer: what ends because its machine is shut down may say that it succeeded, too.
-  func rememberWork(_ timers: inout Timers, _ look: inout Look) {
-    let done = over(succeeded: true, since: .remembersWork, &timers, &look)
-    if !done.isEmpty { look.propose(.done(done)) }
-    let failed = over(succeeded: false, since: .remembersFailures, &timers, &look)
-    if !failed.isEmpty { look.propose(.failed(failed)) }
+  func rememberWork(_ timers: inout Timers, _ pass: inout ControllerPass) {
+    let done = over(succeeded: true, since: .remembersWork, &timers, &pass)
+    if !done.isEmpty { pass.propose(.done(done)) }
+    let failed = over(succeeded: false, since: .remembersFailures, &timers, &pass)
+    if !failed.isEmpty { pass.propose(.failed(failed)) }
   }
 
   private func over(
-    succeeded: Bool, since level: FeatureLevel, _ timers: inout Timers, _ look: inout Look
+    succeeded: Bool, since level: FeatureLevel, _ timers: inout Timers, _ pass: inout ControllerPass
   ) -> [TaskID] {
-    guard situation.state.featureLevel >= level, service.specification.isOver(succeeded: succeeded) else {
+    guard input.state.featureLevel >= level, service.specification.isOver(succeeded: succeeded) else {
       return []
     }
     return places.flatMap(\.tasks).map(\.task).filter { task in
-      guard !task.isDone, case .ended(succeeded, _)? = situation.phase(of: task), !isSilent(task.node) else {
+      guard !task.isDone, case .ended(succeeded, _)? = input.phase(of: task), !isSilent(task.node) else {
         return false
       }
-      return timers.hasHeld(.done(task.id), for: settings.doneAfter, &look)
+      return timers.hasHeld(.done(task.id), for: settings.doneAfter, &pass)
     }.map(\.id)
   }
 }

@@ -2,22 +2,22 @@ import Cluster
 import Raft
 
 extension ServicePlan {
-  mutating func adjustCount(_ look: inout Look) {
+  mutating func adjustCount(_ pass: inout ControllerPass) {
     switch service.specification.mode {
-    case .replicated(let wanted):
-      removeSurplus(beyond: wanted)
-      if places.count < wanted { addMissing(wanted - places.count, &look) }
+    case .replicated(let desired):
+      removeSurplus(beyond: desired)
+      if places.count < desired { addMissing(desired - places.count, &pass) }
     case .global:
       for (index, place) in places.enumerated()
       where places[..<index].contains(where: { $0.node == place.node }) {
         for entry in place.tasks where !remove.contains(entry.task.id) { drop(entry.task) }
       }
-      for node in situation.state.nodes.values
+      for node in input.state.nodes.values
       where node.takesTasks && node.satisfies(service.specification.placement.constraints)
         && !places.contains(where: { $0.node == node.name })
       {
-        if policy.order == .stopFirst, situation.hasLeftover(of: name, slot: 1, on: node.name) { continue }
-        _ = start(slot: 1, on: node.name, revision: revisionOfNewPlaces, &look)
+        if policy.order == .stopFirst, input.hasOrphan(of: name, slot: 1, on: node.name) { continue }
+        _ = start(slot: 1, on: node.name, revision: revisionOfNewPlaces, &pass)
       }
     }
   }
@@ -25,15 +25,15 @@ extension ServicePlan {
   /// Takes away what contributes least, then what would have to move, then from the zone with the most, then what is
   /// of an old revision, then the highest slot. What serves, or may by the time that this is committed, goes only
   /// when enough of the others serve.
-  private mutating func removeSurplus(beyond wanted: Int) {
+  private mutating func removeSurplus(beyond desired: Int) {
     let survivor = survivingSlot
-    while places.count > wanted {
+    while places.count > desired {
       let surplus = places.indices.filter { places[$0].slot != survivor }
       guard let least = surplus.max(by: { surplusRank(places[$0]) < surplusRank(places[$1]) }) else {
         return
       }
       let place = places.remove(at: least)
-      let othersServe = places.count { contribution(of: $0) == .serves } >= wanted
+      let othersServe = places.count { contribution(of: $0) == .serves } >= desired
       guard contribution(of: place) == .nothing || othersServe else {
         places.insert(place, at: least)
         return
@@ -47,7 +47,7 @@ extension ServicePlan {
   /// The higher, the sooner a place goes.
   private func surplusRank(_ place: Place) -> (Int, Int, Int, Int, Int) {
     func zone(_ place: Place) -> String? {
-      place.tasks.last.flatMap { situation.state.nodes[$0.task.node, \.zone] }
+      place.tasks.last.flatMap { input.state.nodes[$0.task.node, \.zone] }
     }
     let newest = place.tasks.last
     return (
@@ -59,15 +59,15 @@ extension ServicePlan {
   /// How many missing tasks of a service one look starts at most: it takes a moment, also for hundreds.
   static let startsAtOnce = 50
 
-  private mutating func addMissing(_ missing: Int, _ look: inout Look) {
+  private mutating func addMissing(_ missing: Int, _ pass: inout ControllerPass) {
     // Unless nothing is left of what served before.
     let isKept = places.contains { $0.tasks.contains { $0.task.revision == revisionOfNewPlaces } }
     let revision = isKept ? revisionOfNewPlaces : service.revision
     var slot = 0
     for _ in 0..<min(missing, Self.startsAtOnce) {
       repeat { slot += 1 } while places.contains { $0.slot == slot }
-      if policy.order == .stopFirst, situation.hasLeftover(of: name, slot: slot) { continue }
-      guard start(slot: slot, on: nil, revision: revision, &look) else { return }
+      if policy.order == .stopFirst, input.hasOrphan(of: name, slot: slot) { continue }
+      guard start(slot: slot, on: nil, revision: revision, &pass) else { return }
     }
   }
 }

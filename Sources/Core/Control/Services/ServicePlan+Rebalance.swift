@@ -4,12 +4,12 @@ import Raft
 extension ServicePlan {
   /// Moves one task at a time, start-first, to a zone that has two fewer, once its node has been well for a while. What
   /// ends by itself stays: it would have to begin anew.
-  mutating func rebalance(_ timers: inout Timers, _ look: inout Look) {
+  mutating func rebalance(_ timers: inout Timers, _ pass: inout ControllerPass) {
     guard isQuiet, service.specification.mode != .global, !service.specification.isOver(succeeded: true),
       service.rollout?.isMoving != true
     else { return }
     // A closure that captures the plan copies it for each call.
-    let nodes = situation.state.nodes
+    let nodes = input.state.nodes
     func zone(of node: String) -> String? { nodes[node, \.zone] }
     let zones = places.map { zone(of: $0.tasks[0].task.node) ?? "" }
     var totals = SortedMap<String, Int>()
@@ -20,7 +20,7 @@ extension ServicePlan {
     else { return }
     let task = places[fullest].tasks[0].task
     // Trying a placement is the expensive part, and mostly no zone has two fewer.
-    guard situation.index.zones.contains(where: { counts[fullest] - (totals[$0] ?? 0) >= 2 }) else { return }
+    guard input.index.zones.contains(where: { counts[fullest] - (totals[$0] ?? 0) >= 2 }) else { return }
     guard places.allSatisfy({ $0.tasks.count == 1 && isSettled($0.tasks[0]) }) else { return }
     var trial = scheduler
     trial.release(task)
@@ -29,7 +29,7 @@ extension ServicePlan {
     }
     let there = places.count { zone(of: $0.tasks[0].task.node) == zone(of: node) }
     guard counts[fullest] - there >= 2 else { return }
-    guard timers.hasHeld(.takesTasks(node: node), for: settings.rebalanceAfter, &look) else { return }
+    guard timers.hasHeld(.takesTasks(node: node), for: settings.rebalanceAfter, &pass) else { return }
     add.append(
       Assignment(service: name, slot: task.slot, node: node, revision: revision(inPlaceOf: task)))
   }

@@ -9,7 +9,7 @@ enum Standing: Hashable {
   /// It ended with a success and is not to run again.
   case finished
   /// It ended with a failure and is not to run again all the same (`condition: none`).
-  case givenUp(message: String)
+  case abandoned(message: String)
   /// It ended or is unhealthy, and is to be replaced.
   case failed(message: String)
   /// Its node is lost, or nobody can ask there.
@@ -29,25 +29,25 @@ enum Standing: Hashable {
     if case .failed = self { true } else { false }
   }
 
-  var isGivenUp: Bool {
-    if case .givenUp = self { true } else { false }
+  var isAbandoned: Bool {
+    if case .abandoned = self { true } else { false }
   }
 
   /// Whether it keeps its place for now: it does its work, or will soon.
   var holds: Bool {
     switch self {
-    case .good, .finished, .givenUp, .leaving, .outdated: true
+    case .good, .finished, .abandoned, .leaving, .outdated: true
     case .failed, .lost: false
     }
   }
 }
 
-extension Situation {
+extension ControllerInput {
   func standing(of task: Task, in service: ServiceState) -> Standing {
     // Whatever has become of its node since.
     if task.isDone, service.specification.isOver(succeeded: !task.hasFailed), !planted(.doneWorkLost) {
       guard task.revision == service.revision else { return .outdated }
-      return task.hasFailed ? .givenUp(message: "it failed") : .finished
+      return task.hasFailed ? .abandoned(message: "it failed") : .finished
     }
     guard state.nodes[task.node, \.health] == .ready, !engineless.contains(task.node) else {
       // A global service has no other place for it to wait for.
@@ -61,12 +61,12 @@ extension Situation {
       let isOver = service.specification.isOver(succeeded: succeeded)
       // An old revision that is over still makes way for the new one.
       if isOver, task.revision == service.revision {
-        return succeeded ? .finished : .givenUp(message: message)
+        return succeeded ? .finished : .abandoned(message: message)
       }
       if !isOver { return .failed(message: message) }
     case .unhealthy?:
       return .failed(message: "its health check fails")
-    case .serving?, .well?, .starting?, .preparing?, nil:
+    case .serving?, .healthy?, .starting?, .preparing?, nil:
       break
     }
     let fits = state.nodes[task.node] {
@@ -88,7 +88,7 @@ struct Place {
   var tasks: [(task: Task, standing: Standing)]
 }
 
-extension Situation {
+extension ControllerInput {
   /// A service's filled places, by slot (and node).
   func places(of name: ServiceName, _ service: ServiceState) -> [Place] {
     let isGlobal = service.specification.mode == .global
@@ -109,7 +109,7 @@ extension Situation {
 
   /// Whether on some node, or the one named, a container of a slot still runs that is no longer wanted: what runs first
   /// must have ended before a stop-first service starts the next. That Docker cannot remove it is no hindrance.
-  func hasLeftover(of name: ServiceName, slot: Int, on fixed: String? = nil) -> Bool {
+  func hasOrphan(of name: ServiceName, slot: Int, on fixed: String? = nil) -> Bool {
     let prefix = "\(name.stack)_\(name.service).\(slot)."
     return index.orphans.contains { node, container in
       (fixed == nil || fixed == node) && container.hasPrefix(prefix) && state.nodes[node, \.health] == .ready

@@ -19,7 +19,7 @@ struct Leading: Sendable {
   }
 
   /// When the controllers are due; nil while they wait for their last decision to be applied.
-  var nextLook: Instant? { decidedThrough == 0 ? controllers.nextLook : nil }
+  var nextPass: Instant? { decidedThrough == 0 ? controllers.nextPass : nil }
 
   mutating func didApply(through index: Index) {
     if index >= decidedThrough { decidedThrough = 0 }

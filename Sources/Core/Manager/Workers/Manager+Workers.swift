@@ -46,7 +46,7 @@ extension Manager {
       if let next = leading?.workers.feeds[worker.node]?.acknowledge(position, term: term, at: now) {
         effects.append(.send(to: worker.node, next.encoded()))
       } else if let source = leading?.workers.source,
-        leading?.workers.feeds[worker.node]?.hasNews(source, state, for: worker.name) == true
+        leading?.workers.feeds[worker.node]?.hasChanges(source, state, for: worker.name) == true
       {
         leading?.workers.hurry()
       }
@@ -96,7 +96,7 @@ extension Manager {
 
   mutating func feedWorkers(at now: Instant, into effects: inout [Effect]) {
     guard !state.access.workers.isEmpty else { return }
-    if changes.needsLook || changes.hasNews { leading?.workers.hurry() }
+    if changes.needsPass || changes.hasChanges { leading?.workers.hurry() }
     guard now >= nextWorkerPass, var workers = leading?.workers else { return }
     defer { leading?.workers = workers }
     workers.didPass(at: now)

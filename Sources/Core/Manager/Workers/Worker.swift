@@ -27,7 +27,7 @@ public struct Worker: Sendable {
   private var isBehindOnPurges = false
   private var isRemoved = false
   private var haltReason: String?
-  private var needsLook = true
+  private var needsPass = true
   private var wallClockMilliseconds: Int64 = 0
   private let anchor = Anchor()
 
@@ -60,7 +60,7 @@ public struct Worker: Sendable {
     lastStep = max(lastStep, now)
     switch input {
     case .received(let peer, _, let frames):
-      guard !peer.isWorker, !roster.removed.contains(peer), !roster.givenUp.contains(peer) else { break }
+      guard !peer.isWorker, !roster.removed.contains(peer), !roster.excluded.contains(peer) else { break }
       for frame in frames where !isRemoved && haltReason == nil {
         receive(frame, from: peer, at: now, into: &effects)
       }
@@ -76,10 +76,10 @@ public struct Worker: Sendable {
       ask(token, purging: nil, at: now, into: &effects)
     case .finished(let action, let result):
       let ending = reconciler.finish(action, result, at: now)
-      if !ending.concernsCachesAlone { needsLook = true }
+      if !ending.concernsCachesAlone { needsPass = true }
       if let news = ending.news { effects.append(.event(news)) }
     case .observed(let observation):
-      if reconciler.observe(observation, at: now) { needsLook = true }
+      if reconciler.observe(observation, at: now) { needsPass = true }
     case .timer, .wallClock, .disconnected, .stored, .writeFailed:
       break
     }
@@ -89,7 +89,7 @@ public struct Worker: Sendable {
   public var nextDeadline: Instant {
     guard haltReason == nil else { return .never }
     return min(
-      reporting.nextReport, requests.nextDeadline, reconciler.nextLook, reconciler.caches.nextCacheLook)
+      reporting.nextReport, requests.nextDeadline, reconciler.nextPass, reconciler.caches.nextCachePass)
   }
 
   // MARK: From the leader
@@ -142,13 +142,13 @@ public struct Worker: Sendable {
     }
     if isAway(at: now) || sender != leadership {
       returnedAt = now
-      needsLook = true
+      needsPass = true
       requests.sendAgain(at: now)
       let name = managers.first { $0.id == sender.leader }?.name ?? "a new manager"
       effects.append(.event(.workerContact, .cluster, "this worker has the cluster's state from \(name)"))
     }
-    if latest.purges.last != state.purges.last { reconciler.caches.cachesNeedLook = true }
-    if update.delta.changesState { needsLook = true }
+    if latest.purges.last != state.purges.last { reconciler.caches.cachesNeedPass = true }
+    if update.delta.changesState { needsPass = true }
     (state, others, leadership, confirmedAt) = (latest, inbox.reports, sender, now)
     isBehindOnPurges = update.delta.isBehind
     adopt(state.managers, into: &effects)
@@ -162,7 +162,7 @@ public struct Worker: Sendable {
 
   /// A removed worker stops its containers: they have been replaced, and hold secrets.
   private mutating func leave(into effects: inout [Effect]) {
-    (isRemoved, needsLook) = (true, true)
+    (isRemoved, needsPass) = (true, true)
     (state, others) = (State(cluster: state.cluster, emptying: configuration.node), SortedMap())
     let reason = "this worker was removed from the cluster and stops its tasks; stop tercetd, or join again"
     effects.append(.event(.managerQuarantined, .cluster, reason))
@@ -214,22 +214,22 @@ public struct Worker: Sendable {
     }
     if confirmedAt != nil || isRemoved {
       var actions: [(UInt64, Action)] = []
-      if needsLook || now >= reconciler.nextLook {
+      if needsPass || now >= reconciler.nextPass {
         // The same times as a manager's: see `Manager.reconcile`.
         let isUnsure = !isRemoved && (wasAway || (now - returnedAt) * 4 < control.nodeLostAfter * 5)
         let fresh = silence(at: now) < control.nodeHeardWithin ? otherReports : []
         actions = reconciler.reconcile(
           state, others: fresh, wasAway: isUnsure, isCatchingUp: isUnsure, at: now)
-      } else if reconciler.caches.cachesNeedLook || now >= reconciler.caches.nextCacheLook {
+      } else if reconciler.caches.cachesNeedPass || now >= reconciler.caches.nextCachePass {
         actions = reconciler.reconcileCaches(state, at: now)
       }
       for (id, action) in actions { effects.append(.perform(id, action)) }
     }
-    if needsLook || now >= reporting.nextReport { report(at: now, into: &effects) }
-    guard needsLook else { return }
+    if needsPass || now >= reporting.nextReport { report(at: now, into: &effects) }
+    guard needsPass else { return }
     if let settings = reconciler.changedDriverSettings(state) { effects.append(.configureDrivers(settings)) }
     effects.append(.changed)
-    needsLook = false
+    needsPass = false
   }
 
   private var otherReports: [Report] {

@@ -28,7 +28,7 @@ struct WorkerFeed: Sendable {
     base = State(cluster: cluster)
   }
 
-  func hasNews(_ source: WorkerSource, _ state: State, for node: String) -> Bool {
+  func hasChanges(_ source: WorkerSource, _ state: State, for node: String) -> Bool {
     isUrgent || version != source.version || reports != source.reports
       || purgedThrough < state.purges.last && base.oldestCachePosition(on: node) != nil
   }
@@ -38,7 +38,7 @@ struct WorkerFeed: Sendable {
     _ source: inout WorkerSource, _ state: State, to node: String, term: Term, at now: Instant
   ) -> WorkerMessage? {
     guard bytes.isEmpty else { return now - sentAt >= Self.resendAfter ? chunk(term: term, at: now) : nil }
-    guard now - sentAt >= Self.heartbeat || hasNews(source, state, for: node) else { return nil }
+    guard now - sentAt >= Self.heartbeat || hasChanges(source, state, for: node) else { return nil }
     var update = WorkerUpdate(delta: StateDelta(cluster: state.cluster, appliedIndex: state.appliedIndex))
     if version != source.version {
       let latest = source.projection(of: state).state(for: node)

@@ -2,7 +2,7 @@ import Cluster
 
 extension DatabaseReconciler {
   /// Tells the driver of this node's backup work whenever that changes.
-  func reconcileBackups(_ state: State, _ wanted: inout [Action]) {
+  func reconcileBackups(_ state: State, _ desired: inout [Action]) {
     guard state.nodes[node, \.description.runsDatabases] == true else { return }
     var plan = BackupPlan()
     for (name, database) in state.databases {
@@ -21,7 +21,7 @@ extension DatabaseReconciler {
       work.awaitsTestCommit = run.request.kind == .drill && state.featureLevel >= .verifiedEffects
       plan.work.append(work)
     }
-    if plan != backupPlan { wanted.append(.backups(plan)) }
+    if plan != backupPlan { desired.append(.backups(plan)) }
   }
 }
 

@@ -17,8 +17,8 @@ extension CacheReconciler: ResourceReconciler {
     }
   }
 
-  mutating func plan(_ pass: Pass, _ state: State, _ wanted: inout [Action]) {
-    purge(state, at: pass.now, &wanted)
+  mutating func plan(_ pass: Pass, _ state: State, _ desired: inout [Action]) {
+    purge(state, at: pass.now, &desired)
   }
 
   mutating func didStart(_ action: Action, at now: Instant) {
@@ -43,5 +43,5 @@ extension CacheReconciler: ResourceReconciler {
 
 extension Action {
   /// One that cannot be purged cannot be flushed either.
-  static func purpose(ofCache name: String) -> Purpose { Purpose(thing: .cache(name), word: "purge") }
+  static func retryKey(ofCache name: String) -> RetryKey { RetryKey(target: .cache(name), word: "purge") }
 }

@@ -15,7 +15,7 @@ struct CacheMemory: Hashable, Sendable {
   var broughtThrough: Index = 0
   /// As its driver said last.
   var settledThrough: Index?
-  var gathering = Gathering()
+  var batchingDelay = BatchingDelay()
   /// When it lacked nothing that the log had by then; nil until that was seen.
   private(set) var wholeAt: Instant?
   private var goal: Goal?
@@ -65,9 +65,9 @@ package struct CacheReconciler: Sendable {
   let node: String
   var cacheMemories = SortedMap<String, CacheMemory>()
   /// Purges came since the last look.
-  package var cachesNeedLook = false
+  package var cachesNeedPass = false
   /// When a cache has gathered purges for long enough.
-  package private(set) var nextCacheLook = Instant.never
+  package private(set) var nextCachePass = Instant.never
   var attempts = Attempts()
   var outages = Outages()
   private let anchor = Anchor()
@@ -91,20 +91,20 @@ package struct CacheReconciler: Sendable {
   }
 
   /// Brings every cache of the node further, each at its own pace: one that does not answer holds up no other.
-  mutating func purge(_ state: State, at now: Instant, _ wanted: inout [Action]) {
-    cachesNeedLook = false
-    nextCacheLook = .never
+  mutating func purge(_ state: State, at now: Instant, _ desired: inout [Action]) {
+    cachesNeedPass = false
+    nextCachePass = .never
     let caches = state.caches.values.filter { $0.node == node }
     for cache in caches {
       // What comes meanwhile is gathered.
       guard !attempts.isUnderWay(.cache(cache.name)) else { continue }
-      if let due = attempts.retryTime(of: Action.purpose(ofCache: cache.name)), due > now {
-        nextCacheLook = min(nextCacheLook, due)
+      if let due = attempts.retryTime(of: Action.retryKey(ofCache: cache.name)), due > now {
+        nextCachePass = min(nextCachePass, due)
         continue
       }
       let usesHTTP = state.httpPurger(of: cache) != nil
       guard let step = nextStep(of: cache, usesHTTP: usesHTTP, state.purges, at: now) else { continue }
-      wanted.append(.cache(CacheAction(cache: cache.name, step)))
+      desired.append(.cache(CacheAction(cache: cache.name, step)))
     }
     forgetCaches(besides: caches.map(\.name))
   }
@@ -138,10 +138,10 @@ package struct CacheReconciler: Sendable {
       // An empty step shows before the first edit whether the VCL accepts PURGE.
       return usesHTTP && memory.broughtThrough == 0 ? .purge([], through: position) : nil
     }
-    if now < memory.gathering.until, let count = queue.missing(after: position).count,
+    if now < memory.batchingDelay.until, let count = queue.missing(after: position).count,
       count < Self.purgesAtOnce
     {
-      nextCacheLook = min(nextCacheLook, memory.gathering.until)
+      nextCachePass = min(nextCachePass, memory.batchingDelay.until)
       return nil
     }
     guard let batches = queue.pending(after: position, limit: Self.purgesAtOnce) else {
@@ -157,7 +157,7 @@ package struct CacheReconciler: Sendable {
 
   mutating func didBegin(_ action: CacheAction, at now: Instant) {
     let count = if case .purge(let purges, _) = action.step { purges.count } else { 0 }
-    cacheMemories.update(action.cache) { $0.gathering.begin(after: count, at: now) }
+    cacheMemories.update(action.cache) { $0.batchingDelay.begin(after: count, at: now) }
   }
 
   mutating func didFinish(_ action: CacheAction) {

@@ -17,7 +17,7 @@ extension DatabaseReconciler {
   /// Adds the steps of an upgrade and a vacuum. Returns whether the server is theirs, so that replication must wait.
   mutating func maintain(
     _ database: Database, _ seen: DatabaseObservation, _ state: State, at now: Instant,
-    _ wanted: inout [Action]
+    _ desired: inout [Action]
   ) -> Bool {
     guard database.upgrade != nil || database.vacuum != nil || database.specification.profile != nil else {
       return false
@@ -28,10 +28,10 @@ extension DatabaseReconciler {
     let exclusive = converts ? conversion(database, seen, memory) : aftermath(database, seen)
     let background = backgroundSteps(database, seen, memory, at: now)
     for step in [exclusive].compactMap(\.self) + background {
-      wanted.append(.database(action(.maintain(step), of: database, state)))
+      desired.append(.database(action(.maintain(step), of: database, state)))
     }
     // A step that is no longer needed is no longer a problem.
-    let needed = background.map { $0.thing(of: name) }
+    let needed = background.map { $0.target(of: name) }
     attempts.forgetFailures {
       $0.name == name && MaintenanceStep.kinds.contains($0.kind) && !needed.contains($0)
     }
@@ -115,7 +115,7 @@ extension MaintenanceStep {
   fileprivate static let kinds: [ResourceID.Kind] = [.databaseUpgrade, .databaseTables, .databaseVacuum]
 
   /// Steps on the same resource wait for each other.
-  func thing(of database: String) -> ResourceID {
+  func target(of database: String) -> ResourceID {
     switch self {
     case .convert, .cleanUp, .exchange: .database(database)
     case .check, .discard: .maintenance(.databaseUpgrade, of: database)

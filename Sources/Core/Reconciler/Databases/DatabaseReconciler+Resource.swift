@@ -24,9 +24,9 @@ extension DatabaseReconciler: ResourceReconciler {
     }
   }
 
-  mutating func plan(_ pass: Pass, _ state: State, _ wanted: inout [Action]) {
-    reconcileDatabases(state, others: pass.others, at: pass.now, &wanted)
-    reconcileBackups(state, &wanted)
+  mutating func plan(_ pass: Pass, _ state: State, _ desired: inout [Action]) {
+    reconcileDatabases(state, others: pass.others, at: pass.now, &desired)
+    reconcileBackups(state, &desired)
   }
 
   /// A database's step of a later epoch ends an earlier one.
@@ -64,15 +64,15 @@ extension Attempts {
 }
 
 extension Action {
-  static func purpose(ofValidating specification: DatabaseSpecification, _ change: Index) -> Purpose {
-    Purpose(thing: .databaseParameters(specification.name), word: "validate \(change)")
+  static func retryKey(ofValidating specification: DatabaseSpecification, _ change: Index) -> RetryKey {
+    RetryKey(target: .databaseParameters(specification.name), word: "validate \(change)")
   }
 }
 
 extension DatabaseAction {
-  var purpose: Action.Purpose {
+  var retryKey: Action.RetryKey {
     let name = specification.name
-    return Action.Purpose(thing: step.background?.thing(of: name) ?? .database(name), word: step.word)
+    return Action.RetryKey(target: step.background?.target(of: name) ?? .database(name), word: step.word)
   }
 }
 

@@ -25,14 +25,14 @@ struct DatabaseReconciler: Sendable {
   private static let reconfigureAfter = Duration.seconds(1)
 
   mutating func reconcileDatabases(
-    _ state: State, others: [Report], at now: Instant, _ wanted: inout [Action]
+    _ state: State, others: [Report], at now: Instant, _ desired: inout [Action]
   ) {
     guard let own = state.nodes[node], own.description.runsDatabases else { return }
     for (name, removed) in state.removedDatabases {
       if !state.databases.has(name) { databaseMemories[name] = nil }
       if let seen = databases[name], removed.isPresent(in: seen) {
         let specification = DatabaseSpecification(name: name, zones: [], owner: "removed")
-        wanted.append(
+        desired.append(
           .database(
             DatabaseAction(
               specification: specification, epoch: removed.epoch, systemIdentifier: nil, step: .retire,
@@ -46,24 +46,24 @@ struct DatabaseReconciler: Sendable {
       guard let seen = databases[name], state.removedDatabases[name]?.isPresent(in: seen) != true else {
         continue
       }
-      if database.isValidated(on: own) { validateParameters(of: database, &wanted) }
-      if maintain(database, seen, state, at: now, &wanted) { continue }
-      reconcile(database, seen, state, others: others, at: now, &wanted)
+      if database.isValidated(on: own) { validateParameters(of: database, &desired) }
+      if maintain(database, seen, state, at: now, &desired) { continue }
+      reconcile(database, seen, state, others: others, at: now, &desired)
     }
   }
 
-  private mutating func validateParameters(of database: Database, _ wanted: inout [Action]) {
+  private mutating func validateParameters(of database: Database, _ desired: inout [Action]) {
     var specification = database.specification
     guard let change = database.parameterChange, change.rejection == nil,
       databaseMemories[specification.name]?.verdict?.change != change.id
     else { return attempts.forgetFailures(of: .databaseParameters(specification.name)) }
     specification.parameters = change.parameters
-    wanted.append(.validateParameters(specification, change: change.id))
+    desired.append(.validateParameters(specification, change: change.id))
   }
 
   private mutating func reconcile(
     _ database: Database, _ seen: DatabaseObservation, _ state: State, others: [Report], at now: Instant,
-    _ wanted: inout [Action]
+    _ desired: inout [Action]
   ) {
     let name = database.specification.name
     var memory = databaseMemories[name] ?? DatabaseMemory()
@@ -122,7 +122,7 @@ struct DatabaseReconciler: Sendable {
     }
     action.isUrgent =
       step == .stop && (seen.health == .hung || isReplaced(database, seen) || mustWithdraw(database, seen))
-    wanted.append(.database(action))
+    desired.append(.database(action))
   }
 
   func action(_ step: DatabaseAction.Step, of database: Database, _ state: State) -> DatabaseAction {

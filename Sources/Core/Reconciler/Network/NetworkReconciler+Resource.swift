@@ -11,8 +11,8 @@ extension NetworkReconciler: ResourceReconciler {
     return network.observe(seen)
   }
 
-  mutating func plan(_ pass: Pass, _ state: State, _ wanted: inout [Action]) {
-    configureNetwork(state, others: pass.others, pass.facts, at: pass.now, &wanted)
+  mutating func plan(_ pass: Pass, _ state: State, _ desired: inout [Action]) {
+    configureNetwork(state, others: pass.others, pass.facts, at: pass.now, &desired)
   }
 
   mutating func didEnd(_ action: Action, _ result: ActionResult, at now: Instant) {
@@ -31,9 +31,9 @@ extension NetworkReconciler: ResourceReconciler {
 
 extension Action {
   /// Corrected settings are tried at once.
-  static func purpose(ofNetwork plan: NetworkPlan?) -> Purpose {
-    Purpose(
-      thing: .network,
+  static func retryKey(ofNetwork plan: NetworkPlan?) -> RetryKey {
+    RetryKey(
+      target: .network,
       word: plan.map { "\($0.topology.range) \($0.topology.settings.port) \($0.topology.settings.mtu)" }
         ?? "remove")
   }

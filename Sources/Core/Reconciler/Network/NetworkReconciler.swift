@@ -56,7 +56,7 @@ struct NetworkReconciler: Sendable {
   private static let tunnelTimeout = Duration.seconds(6)
 
   mutating func configureNetwork(
-    _ state: State, others: [Report], _ facts: LocalFacts, at now: Instant, _ wanted: inout [Action]
+    _ state: State, others: [Report], _ facts: LocalFacts, at now: Instant, _ desired: inout [Action]
   ) {
     guard state.network != nil || network.applied != nil || network.needsRepair else { return }
     for report in others {
@@ -64,7 +64,7 @@ struct NetworkReconciler: Sendable {
     }
     network.serving.removeAll { name, _ in !state.nodes.has(name) }
     let plan = state.networkPlan(for: node) { isHealthy($0, on: $1.node, state, facts) }
-    if plan != network.applied || network.needsRepair { wanted.append(.network(plan)) }
+    if plan != network.applied || network.needsRepair { desired.append(.network(plan)) }
     network.problem = plan.flatMap { diagnose($0.topology, state, others: others, at: now) }
   }
 
@@ -72,7 +72,7 @@ struct NetworkReconciler: Sendable {
   private func isHealthy(_ task: TaskID, on host: String, _ state: State, _ facts: LocalFacts) -> Bool {
     guard state.tasks[task, \.isDone] == false else { return false }
     if host == node {
-      return (facts.containers ?? facts.lastContainers)?.contains { $0.task == task && $0.isWell } ?? true
+      return (facts.containers ?? facts.lastContainers)?.contains { $0.task == task && $0.isHealthy } ?? true
     }
     return state.nodes[host, \.health] == .ready && network.serving[host]?.contains(task) ?? true
   }

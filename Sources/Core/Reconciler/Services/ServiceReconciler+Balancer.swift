@@ -5,22 +5,22 @@ import Raft
 // MARK: Load balancer
 
 extension ServiceReconciler {
-  mutating func balance(_ state: State, with needed: Leftovers, _ wanted: inout [Action]) {
+  mutating func balance(_ state: State, with needed: Orphans, _ desired: inout [Action]) {
     guard state.nodes[node, \.description.runsBalancer] == true else { return }
-    var desired: Balancing
+    var next: Balancing
     if containers != nil || state.nodes[node, \.description.runsContainers] == false {
-      desired = Balancing(frontends: frontends(state, needed), routing: routing(state, needed))
+      next = Balancing(frontends: frontends(state, needed), routing: routing(state, needed))
     } else {
       // The servers stay while the engine does not answer, but database addresses still follow a failover.
       guard let balancing, let databases = routing(state, needed)?.databases else { return }
-      desired = balancing
-      desired.routing?.databases = databases
+      next = balancing
+      next.routing?.databases = databases
     }
-    let action = Action.balance(desired)
-    if desired != balancing || attempts.failureCount(of: action) > 0 { wanted.append(action) }
+    let action = Action.balance(next)
+    if next != balancing || attempts.failureCount(of: action) > 0 { desired.append(action) }
   }
 
-  private func frontends(_ state: State, _ needed: Leftovers) -> [Balancing.Frontend] {
+  private func frontends(_ state: State, _ needed: Orphans) -> [Balancing.Frontend] {
     var frontends: [Balancing.Frontend] = []
     for name in state.services.keys {
       for port in state.services[name, \.specification.template.ports] ?? [] where port.mode == .balanced {
@@ -47,12 +47,12 @@ extension ServiceReconciler {
 
   /// The node's own containers of a service that are well, by age; of old revisions too, by the port they have.
   private func servers(
-    of name: ServiceName, at published: Port, besides leftovers: [ContainerObservation], _ state: State
+    of name: ServiceName, at published: Port, besides orphans: [ContainerObservation], _ state: State
   ) -> [Balancing.Server] {
     (containers ?? []).compactMap { container in
-      guard container.isWell else { return nil }
+      guard container.isHealthy else { return nil }
       guard let task = state.tasks[container.task] else {
-        let isKept = leftovers.contains(container) && hasTraffic(container.task, published)
+        let isKept = orphans.contains(container) && hasTraffic(container.task, published)
         return isKept ? container.server(for: published) : nil
       }
       guard task.node == node, task.service == name,
@@ -95,9 +95,9 @@ extension Attempts {
 extension Action {
   private static let longestUnbalanced = Duration.milliseconds(1_600)
 
-  static var balancerPurpose: Purpose {
-    Purpose(
-      thing: .balancer, word: "balance",
+  static var balancerRetryKey: RetryKey {
+    RetryKey(
+      target: .balancer, word: "balance",
       longestRetryDelay: planted(.balancerToldLate) ? nil : longestUnbalanced)
   }
 }

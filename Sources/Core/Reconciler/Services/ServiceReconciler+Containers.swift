@@ -11,7 +11,7 @@ extension ServiceReconciler {
   private static let imagesStayFor = Duration.seconds(600)
 
   mutating func runContainers(
-    _ state: State, besides needed: Leftovers, _ facts: LocalFacts, at now: Instant, _ wanted: inout [Action]
+    _ state: State, besides needed: Orphans, _ facts: LocalFacts, at now: Instant, _ desired: inout [Action]
   ) {
     guard let containers, let description = state.nodes[node]?.description else { return }
     let tasks = state.tasks(on: node)
@@ -31,13 +31,13 @@ extension ServiceReconciler {
         continue
       }
       // The port is free when the container that had it is gone.
-      if template.ports.contains(where: { $0.mode == .host }), hasLeftover(of: task.service, tasks) {
+      if template.ports.contains(where: { $0.mode == .host }), hasOrphan(of: task.service, tasks) {
         continue
       }
       if !template.localVolumes.isEmpty, awaitsPredecessor(of: task, tasks, state) { continue }
       // A renamed service must not write to its volume beside its former self.
       if state.pinGroup(of: task.service).contains(where: {
-        !state.services.has($0) && hasLeftover(of: $0, tasks)
+        !state.services.has($0) && hasOrphan(of: $0, tasks)
       }) {
         continue
       }
@@ -48,7 +48,7 @@ extension ServiceReconciler {
         network: state.interface(of: task.id))
       launch.secrets = state.secretFiles(of: template)
       launch.login = state.login(forImage: template.image, ofStack: task.service.stack)
-      wanted.append(.runTask(launch))
+      desired.append(.runTask(launch))
     }
     for container in containers where !tasks.contains(where: { $0.id == container.task }) {
       if needed.values.contains(where: { $0.contains(container) }) {
@@ -59,9 +59,9 @@ extension ServiceReconciler {
       if description.runsBalancer, mayHaveTraffic(container.task, at: now) { continue }
       let grace = gracePeriods[container.task] ?? .seconds(10)
       if description.runsBalancer, !drained.has(container.task) {
-        wanted.append(.drainTask(container.task, containerName: container.name, timeout: grace))
+        desired.append(.drainTask(container.task, containerName: container.name, timeout: grace))
       } else {
-        wanted.append(.removeTask(container.task, containerName: container.name, stopGracePeriod: grace))
+        desired.append(.removeTask(container.task, containerName: container.name, stopGracePeriod: grace))
       }
     }
     let known = tasks.map(\.id) + containers.map(\.task)
@@ -85,15 +85,15 @@ extension ServiceReconciler {
   /// in one step, so only the node can keep the two from writing to a volume at once.
   ///
   /// One of several replicas waits only for its own slot: stranded containers serve until enough successors do, and
-  /// `leftoversNeeded` leaves a slot free for those.
+  /// `orphansNeeded` leaves a slot free for those.
   private func awaitsPredecessor(of task: Task, _ tasks: [Task], _ state: State) -> Bool {
     guard state.services[task.service, \.replacement.order] == .stopFirst else { return false }
     let isSingle = state.services[task.service, \.specification.isSingle] == true
-    return hasLeftover(of: task.service, inSlot: isSingle ? nil : task.slot, tasks)
+    return hasOrphan(of: task.service, inSlot: isSingle ? nil : task.slot, tasks)
   }
 
   /// Whether a container of the service still runs that is no longer wanted.
-  private func hasLeftover(of service: ServiceName, inSlot slot: Int? = nil, _ tasks: [Task]) -> Bool {
+  private func hasOrphan(of service: ServiceName, inSlot slot: Int? = nil, _ tasks: [Task]) -> Bool {
     let prefix = slot.map { "\(service.stack)_\(service.service).\($0)." } ?? ""
     return (containers ?? []).contains { container in
       service.named(container.name) && container.name.hasPrefix(prefix) && !container.hasExited
@@ -170,7 +170,7 @@ extension ServiceReconciler {
       switch container.health {
       case .starting: return .starting
       case .unhealthy: return .unhealthy
-      case .healthy, .unchecked: return isServing(task, state) ? .serving : .well
+      case .healthy, .unchecked: return isServing(task, state) ? .serving : .healthy
       }
     }
   }

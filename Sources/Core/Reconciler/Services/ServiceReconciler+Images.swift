@@ -6,7 +6,7 @@ import Raft
 extension ServiceReconciler {
   /// Gets the images of tasks that may come here: those of a stop-first update, which waits for them while the old
   /// tasks serve, and those of services that this node may have to take over.
-  mutating func fetchImages(_ state: State, _ wanted: inout [Action]) {
+  mutating func fetchImages(_ state: State, _ desired: inout [Action]) {
     guard containers != nil, state.nodes[node, \.takesTasks] == true else { return }
     let (awaited, standby) = neededImages(state)
     let keys = (awaited + standby).map(\.key)
@@ -14,10 +14,10 @@ extension ServiceReconciler {
       fetched[key] = nil
       attempts.forgetFailures(of: .image(key))
     }
-    for image in awaited where fetched[image.key]?.isThere != true { wanted.append(.fetchImage(image)) }
+    for image in awaited where fetched[image.key]?.isThere != true { desired.append(.fetchImage(image)) }
     // `images` forgets after a while, so an image that was removed by hand is fetched again.
     for image in standby where !images.has(image.key) || fetched[image.key]?.isThere == false {
-      wanted.append(.fetchImage(image))
+      desired.append(.fetchImage(image))
     }
   }
 

@@ -4,7 +4,7 @@ import Cluster
 
 extension ServiceReconciler {
   /// Nil until the network is active: its range may overlap the host's.
-  func routing(_ state: State, _ needed: Leftovers) -> ServiceRouting? {
+  func routing(_ state: State, _ needed: Orphans) -> ServiceRouting? {
     guard let network = state.network, network.isActive, let subnet = network.nodes[node, \.subnet] else {
       return nil
     }
@@ -27,7 +27,7 @@ extension ServiceReconciler {
   }
 
   private func route(
-    to name: ServiceName, besides leftovers: [ContainerObservation], _ network: ClusterNetwork, _ state: State
+    to name: ServiceName, besides orphans: [ContainerObservation], _ network: ClusterNetwork, _ state: State
   ) -> ServiceRouting.ServiceRoute? {
     guard let route = network.route(name.stack, name.service),
       var protocols = state.services[name, \.specification.declaredProtocols]
@@ -35,7 +35,7 @@ extension ServiceReconciler {
     if let purger = state.purgers[name.stack], purger.cache == name.service { protocols[purger.port] = .http }
     let servers = (containers ?? []).compactMap { container -> Balancing.Server? in
       let isDesired = state.tasks[container.task, { $0.service == name && $0.node == node }] == true
-      guard container.isWell, isDesired || leftovers.contains(container), let address = container.address
+      guard container.isHealthy, isDesired || orphans.contains(container), let address = container.address
       else {
         return nil
       }

@@ -22,9 +22,9 @@ struct ServiceReconciler: Sendable {
   /// Containers whose last requests were waited for.
   var drained = SortedMap<TaskID, Drained>()
   /// The containers that are no longer wanted.
-  var leftovers = SortedMap<TaskID, Leftover>()
+  var orphans = SortedMap<TaskID, Orphan>()
   /// Containers of other nodes that are no longer wanted, with the index at which this node found that out.
-  var unwantedElsewhere = SortedMap<TaskID, Index>()
+  var undesiredElsewhere = SortedMap<TaskID, Index>()
   var hasSeenContainers = false
   /// Images of the containers that are here or were lately, with when that was: they need not be pulled.
   var images = SortedMap<String, Instant>()
@@ -107,18 +107,18 @@ extension ServiceReconciler: ResourceReconciler {
     }
   }
 
-  mutating func plan(_ pass: Pass, _ state: State, _ wanted: inout [Action]) {
+  mutating func plan(_ pass: Pass, _ state: State, _ desired: inout [Action]) {
     let now = pass.now
-    noteLeftovers(state, wasAway: pass.wasAway, at: now)
+    noteOrphans(state, wasAway: pass.wasAway, at: now)
     if !awaitsBalancer(state, at: now) {
-      let needed = leftoversNeeded(state, others: pass.others, isCatchingUp: pass.isCatchingUp, at: now)
-      balance(state, with: needed, &wanted)
-      runContainers(state, besides: needed, pass.facts, at: now, &wanted)
+      let needed = orphansNeeded(state, others: pass.others, isCatchingUp: pass.isCatchingUp, at: now)
+      balance(state, with: needed, &desired)
+      runContainers(state, besides: needed, pass.facts, at: now, &desired)
     }
-    fetchImages(state, &wanted)
+    fetchImages(state, &desired)
   }
 
-  func lane(of action: Action) -> Attempts.Lane? {
+  func limit(of action: Action) -> Attempts.ConcurrencyLimit? {
     switch action {
     case .runTask(let launch): images[launch.template.imageKey] != nil ? .launch : .pull
     case .fetchImage: .fetch

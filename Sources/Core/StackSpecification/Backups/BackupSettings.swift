@@ -65,7 +65,7 @@ public struct BackupSettings: Hashable, Codable, Sendable {
 
 extension BackupSettings {
   /// Why a text names no repository; nil if it does.
-  public static func complaint(aboutRepository text: String) -> String? {
+  public static func diagnostic(aboutRepository text: String) -> String? {
     let path = text.hasPrefix("s3://") ? text.dropFirst(4) : text[...]
     let parts = path.split(separator: "/", omittingEmptySubsequences: false).dropFirst()
     guard path.hasPrefix("/"), isPlain(text), parts.allSatisfy({ !["", ".", ".."].contains($0) }) else {
@@ -75,8 +75,8 @@ extension BackupSettings {
   }
 
   /// Why backups cannot be made with these settings; nil if they can. It never quotes a secret.
-  var complaint: String? {
-    if let reason = Self.complaint(aboutRepository: repository) { return reason }
+  var diagnostic: String? {
+    if let reason = Self.diagnostic(aboutRepository: repository) { return reason }
     let texts = [
       ("endpoint", endpoint), ("region", region), ("ca_file", authorityFile), ("access_key", accessKey),
       ("secret_key", secretKey), ("passphrase", passphrase),
@@ -116,12 +116,12 @@ extension DatabaseSpecification {
     }
   }
 
-  package var backupComplaint: String? {
+  package var backupDiagnostic: String? {
     guard let backup else { return nil }
     if let name = BackupSettings.managedParameters.first(where: { parameters[$0] != nil }) {
       return "the parameter \(name) cannot be combined with `backup`, which archives the WAL itself"
     }
-    return backup.complaint
+    return backup.diagnostic
   }
 }
 

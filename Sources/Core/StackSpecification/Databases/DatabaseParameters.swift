@@ -1,7 +1,7 @@
 /// `postgresql.conf` as a stack file may set it: not what replication and its safety rest on, which the manager sets.
 public enum DatabaseParameters {
   /// Why a parameter cannot be so, as a sentence; nil if Postgres alone has to judge it.
-  public static func complaint(about parameter: Setting) -> String? {
+  public static func diagnostic(about parameter: Setting) -> String? {
     let name = parameter.name
     guard !name.isEmpty, name.utf8.allSatisfy(isNameByte) else {
       return name.lowercased() != name && name.lowercased().utf8.allSatisfy(isNameByte)

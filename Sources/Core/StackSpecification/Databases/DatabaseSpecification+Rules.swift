@@ -5,14 +5,14 @@ import Raft
 
 extension DatabaseSpecification {
   /// Why no server can be run so, as a sentence; nil if only Postgres may still object.
-  public var complaint: String? {
+  public var diagnostic: String? {
     if ["template0", "template1"].contains(name) {
       return "\(name) is the name of one of Postgres' templates"
     }
-    if let reason = Self.complaint(aboutOwner: owner) { return reason }
+    if let reason = Self.diagnostic(aboutOwner: owner) { return reason }
     if password.utf8.contains(0) { return "its password holds a null character" }
-    if let reason = parameters.lazy.compactMap(DatabaseParameters.complaint).first { return reason }
-    if let backupComplaint { return backupComplaint }
+    if let reason = parameters.lazy.compactMap(DatabaseParameters.diagnostic).first { return reason }
+    if let backupDiagnostic { return backupDiagnostic }
     if let network = clientNetworks.first(where: { !isNetwork($0) }) {
       return "`\(network)` is no network in CIDR form, such as 10.0.0.0/8 or fd00::/8"
     }
@@ -23,7 +23,7 @@ extension DatabaseSpecification {
   }
 
   /// Why a role cannot own a database, as a sentence.
-  public static func complaint(aboutOwner owner: String) -> String? {
+  public static func diagnostic(aboutOwner owner: String) -> String? {
     guard 1...63 ~= owner.utf8.count, !owner.utf8.contains(0), !owner.hasPrefix("pg_"),
       !["postgres", "tercet_replication"].contains(owner)
     else { return "`\(owner)` cannot own a database" }
@@ -32,7 +32,7 @@ extension DatabaseSpecification {
 
   /// Why it cannot take the place of an earlier one, as a sentence; nil if no limit is lower than before. The rule
   /// holds below `FeatureLevel.verifiedEffects`: older managers do not raise a standby's limits to its primary's.
-  package func complaint(asSuccessorOf old: DatabaseSpecification) -> String? {
+  package func diagnostic(asSuccessorOf old: DatabaseSpecification) -> String? {
     for limit in DatabaseParameters.standbyLimits {
       func value(_ specification: DatabaseSpecification) -> Int {
         Int(specification.parameters[limit.name] ?? limit.value) ?? 0

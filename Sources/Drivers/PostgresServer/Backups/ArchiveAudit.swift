@@ -67,14 +67,14 @@ actor ArchiveAudit {
     _ archive: ArchiveWork, configuration: PostgresServer.Configuration, logger: Logger,
     changed: @escaping @Sendable () -> Void
   ) {
-    let data = DatabaseFolder(dataFolder: configuration.dataFolder, database: archive.database).data
+    let data = DatabaseDirectory(dataDirectory: configuration.dataDirectory, database: archive.database).data
     settings = archive.settings
     stanza = archive.settings.stanza ?? ""
     database = archive.database
     self.configuration = configuration
     self.logger = logger
     self.changed = changed
-    files = BackupFiles(dataFolder: configuration.dataFolder, database: archive.database)
+    files = BackupFiles(dataDirectory: configuration.dataDirectory, database: archive.database)
     session = BackupSession(data: data)
     queue = ArchiveQueue(data: data)
     executor = QueueExecutor(label: "postgres.audit.\(archive.database)")

@@ -13,12 +13,12 @@ struct ArchiveQueue: Sendable {
   var done: [String] { names(endingIn: ".done") }
 
   private func names(endingIn suffix: String) -> [String] {
-    Folder.names(in: path).filter { $0.hasSuffix(suffix) }.map { String($0.dropLast(suffix.count)) }
+    Directory.names(in: path).filter { $0.hasSuffix(suffix) }.map { String($0.dropLast(suffix.count)) }
   }
 
   /// How many segments may be queued again. pgBackRest drops WAL while the queue is above its limit, so half stays free.
   func capacity(_ settings: BackupSettings) -> Int {
-    let limit = min(UInt64(settings.queueLimitBytes), (Folder.freeBytes(of: data) ?? .max) / 2)
+    let limit = min(UInt64(settings.queueLimitBytes), (Directory.freeBytes(of: data) ?? .max) / 2)
     return Int(min(64, max(2, limit / 2 / (16 << 20))))
   }
 

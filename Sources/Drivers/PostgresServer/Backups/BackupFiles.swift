@@ -7,14 +7,14 @@ struct BackupFiles: Sendable {
   let path: String
   let database: String
 
-  init(dataFolder: String, database: String) {
-    path = Self.root(of: dataFolder) + "/" + database
+  init(dataDirectory: String, database: String) {
+    path = Self.root(of: dataDirectory) + "/" + database
     self.database = database
   }
 
   /// One directory for each manager of the machine.
-  static func root(of dataFolder: String) -> String {
-    let hash = dataFolder.utf8.reduce(0x811c_9dc5 as UInt32) { ($0 ^ UInt32($1)) &* 0x100_0193 }
+  static func root(of dataDirectory: String) -> String {
+    let hash = dataDirectory.utf8.reduce(0x811c_9dc5 as UInt32) { ($0 ^ UInt32($1)) &* 0x100_0193 }
     return (geteuid() == 0 ? "/run" : "/dev/shm") + "/tercet-backups-" + eightDigits(UInt64(hash))
   }
 
@@ -39,8 +39,8 @@ struct BackupFiles: Sendable {
     guard lstat(root, &status) == 0, status.st_mode & S_IFMT == S_IFDIR, status.st_uid == geteuid() else {
       throw PostgresError.invalid(field: root, reason: "must be a directory of the manager's user; remove it")
     }
-    for directory in [root, path] { try Folder.make(directory, mode: 0o755, owner: nil) }
-    try Folder.make(state, mode: 0o700, owner: owner)
+    for directory in [root, path] { try Directory.make(directory, mode: 0o755, owner: nil) }
+    try Directory.make(state, mode: 0o700, owner: owner)
     _ = try DurableFile.update(text(of: settings), at: file, mode: 0o600, owner: owner)
   }
 

@@ -10,14 +10,14 @@ extension BackupJob {
       throw BackupError("its server on \(configuration.node) does not run as the primary")
     }
     let options = [
-      "--stanza=" + stanza, "--pg1-path=" + folder.data, "--pg1-socket-path=" + server.socketFolder,
+      "--stanza=" + stanza, "--pg1-path=" + directory.data, "--pg1-socket-path=" + server.socketDirectory,
       "--pg1-port=" + server.port, "--pg1-user=postgres",
     ]
     try await awaitArchiving(into: stanza, connection)
     let earlier = before[stanza]?.backups ?? []
     if earlier.isEmpty { try await pgBackRest.run("stanza-create", options) }
     progress("archiving WAL")
-    try await ArchiveQueue(data: folder.data).flush(connection, files: files, pgBackRest: pgBackRest)
+    try await ArchiveQueue(data: directory.data).flush(connection, files: files, pgBackRest: pgBackRest)
     await audit?.check()
     let gap = audit?.finding.gap
     // A gap from here on is not covered by this backup.
@@ -25,8 +25,8 @@ extension BackupJob {
     do {
       let type = needsFull(after: earlier) ? "full" : "diff"
       try await copy("backup", options + ["--type=" + type, "--no-expire-auto"], title: "copying files") {
-        [folder] in
-        guard !FenceFile.isClosed(in: folder.data) else {
+        [directory] in
+        guard !FenceFile.isClosed(in: directory.data) else {
           throw BackupError("the server was fenced meanwhile")
         }
       }
@@ -44,7 +44,7 @@ extension BackupJob {
         + (backup.hasBadPages ? "; the database has pages with wrong checksums" : "")
         + (gap.map { "; some times before it cannot be restored: \($0)" } ?? ""))
     // A backup that may not restore must not displace those that do.
-    if !backup.hasBadPages, !backup.predatesTablespace(in: folder.data) {
+    if !backup.hasBadPages, !backup.predatesTablespace(in: directory.data) {
       try await pgBackRest.run("expire", ["--stanza=" + stanza])
       let after = try await pgBackRest.catalog()
       if let first = earlier.first, first.label != after[stanza]?.backups.first?.label {

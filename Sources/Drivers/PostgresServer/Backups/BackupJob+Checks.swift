@@ -136,7 +136,7 @@ extension BackupJob {
         "pg_amcheck",
         [
           "--all", "--install-missing", "--on-error-stop", "--jobs", String(pgBackRest.settings.processes),
-          "--host", server.socketFolder, "--port", server.port, "--username", "postgres",
+          "--host", server.socketDirectory, "--port", server.port, "--username", "postgres",
         ], in: "/")
     } catch PostgresError.toolFailed(_, "status 2", let message) {
       throw BackupError("the data of backup \(backup.label) is corrupt: \(message)", .damaged)

@@ -36,11 +36,11 @@ extension BackupJob {
     let tools = try await configuration.tools(version: Int(backup.version))
     try checkRoom(for: backup.databaseBytes)
     let watchRoom: @Sendable () throws -> Void = { [configuration] in
-      guard let free = Folder.freeBytes(of: configuration.dataFolder), free < Self.reservedBytes else {
+      guard let free = Directory.freeBytes(of: configuration.dataDirectory), free < Self.reservedBytes else {
         return
       }
       throw BackupError(
-        "the disk of \(configuration.dataFolder) on \(configuration.node) is nearly full; make room")
+        "the disk of \(configuration.dataDirectory) on \(configuration.node) is nearly full; make room")
     }
     try scratch.create()
     let options = ["--stanza=" + backup.stanza, "--pg1-path=" + scratch.data]
@@ -83,7 +83,7 @@ extension BackupJob {
   private func recoveryLimits(of scratch: ScratchServer, _ tools: Tools) async -> [Setting] {
     var recorded: [ControlData] = []
     let version = DurableFile.text(scratch.data + "/PG_VERSION")
-    for data in [scratch.data, folder.data] where DurableFile.text(data + "/PG_VERSION") == version {
+    for data in [scratch.data, directory.data] where DurableFile.text(data + "/PG_VERSION") == version {
       // The live data may be damaged.
       if let control = try? await tools.controlData(of: data) { recorded.append(control) }
     }
@@ -141,9 +141,9 @@ extension BackupJob {
 
   func checkRoom(for bytes: UInt64) throws {
     let needed = bytes + Self.reservedBytes
-    if let free = Folder.freeBytes(of: configuration.dataFolder), free < needed {
+    if let free = Directory.freeBytes(of: configuration.dataDirectory), free < needed {
       throw BackupError(
-        "\(sizeText(needed)) are needed in \(configuration.dataFolder) on \(configuration.node), "
+        "\(sizeText(needed)) are needed in \(configuration.dataDirectory) on \(configuration.node), "
           + "and \(sizeText(free)) are free")
     }
   }

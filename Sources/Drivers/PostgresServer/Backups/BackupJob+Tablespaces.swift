@@ -8,7 +8,7 @@ internal import Synchronization
 extension BackupCatalog.Backup {
   /// Whether the server has a tablespace whose creation lies in the WAL after this backup's start.
   func predatesTablespace(in data: String) -> Bool {
-    Folder.names(in: data + "/pg_tblspc").contains { name in
+    Directory.names(in: data + "/pg_tblspc").contains { name in
       var status = stat()
       guard lstat("\(data)/pg_tblspc/\(name)", &status) == 0 else { return false }
       // A time in the future came from a wrong clock, and no backup would ever be newer.
@@ -75,8 +75,8 @@ extension BackupJob {
       _ = try scratch.session.connect(to: server).query("DROP TABLESPACE \(name)", within: Self.longestQuery)
     }
     // A replayed `DROP TABLESPACE` could not remove its link.
-    for link in Folder.names(in: scratch.tablespaceLinks) {
-      try Folder.remove(scratch.tablespaceLinks + "/" + link)
+    for link in Directory.names(in: scratch.tablespaceLinks) {
+      try Directory.remove(scratch.tablespaceLinks + "/" + link)
     }
     return names.isEmpty
       ? nil : "its tablespaces were merged into pg_default: \(names.joined(separator: ", "))"

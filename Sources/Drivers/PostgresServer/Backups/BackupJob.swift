@@ -6,7 +6,7 @@ internal import Synchronization
 actor BackupJob {
   let work: BackupWork
   let configuration: PostgresServer.Configuration
-  let folder: DatabaseFolder
+  let directory: DatabaseDirectory
   let files: BackupFiles
   let pgBackRest: PgBackRest
   /// Nil unless this node has the primary and archives into a stanza.
@@ -22,7 +22,7 @@ actor BackupJob {
   static let longestQuery = Duration.seconds(86_400)
 
   /// This node's own server of the database.
-  var live: BackupSession { BackupSession(data: folder.data) }
+  var live: BackupSession { BackupSession(data: directory.data) }
 
   init(
     _ work: BackupWork, configuration: PostgresServer.Configuration, audit: ArchiveAudit?,
@@ -38,13 +38,13 @@ actor BackupJob {
     self.configuration = configuration
     self.audit = audit
     self.progress = progress
-    folder = DatabaseFolder(dataFolder: configuration.dataFolder, database: name)
-    files = BackupFiles(dataFolder: configuration.dataFolder, database: name)
+    directory = DatabaseDirectory(dataDirectory: configuration.dataDirectory, database: name)
+    files = BackupFiles(dataDirectory: configuration.dataDirectory, database: name)
     pgBackRest = PgBackRest(
       settings: settings, file: files.configuration(ofRun: work.token),
       program: PgBackRest.program(binaries: configuration.binaries),
       owner: try Tools.owner(user: configuration.user),
-      environment: BackupSession(data: folder.data).environment)
+      environment: BackupSession(data: directory.data).environment)
     executor = QueueExecutor(label: "postgres.backups.\(name)")
   }
 

@@ -94,7 +94,7 @@ final class BackupRunner: Sendable {
       $0.plan.databases.contains(database) ? $0.runs[database]?.seen ?? .init() : nil
     }
     guard var seen = known else { return nil }
-    let files = BackupFiles(dataFolder: configuration.dataFolder, database: database)
+    let files = BackupFiles(dataDirectory: configuration.dataDirectory, database: database)
     seen.archiveFailure = DurableFile.text(files.failure).map {
       PgBackRest.summary(of: $0, hiding: files.archiverSecrets)
     }
@@ -118,7 +118,7 @@ final class BackupRunner: Sendable {
     guard let settings = specification.backup else {
       throw BackupError("it has no `backup:` in its stack file")
     }
-    let files = BackupFiles(dataFolder: configuration.dataFolder, database: specification.name)
+    let files = BackupFiles(dataDirectory: configuration.dataDirectory, database: specification.name)
     let tool = PgBackRest(
       settings: settings, file: files.path + "/list-\(UInt64.random(in: 0 ... .max)).conf",
       program: PgBackRest.program(binaries: configuration.binaries),
@@ -137,13 +137,13 @@ final class BackupRunner: Sendable {
   {
     let database = work.specification.name
     @Sendable func note(_ change: (inout BackupObservation) -> Void) {
-      let isNews = shared.withLock { shared in
+      let isChange = shared.withLock { shared in
         guard var seen = shared.runs[database]?.seen, seen.token == work.token else { return false }
         change(&seen)
         defer { shared.runs[database]?.seen = seen }
         return seen != shared.runs[database]?.seen
       }
-      if isNews { changed(database) }
+      if isChange { changed(database) }
     }
     let outcome: BackupOutcome
     do {
@@ -165,14 +165,16 @@ final class BackupRunner: Sendable {
   /// Removes what ended runs and removed databases have left, also those of an earlier process. Restored data that no
   /// database has started from is only a copy of the repository's.
   private func tidy() {
-    let root = BackupFiles.root(of: configuration.dataFolder)
+    let root = BackupFiles.root(of: configuration.dataDirectory)
     // Listed first: what a later plan creates is then not among them.
-    let restores = Folder.names(in: configuration.dataFolder).filter { $0.hasPrefix(ScratchServer.prefix) }
-    let directories = Folder.names(in: root).map { ($0, Folder.names(in: root + "/" + $0)) }
+    let restores = Directory.names(in: configuration.dataDirectory).filter {
+      $0.hasPrefix(ScratchServer.prefix)
+    }
+    let directories = Directory.names(in: root).map { ($0, Directory.names(in: root + "/" + $0)) }
     let plan = shared.withLock { $0.plan }
     let tokens = plan.work.map(\.token) + plan.seeds
     for (database, names) in directories {
-      let files = BackupFiles(dataFolder: configuration.dataFolder, database: database)
+      let files = BackupFiles(dataDirectory: configuration.dataDirectory, database: database)
       for file in names.map({ files.path + "/" + $0 })
       where file.hasPrefix(files.runPrefix)
         && !tokens.contains(where: { file.hasPrefix(files.configuration(ofRun: $0)) })
@@ -180,12 +182,12 @@ final class BackupRunner: Sendable {
         PgBackRest.kill(naming: file)
         unlink(file)
       }
-      if !plan.databases.contains(database) { try? Folder.remove(files.path) }
+      if !plan.databases.contains(database) { try? Directory.remove(files.path) }
     }
     for token in restores.map({ String($0.dropFirst(ScratchServer.prefix.count)) })
     where !tokens.contains(token) {
       do {
-        try ScratchServer.remove(token: token, in: configuration.dataFolder)
+        try ScratchServer.remove(token: token, in: configuration.dataDirectory)
       } catch {
         logger.notice("the files of an ended restore or drill are not removed yet: \(error)")
       }

@@ -21,7 +21,7 @@ struct BackupSession: Sendable {
   func connect(to server: ServerProcess, database: String = "postgres") throws -> Connection {
     try Connection(
       [
-        ("host", server.socketFolder), ("port", server.port), ("user", "postgres"), ("dbname", database),
+        ("host", server.socketDirectory), ("port", server.port), ("user", "postgres"), ("dbname", database),
         ("application_name", "tercetd"), ("options", options),
       ], within: .seconds(30))
   }

@@ -142,7 +142,7 @@ struct PgBackRest: Sendable {
 
   /// Kills the pgBackRest processes, and the shells around them, whose arguments name one of this manager's files.
   static func kill(naming marker: String, except spared: [String] = []) {
-    for pid in Folder.names(in: "/proc").compactMap({ pid_t($0) }) {
+    for pid in Directory.names(in: "/proc").compactMap({ pid_t($0) }) {
       guard let name = DurableFile.text("/proc/\(pid)/comm"),
         ["pgbackrest\n", "sh\n", "timeout\n"].contains(name),
         let arguments = DurableFile.text("/proc/\(pid)/cmdline"), arguments.contains(marker),

@@ -7,18 +7,18 @@ struct ScratchServer: Sendable {
   static let prefix = ".restore-"
 
   private let token: String
-  private let dataFolder: String
-  private let socketFolder: String
+  private let dataDirectory: String
+  private let socketDirectory: String
   private let owner: Owner?
 
   init(token: String, configuration: PostgresServer.Configuration, files: BackupFiles, owner: Owner?) {
     self.token = token
     self.owner = owner
-    dataFolder = configuration.dataFolder
-    socketFolder = files.state
+    dataDirectory = configuration.dataDirectory
+    socketDirectory = files.state
   }
 
-  private var path: String { dataFolder + "/" + Self.prefix + token }
+  private var path: String { dataDirectory + "/" + Self.prefix + token }
   var data: String { path + "/data" }
   var tablespaces: String { path + "/tablespaces" }
   var tablespaceLinks: String { data + "/pg_tblspc" }
@@ -28,21 +28,21 @@ struct ScratchServer: Sendable {
   private var log: String { path + "/log" }
 
   func create() throws {
-    try Folder.make(path, mode: 0o755, owner: nil)
-    for directory in [data, tablespaces] { try Folder.make(directory, mode: 0o700, owner: owner) }
+    try Directory.make(path, mode: 0o755, owner: nil)
+    for directory in [data, tablespaces] { try Directory.make(directory, mode: 0o700, owner: owner) }
   }
 
-  func remove() throws { try Self.remove(token: token, in: dataFolder) }
+  func remove() throws { try Self.remove(token: token, in: dataDirectory) }
 
-  static func remove(token: String, in dataFolder: String) throws {
-    let path = dataFolder + "/" + prefix + token
-    guard Folder.exists(path) else { return }
+  static func remove(token: String, in dataDirectory: String) throws {
+    let path = dataDirectory + "/" + prefix + token
+    guard Directory.exists(path) else { return }
     try DurableFile.remove(path + "/complete")
     // A killed server would leave its System V segment behind.
     ServerProcess.running(in: path + "/data")?.signal(SIGQUIT)
     for _ in 0..<200 where ServerProcess.running(in: path + "/data") != nil { usleep(10_000) }
     try ServerProcess.kill(allIn: path + "/data")
-    try Folder.remove(path)
+    try Directory.remove(path)
   }
 
   /// Returns when the replay has begun, or the server has ended.
@@ -59,7 +59,7 @@ struct ScratchServer: Sendable {
     let fetch = command.replacing("%", with: "%%") + " archive-get %f %p || exit $(($? == 1 ? 1 : 126))"
     var settings = [
       ("restore_command", fetch), ("recovery_target_action", "promote"), ("hot_standby", "off"),
-      ("listen_addresses", ""), ("unix_socket_directories", socketFolder), ("archive_mode", "off"),
+      ("listen_addresses", ""), ("unix_socket_directories", socketDirectory), ("archive_mode", "off"),
       ("wal_level", "replica"), ("wal_log_hints", "on"), ("max_worker_processes", "0"),
       ("max_logical_replication_workers", "0"), ("autovacuum", "off"), ("lc_messages", "C"),
       ("timezone", "UTC"),
@@ -79,7 +79,7 @@ struct ScratchServer: Sendable {
     let text = settings.map { "\($0) = '\($1.replacing("\\", with: "\\\\").replacing("'", with: "''"))'\n" }
       .joined()
     // What `ALTER SYSTEM` has set would win.
-    if FileState(overrides) != nil { try Folder.move(overrides, to: keptOverrides) }
+    if FileState(overrides) != nil { try Directory.move(overrides, to: keptOverrides) }
     let contents = [
       ("postgresql.conf", text), ("pg_hba.conf", "local all postgres trust\n"), ("recovery.signal", ""),
     ]
@@ -87,10 +87,10 @@ struct ScratchServer: Sendable {
       try DurableFile.write(content, to: data + "/" + name, mode: 0o600, owner: owner)
     }
     // Replaying `CREATE TABLESPACE` would link the live server's directory and write into it. Now it ends the replay.
-    try Folder.make(tablespaceLinks, mode: 0o500, owner: owner)
+    try Directory.make(tablespaceLinks, mode: 0o500, owner: owner)
     try DurableFile.write("", to: log, mode: 0o600, owner: owner)
-    for name in Folder.names(in: socketFolder) where name.hasPrefix(".s.PGSQL.") {
-      unlink(socketFolder + "/" + name)
+    for name in Directory.names(in: socketDirectory) where name.hasPrefix(".s.PGSQL.") {
+      unlink(socketDirectory + "/" + name)
     }
     do {
       try await tools.run(
@@ -109,7 +109,7 @@ struct ScratchServer: Sendable {
     return LSN(String(context.prefix { $0 != " " }))
   }
 
-  func allowTablespaceChanges() throws { try Folder.make(tablespaceLinks, mode: 0o700, owner: owner) }
+  func allowTablespaceChanges() throws { try Directory.make(tablespaceLinks, mode: 0o700, owner: owner) }
 
   private var overrides: String { data + "/postgresql.auto.conf" }
   private var keptOverrides: String { path + "/postgresql.auto.conf" }
@@ -122,7 +122,7 @@ struct ScratchServer: Sendable {
     try await tools.run(
       "pg_ctl", ["stop", "--silent", "--mode", "fast", "--timeout", "3600", "--pgdata", data], in: "/")
     guard FileState(keptOverrides) != nil else { return }
-    guard asCopy else { return try Folder.move(keptOverrides, to: overrides) }
+    guard asCopy else { return try Directory.move(keptOverrides, to: overrides) }
     let needed = [
       "max_connections", "max_locks_per_transaction", "max_prepared_transactions", "shared_preload_libraries",
     ]

@@ -6,7 +6,7 @@ internal import Logging
 
 extension Steps {
   private var backupFiles: BackupFiles {
-    BackupFiles(dataFolder: configuration.dataFolder, database: database)
+    BackupFiles(dataDirectory: configuration.dataDirectory, database: database)
   }
 
   /// The parameters with those that archive WAL. An idle segment is closed after a minute unless they say otherwise.
@@ -15,7 +15,7 @@ extension Steps {
       // After `backup:` is removed, archiving stays on until a restart, and without a command it would keep all WAL.
       let own = ["/bin/true", "/bin/sh " + backupFiles.script].map { "\narchive_command = '" + $0 }
       guard !parameters.contains(where: { BackupSettings.managedParameters.contains($0.name) }),
-        let present = DurableFile.text(folder.data + "/tercet.conf"),
+        let present = DurableFile.text(directory.data + "/tercet.conf"),
         own.contains(where: { present.contains($0) })
       else { return parameters }
       return parameters + [Setting("archive_command", "/bin/true")]
@@ -45,11 +45,11 @@ extension Steps {
   /// A standby marks all WAL as archived, although its primary may not have got to it. Before a promotion up to 64 of
   /// the newest segments are queued again; pgBackRest skips those that the repository has.
   func requeueWAL(_ specification: DatabaseSpecification) {
-    guard let settings = specification.backup, settings.stanza != nil, folder.isMarkedAsStandby else {
+    guard let settings = specification.backup, settings.stanza != nil, directory.isMarkedAsStandby else {
       return
     }
     for file in [backupFiles.failure, backupFiles.gap] { unlink(file) }
-    let queue = ArchiveQueue(data: folder.data)
+    let queue = ArchiveQueue(data: directory.data)
     let done = queue.done
     for name in done.filter({ $0.count == 24 }).suffix(queue.capacity(settings))
       + done.filter({ $0.hasSuffix(".history") }).suffix(8)
@@ -60,13 +60,13 @@ extension Steps {
 
   /// Before its data is set aside, a primary gets 10 s to archive its last commits, so that they can be restored.
   func archiveLastCommits() async {
-    guard access(backupFiles.script, F_OK) == 0, let server = ServerProcess.running(in: folder.data),
+    guard access(backupFiles.script, F_OK) == 0, let server = ServerProcess.running(in: directory.data),
       let row = try? Connection(to: server).query(
         "SELECT pg_walfile_name(pg_switch_wal()) WHERE NOT pg_is_in_recovery()", within: .seconds(2)
       ).first, let segment = row[0]
     else { return }
     let deadline = ContinuousClock.now + .seconds(10)
-    while access("\(folder.data)/pg_wal/archive_status/\(segment).ready", F_OK) == 0, .now < deadline {
+    while access("\(directory.data)/pg_wal/archive_status/\(segment).ready", F_OK) == 0, .now < deadline {
       guard (try? await Task.sleep(for: .milliseconds(20))) != nil else { return }
     }
   }
@@ -80,7 +80,7 @@ extension Steps {
   func adoptRestoredData(_ token: String, _ action: DatabaseAction, _ tools: Tools) throws {
     let scratch = ScratchServer(
       token: token, configuration: configuration, files: backupFiles, owner: tools.owner)
-    guard isValidName(token), FileState(scratch.marker) != nil, Folder.exists(scratch.data) else {
+    guard isValidName(token), FileState(scratch.marker) != nil, Directory.exists(scratch.data) else {
       throw BackupError(
         "the restored data in \(scratch.data) is gone; restore again with --on \(configuration.node)")
     }
@@ -88,8 +88,8 @@ extension Steps {
     try configure(scratch.data, for: action, role: .primary(synchronousStandby: nil), owner: tools.owner)
     try DurableFile.write(
       "\(action.epoch)\n", to: scratch.data + "/tercet.initialized", mode: 0o600, owner: tools.owner)
-    if Folder.exists(folder.data) { try Folder.remove(folder.data) }
-    try Folder.move(scratch.data, to: folder.data)
+    if Directory.exists(directory.data) { try Directory.remove(directory.data) }
+    try Directory.move(scratch.data, to: directory.data)
     logger.notice("database \(database): starts from restored data")
   }
 }

@@ -10,20 +10,20 @@ actor Housekeeper {
   ]
 
   private let database: String
-  private let folder: DatabaseFolder
+  private let directory: DatabaseDirectory
   private nonisolated let executor: QueueExecutor
 
   nonisolated var unownedExecutor: UnownedSerialExecutor { executor.asUnownedSerialExecutor() }
 
-  init(database: String, folder: DatabaseFolder) {
+  init(database: String, directory: DatabaseDirectory) {
     self.database = database
-    self.folder = folder
+    self.directory = directory
     executor = QueueExecutor(label: "postgres.housekeeper.\(database)")
   }
 
   static func perform(_ step: MaintenanceStep, _ action: DatabaseAction, _ steps: Steps) async -> ActionResult
   {
-    let housekeeper = Housekeeper(database: steps.database, folder: steps.folder)
+    let housekeeper = Housekeeper(database: steps.database, directory: steps.directory)
     do {
       switch step {
       case .check(_, let version): try await steps.checkUpgrade(to: version, action)
@@ -41,8 +41,8 @@ actor Housekeeper {
   }
 
   private func discard(_ identifier: UInt64) throws {
-    for copy in folder.maintenance.kept where copy.systemIdentifier == identifier {
-      try Folder.remove(folder.directory(of: copy))
+    for copy in directory.maintenance.kept where copy.systemIdentifier == identifier {
+      try Directory.remove(directory.directory(of: copy))
     }
   }
 
@@ -77,7 +77,7 @@ actor Housekeeper {
   }
 
   private func connect() throws -> Connection {
-    guard let server = ServerProcess.running(in: folder.data) else {
+    guard let server = ServerProcess.running(in: directory.data) else {
       throw PostgresError.notRunning(database: database)
     }
     return try Connection(to: server, database: database, within: .seconds(10))

@@ -33,12 +33,12 @@ extension PostgresServer.Configuration {
 
   /// The programs that can read a data directory.
   func tools(for data: String) async throws -> Tools {
-    try await tools(version: DatabaseFolder.version(of: data))
+    try await tools(version: DatabaseDirectory.version(of: data))
   }
 
   /// A copy is made for the log's version. All other steps work on the data that is there.
-  func tools(for action: DatabaseAction, in folder: DatabaseFolder) async throws -> Tools {
-    let present = DatabaseFolder.version(of: folder.data)
+  func tools(for action: DatabaseAction, in directory: DatabaseDirectory) async throws -> Tools {
+    let present = DatabaseDirectory.version(of: directory.data)
     if case .clone = action.step { return try await tools(version: action.majorVersion ?? present) }
     return try await tools(version: present ?? action.majorVersion)
   }

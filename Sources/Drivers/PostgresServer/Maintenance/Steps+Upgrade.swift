@@ -7,7 +7,7 @@ extension Steps {
   func maintain(_ step: MaintenanceStep, _ action: DatabaseAction, _ tools: Tools) async throws {
     switch step {
     case .convert(let upgrade, let version):
-      guard folder.maintenance.convertedFor != upgrade else { return }
+      guard directory.maintenance.convertedFor != upgrade else { return }
       try await refusingOnFailure { try await convert(upgrade, to: version, action, tools) }
     case .cleanUp: try await endConversion()
     case .exchange(let aside): try await exchange(aside, action, tools)
@@ -19,16 +19,16 @@ extension Steps {
   func checkUpgrade(to version: Int, _ action: DatabaseAction) async throws {
     try await refusingOnFailure {
       let (old, new) = (
-        try await configuration.tools(for: folder.data), try await configuration.tools(version: version)
+        try await configuration.tools(for: directory.data), try await configuration.tools(version: version)
       )
       try checkRoomForCopy()
-      let scratch = UpgradeDirectory(path: folder.upgradeCheck, old: old, new: new)
+      let scratch = UpgradeDirectory(path: directory.upgradeCheck, old: old, new: new)
       defer { try? scratch.remove() }
       try await prepare(scratch, action)
       try await scratch.withServer(on: scratch.data, new) { _ in }
       if action.specification.backup != nil { try await checkBackups(of: scratch, version: version) }
-      guard !folder.isMarkedAsStandby else { return }
-      try await scratch.upgrade(from: folder, port: action.specification.port, ["--check"])
+      guard !directory.isMarkedAsStandby else { return }
+      try await scratch.upgrade(from: directory, port: action.specification.port, ["--check"])
     }
   }
 
@@ -53,7 +53,7 @@ extension Steps {
   {
     let began = ContinuousClock.now
     let work = UpgradeDirectory(
-      path: folder.conversion, old: old, new: try await configuration.tools(version: version))
+      path: directory.conversion, old: old, new: try await configuration.tools(version: version))
     _ = try await identifiedData(action, old)
     try await endConversion()
     try checkRoomForCopy()
@@ -61,13 +61,13 @@ extension Steps {
     do { try await stop() } catch PostgresError.stoppedHard {
       // The recovery below makes up for it.
     }
-    try removeStaleLocks(folder.data)
-    if try await !old.controlData(of: folder.data).isCleanlyShutDown {
-      try await work.withServer(on: folder.data, old) { _ in }
+    try removeStaleLocks(directory.data)
+    if try await !old.controlData(of: directory.data).isCleanlyShutDown {
+      try await work.withServer(on: directory.data, old) { _ in }
     }
     logger.notice("database \(database): converting to Postgres \(version)")
     let jobs = ["--jobs", "\(min(8, sysconf(Int32(_SC_NPROCESSORS_ONLN))))"]
-    try await work.upgrade(from: folder, port: action.specification.port, ["--copy"] + jobs)
+    try await work.upgrade(from: directory, port: action.specification.port, ["--copy"] + jobs)
     // This also proves that the new server starts. From 18 on, `pg_upgrade` carries most statistics over.
     try await work.withServer(on: work.data, work.new) { server in
       try await work.new.run(
@@ -79,7 +79,7 @@ extension Steps {
           + jobs + (version >= 18 ? ["--missing-stats-only"] : []), in: work.path)
     }
     let identifier = try await work.new.controlData(of: work.data).systemIdentifier
-    try folder.record(conversion: upgrade, systemIdentifier: identifier)
+    try directory.record(conversion: upgrade, systemIdentifier: identifier)
     logger.notice("database \(database): converted to Postgres \(version) in \(ContinuousClock.now - began)")
   }
 
@@ -87,7 +87,7 @@ extension Steps {
   private func prepare(_ work: UpgradeDirectory, _ action: DatabaseAction) async throws {
     let owner = work.new.owner
     try work.remove()
-    try Folder.make(work.path, mode: 0o700, owner: owner)
+    try Directory.make(work.path, mode: 0o700, owner: owner)
     try await work.new.run(
       "initdb",
       [
@@ -95,56 +95,56 @@ extension Steps {
         "--data-checksums", "--auth", "reject", "--no-sync", "--no-instructions",
       ], in: work.path)
     // `pg_upgrade` leaves the settings of `ALTER SYSTEM` behind.
-    if let text = DurableFile.text(folder.data + "/postgresql.auto.conf") {
+    if let text = DurableFile.text(directory.data + "/postgresql.auto.conf") {
       try DurableFile.write(text, to: work.data + "/postgresql.auto.conf", mode: 0o600, owner: owner)
     }
     try configure(work.data, for: action, role: .primary(synchronousStandby: nil), owner: owner)
   }
 
   private func checkRoomForCopy() throws {
-    let size = folder.dataBytes
+    let size = directory.dataBytes
     // Beside the tables: the new catalogs and WAL.
     let needed = size + size / 20 + (100 << 20)
-    guard let free = Folder.freeBytes(of: folder.path), needed > free else { return }
+    guard let free = Directory.freeBytes(of: directory.path), needed > free else { return }
     throw PostgresError.upgradeFailed(
-      reason: "a second copy of the data needs \(needed >> 20) MB on the disk of \(folder.path), and "
+      reason: "a second copy of the data needs \(needed >> 20) MB on the disk of \(directory.path), and "
         + "\(free >> 20) MB are free")
   }
 
   /// Ends what a conversion has left running, even that of a manager that was killed, and deletes its files.
   private func endConversion() async throws {
-    guard Folder.exists(folder.conversion) else { return }
-    for directory in [folder.conversion, folder.conversion + "/data"] {
-      try ServerProcess.kill(allIn: directory)
+    guard Directory.exists(directory.conversion) else { return }
+    for path in [directory.conversion, directory.conversion + "/data"] {
+      try ServerProcess.kill(allIn: path)
     }
-    if DurableFile.text(folder.data + "/postmaster.opts")?.contains(folder.conversion) == true {
+    if DurableFile.text(directory.data + "/postmaster.opts")?.contains(directory.conversion) == true {
       try await stop(isUrgent: true)
     }
-    try folder.removeConversion()
+    try directory.removeConversion()
   }
 
   /// A crash between the two renames leaves no data in use, and the step is taken again.
   private func exchange(_ aside: UInt64, _ action: DatabaseAction, _ tools: Tools) async throws {
-    if !folder.isEmpty {
-      let found = try await tools.controlData(of: folder.data).systemIdentifier
+    if !directory.isEmpty {
+      let found = try await tools.controlData(of: directory.data).systemIdentifier
       if found == action.systemIdentifier { return }
-      guard found == aside, let version = DatabaseFolder.version(of: folder.data) else {
-        throw PostgresError.foreignData(folder: folder.data, expected: aside, found: found)
+      guard found == aside, let version = DatabaseDirectory.version(of: directory.data) else {
+        throw PostgresError.foreignData(directory: directory.data, expected: aside, found: found)
       }
       try await stop(isUrgent: true)
-      let target = folder.directory(of: .init(version: version, systemIdentifier: found))
-      try Folder.move(folder.data, to: target)
+      let target = directory.directory(of: .init(version: version, systemIdentifier: found))
+      try Directory.move(directory.data, to: target)
       logger.notice("database \(database): the data of Postgres \(version) is kept in \(target)")
     }
     (passwordInForce, rejected) = (nil, nil)
     await trial.reset()
-    let seen = folder.maintenance
+    let seen = directory.maintenance
     if let copy = seen.kept.first(where: { $0.systemIdentifier == action.systemIdentifier }) {
-      try Folder.move(folder.directory(of: copy), to: folder.data)
+      try Directory.move(directory.directory(of: copy), to: directory.data)
     } else if let converted = seen.converted, converted.systemIdentifier == action.systemIdentifier {
-      try Folder.move(folder.conversion + "/data", to: folder.data)
+      try Directory.move(directory.conversion + "/data", to: directory.data)
     }
-    try folder.removeConversion()
+    try directory.removeConversion()
   }
 
   /// Another attempt would only prolong the outage, so every failure but a cancellation is final.

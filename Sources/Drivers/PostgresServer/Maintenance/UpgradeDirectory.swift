@@ -14,9 +14,9 @@ struct UpgradeDirectory: Sendable {
     "-c archive_mode=off -c synchronous_standby_names= -c logging_collector=off -c huge_pages=try -c lc_messages=C"
 
   func remove() throws {
-    guard Folder.exists(path) else { return }
+    guard Directory.exists(path) else { return }
     for directory in [path, data] { try ServerProcess.kill(allIn: directory) }
-    try Folder.remove(path)
+    try Directory.remove(path)
   }
 
   /// Starts a server, calls `body`, and shuts the server down cleanly.
@@ -31,8 +31,8 @@ struct UpgradeDirectory: Sendable {
     do {
       try await tools.run("pg_ctl", ["start", "--log", log, "--options", options] + common, in: path)
     } catch PostgresError.toolFailed(_, _, let message) {
-      let logged = ServerLog.complaints(in: DurableFile.text(log) ?? "", ofFile: data + "/tercet.conf")
-      let version = DatabaseFolder.version(of: data).map { " \($0)" } ?? ""
+      let logged = ServerLog.diagnostics(in: DurableFile.text(log) ?? "", ofFile: data + "/tercet.conf")
+      let version = DatabaseDirectory.version(of: data).map { " \($0)" } ?? ""
       throw PostgresError.upgradeFailed(
         reason: "Postgres\(version) does not start: \(logged.isEmpty ? message : logged)")
     }
@@ -46,14 +46,14 @@ struct UpgradeDirectory: Sendable {
   /// Runs `pg_upgrade` on a database's data. After a failure its logs are kept in the database's directory.
   ///
   /// - Parameter port: the database's; `--check` connects to its running server.
-  func upgrade(from folder: DatabaseFolder, port: Int, _ arguments: [String]) async throws {
+  func upgrade(from directory: DatabaseDirectory, port: Int, _ arguments: [String]) async throws {
     // The lines since the last stage that ended with "ok".
     let report = Mutex<[String]>([])
     do {
       try await new.run(
         "pg_upgrade",
         [
-          "--old-bindir", old.binaries, "--new-bindir", new.binaries, "--old-datadir", folder.data,
+          "--old-bindir", old.binaries, "--new-bindir", new.binaries, "--old-datadir", directory.data,
           "--new-datadir", data, "--username", "postgres", "--socketdir", path, "--old-port", "\(port)",
           "--new-port", "\(port == 50_432 ? 50_433 : 50_432)", "--old-options", Self.overrides,
           "--new-options", Self.overrides,
@@ -65,20 +65,20 @@ struct UpgradeDirectory: Sendable {
     } catch PostgresError.toolFailed(_, let status, _) {
       let text = report.withLock { $0.filter { $0 != "Failure, exiting" }.joined(separator: " ") }
       throw PostgresError.upgradeFailed(
-        reason: "pg_upgrade failed (\(status)): " + keepLogs(in: folder, mentionedIn: text))
+        reason: "pg_upgrade failed (\(status)): " + keepLogs(in: directory, mentionedIn: text))
     }
   }
 
   /// Returns the text with the logs' new paths.
-  private func keepLogs(in folder: DatabaseFolder, mentionedIn text: String) -> String {
+  private func keepLogs(in directory: DatabaseDirectory, mentionedIn text: String) -> String {
     let output = data + "/pg_upgrade_output.d"
-    guard let run = Folder.names(in: output).last.map({ output + "/" + $0 }) else { return text }
+    guard let run = Directory.names(in: output).last.map({ output + "/" + $0 }) else { return text }
     do {
       // The dump has the roles' password hashes.
-      try Folder.remove(run + "/dump")
-      try Folder.remove(folder.upgradeLog)
-      try Folder.move(run, to: folder.upgradeLog)
-      return text.replacing(run, with: folder.upgradeLog)
+      try Directory.remove(run + "/dump")
+      try Directory.remove(directory.upgradeLog)
+      try Directory.move(run, to: directory.upgradeLog)
+      return text.replacing(run, with: directory.upgradeLog)
     } catch {
       return "\(text) (its logs cannot be kept: \(error))"
     }

@@ -161,7 +161,7 @@ package struct AlertRules {
           key, "out_of_memory",
           "task \(failure.slot) of \(service.name) on node \(node) was killed: out of memory")
       }
-      if open.contains(key), !recent.isEmpty || service.serving < service.wanted {
+      if open.contains(key), !recent.isEmpty || service.serving < service.desired {
         return Finding(key, "crash_loop", "tasks of \(service.name) are failing")
       }
       // A failing update has its own alert.

@@ -84,7 +84,7 @@ package struct ClusterMetrics {
     let services = reader.services()
     func labels(_ service: ServiceStatus) -> [MetricLabel] { [MetricLabel("service", service.name)] }
     text.family("tercet_service_tasks_wanted", .gauge, help: "Tasks that the service should have.")
-    for service in services { text.sample(Double(service.wanted), labels: labels(service)) }
+    for service in services { text.sample(Double(service.desired), labels: labels(service)) }
     text.family("tercet_service_tasks_serving", .gauge, help: "Tasks of the service that are at work.")
     for service in services { text.sample(Double(service.serving), labels: labels(service)) }
     text.family(

@@ -34,11 +34,11 @@ package enum ProcessMetrics {
   }
 
   private static var openFiles: Int? {
-    guard let folder = opendir("/proc/self/fd") else { return nil }
-    defer { closedir(folder) }
+    guard let directory = opendir("/proc/self/fd") else { return nil }
+    defer { closedir(directory) }
     var count = 0
-    while readdir(folder) != nil { count += 1 }
-    // `.`, `..` and the descriptor of the folder itself.
+    while readdir(directory) != nil { count += 1 }
+    // `.`, `..` and the descriptor of the directory itself.
     return count - 3
   }
 }

@@ -36,7 +36,7 @@ struct Diagnosis {
   private var managers: [String] {
     status.managers.compactMap { manager in
       let name = "manager \(manager.name) in zone \(manager.zone)"
-      if let complaint = manager.complaint { return "\(name): \(complaint)" }
+      if let diagnostic = manager.diagnostic { return "\(name): \(diagnostic)" }
       return manager.reachable ? nil : "\(name) is not reachable from \(status.answeredBy)"
     }
   }
@@ -56,8 +56,8 @@ struct Diagnosis {
   private var services: [String] {
     status.services.flatMap { service -> [String] in
       var problems: [String] = []
-      if service.serving < service.wanted {
-        problems.append("service \(service.name): \(service.serving) of \(service.wanted) tasks at work")
+      if service.serving < service.desired {
+        problems.append("service \(service.name): \(service.serving) of \(service.desired) tasks at work")
       }
       if let pin = service.pin, pin.waiting != nil {
         problems.append(

@@ -11,23 +11,23 @@ extension ViewReader {
     // What runs everywhere waits for a lost node, and what is done stays where it was: neither is wanted there.
     let tasks = state.tasks(of: name).filter { task in
       guard case .global = service.specification.mode, let node = state.nodes[task.node] else { return true }
-      let isWanted = node.takesTasks && node.satisfies(service.specification.placement.constraints)
-      return node.health == .ready && (!task.isDone || isWanted)
+      let isDesired = node.takesTasks && node.satisfies(service.specification.placement.constraints)
+      return node.health == .ready && (!task.isDone || isDesired)
     }
     return service.rollout?.isMoving != true
-      && tasks.count == state.wantedTasks(of: service)
-      && tasks.allSatisfy { $0.revision == service.revision && isAtWork($0, service) }
+      && tasks.count == state.desiredTasks(of: service)
+      && tasks.allSatisfy { $0.revision == service.revision && isReady($0, service) }
       && !hasLeavingTasks(name)
   }
 
   /// Whether a task does what it is there for: it gets traffic; or it is well and no traffic can be led to it;
   /// or it was to run to its end and did.
-  func isAtWork(_ task: Task, _ service: ServiceState) -> Bool {
+  func isReady(_ task: Task, _ service: ServiceState) -> Bool {
     if task.isDone { return !task.hasFailed && service.specification.isOver(succeeded: true) }
     guard let report = report(of: task.id) else { return false }
     switch report.phase {
     case .serving: return true
-    case .well: return !awaitsTraffic(task, service)
+    case .healthy: return !awaitsTraffic(task, service)
     case .ended(succeeded: true, _): return service.specification.isOver(succeeded: true)
     case .preparing, .starting, .unhealthy, .ended(succeeded: false, _): return false
     }

@@ -14,7 +14,7 @@ extension ViewReader {
     let tasks = state.tasks(of: name)
     var status = ServiceStatus(
       name: name.description, image: service.specification.template.image, revision: service.revision,
-      wanted: state.wantedTasks(of: service), serving: tasks.count { isAtWork($0, service) },
+      desired: state.desiredTasks(of: service), serving: tasks.count { isReady($0, service) },
       converged: isConverged(name, service), rollout: service.rollout.map(RolloutStatus.init),
       tasks: tasks.map { self.status(of: $0, service) }, pin: pin(of: name, service))
     if let job = job(name) {
@@ -30,7 +30,7 @@ extension ViewReader {
       id: task.id.description, service: task.service.description, slot: task.slot, node: task.node,
       zone: zone(of: task.node), revision: task.revision,
       image: service.template(of: task.revision)?.image ?? "",
-      wanted: task.revision == service.revision || state.isJob(task.service), phase: phase, message: message,
+      desired: task.revision == service.revision || state.isJob(task.service), phase: phase, message: message,
       placedMilliseconds: state.run(of: task)?.startedMilliseconds ?? placedMilliseconds(task.id))
   }
 
@@ -42,7 +42,7 @@ extension ViewReader {
     return switch report.phase {
     case .preparing: (.preparing, nil)
     case .starting: (.starting, nil)
-    case .well: (.well, nil)
+    case .healthy: (.healthy, nil)
     case .serving: (.serving, nil)
     case .unhealthy: (.unhealthy, nil)
     case .ended(true, let text): (.completed, message(text, of: task.service))

@@ -66,7 +66,7 @@ extension ViewReader {
     view.managers.map {
       .init(
         name: $0.name, zone: $0.zone, reachable: $0.isReachable, appliedIndex: $0.appliedIndex,
-        complaint: $0.complaint, id: $0.id.rawValue, part: $0.isVoter ? "voter" : "learner",
+        diagnostic: $0.diagnostic, id: $0.id.rawValue, part: $0.isVoter ? "voter" : "learner",
         address: $0.address)
     }
   }
@@ -87,7 +87,7 @@ extension ViewReader {
   private var serviceSummaries: [ClusterStatus.Service] {
     services().map {
       .init(
-        name: $0.name, wanted: $0.wanted, serving: $0.serving, converged: $0.converged, rollout: $0.rollout,
+        name: $0.name, desired: $0.desired, serving: $0.serving, converged: $0.converged, rollout: $0.rollout,
         pin: $0.pin)
     }
   }

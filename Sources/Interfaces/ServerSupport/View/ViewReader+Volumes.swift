@@ -9,7 +9,7 @@ extension ViewReader {
       node: node.name, volumes: service.localVolumes,
       sharedWith: state.pinGroup(of: name).filter { $0 != name && state.pinnedNode(of: $0) != nil }
         .map(\.description),
-      waiting: done < state.wantedTasks(of: service) ? obstacle(for: service.specification, on: node) : nil)
+      waiting: done < state.desiredTasks(of: service) ? obstacle(for: service.specification, on: node) : nil)
   }
 
   private func obstacle(for service: Service, on node: Node) -> String? {

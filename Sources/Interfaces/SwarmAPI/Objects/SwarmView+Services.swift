@@ -79,7 +79,7 @@ extension SwarmView {
     let states = state.tasks(of: service.name).map { status(of: $0).state }
     return [
       "RunningTasks": states.count { $0 == .running }, "CompletedTasks": states.count { $0 == .complete },
-      "DesiredTasks": state.wantedTasks(of: service.state),
+      "DesiredTasks": state.desiredTasks(of: service.state),
     ]
   }
 

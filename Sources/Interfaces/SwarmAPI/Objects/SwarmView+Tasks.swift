@@ -66,7 +66,7 @@ extension SwarmView {
     case nil: return (.assigned, nil)
     case .preparing: return (.preparing, nil)
     case .starting: return (.starting, nil)
-    case .well, .serving: return (.running, nil)
+    case .healthy, .serving: return (.running, nil)
     case .unhealthy: return (.failed, "the health check fails")
     }
   }

@@ -31,8 +31,10 @@ struct Bootstrap: AsyncParsableCommand {
   @Option(name: .customLong("operator"), help: "The name of the first operator, as the history will show it.")
   var operatorName = "admin"
 
-  @Option(help: ArgumentHelp("Where managers keep the log.", valueName: "path"))
-  var dataFolder = "/var/lib/tercet"
+  @Option(
+    name: [.long, .customLong("data-folder")],
+    help: ArgumentHelp("Where managers keep the log.", valueName: "path"))
+  var dataDirectory = "/var/lib/tercet"
 
   @Flag(help: "Print a JSON document.")
   var json = false
@@ -44,11 +46,11 @@ struct Bootstrap: AsyncParsableCommand {
     guard Set(managers.map(\.address)).count == managers.count else {
       throw ValidationError("two managers have the same address")
     }
-    let taken = [ClusterFolder.authorityName, ClusterFolder.operatorsName]
+    let taken = [ClusterDirectory.authorityName, ClusterDirectory.operatorsName]
     if let manager = managers.first(where: { taken.contains($0.name) }) {
       throw ValidationError("a manager cannot be named \(manager.name): that folder is for something else")
     }
-    guard dataFolder.hasPrefix("/"), !dataFolder.contains(where: \.isWhitespace) else {
+    guard dataDirectory.hasPrefix("/"), !dataDirectory.contains(where: \.isWhitespace) else {
       throw ValidationError("--data-folder must be an absolute path without spaces")
     }
   }
@@ -57,10 +59,11 @@ struct Bootstrap: AsyncParsableCommand {
   func run() async throws {
     let identity = "\(cluster)-\(Self.randomDigits())"
     let path = output.count > 1 && output.hasSuffix("/") ? String(output.dropLast()) : output
-    let folder = ClusterFolder(
-      path: path, cluster: identity, managers: managers, operatorName: operatorName, dataFolder: dataFolder)
-    try folder.write()
-    Terminal.standardOutput.line(json ? JSON.text(BootstrapReport(folder)) : Self.instructions(folder))
+    let directory = ClusterDirectory(
+      path: path, cluster: identity, managers: managers, operatorName: operatorName,
+      dataDirectory: dataDirectory)
+    try directory.write()
+    Terminal.standardOutput.line(json ? JSON.text(BootstrapReport(directory)) : Self.instructions(directory))
   }
 
   private static func randomDigits() -> String {
@@ -68,21 +71,21 @@ struct Bootstrap: AsyncParsableCommand {
     return String(repeating: "0", count: 8 - digits.count) + digits
   }
 
-  private static func instructions(_ folder: ClusterFolder) -> String {
+  private static func instructions(_ directory: ClusterDirectory) -> String {
     var table = TextTable(["copy", "to", "as"])
-    for manager in folder.managers {
-      table.add(["\(folder.path)/\(manager.name)/", manager.address, "/etc/tercet/"])
+    for manager in directory.managers {
+      table.add(["\(directory.path)/\(manager.name)/", manager.address, "/etc/tercet/"])
     }
-    table.add(["\(folder.path)/\(ClusterFolder.operatorsName)/", "operators' machines", "~/.tercet/"])
+    table.add(["\(directory.path)/\(ClusterDirectory.operatorsName)/", "operators' machines", "~/.tercet/"])
     let advice =
-      folder.managers.count < 3
+      directory.managers.count < 3
       ? "\nWith fewer than three managers the loss of one stops all changes.\n" : ""
     return """
-      Cluster \(folder.cluster) is prepared.
+      Cluster \(directory.cluster) is prepared.
 
       \(table.text)
       \(advice)
-      Keep \(folder.path)/\(ClusterFolder.authorityName)/ off these machines: its key makes new managers and operators.
+      Keep \(directory.path)/\(ClusterDirectory.authorityName)/ off these machines: its key makes new managers and operators.
       Say in each tercetd.yaml what is managed there, then start all managers: systemctl start tercetd
       """
   }
@@ -91,12 +94,17 @@ struct Bootstrap: AsyncParsableCommand {
 /// What `tercet bootstrap --json` prints.
 private struct BootstrapReport: Encodable {
   let cluster: String
-  let folder: String
+  let directory: String
   let managers: [String]
 
-  init(_ folder: ClusterFolder) {
-    cluster = folder.cluster
-    self.folder = folder.path
-    managers = folder.managers.map(\.name)
+  private enum CodingKeys: String, CodingKey {
+    case cluster, managers
+    case directory = "folder"
+  }
+
+  init(_ directory: ClusterDirectory) {
+    cluster = directory.cluster
+    self.directory = directory.path
+    managers = directory.managers.map(\.name)
   }
 }

@@ -7,7 +7,7 @@ struct DaemonConfigurationText {
   let cluster: String
   let manager: ManagerArgument
   let managers: [ManagerArgument]
-  let dataFolder: String
+  let dataDirectory: String
   /// The managers' identities, in their order; from 1 on when nil.
   var ids: [UInt64]?
   /// Whether the cluster exists already.
@@ -25,7 +25,7 @@ struct DaemonConfigurationText {
 
   static let operatorsPort = 7443
   static let peersPort = 7444
-  static let doorPort = 7480
+  static let zoneEndpointPort = 7480
 
   var text: String {
     """
@@ -39,10 +39,10 @@ struct DaemonConfigurationText {
     # Where other nodes, and this node's containers, reach it.
     address: "\(manager.address)"
     # The log and its snapshots. It belongs to this manager for ever: never copy it to another machine.
-    dataFolder: \(JSON.text(dataFolder))
+    dataFolder: \(JSON.text(dataDirectory))
 
     listen: {operators: "\(endpoint(Self.operatorsPort))", peers: "\(endpoint(Self.peersPort))", \
-    door: "\(endpoint(Self.doorPort))"}
+    door: "\(endpoint(Self.zoneEndpointPort))"}
     certificates: {authority: authority.pem, certificate: \(role).pem, key: \(role).key\(authorityKey.map { ", authorityKey: \($0)" } ?? "")}
 
     # Alike at all managers.
@@ -64,7 +64,7 @@ struct DaemonConfigurationText {
     # docker: {socket: /var/run/docker.sock}
     # Its data folder is not inside the manager's, which nobody but tercetd may enter.
     # Its certificate and key are postgres.pem and postgres.key beside the manager's, unless named here.
-    # postgres: {binaries: /usr/lib/postgresql/15/bin, dataFolder: \(JSON.text(dataFolder + "-postgres")), user: postgres}
+    # postgres: {binaries: /usr/lib/postgresql/15/bin, dataFolder: \(JSON.text(dataDirectory + "-postgres")), user: postgres}
     # varnish: {name: \(manager.zone), cli: "127.0.0.1:6082", secret: /etc/varnish/secret, http: "127.0.0.1:6083"}
     # The secret of Varnish in containers, whose services have the label tercet.cache.
     # caches: {secret: /etc/varnish/secret}

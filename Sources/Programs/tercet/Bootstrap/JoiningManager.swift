@@ -4,13 +4,13 @@ import Cluster
 import ClusterAuthority
 import Foundation
 
-/// The folder of a manager that joins a cluster that exists.
+/// The directory of a manager that joins a cluster that exists.
 struct JoiningManager {
   let id: UInt64
   let manager: ManagerArgument
   let others: [(id: UInt64, manager: ManagerArgument)]
   let cluster: String
-  let dataFolder: String
+  let dataDirectory: String
   let path: String
 
   var member: ManagerMember {
@@ -19,22 +19,22 @@ struct JoiningManager {
       peersPort: DaemonConfigurationText.peersPort, operatorsPort: DaemonConfigurationText.operatorsPort)
   }
 
-  /// - Parameter authority: the folder with the authority's certificate and key.
+  /// - Parameter authority: the directory with the authority's certificate and key.
   /// - Throws: `CommandFailure`.
-  func write(authority folder: String) throws {
+  func write(authority directory: String) throws {
     guard !FileManager.default.fileExists(atPath: path) else {
       throw CommandFailure(
         .error, "\(path) is there already and is not overwritten; name another folder with --output")
     }
-    let authority = try Authority.read(from: folder, of: cluster)
+    let authority = try Authority.read(from: directory, of: cluster)
     do {
       let known = (others + [(id, manager)]).sorted { $0.id < $1.id }
       var configuration = DaemonConfigurationText(
-        cluster: cluster, manager: manager, managers: known.map(\.manager), dataFolder: dataFolder)
+        cluster: cluster, manager: manager, managers: known.map(\.manager), dataDirectory: dataDirectory)
       configuration.ids = known.map(\.id)
       configuration.isJoining = true
-      try ClusterFolder.writeCertificates(of: manager, id: id, from: authority, to: path)
-      try ClusterFolder.write(configuration.text, to: "\(path)/tercetd.yaml")
+      try ClusterDirectory.writeCertificates(of: manager, id: id, from: authority, to: path)
+      try ClusterDirectory.write(configuration.text, to: "\(path)/tercetd.yaml")
     } catch let error as AuthorityError {
       throw CommandFailure(.error, error.description)
     } catch {
@@ -59,7 +59,7 @@ struct JoiningManager {
         ? JSON.text(reply)
         : """
         \(manager.name) may join as manager \(id). On \(manager.address):
-          stop tercetd, and move /etc/tercet and the old data folder \(dataFolder) away if they are there;
+          stop tercetd, and move /etc/tercet and the old data folder \(dataDirectory) away if they are there;
           copy \(path)/ to /etc/tercet/, and take over from the old tercetd.yaml what is managed there;
           start tercetd.
         `tercet manager ls` shows how it catches up and takes its place.

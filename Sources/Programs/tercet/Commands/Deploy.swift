@@ -64,8 +64,9 @@ struct Deploy: ClusterCommand {
     guard stack.services.contains(where: { $0.template.ports.contains { $0.published == 0 } }),
       let deployed = try? await client.stack(named: stack.name)
     else { return }
-    for (wanted, service) in zip(stack.services, stack.keepingAssignedPorts(of: deployed.services).services) {
-      for (asked, port) in zip(wanted.template.ports, service.template.ports) where asked != port {
+    for (desired, service) in zip(stack.services, stack.keepingAssignedPorts(of: deployed.services).services)
+    {
+      for (asked, port) in zip(desired.template.ports, service.template.ports) where asked != port {
         StandardError.line(
           "\(stack.name)/\(service.name): port \(port.target)/\(port.transport) is published as \(port.published)"
         )

@@ -89,10 +89,10 @@ struct Exec: ClusterCommand {
     guard !tasks.isEmpty || services.contains(where: { $0.name == target }) else {
       throw CommandFailure(.error, "there is no service or task \(target); see `tercet ps`")
     }
-    let running = [TaskStatus.Phase.serving, .well, .starting, .unhealthy].flatMap { phase in
+    let running = [TaskStatus.Phase.serving, .healthy, .starting, .unhealthy].flatMap { phase in
       tasks.filter { $0.phase == phase && node ?? $0.node == $0.node }
     }
-    guard let task = running.first(where: \.wanted) ?? running.first else {
+    guard let task = running.first(where: \.desired) ?? running.first else {
       let place = node.map { " on node \($0)" } ?? ""
       throw CommandFailure(.error, "\(target) has no running task\(place); see `tercet ps`")
     }

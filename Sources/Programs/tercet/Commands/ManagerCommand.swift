@@ -23,7 +23,7 @@ struct ManagerCommand: AsyncParsableCommand {
         table.add([
           manager.id.map(String.init) ?? "-", manager.name, manager.zone, manager.part ?? "-",
           manager.appliedIndex.map(String.init) ?? "-",
-          manager.complaint ?? (manager.reachable ? "" : "not reachable from \(status.answeredBy)"),
+          manager.diagnostic ?? (manager.reachable ? "" : "not reachable from \(status.answeredBy)"),
         ])
       }
       Terminal.standardOutput.line(table.text)
@@ -44,7 +44,7 @@ struct ManagerCommand: AsyncParsableCommand {
     @Argument(help: ArgumentHelp("The manager, its zone and its IP address.", valueName: "name@zone=address"))
     var manager: ManagerArgument
 
-    @OptionGroup var folder: JoiningOptions
+    @OptionGroup var directory: JoiningOptions
     @OptionGroup var cluster: ClusterOptions
 
     func run(with client: OperatorClient) async throws {
@@ -55,7 +55,7 @@ struct ManagerCommand: AsyncParsableCommand {
           "there is a manager \(manager.name); `tercet manager replace \(manager.name)` puts one in its place"
         )
       }
-      let joining = try folder.prepare(manager, in: status)
+      let joining = try directory.prepare(manager, in: status)
       try await joining.submit(.addManager(joining.member), with: client, cluster: cluster)
     }
   }
@@ -77,7 +77,7 @@ struct ManagerCommand: AsyncParsableCommand {
     @Option(help: "The new one's IP address, if it is another one.")
     var address: String?
 
-    @OptionGroup var folder: JoiningOptions
+    @OptionGroup var directory: JoiningOptions
     @OptionGroup var cluster: ClusterOptions
 
     func run(with client: OperatorClient) async throws {
@@ -89,7 +89,7 @@ struct ManagerCommand: AsyncParsableCommand {
       guard let manager = ManagerArgument(argument: "\(name)@\(old.zone)=\(address)") else {
         throw CommandFailure(.error, "\(address) is no IP address")
       }
-      let joining = try folder.prepare(manager, in: status, without: old.id)
+      let joining = try directory.prepare(manager, in: status, without: old.id)
       try await joining.submit(
         .replaceManager(id: old.id ?? 0, by: joining.member), with: client, cluster: cluster)
     }
@@ -127,7 +127,7 @@ struct ManagerCommand: AsyncParsableCommand {
   }
 }
 
-/// What is needed to make a manager's folder.
+/// What is needed to make a manager's directory.
 struct JoiningOptions: ParsableArguments {
   @Option(
     help: ArgumentHelp("The authority's folder that `tercet bootstrap` made.", valueName: "folder"))
@@ -136,10 +136,12 @@ struct JoiningOptions: ParsableArguments {
   @Option(help: ArgumentHelp("The new manager's folder to make; it must not exist.", valueName: "folder"))
   var output: String
 
-  @Option(help: ArgumentHelp("Where it keeps the log.", valueName: "path"))
-  var dataFolder = "/var/lib/tercet"
+  @Option(
+    name: [.long, .customLong("data-folder")],
+    help: ArgumentHelp("Where it keeps the log.", valueName: "path"))
+  var dataDirectory = "/var/lib/tercet"
 
-  /// Makes the folder.
+  /// Makes the directory.
   ///
   /// - Parameter old: the identity in whose place it comes.
   /// - Throws: `CommandFailure`.
@@ -152,7 +154,7 @@ struct JoiningOptions: ParsableArguments {
     }
     let joining = JoiningManager(
       id: id, manager: manager, others: try status.arguments(without: old), cluster: status.cluster,
-      dataFolder: dataFolder, path: output)
+      dataDirectory: dataDirectory, path: output)
     try joining.write(authority: authority)
     return joining
   }

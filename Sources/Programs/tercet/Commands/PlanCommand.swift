@@ -28,8 +28,8 @@ struct PlanCommand: ClusterCommand {
   func run(with client: OperatorClient) async throws {
     let variables = try file.variables()
     let pinned = try await images.resolve(try file.read(variables: variables), client)
-    let (wanted, deployed) = (pinned.stack, pinned.deployed)
-    let secrets = try await StackSecrets(of: wanted, deployed: deployed, client)
+    let (desired, deployed) = (pinned.stack, pinned.deployed)
+    let secrets = try await StackSecrets(of: desired, deployed: deployed, client)
     for obstacle in secrets.obstacles { StandardError.line("warning: \(obstacle)") }
     var plan = Plan(from: deployed, to: secrets.resolved, variables: variables)
     plan.changes += secrets.changes

@@ -29,15 +29,15 @@ struct Ps: ClusterCommand {
     for (task, pin) in list.services.flatMap({ service in service.tasks.map { ($0, service.pin) } }) {
       table.add([
         "\(task.service).\(task.slot)", task.node, task.image,
-        task.wanted ? task.phase.rawValue : "\(task.phase.rawValue), to go",
+        task.desired ? task.phase.rawValue : "\(task.phase.rawValue), to go",
         age(task.placedMilliseconds, now: now),
         [task.message, pin?.summary].compactMap(\.self).joined(separator: "; "),
       ])
     }
-    for service in list.services where service.tasks.count < service.wanted {
+    for service in list.services where service.tasks.count < service.desired {
       table.add([
         service.name, "-", service.image, "waiting", "",
-        "\(service.wanted - service.tasks.count) of \(service.wanted) tasks have no place yet"
+        "\(service.desired - service.tasks.count) of \(service.desired) tasks have no place yet"
           + (service.pin.map { "; \($0.summary)" } ?? ""),
       ])
     }

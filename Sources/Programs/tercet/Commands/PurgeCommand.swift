@@ -45,7 +45,7 @@ struct PurgeCommand: ClusterCommand {
     for address in addresses where Self.purge(address) == nil {
       throw ValidationError("'\(address)' is neither http://HOST/PATH nor a path that begins with /")
     }
-    if let complaint = purges.lazy.compactMap(\.complaint).first { throw ValidationError(complaint) }
+    if let diagnostic = purges.lazy.compactMap(\.diagnostic).first { throw ValidationError(diagnostic) }
   }
 
   private var purges: [Purge] {

@@ -32,7 +32,7 @@ struct LogPrinter {
     throw CommandFailure(.error, nil)
   }
 
-  private func complain(of manager: String, _ error: String) {
+  private func report(of manager: String, _ error: String) {
     StandardError.line("tercet: lines of \(manager) are missing: \(error)")
   }
 
@@ -65,7 +65,7 @@ struct LogPrinter {
     }
     for line in all.sorted(by: LogText.precedes) { show(line) }
     for failure in failures.sorted(by: { $0.manager < $1.manager }) {
-      complain(of: failure.manager, failure.error)
+      report(of: failure.manager, failure.error)
     }
     return failures.isEmpty
   }
@@ -90,7 +90,7 @@ struct LogPrinter {
           do {
             for try await line in lines(manager) { show(line) }
           } catch {
-            complain(of: manager.name, "\(error)")
+            report(of: manager.name, "\(error)")
           }
         }
       }

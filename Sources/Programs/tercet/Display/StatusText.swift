@@ -29,7 +29,7 @@ struct StatusText {
     for manager in status.managers {
       let node = status.nodes.first { $0.name == manager.name }
       let state =
-        manager.complaint != nil
+        manager.diagnostic != nil
         ? "stands aside"
         : !manager.reachable ? "unreachable" : manager.name == status.leader?.name ? "leader" : "ready"
       let outside = node?.reachesOutside.map { $0 ? "reachable" : "unreachable" } ?? "-"
@@ -64,7 +64,7 @@ struct StatusText {
     var table = TextTable(["service", "at work", "rollout"])
     for service in services {
       table.add([
-        service.name, "\(service.serving)/\(service.wanted)", service.rollout?.phase.words ?? "-",
+        service.name, "\(service.serving)/\(service.desired)", service.rollout?.phase.words ?? "-",
       ])
     }
     return table.text + "\n"

@@ -63,20 +63,20 @@ struct Init: AsyncParsableCommand {
       return (authority, try authority.issueOperator(name: operatorName))
     }
     let own = try node.prepare(toward: nil)
-    let folder = node.directory + "/authority"
-    try NewFiles.prepare(folder, for: ["authority.pem", "authority.key"], remedy: "move it away")
+    let authorityPath = node.directory + "/authority"
+    try NewFiles.prepare(authorityPath, for: ["authority.pem", "authority.key"], remedy: "move it away")
     try home.prepare()
     let programs = node.detect(own, isWorker: false)
     var configuration = DaemonConfigurationText(
-      cluster: identity, manager: own, managers: [own], dataFolder: node.dataFolder)
+      cluster: identity, manager: own, managers: [own], dataDirectory: node.dataDirectory)
     configuration.authorityKey = "authority/authority.key"
     var files = NewFiles()
     try CommandFailure.wrapping {
       let postgres = try authority.issuePostgres(node: own.name, addresses: [own.address])
       let manager = try authority.issueManager(
         name: own.name, id: 1, addresses: [own.address], validity: .years(1))
-      files.add(manager.authorityPEM, at: folder + "/authority.pem")
-      files.add(authority.keyPEM, at: folder + "/authority.key")
+      files.add(manager.authorityPEM, at: authorityPath + "/authority.pem")
+      files.add(authority.keyPEM, at: authorityPath + "/authority.key")
       files.add(manager, as: "manager", in: node.directory)
       files.addPostgres(certificate: postgres.certificatePEM, key: postgres.keyPEM, in: node.directory)
     }

@@ -86,7 +86,7 @@ struct Join: AsyncParsableCommand {
     var configuration = DaemonConfigurationText(
       cluster: reply.cluster, manager: own,
       managers: reply.managers.map { ManagerArgument(name: $0.name, zone: $0.zone, address: $0.address) },
-      dataFolder: node.dataFolder)
+      dataDirectory: node.dataDirectory)
     (configuration.ids, configuration.ports) = (
       reply.managers.map(\.id), reply.managers.map { ($0.peersPort, $0.operatorsPort) }
     )

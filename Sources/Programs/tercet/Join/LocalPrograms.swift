@@ -38,8 +38,8 @@ struct LocalPrograms {
   }
 
   /// - Parameter dataFolder: nil on a worker, which has no databases.
-  func detect(node: String, dataFolder: String?) -> [Found] {
-    [docker, haproxy, dataFolder.map(postgres), varnish(node: node)].compactMap(\.self)
+  func detect(node: String, dataDirectory: String?) -> [Found] {
+    [docker, haproxy, dataDirectory.map(postgres), varnish(node: node)].compactMap(\.self)
   }
 
   private var docker: Found {
@@ -73,7 +73,7 @@ struct LocalPrograms {
   }
 
   /// Version 15 if it is there, so that machines with further versions agree.
-  private func postgres(_ dataFolder: String) -> Found {
+  private func postgres(_ dataDirectory: String) -> Found {
     let versions =
       ((try? FileManager.default.contentsOfDirectory(atPath: root + "/usr/lib/postgresql")) ?? [])
       .compactMap { Int($0) }.filter { $0 >= 15 && exists("/usr/lib/postgresql/\($0)/bin/postgres") }
@@ -81,7 +81,7 @@ struct LocalPrograms {
       return Found(
         program: "Postgres", remark: "not found; this node holds no databases (apt install postgresql-15)")
     }
-    let (binaries, data) = ("/usr/lib/postgresql/\(version)/bin", dataFolder + "-postgres")
+    let (binaries, data) = ("/usr/lib/postgresql/\(version)/bin", dataDirectory + "-postgres")
     return Found(
       program: "Postgres",
       section: "postgres: {binaries: \(binaries), dataFolder: \(JSON.text(data)), user: postgres}",

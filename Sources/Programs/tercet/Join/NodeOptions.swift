@@ -33,8 +33,10 @@ struct NodeOptions: ParsableArguments {
   @Option(help: ArgumentHelp("Where the configuration and the certificates go.", valueName: "path"))
   var directory = usualDirectory
 
-  @Option(help: ArgumentHelp("Where the node keeps its data.", valueName: "path"))
-  var dataFolder = "/var/lib/tercet"
+  @Option(
+    name: [.long, .customLong("data-folder")],
+    help: ArgumentHelp("Where the node keeps its data.", valueName: "path"))
+  var dataDirectory = "/var/lib/tercet"
 
   @Flag(help: "Only write the files.")
   var noStart = false
@@ -46,7 +48,8 @@ struct NodeOptions: ParsableArguments {
     if let address, Self.canonical(address) == nil {
       throw ValidationError("--address must be an IP address")
     }
-    guard dataFolder.hasPrefix("/"), !dataFolder.hasSuffix("/"), !dataFolder.contains(where: \.isWhitespace)
+    guard dataDirectory.hasPrefix("/"), !dataDirectory.hasSuffix("/"),
+      !dataDirectory.contains(where: \.isWhitespace)
     else {
       throw ValidationError("--data-folder must be an absolute path without spaces or a slash at its end")
     }
@@ -86,10 +89,10 @@ struct NodeOptions: ParsableArguments {
     guard LocalAddress.isOwn(own) else {
       throw CommandFailure(.error, "no interface of this machine has the address \(own); correct --address")
     }
-    guard !FileManager.default.fileExists(atPath: dataFolder + "/raft.sqlite") else {
+    guard !FileManager.default.fileExists(atPath: dataDirectory + "/raft.sqlite") else {
       throw CommandFailure(
         .error,
-        "nothing was changed: \(dataFolder) holds a manager's log; move it away, or name another --data-folder"
+        "nothing was changed: \(dataDirectory) holds a manager's log; move it away, or name another --data-folder"
       )
     }
     try NewFiles.prepare(
@@ -102,7 +105,8 @@ struct NodeOptions: ParsableArguments {
 
   func detect(_ node: ManagerArgument, isWorker: Bool) -> [LocalPrograms.Found] {
     witness
-      ? [] : LocalPrograms.onThisMachine.detect(node: node.name, dataFolder: isWorker ? nil : dataFolder)
+      ? []
+      : LocalPrograms.onThisMachine.detect(node: node.name, dataDirectory: isWorker ? nil : dataDirectory)
   }
 
   /// With the sections of the programs that were found.

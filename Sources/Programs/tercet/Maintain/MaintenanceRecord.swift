@@ -65,7 +65,7 @@ extension ClusterStatus {
     let stale = caches.filter { $0.node == name && (!$0.reachable || $0.lag ?? .max >= 1_000) }
     return [
       isCurrent ? nil : "there is no quorum", isHeard ? nil : "node \(name) does not report",
-      manager?.complaint.map { "manager \(name): \($0)" },
+      manager?.diagnostic.map { "manager \(name): \($0)" },
       manager?.part == "learner" ? "manager \(name) does not vote yet" : nil,
       network?.nodes.first { $0.name == name }?.error.map { "node \(name): \($0)" },
     ].compactMap(\.self) + stale.map { "cache \($0.name) is not up to date" }
@@ -74,9 +74,9 @@ extension ClusterStatus {
   /// What has moved back to a drained node, or has not left it.
   func obstacles(toStopping name: String, allowingDowntime: Bool) -> [String] {
     let primaries = databases.filter { $0.primary == name && ($0.zones.count > 1 || !allowingDowntime) }
-    let short = services.filter { $0.serving < $0.wanted && !allowingDowntime }
+    let short = services.filter { $0.serving < $0.desired && !allowingDowntime }
     return primaries.map { "the primary of database \($0.name) is on \(name)" }
-      + short.map { "service \($0.name): \($0.serving) of \($0.wanted) tasks are ready" }
+      + short.map { "service \($0.name): \($0.serving) of \($0.desired) tasks are ready" }
   }
 
   /// Why the cluster could not spare a node now; empty if it could.
@@ -85,9 +85,9 @@ extension ClusterStatus {
     result += managers.filter { !$0.reachable }.map { "manager \($0.name) is not reachable" }
     result += nodes.filter { $0.availability == "drained" }.map { "node \($0.name) is drained" }
     for service in services
-    where service.serving < service.wanted || [.updating, .rollingBack].contains(service.rollout?.phase) {
+    where service.serving < service.desired || [.updating, .rollingBack].contains(service.rollout?.phase) {
       result.append(
-        "service \(service.name): \(service.serving) of \(service.wanted) tasks are ready, or it is being updated"
+        "service \(service.name): \(service.serving) of \(service.desired) tasks are ready, or it is being updated"
       )
     }
     for database in databases

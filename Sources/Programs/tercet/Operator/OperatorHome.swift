@@ -3,11 +3,11 @@ import APIDocuments
 import Foundation
 import YAMLReader
 
-/// The operator's folder: `operator.yaml` and the certificates that it names.
+/// The operator's directory: `operator.yaml` and the certificates that it names.
 struct OperatorHome {
   let path: String
 
-  /// The folder that is told, else `TERCET_HOME`, else `~/.tercet`.
+  /// The directory that is told, else `TERCET_HOME`, else `~/.tercet`.
   static func find(_ told: String?, environment: [String: String]) -> OperatorHome {
     let home = environment["HOME"] ?? "/root"
     return OperatorHome(path: told ?? environment["TERCET_HOME"] ?? "\(home)/.tercet")
@@ -68,14 +68,14 @@ struct OperatorHome {
     } catch let error as DecodingError {
       throw CommandFailure(.error, "\(file): \(error.place)")
     } catch let failure as YAMLFailure {
-      throw CommandFailure(.error, Self.complaint(of: file, failure))
+      throw CommandFailure(.error, Self.diagnostic(of: file, failure))
     } catch {
       throw CommandFailure(.error, "\(file): \(error)")
     }
   }
 
   /// What the parser says, on one line and at its place.
-  private static func complaint(of file: String, _ failure: YAMLFailure) -> String {
+  private static func diagnostic(of file: String, _ failure: YAMLFailure) -> String {
     let place = "\(file):\(failure.position.line):\(failure.position.column)"
     return switch failure.kind {
     case .syntax(let problem, _): "\(place): error: no valid YAML: \(problem)"

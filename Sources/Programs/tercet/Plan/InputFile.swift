@@ -26,11 +26,11 @@ struct InputFile {
 
   /// - Throws: `CommandFailure` with the reason and the remedy.
   func contents(remedy: String) throws -> [UInt8] {
-    var isFolder: ObjCBool = false
-    guard isStandardInput || FileManager.default.fileExists(atPath: path, isDirectory: &isFolder) else {
+    var isDirectory: ObjCBool = false
+    guard isStandardInput || FileManager.default.fileExists(atPath: path, isDirectory: &isDirectory) else {
       throw CommandFailure(.error, "\(name) does not exist; \(remedy)")
     }
-    guard !isFolder.boolValue else { throw CommandFailure(.error, "\(name) is a folder; \(remedy)") }
+    guard !isDirectory.boolValue else { throw CommandFailure(.error, "\(name) is a folder; \(remedy)") }
     guard let bytes = isStandardInput ? Self.start(of: .standardInput) : Self.start(of: path) else {
       throw CommandFailure(.error, "\(name) cannot be read; see who may read it, or \(remedy)")
     }

@@ -39,14 +39,14 @@ struct Plan: Encodable, Equatable {
   var isEmpty: Bool { changes.allSatisfy { $0.action == .keep } }
 
   /// - Parameter variables: those of the place where the file was read; their secrets are not shown.
-  init(from deployed: Stack?, to wanted: Stack, variables: [String: String] = [:]) {
-    let wanted = wanted.keepingAssignedPorts(of: deployed?.services ?? [])
-    stack = wanted.name
-    let secrets = SecretValues(of: [deployed, wanted].compactMap(\.self), variables: variables)
+  init(from deployed: Stack?, to desired: Stack, variables: [String: String] = [:]) {
+    let desired = desired.keepingAssignedPorts(of: deployed?.services ?? [])
+    stack = desired.name
+    let secrets = SecretValues(of: [deployed, desired].compactMap(\.self), variables: variables)
     changes =
-      Self.services(from: deployed?.services ?? [], to: wanted.services, secrets)
-      + Self.databases(from: deployed?.databases ?? [], to: wanted.databases, secrets)
-      + Self.purger(from: deployed?.purger, to: wanted.purger, secrets)
+      Self.services(from: deployed?.services ?? [], to: desired.services, secrets)
+      + Self.databases(from: deployed?.databases ?? [], to: desired.databases, secrets)
+      + Self.purger(from: deployed?.purger, to: desired.purger, secrets)
   }
 
   func count(_ action: Action) -> Int { changes.count { $0.action == action } }

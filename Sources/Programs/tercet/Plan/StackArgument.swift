@@ -106,7 +106,7 @@ struct StackArgument: ParsableArguments {
             "\(file.name): warning: `\(path)` is read from \(found[0]), as by Docker, not \(found[1])")
         }
         return found.first.flatMap { InputFile.start(of: $0) }
-      }, folder: first.directory?.path)
+      }, directory: first.directory?.path)
     var source = StackFile.Source(bytes: bytes, fileName: file.name, surroundings: surroundings)
     source.isInOwnDirectory = !file.isStandardInput
     return source

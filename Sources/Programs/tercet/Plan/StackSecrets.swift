@@ -63,12 +63,12 @@ struct StackSecrets {
   }
 
   var changes: [Plan.Change] {
-    let wanted = stack.secrets ?? []
-    let changed = wanted.filter { known[$0.id]?.version != $0.version }.map {
+    let desired = stack.secrets ?? []
+    let changed = desired.filter { known[$0.id]?.version != $0.version }.map {
       change($0.id, known[$0.id] == nil ? .add : .change)
     }
     let removed = known.secrets.filter { entry in
-      entry.stack == stack.name && !wanted.contains { $0.id == entry.id }
+      entry.stack == stack.name && !desired.contains { $0.id == entry.id }
     }
     return changed + removed.map { change($0.id, .remove) }
   }

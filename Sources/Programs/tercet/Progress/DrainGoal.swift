@@ -58,7 +58,7 @@ struct DrainGoal: Goal {
     }
     return [.init(name: node, text: "\(tasks.count) tasks left")]
       + jobs.map { .init(name: $0.name, text: "waiting for the job's run to end") }
-      + report.services.filter { $0.serving < $0.wanted }.flatMap { ServicesGoal.items($0).prefix(1) }
+      + report.services.filter { $0.serving < $0.desired }.flatMap { ServicesGoal.items($0).prefix(1) }
       + databases.map { .init(name: $0.name, text: $0.summary) } + leading
   }
 }

@@ -43,11 +43,11 @@ struct ServicesGoal: Goal {
     let rollout = service.rollout.map { $0.phase == .completed ? "" : ", \($0.phase.words)" } ?? ""
     let wait = service.pin.map { $0.waiting == nil ? "" : ", \($0.summary)" } ?? ""
     let head = ProgressDisplay.Item(
-      name: service.name, text: "\(service.serving) of \(service.wanted) at work\(rollout)\(wait)")
+      name: service.name, text: "\(service.serving) of \(service.desired) at work\(rollout)\(wait)")
     return [head]
       + service.tasks.map { task in
         ProgressDisplay.Item(
-          name: "  \(service.name).\(task.slot)\(task.wanted ? "" : " (old)")",
+          name: "  \(service.name).\(task.slot)\(task.desired ? "" : " (old)")",
           text: "\(task.phase.rawValue) on \(task.node), \(task.image)\(task.message.map { ": \($0)" } ?? "")"
         )
       }
@@ -56,7 +56,7 @@ struct ServicesGoal: Goal {
 
 extension ServiceStatus {
   /// Whether as many tasks as there should be are there and at work, of whatever revision.
-  fileprivate var isComplete: Bool { tasks.count == wanted && serving >= wanted }
+  fileprivate var isComplete: Bool { tasks.count == desired && serving >= desired }
 
   fileprivate var why: String {
     let failure = tasks.first { $0.phase == .failed }?.message

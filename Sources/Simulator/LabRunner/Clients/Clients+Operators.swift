@@ -90,7 +90,7 @@ extension Clients {
   func registers(in status: Status) -> [String: Int] {
     var values: [String: Int] = [:]
     for name in [workload.service, CounterStack.service] {
-      values[name.description] = status.service(name)?.wanted
+      values[name.description] = status.service(name)?.desired
     }
     for node in status.nodes {
       values[ClientHistory.register(drained: node.name)] = node.availability == "drained" ? 1 : 0

@@ -110,7 +110,7 @@ final class Clients: Sendable {
       let asked = observer.now
       // A forgotten node stops its old containers only when it comes back.
       guard let status = api.status(at: Zone.allCases[turn % 3]), status.isCurrent, status.nodes.count == 3,
-        status.service(workload.service)?.wanted != 0,
+        status.service(workload.service)?.desired != 0,
         status.services.allSatisfy({ $0.converged || $0.name == CounterStack.service.description })
       else { continue }
       history.withLock { $0.rolloutEnds.append(asked) }

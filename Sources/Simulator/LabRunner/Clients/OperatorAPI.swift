@@ -16,11 +16,16 @@ struct Status: Decodable {
     struct Job: Decodable {}
 
     var name: String
-    var wanted: Int
+    var desired: Int
     var serving: Int
     var converged: Bool
     var pin: Pin?
     var job: Job?
+
+    private enum CodingKeys: String, CodingKey {
+      case name, serving, converged, pin, job
+      case desired = "wanted"
+    }
   }
 
   struct Database: Decodable {

@@ -110,8 +110,8 @@ extension Faults {
   }
 
   /// As few commands as possible, because each takes effect at once.
-  private func arguments(naming wanted: Set<Link>) -> [[String]] {
-    var rest = wanted
+  private func arguments(naming desired: Set<Link>) -> [[String]] {
+    var rest = desired
     var commands: [[String]] = []
     for zone in Zone.allCases {
       let own = links([zone], Zone.allCases, .bothWays)

@@ -94,7 +94,7 @@ final class Faults {
     case .primary: Array(observer.databaseMembers.prefix(1))
     case .secondary: Array(observer.databaseMembers.dropFirst())
     case .lastKilled: lastKilled
-    case .decider: [.c]
+    case .witness: [.c]
     case .lost: Array(Zone.allCases.filter(wiped.contains).prefix(1))
     }
   }
@@ -178,7 +178,7 @@ final class Faults {
     try end(.internet, in: zones) { ["outside", "heal", $0] }
     try end(.managerDisk, in: zones) { ["free", $0, "manager"] }
     let ends: [Incident] = [
-      .docker(.all, .up), .postgres(.all, .thaw), .postgres(.all, .well), .varnish(.all, .reachable),
+      .docker(.all, .up), .postgres(.all, .thaw), .postgres(.all, .healthy), .varnish(.all, .reachable),
       .haproxy(.all, .up),
     ]
     for incident in ends { try carryOut(incident, onServersOf: zones) }
@@ -299,11 +299,11 @@ final class Faults {
       try begin(.postgresDisk, in: zones) { ["fill", $0, "postgres"] }
       // Otherwise it would run until it needs its next WAL segment.
       try lab.run(together: zones.map { ["postgres", $0.rawValue, "crash"] })
-    case .postgres(_, .well):
+    case .postgres(_, .healthy):
       try end(.postgresOverloaded, in: zones) { ["postgres", $0, "relieve"] }
       try end(.postgresDisk, in: zones) { ["free", $0, "postgres"] }
     // They end driver faults, which real zones do not have.
-    case .docker(_, .well), .varnish(_, .well), .haproxy(_, .well): break
+    case .docker(_, .healthy), .varnish(_, .healthy), .haproxy(_, .healthy): break
     default: throw Finding(.lab, "real zones cannot do `\(incident.text)`")
     }
   }

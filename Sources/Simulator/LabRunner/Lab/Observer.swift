@@ -21,7 +21,7 @@ final class Observer: Sendable {
   struct State {
     var managers = [Manager](repeating: Manager(), count: 3)
     var counters = Counters()
-    var lines: [Chronicle.Line] = []
+    var lines: [Trace.Line] = []
     var availability = Availability()
     var findings: [Finding] = []
     var mode: Scenario.ModeName?
@@ -94,7 +94,7 @@ final class Observer: Sendable {
 
   // MARK: What the runner and its clients tell
 
-  func note(_ kind: Chronicle.Kind, in zone: Zone?) {
+  func note(_ kind: Trace.Kind, in zone: Zone?) {
     // Lines of a manager that has ended must not count for its successor.
     if case .started = kind { readLogs() }
     state.withLock { state in
@@ -248,7 +248,7 @@ extension Observer.State {
     guard let start = line.firstRange(of: " message=") else { return }
     let message = String(line[start.upperBound...].filter { $0 != "\"" })
     let words = message.split(separator: " ")
-    func note(_ kind: Chronicle.Kind) { lines.append(.init(time: time, machine: zone.index, kind: kind)) }
+    func note(_ kind: Trace.Kind) { lines.append(.init(time: time, machine: zone.index, kind: kind)) }
     if words.count >= 4, words[0] == "term", words[3] == "leads", let term = UInt64(words[1].dropLast()) {
       let leader = Zone(rawValue: String(words[2]))
       (managers[zone.index].term, managers[zone.index].leader) = (term, leader)

@@ -38,7 +38,7 @@ public struct ExhaustiveSearch: Sendable {
 
   /// - Parameter bounds: must be without complaint.
   public init(_ bounds: SearchBounds) {
-    precondition(bounds.complaint == nil, "the bounds of a search are checked before")
+    precondition(bounds.diagnostic == nil, "the bounds of a search are checked before")
     self.bounds = bounds
     count = bounds.nodes
     local = LocalSteps(nodes: bounds.nodes)

@@ -24,7 +24,7 @@ public struct SearchBounds: Hashable, Sendable {
   public init() {}
 
   /// What is out of range; nil if nothing is.
-  public var complaint: String? {
+  public var diagnostic: String? {
     if !(1...4).contains(nodes) { return "nodes must be from 1 to 4" }
     if !(1...5).contains(terms) { return "terms must be from 1 to 5" }
     if nodes * terms > 16 { return "nodes times terms must be at most 16" }

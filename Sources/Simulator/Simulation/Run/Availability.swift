@@ -35,7 +35,7 @@ package struct Availability: Sendable {
   package init() {}
 }
 
-extension World {
+extension ClusterSimulation {
   /// Takes a sample and offers every server a row, until the run ends.
   mutating func sampleAvailability() {
     let database = newestState?.databases[ExampleStack.database]

@@ -47,17 +47,17 @@ struct LoadGenerator: Sendable {
   /// Requests made otherwise than by the load.
   mutating func note(_ tokens: [UInt64]) { self.tokens += tokens }
 
-  mutating func request(_ world: inout World) {
+  mutating func request(_ simulation: inout ClusterSimulation) {
     guard let place = clients.indices.min(by: { clients[$0].next < clients[$1].next }) else { return }
     drawn += 1
-    clients[place].next = max(world.now, clients[place].next) + interval(place)
-    if let token = clients[place].waitsFor, let call = world.calls[token], call.answer == nil,
-      world.now - call.called < Self.patience
+    clients[place].next = max(simulation.now, clients[place].next) + interval(place)
+    if let token = clients[place].waitsFor, let call = simulation.calls[token], call.answer == nil,
+      simulation.now - call.called < Self.patience
     {
       return
     }
-    let index = Int(chance.below(UInt64(world.machines.count), .client, 1 << 32 | UInt64(place), drawn))
-    clients[place].waitsFor = ask(&world, kind(), at: index)
+    let index = Int(chance.below(UInt64(simulation.machines.count), .client, 1 << 32 | UInt64(place), drawn))
+    clients[place].waitsFor = ask(&simulation, kind(), at: index)
   }
 
   private func kind() -> Scenario.Load.Kind {
@@ -69,64 +69,69 @@ struct LoadGenerator: Sendable {
     return .insert
   }
 
-  private mutating func ask(_ world: inout World, _ kind: Scenario.Load.Kind, at index: Int) -> UInt64? {
+  private mutating func ask(_ simulation: inout ClusterSimulation, _ kind: Scenario.Load.Kind, at index: Int)
+    -> UInt64?
+  {
     let draw = chance.draw(.client, 3 << 32, drawn)
     if kind == .insert {
-      world.insert(drawn, into: ExampleStack.database, at: index)
+      simulation.insert(drawn, into: ExampleStack.database, at: index)
       return nil
     }
-    guard world.machines[index].process != nil else { return nil }
-    repeatOne(&world, at: index)
+    guard simulation.machines[index].process != nil else { return nil }
+    repeatOne(&simulation, at: index)
     let asked: [UInt64] =
       switch kind {
       case .insert: []
-      case .purge: [world.edit("/\(draw % 40)", at: index)]
-      case .scale: [world.submit(.scale(ExampleStack.web, replicas: Int(1 + draw % 6)), to: index)]
-      case .read: [world.barrier(at: index)]
-      case .promote: [world.submit(.promote(database: ExampleStack.database), to: index)]
+      case .purge: [simulation.edit("/\(draw % 40)", at: index)]
+      case .scale: [simulation.submit(.scale(ExampleStack.web, replicas: Int(1 + draw % 6)), to: index)]
+      case .read: [simulation.barrier(at: index)]
+      case .promote: [simulation.submit(.promote(database: ExampleStack.database), to: index)]
       case .deploy:
-        world.operate(
+        simulation.operate(
           .deploy(image: "shop:\(draw % 4)", order: draw % 8 < 4 ? .startFirst : .stopFirst),
-          via: .named(world.machines[index].name))
-      case .drain: [drain(&world, draw, at: index)]
+          via: .named(simulation.machines[index].name))
+      case .drain: [drain(&simulation, draw, at: index)]
       case .forget:
-        [world.submit(.forget(node: world.machines[Int(draw >> 8) % world.machines.count].name), to: index)]
+        [
+          simulation.submit(
+            .forget(node: simulation.machines[Int(draw >> 8) % simulation.machines.count].name), to: index)
+        ]
       }
     note(asked)
     return asked.first
   }
 
   /// Now and then a client that has not seen its answer sends its request again, to another manager and long after.
-  private func repeatOne(_ world: inout World, at index: Int) {
+  private func repeatOne(_ simulation: inout ClusterSimulation, at index: Int) {
     guard chance.below(16, .client, 4 << 32, drawn) == 0, !tokens.isEmpty else { return }
     let token = tokens[Int(chance.below(UInt64(tokens.count), .client, 5 << 32, drawn))]
     // What else is asked for may be out of season by now: a drain after its end.
-    if world.calls[token]?.write?.register == .replicas { world.submitAgain(token, to: index) }
+    if simulation.calls[token]?.write?.register == .replicas { simulation.submitAgain(token, to: index) }
   }
 
   /// Drains a node, or takes one that is drained into service again.
-  private func drain(_ world: inout World, _ draw: UInt64, at index: Int) -> UInt64 {
-    if let drained = world.newestState?.nodes.values.first(where: { $0.availability == .drained }) {
-      return world.submit(.activate(node: drained.name), to: index)
+  private func drain(_ simulation: inout ClusterSimulation, _ draw: UInt64, at index: Int) -> UInt64 {
+    if let drained = simulation.newestState?.nodes.values.first(where: { $0.availability == .drained }) {
+      return simulation.submit(.activate(node: drained.name), to: index)
     }
-    let node = world.machines[Int(draw % UInt64(world.machines.count))].name
-    return world.submit(.drain(node: node), to: index)
+    let node = simulation.machines[Int(draw % UInt64(simulation.machines.count))].name
+    return simulation.submit(.drain(node: node), to: index)
   }
 
   // MARK: The history
 
   /// The reads and writes of each register. A request that was not answered counts only if it stands in the log.
   func histories(
-    of world: World, initial: Int
-  ) -> [(register: World.Register, history: RegisterHistory)] {
-    let calls = tokens.compactMap { token in world.calls[token].map { (token: token, call: $0) } }
+    of simulation: ClusterSimulation, initial: Int
+  ) -> [(register: ClusterSimulation.Register, history: RegisterHistory)] {
+    let calls = tokens.compactMap { token in simulation.calls[token].map { (token: token, call: $0) } }
     // A node that was forgotten comes back as a new one, whenever it speaks up.
     let forgotten = calls.compactMap { entry -> String? in
       if case .forget(let node)? = entry.call.intent { node } else { nil }
     }
-    let nodes = world.machines.map(\.name).filter { !forgotten.contains($0) }
-    let ledger = world.newestState?.requests
-    return ([.replicas] + nodes.map { .drained(node: $0) }).map { (register: World.Register) in
+    let nodes = simulation.machines.map(\.name).filter { !forgotten.contains($0) }
+    let ledger = simulation.newestState?.requests
+    return ([.replicas] + nodes.map { .drained(node: $0) }).map { (register: ClusterSimulation.Register) in
       let operations = calls.compactMap { token, call in
         Self.operation(
           call, on: register,
@@ -140,7 +145,7 @@ struct LoadGenerator: Sendable {
 
   /// What a call was to a register; nil if nothing.
   private static func operation(
-    _ call: World.Call, on register: World.Register, isInLog: () -> Bool
+    _ call: ClusterSimulation.Call, on register: ClusterSimulation.Register, isInLog: () -> Bool
   ) -> RegisterHistory.Operation? {
     switch call.answer {
     case .current:

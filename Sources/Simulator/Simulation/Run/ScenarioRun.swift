@@ -7,7 +7,7 @@ public import Raft
 public struct ScenarioRun: Sendable {
   public let scenario: Scenario
   public let seed: UInt64
-  public private(set) var world: World
+  public private(set) var simulation: ClusterSimulation
   private var load: LoadGenerator
   /// The scenario's time zero.
   private var origin = Instant.origin
@@ -16,20 +16,20 @@ public struct ScenarioRun: Sendable {
   private var isMeasured = false
 
   /// - Parameter chronicle: what to record of the run; nothing if nil.
-  public init(_ scenario: Scenario, seed: UInt64, chronicle: Chronicle? = nil) {
+  public init(_ scenario: Scenario, seed: UInt64, trace: Trace? = nil) {
     self.scenario = scenario
     self.seed = seed
-    world = World(seed: seed, participants: scenario.nodes) { $0.adopt(scenario.settings) }
-    world.chronicle = chronicle
-    world.watched = scenario.always
-    if !scenario.allowsMisses { world.invariants.comparisonInterval = 1 }
-    world.isDrawn = scenario.allowsMisses
-    world.hasAgents = scenario.settings.contains(.agents)
-    world.jobs = scenario.jobs
-    for case .cron(let overlap) in scenario.settings { world.cronSkipsRunning = overlap == .skipRunning }
-    world.hasStore = scenario.settings.contains(.volume)
-    world.probesOutside = scenario.settings.contains(.probe)
-    world.hasUpgrades = scenario.steps.flatMap(\.incidents).contains {
+    simulation = ClusterSimulation(seed: seed, participants: scenario.nodes) { $0.adopt(scenario.settings) }
+    simulation.trace = trace
+    simulation.watched = scenario.always
+    if !scenario.allowsMisses { simulation.invariants.comparisonInterval = 1 }
+    simulation.isDrawn = scenario.allowsMisses
+    simulation.hasAgents = scenario.settings.contains(.agents)
+    simulation.jobs = scenario.jobs
+    for case .cron(let overlap) in scenario.settings { simulation.cronSkipsRunning = overlap == .skipRunning }
+    simulation.hasStore = scenario.settings.contains(.volume)
+    simulation.probesOutside = scenario.settings.contains(.probe)
+    simulation.hasUpgrades = scenario.steps.flatMap(\.incidents).contains {
       if case .operate(.database(.upgrade), _) = $0 { true } else { false }
     }
     load = LoadGenerator(scenario.load, chance: Chance(seed))
@@ -53,21 +53,22 @@ public struct ScenarioRun: Sendable {
 
   /// Lives through it all, or until a time of the world.
   public mutating func run(until end: Instant = .never) -> Outcome {
-    world.standsStillAt = end
+    simulation.standsStillAt = end
     let failure = live()
     return Outcome(
-      scenario: scenario.name, seed: seed, failure: failure, counters: world.counters - atOrigin,
-      faults: world.faults, time: world.now - .origin, events: world.events, traceHash: world.traceHash)
+      scenario: scenario.name, seed: seed, failure: failure, counters: simulation.counters - atOrigin,
+      faults: simulation.faults, time: simulation.now - .origin, events: simulation.events,
+      traceHash: simulation.traceHash)
   }
 
   /// Runs it with a probe that writes to the database. The probe's rows count as `rows`, so there is no verdict.
   package mutating func measure() -> Availability {
     isMeasured = true
     // A lab run does not wait out a drawn scenario's two minutes, and ordinary runs compare the managers' states.
-    world.isDrawn = false
-    world.invariants.comparisonInterval = .max
+    simulation.isDrawn = false
+    simulation.invariants.comparisonInterval = .max
     let counters = run().counters
-    var availability = world.availability ?? Availability()
+    var availability = simulation.availability ?? Availability()
     availability.failovers = counters[.failovers]
     availability.switchovers = counters[.switchovers]
     return availability
@@ -78,68 +79,68 @@ public struct ScenarioRun: Sendable {
     for step in scenario.steps {
       if let failure = take(step) { return failure }
     }
-    pass(until: max(world.now, origin + scenario.load.until)) { _ in false }
+    pass(until: max(simulation.now, origin + scenario.load.until)) { _ in false }
     if let eventually = scenario.eventually { converge(eventually) }
-    if world.isGoingOn { checkHistory() }
-    if world.isGoingOn { checkReach() }
-    return world.violation
+    if simulation.isGoingOn { checkHistory() }
+    if simulation.isGoingOn { checkReach() }
+    return simulation.violation
   }
 
-  private mutating func fail(_ invariant: Invariant, _ text: String) { world.violate(invariant, text) }
+  private mutating func fail(_ invariant: Invariant, _ text: String) { simulation.violate(invariant, text) }
 
   // MARK: The beginning
 
   private mutating func begin() {
-    for rule in scenario.links { world.setUsual(rule) }
+    for rule in scenario.links { simulation.setUsual(rule) }
     if scenario.start == .settled { settle() }
-    origin = world.now
+    origin = simulation.now
     lastStep = origin
-    atOrigin = world.counters
+    atOrigin = simulation.counters
     load.begin(at: origin)
     if isMeasured {
-      world.availability = Availability()
-      world.sampleAvailability()
+      simulation.availability = Availability()
+      simulation.sampleAvailability()
     }
   }
 
   private mutating func settle() {
     let limit = Duration.seconds(60)
-    world.run(within: limit) { world in
-      world.leader != nil && world.newestState?.nodes.count == world.machines.count
+    simulation.run(within: limit) { simulation in
+      simulation.leader != nil && simulation.newestState?.nodes.count == simulation.machines.count
     }
     if scenario.settings.contains(.network) { enableNetwork(within: limit) }
     deploy(jobs: 0)
     let goals: [Scenario.Goal] = [.oneLeader, .onePrimary, .desiredIsActual]
-    for _ in 0..<600 where world.isGoingOn {
-      if world.newestState?.services.isEmpty == false, goals.allSatisfy({ world.meets($0) }) {
+    for _ in 0..<600 where simulation.isGoingOn {
+      if simulation.newestState?.services.isEmpty == false, goals.allSatisfy({ simulation.meets($0) }) {
         // Work is not waited for: it is what is to be disturbed.
-        if world.jobs > 0 { deploy(jobs: world.jobs) }
-        if let skips = world.cronSkipsRunning {
-          load.note([world.submit(.deploy(ExampleStack.cronStack(skipsRunning: skips)), to: 0)])
+        if simulation.jobs > 0 { deploy(jobs: simulation.jobs) }
+        if let skips = simulation.cronSkipsRunning {
+          load.note([simulation.submit(.deploy(ExampleStack.cronStack(skipsRunning: skips)), to: 0)])
         }
         return
       }
-      world.run(for: .milliseconds(100))
+      simulation.run(for: .milliseconds(100))
     }
-    guard world.isGoingOn else { return }
-    let missing = goals.filter { !world.meets($0) }.map { world.shortfall(of: $0) }
+    guard simulation.isGoingOn else { return }
+    let missing = goals.filter { !simulation.meets($0) }.map { simulation.shortfall(of: $0) }
     fail(.convergence, "the cluster did not settle: \(missing.joined(separator: "; "))")
   }
 
   private mutating func enableNetwork(within limit: Duration) {
-    world.run(within: limit) { $0.meets(.levelRaised) && $0.meets(.allApplied) }
-    load.note(world.operate(.network(.enable), via: nil))
-    if !world.run(within: limit, until: \.hasActiveNetwork), world.isGoingOn {
+    simulation.run(within: limit) { $0.meets(.levelRaised) && $0.meets(.allApplied) }
+    load.note(simulation.operate(.network(.enable), via: nil))
+    if !simulation.run(within: limit, until: \.hasActiveNetwork), simulation.isGoingOn {
       fail(.convergence, "the cluster network did not become active")
     }
   }
 
   private mutating func deploy(jobs: Int) {
     let stack = ExampleStack.stack(
-      replicas: scenario.replicas, zones: world.dataZones, relaxAfter: scenario.relaxAfter,
-      hasAgents: world.hasAgents, agentsAreCaches: world.agentsAreCaches, jobs: jobs,
-      hasStore: world.hasStore, namesDatabase: world.hasActiveNetwork)
-    load.note([world.submit(.deploy(stack), to: 0)])
+      replicas: scenario.replicas, zones: simulation.dataZones, relaxAfter: scenario.relaxAfter,
+      hasAgents: simulation.hasAgents, agentsAreCaches: simulation.agentsAreCaches, jobs: jobs,
+      hasStore: simulation.hasStore, namesDatabase: simulation.hasActiveNetwork)
+    load.note([simulation.submit(.deploy(stack), to: 0)])
   }
 
   // MARK: Steps
@@ -150,36 +151,38 @@ public struct ScenarioRun: Sendable {
     case .then(let delay): pass(until: lastStep + delay) { _ in false }
     case .when(let condition, let limit):
       let start = atOrigin
-      if !pass(until: world.now + limit, stopWhen: { $0.meets(condition, since: start) }) {
-        guard world.isGoingOn, !scenario.allowsMisses else { return world.violation }
+      if !pass(until: simulation.now + limit, stopWhen: { $0.meets(condition, since: start) }) {
+        guard simulation.isGoingOn, !scenario.allowsMisses else { return simulation.violation }
         fail(.convergence, "line \(step.line): the condition was not met within \(limit.milliseconds) ms")
       }
     }
-    guard world.isGoingOn else { return world.violation }
-    lastStep = world.now
-    world.availability?.steps.append(lastStep)
+    guard simulation.isGoingOn else { return simulation.violation }
+    lastStep = simulation.now
+    simulation.availability?.steps.append(lastStep)
     for incident in step.incidents {
       if case .operate(let operation, let target) = incident {
-        world.chronicle?.note(world.now, nil, .befell(incident))
-        load.note(world.operate(operation, via: target))
+        simulation.trace?.note(simulation.now, nil, .befell(incident))
+        load.note(simulation.operate(operation, via: target))
         continue
       }
-      if !world.befall(incident), !scenario.allowsMisses {
+      if !simulation.befall(incident), !scenario.allowsMisses {
         fail(.convergence, "line \(step.line): there is nothing that `\(incident.text)` could befall")
       }
     }
-    return world.violation
+    return simulation.violation
   }
 
   /// Lets time pass under load.
   @discardableResult
-  private mutating func pass(until end: Instant, stopWhen condition: (World) -> Bool) -> Bool {
-    while world.isGoingOn {
+  private mutating func pass(until end: Instant, stopWhen condition: (ClusterSimulation) -> Bool) -> Bool {
+    while simulation.isGoingOn {
       let pause = min(end, load.next)
-      if pause > world.now, world.run(within: pause - world.now, until: condition) { return true }
-      if pause <= world.now, condition(world) { return true }
+      if pause > simulation.now, simulation.run(within: pause - simulation.now, until: condition) {
+        return true
+      }
+      if pause <= simulation.now, condition(simulation) { return true }
       guard load.next <= end else { return false }
-      load.request(&world)
+      load.request(&simulation)
     }
     return false
   }
@@ -187,39 +190,40 @@ public struct ScenarioRun: Sendable {
   // MARK: The end
 
   private mutating func converge(_ eventually: Scenario.Eventually) {
-    if scenario.allowsMisses { world.replaceStrangers() }
-    if scenario.load.mix.contains(where: { $0.kind == .drain }) || (scenario.allowsMisses && world.hasDrained)
+    if scenario.allowsMisses { simulation.replaceUnrecognizedManagers() }
+    if scenario.load.mix.contains(where: { $0.kind == .drain })
+      || (scenario.allowsMisses && simulation.hasDrained)
     {
       activateAll()
     }
-    let end = world.now + eventually.within
+    let end = simulation.now + eventually.within
     let goals = eventually.goals
-    while !goals.allSatisfy({ world.meets($0) }), world.isGoingOn {
-      guard world.now < end else {
-        let missing = goals.filter { !world.meets($0) }.map { world.shortfall(of: $0) }
+    while !goals.allSatisfy({ simulation.meets($0) }), simulation.isGoingOn {
+      guard simulation.now < end else {
+        let missing = goals.filter { !simulation.meets($0) }.map { simulation.shortfall(of: $0) }
         fail(
           .convergence,
           "not well \(eventually.within.milliseconds / 1_000) s after the faults ended: "
             + missing.joined(separator: "; "))
         return
       }
-      world.run(for: .milliseconds(100))
+      simulation.run(for: .milliseconds(100))
     }
-    stayWell()
-    guard world.isGoingOn else { return }
+    stayHealthy()
+    guard simulation.isGoingOn else { return }
     if goals.contains(.freshIntent) { askEverywhere() }
     if goals.contains(.freshRow) { insertOne() }
-    if goals.contains(.allPurged), let stale = world.stalePage {
+    if goals.contains(.allPurged), let stale = simulation.stalePage {
       fail(.noStalePage, "\(stale.machine) serves \(stale.path) though its purge was acknowledged")
     }
   }
 
   /// One that goes from leader to leader is well now and then, too. Once leadership may be handed on, to a better place.
-  private mutating func stayWell() {
-    let first = world.counters
-    let rest = world.isDrawn ? origin + Scenario.drawnLength - world.now : .zero
-    world.run(for: max(rest, .seconds(3)))
-    let since = world.counters - first
+  private mutating func stayHealthy() {
+    let first = simulation.counters
+    let rest = simulation.isDrawn ? origin + Scenario.drawnLength - simulation.now : .zero
+    simulation.run(for: max(rest, .seconds(3)))
+    let since = simulation.counters - first
     let moves = since[.failovers] + since[.switchovers] + since[.clones]
     if since[.elections] > 1 || moves > 0 {
       fail(
@@ -232,30 +236,34 @@ public struct ScenarioRun: Sendable {
   /// Ends the drains, as an operator does that does not give up.
   private mutating func activateAll() {
     // What was asked for during the faults may come into the log until its time is up.
-    world.run(for: .seconds(6))
-    for machine in world.machines {
+    simulation.run(for: .seconds(6))
+    for machine in simulation.machines {
       for attempt in 0..<10 {
-        let token = world.submit(.activate(node: machine.name), to: attempt % world.machines.count)
+        let token = simulation.submit(.activate(node: machine.name), to: attempt % simulation.machines.count)
         load.note([token])
-        world.run(within: .seconds(6)) { $0.answer(to: token) != nil }
-        if case .applied? = world.answer(to: token) { break }
+        simulation.run(within: .seconds(6)) { $0.answer(to: token) != nil }
+        if case .applied? = simulation.answer(to: token) { break }
       }
     }
   }
 
   private mutating func askEverywhere() {
-    for index in world.taken {
+    for index in simulation.taken {
       let tokens = [
-        world.submit(.scale(ExampleStack.web, replicas: 3 + index % 2), to: index), world.barrier(at: index),
+        simulation.submit(.scale(ExampleStack.web, replicas: 3 + index % 2), to: index),
+        simulation.barrier(at: index),
       ]
       load.note(tokens)
-      world.run(within: .seconds(6)) { world in tokens.allSatisfy { world.answer(to: $0) != nil } }
+      simulation.run(within: .seconds(6)) { simulation in
+        tokens.allSatisfy { simulation.answer(to: $0) != nil }
+      }
       for token in tokens {
-        switch world.answer(to: token) {
+        switch simulation.answer(to: token) {
         case .applied, .current: continue
         default:
           fail(
-            .convergence, "after the faults ended a request at \(world.machines[index].name) is not answered")
+            .convergence,
+            "after the faults ended a request at \(simulation.machines[index].name) is not answered")
           return
         }
       }
@@ -265,12 +273,15 @@ public struct ScenarioRun: Sendable {
   private mutating func insertOne() {
     let row = UInt64.max
     let database = ExampleStack.database
-    guard let primary = world.machines.indices.first(where: { world.insert(row, into: database, at: $0) })
+    guard
+      let primary = simulation.machines.indices.first(where: {
+        simulation.insert(row, into: database, at: $0)
+      })
     else {
       return fail(.convergence, "after the faults ended no server takes writes")
     }
-    if !world.run(within: .seconds(3), until: { $0.lastAcknowledgedRow == row }) {
-      fail(.convergence, "after the faults ended \(world.machines[primary].name) acknowledges no row")
+    if !simulation.run(within: .seconds(3), until: { $0.lastAcknowledgedRow == row }) {
+      fail(.convergence, "after the faults ended \(simulation.machines[primary].name) acknowledges no row")
     }
   }
 
@@ -281,16 +292,16 @@ public struct ScenarioRun: Sendable {
       switch expectation {
       case .linearizable: checkLinearizability()
       case .noRestart:
-        let started = (world.counters - atOrigin)[.starts]
+        let started = (simulation.counters - atOrigin)[.starts]
         if started > 0 { fail(.convergence, "\(started) containers were started") }
       case .noHalt:
-        if (world.counters - atOrigin)[.halts] > 0 { fail(.noHalt, "a manager halted") }
+        if (simulation.counters - atOrigin)[.halts] > 0 { fail(.noHalt, "a manager halted") }
       }
     }
   }
 
   private mutating func checkLinearizability() {
-    for (register, history) in load.histories(of: world, initial: scenario.replicas) {
+    for (register, history) in load.histories(of: simulation, initial: scenario.replicas) {
       switch history.verdict() {
       case .linearizable: continue
       case .impossible(let instant):
@@ -307,7 +318,7 @@ public struct ScenarioRun: Sendable {
 
   private mutating func checkReach() {
     for bound in scenario.reach {
-      let actual = world.value(of: bound.measure, since: atOrigin)
+      let actual = simulation.value(of: bound.measure, since: atOrigin)
       if !bound.holds(for: actual) {
         fail(
           .convergence,

@@ -30,7 +30,7 @@ public struct FaultLedger: Sendable {
   private var lastKilled: Target?
   /// Machines whose log is damaged: their managers do not start.
   private var damaged: [Target] = []
-  /// Folders of managers that run are wiped or rewritten.
+  /// Directories of managers that run are wiped or rewritten.
   public private(set) var offlineActsOnRunningManagers: [Place] = []
 
   public init(_ scenario: Scenario) {
@@ -73,14 +73,14 @@ public struct FaultLedger: Sendable {
     case .docker(let target, let fault): record(fault, of: target, at: place)
     case .image(let name, let nature):
       open.removeAll { $0.fault == .image(name) }
-      if nature != .well { begin(.image(name), .all, at: place) }
+      if nature != .healthy { begin(.image(name), .all, at: place) }
     case .postgres(let target, let fault): record(fault, of: target, at: place)
     case .varnish(let target, let fault): record(fault, of: target, at: place)
     case .haproxy(let target, let fault): record(fault, of: target, at: place)
     case .firewall(_, .reload): break
-    case .firewall(let target, .well): end([.firewall], of: target)
+    case .firewall(let target, .healthy): end([.firewall], of: target)
     case .firewall(let target, _): begin(.firewall, target, at: place)
-    case .clients(let target, .well): end([.clientsCutOff], of: target)
+    case .clients(let target, .healthy): end([.clientsCutOff], of: target)
     case .clients(let target, _): begin(.clientsCutOff, target, at: place)
     case .restore(let target):
       endLinks(of: target)
@@ -107,7 +107,7 @@ public struct FaultLedger: Sendable {
     case .down: begin(.engineDown, target, at: place)
     case .up: end([.engineDown], of: target)
     case .slow, .failing, .halfDone, .answersTwice: begin(.engineOdd, target, at: place)
-    case .well: end([.engineOdd], of: target)
+    case .healthy: end([.engineOdd], of: target)
     }
   }
 
@@ -117,7 +117,7 @@ public struct FaultLedger: Sendable {
     case .thaw: end([.serverFrozen], of: target)
     case .slow, .failing, .halfDone, .overload, .fill, .corruptPage, .unpromotable:
       begin(.serverOdd, target, at: place)
-    case .well: end([.serverOdd], of: target)
+    case .healthy: end([.serverOdd], of: target)
     case .crash, .override, .raiseLimit, .damage: break
     }
   }
@@ -127,7 +127,7 @@ public struct FaultLedger: Sendable {
     case .unreachable: begin(.cacheUnreachable, target, at: place)
     case .reachable: end([.cacheUnreachable], of: target)
     case .slow, .halfDone, .answersTwice: begin(.cacheOdd, target, at: place)
-    case .well: end([.cacheOdd], of: target)
+    case .healthy: end([.cacheOdd], of: target)
     case .restart: break
     }
   }
@@ -137,11 +137,11 @@ public struct FaultLedger: Sendable {
     case .down: begin(.balancerDown, target, at: place)
     case .up: end([.balancerDown], of: target)
     case .slow, .failing, .halfDone: begin(.balancerOdd, target, at: place)
-    case .well: end([.balancerOdd], of: target)
+    case .healthy: end([.balancerOdd], of: target)
     }
   }
 
-  /// The folder of a manager that is known to run.
+  /// The directory of a manager that is known to run.
   private mutating func recordOfflineAct(on target: Target, at place: Place) {
     let isDown = open.contains { lasting in
       guard lasting.fault == .manager else { return false }
@@ -164,12 +164,12 @@ public struct FaultLedger: Sendable {
   /// Nil ends all but links.
   private mutating func end(_ faults: [Fault]?, of target: Target) {
     let target = resolved(target)
-    let well = machines(of: target)
+    let healthy = machines(of: target)
     for index in open.indices where isEnded(open[index].fault, by: faults, of: target) {
       if target == .all || target == open[index].target {
         open[index].machines = []
-      } else if let well {
-        open[index].machines?.removeAll { well.contains($0) }
+      } else if let healthy {
+        open[index].machines?.removeAll { healthy.contains($0) }
       }
     }
     open.removeAll { $0.machines == [] }
@@ -209,7 +209,7 @@ public struct FaultLedger: Sendable {
     case .named(let name):
       nodes.firstIndex { $0.name == name }.map { [$0] } ?? machines(of: .zone(name))
     case .zone(let zone): nodes.indices.filter { nodes[$0].zone == zone }
-    case .decider: nodes.last.flatMap { machines(of: .zone($0.zone)) }
+    case .witness: nodes.last.flatMap { machines(of: .zone($0.zone)) }
     case .leader, .follower, .primary, .secondary, .lastKilled, .lost: nil
     }
   }

@@ -4,9 +4,9 @@ extension Incident {
     switch self {
     case .healLink, .heal, .start, .resume, .recover, .restore, .operate: false
     case .disk(_, .release), .disk(_, .free): false
-    case .docker(_, .up), .docker(_, .well), .image(_, .well): false
-    case .postgres(_, .thaw), .postgres(_, .well), .varnish(_, .reachable), .varnish(_, .well): false
-    case .haproxy(_, .up), .haproxy(_, .well), .clients(_, .well), .firewall(_, .well): false
+    case .docker(_, .up), .docker(_, .healthy), .image(_, .healthy): false
+    case .postgres(_, .thaw), .postgres(_, .healthy), .varnish(_, .reachable), .varnish(_, .healthy): false
+    case .haproxy(_, .up), .haproxy(_, .healthy), .clients(_, .healthy), .firewall(_, .healthy): false
     case .internet(_, .up): false
     case .clockDrift(_, let drift): drift != 0
     default: true

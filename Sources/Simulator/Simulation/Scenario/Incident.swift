@@ -35,7 +35,7 @@ public enum Incident: Hashable, Sendable {
   case reboot(Target, down: Duration)
   /// `poweroff m1`, ended by `start m1`.
   case powerOff(Target)
-  /// `wipe m1`: the manager's data folder is lost. The manager must be stopped.
+  /// `wipe m1`: the manager's data directory is lost. The manager must be stopped.
   case wipe(Target)
   /// `recover m1`: an operator lets the cluster go on with this manager alone, because a majority was lost. It must be
   /// stopped. The others are given up: they stand aside until they are replaced.
@@ -72,7 +72,7 @@ public enum Incident: Hashable, Sendable {
   // MARK: Healing
   /// `restore all`, `restore zone a`: ends all that lasts on the machines: their links are as in a local network or
   /// as the scenario's `link` lines have them, managers run, disks and services are well, clients are heard, clocks
-  /// drift no more. On `all` every image is well again, too. Damage done once (corrupted entries, wiped folders,
+  /// drift no more. On `all` every image is well again, too. Damage done once (corrupted entries, wiped directories,
   /// jumped clocks) stays.
   case restore(Target)
 
@@ -130,7 +130,7 @@ public enum EngineFault: Hashable, Sendable {
   /// Each action's end is reported twice.
   case answersTwice
   /// Ends slow, failing, half-done and answers-twice.
-  case well
+  case healthy = "well"
 }
 
 public enum ContainerFault: String, Hashable, Sendable, CaseIterable {
@@ -141,7 +141,7 @@ public enum ContainerFault: String, Hashable, Sendable, CaseIterable {
 }
 
 public enum ImageNature: String, Hashable, Sendable, CaseIterable {
-  case well
+  case healthy = "well"
   /// Ends at once with code 1.
   case broken
   /// Its health check never passes.
@@ -181,7 +181,7 @@ public enum ServerFault: String, Hashable, Sendable, CaseIterable {
   case failing
   /// Each action is carried out, and reported as failed.
   case halfDone = "half-done"
-  case well
+  case healthy = "well"
 }
 
 public enum CacheFault: String, Hashable, Sendable, CaseIterable {
@@ -197,7 +197,7 @@ public enum CacheFault: String, Hashable, Sendable, CaseIterable {
   /// Each action's end is reported twice.
   case answersTwice = "answers-twice"
   /// Ends slow, half-done and answers-twice.
-  case well
+  case healthy = "well"
 }
 
 public enum BalancerFault: String, Hashable, Sendable, CaseIterable {
@@ -211,7 +211,7 @@ public enum BalancerFault: String, Hashable, Sendable, CaseIterable {
   /// Each change is made, and reported as failed.
   case halfDone = "half-done"
   /// Ends slow, failing and half-done.
-  case well
+  case healthy = "well"
 }
 
 /// A fault of a node's part of the cluster network. Each but `reload` replaces the one before.
@@ -225,7 +225,7 @@ public enum FirewallFault: String, Hashable, Sendable, CaseIterable {
   case failing
   /// Each change is made, and reported as failed.
   case halfDone = "half-done"
-  case well
+  case healthy = "well"
 }
 
 public enum DatabaseOperation: String, Hashable, Sendable, CaseIterable {
@@ -255,7 +255,7 @@ public enum ClientFault: String, Hashable, Sendable, CaseIterable {
   case unheard
   /// What they are answered does not.
   case unanswered
-  case well
+  case healthy = "well"
 }
 
 public enum Operation: Hashable, Sendable {

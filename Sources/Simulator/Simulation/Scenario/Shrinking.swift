@@ -30,7 +30,7 @@ public struct Shrinking {
       before = smallest
       dropChecks()
       dropIncidents()
-      simplifyWorld()
+      simplifySetup()
       simplifyLoad()
       simplifyTimes()
       simplifyIncidents()
@@ -88,7 +88,7 @@ public struct Shrinking {
     }
   }
 
-  private mutating func simplifyWorld() {
+  private mutating func simplifySetup() {
     for place in smallest.settings.indices.reversed() { attempt { $0.settings.remove(at: place) } }
     for place in smallest.links.indices.reversed() { attempt { $0.links.remove(at: place) } }
     attempt { $0.nodes = Scenario(name: "").nodes }

@@ -15,7 +15,7 @@ public enum Target: Hashable, Sendable {
   /// `@last-killed`: what the latest kill, stop, reboot or pause befell.
   case lastKilled
   /// `@decider`: the machines that carry no data.
-  case decider
+  case witness
   /// `@lost`: the first machine, in their order, whose manager has to be replaced.
   case lost
 }

@@ -17,11 +17,11 @@ public struct BalancerModel: Sendable {
   private var since: [String: Instant] = [:]
 
   /// What its driver makes of an order. One that finds nobody leaves it in the file (`LoadBalancer.carryOut`).
-  mutating func take(_ wanted: Balancing, at now: Instant) -> ActionResult {
+  mutating func take(_ desired: Balancing, at now: Instant) -> ActionResult {
     if isFailing { return .failed("the reload failed") }
-    file = wanted
+    file = desired
     if isDown { return .failed("HAProxy does not answer") }
-    change(to: wanted, at: now)
+    change(to: desired, at: now)
     return isHalfDone ? .failed("the connection to HAProxy broke") : .done
   }
 
@@ -45,9 +45,9 @@ public struct BalancerModel: Sendable {
     if !isDown { change(to: file, at: now) }
   }
 
-  private mutating func change(to wanted: Balancing, at now: Instant) {
-    balancing = wanted
-    let names = wanted.frontends.flatMap(\.servers).map(\.name)
+  private mutating func change(to desired: Balancing, at now: Instant) {
+    balancing = desired
+    let names = desired.frontends.flatMap(\.servers).map(\.name)
     since = Dictionary(names.map { ($0, since[$0] ?? now) }) { first, _ in first }
   }
 

@@ -19,7 +19,7 @@ public struct ContainerModel: Sendable {
   var unjoined: Int { running.count { $0.condition == .running && !joined.contains($0.task) } }
 
   /// Containers that run and are as well as their health check says.
-  public var well: Int { running.count { $0.isWell } }
+  public var healthy: Int { running.count { $0.isHealthy } }
 
   /// What came of starting a task: when its health check will say something, and what.
   struct Started {
@@ -44,7 +44,7 @@ public struct ContainerModel: Sendable {
     running.insert(container, at: place)
     guard isChecked else { return nil }
     return switch nature {
-    case .well: Started(healthAfter: .milliseconds(300), health: .healthy)
+    case .healthy: Started(healthAfter: .milliseconds(300), health: .healthy)
     case .slow: Started(healthAfter: .seconds(8), health: .healthy)
     case .neverHealthy: Started(healthAfter: .seconds(3), health: .unhealthy)
     case .broken, .missing: nil
@@ -97,5 +97,5 @@ public struct ContainerModel: Sendable {
 }
 
 extension ContainerObservation {
-  var isWell: Bool { condition == .running && (health == .healthy || health == .unchecked) }
+  var isHealthy: Bool { condition == .running && (health == .healthy || health == .unchecked) }
 }

@@ -66,7 +66,7 @@ public struct DatabaseModel: Sendable {
   private(set) var life: UInt64 = 0
   /// Where the log ended at a clean shutdown as a primary.
   var shutdown: LSN?
-  /// The folder is marked to start as a standby.
+  /// The directory is marked to start as a standby.
   var isMarkedStandby = false
   public internal(set) var synchronousStandby: String?
   /// Whether the step that set it saw all commits wait for it.

@@ -7,15 +7,15 @@ struct NodeNetworkModel: Sendable {
   private(set) var plan: NetworkPlan?
   /// A firewall reload has removed a part of the plan.
   private(set) var hasDrifted = false
-  private(set) var fault = FirewallFault.well
+  private(set) var fault = FirewallFault.healthy
   /// The life of the manager that applied the plan: the step of an ended one does not overtake its successor's.
   private var life = 0
 
   var extraTime: Duration { fault == .slow ? .seconds(3) : .zero }
 
-  mutating func apply(_ wanted: NetworkPlan?, life: Int) -> ActionResult {
+  mutating func apply(_ desired: NetworkPlan?, life: Int) -> ActionResult {
     guard fault != .failing, life >= self.life else { return .failed("nft refused the rules") }
-    (plan, hasDrifted, self.life) = (wanted, false, life)
+    (plan, hasDrifted, self.life) = (desired, false, life)
     return fault == .halfDone ? .failed("the resolver did not confirm") : .done
   }
 

@@ -220,12 +220,12 @@ public struct WorkerRun: Sendable {
       _ = state.apply(lost, at: state.appliedIndex + 1)
       heard["w1"] = .origin
     }
-    let situation = Situation(
+    let input = ControllerInput(
       state: state, reports: reports, heard: heard, listeningSince: .origin, leadingSince: .origin,
       now: cluster.now)
     var controllers = Controllers()
     return {
-      controllers.decide(situation).reduce(0) { count, intent in
+      controllers.decide(input).reduce(0) { count, intent in
         if case .assign(_, let add) = intent { count + add.count } else { count }
       }
     }

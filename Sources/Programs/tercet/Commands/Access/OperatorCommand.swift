@@ -81,8 +81,8 @@ struct OperatorCommand: ParsableCommand {
         _ = try await cluster.client().submit(.grantOperator(.init(name: name, grant: grant, key: key)))
       }
       do {
-        try ClusterFolder.write(credentials, as: "operator", to: output)
-        try ClusterFolder.write(configuration.text, to: "\(output)/operator.yaml")
+        try ClusterDirectory.write(credentials, as: "operator", to: output)
+        try ClusterDirectory.write(configuration.text, to: "\(output)/operator.yaml")
       } catch let error as AuthorityError {
         throw CommandFailure(.error, error.description)
       } catch {

@@ -59,7 +59,7 @@ struct EpisodeDrawing: Sendable {
     case .balancer: return balancer()
     case .clients:
       let fault = dice.pick([ClientFault.unheard, .unanswered], "clients")
-      return lasting(.clients(victim, fault), until: .clients(.all, .well))
+      return lasting(.clients(victim, fault), until: .clients(.all, .healthy))
     case .interruptedSwitchover: return interruptedSwitchover()
     case .interruptedDrain: return interruptedDrain()
     case .interruptedFailover: return interruptedFailover()
@@ -214,10 +214,10 @@ struct EpisodeDrawing: Sendable {
     case 1:
       lasting(
         .docker(victim, .slow(.milliseconds(200 + dice.below(4_000, "slowness")))),
-        until: .docker(.all, .well))
-    case 2: lasting(.docker(victim, .failing), until: .docker(.all, .well))
-    case 3: lasting(.docker(victim, .halfDone), until: .docker(.all, .well))
-    default: lasting(.docker(victim, .answersTwice), until: .docker(.all, .well))
+        until: .docker(.all, .healthy))
+    case 2: lasting(.docker(victim, .failing), until: .docker(.all, .healthy))
+    case 3: lasting(.docker(victim, .halfDone), until: .docker(.all, .healthy))
+    default: lasting(.docker(victim, .answersTwice), until: .docker(.all, .healthy))
     }
   }
 
@@ -236,7 +236,7 @@ struct EpisodeDrawing: Sendable {
       .init(
         .at(beginning),
         [.image(newImage, nature), .operate(.deploy(image: newImage, order: order), via: nil)]),
-      .init(.at(beginning + length + .seconds(5)), [.image(newImage, .well)]),
+      .init(.at(beginning + length + .seconds(5)), [.image(newImage, .healthy)]),
     ]
   }
 
@@ -244,12 +244,12 @@ struct EpisodeDrawing: Sendable {
     switch dice.weighted([35, 20, 15, 10, 5, 8, 6, 6, 5, 5, 5], "server") {
     case 0: once(.postgres(databaseVictim, .crash))
     case 1: lasting(.postgres(databaseVictim, .freeze), until: .postgres(.all, .thaw))
-    case 2: lasting(.postgres(databaseVictim, .halfDone), until: .postgres(.all, .well))
-    case 3: lasting(.postgres(databaseVictim, .failing), until: .postgres(.all, .well))
-    case 4: lasting(.postgres(databaseVictim, .slow), until: .postgres(.all, .well))
+    case 2: lasting(.postgres(databaseVictim, .halfDone), until: .postgres(.all, .healthy))
+    case 3: lasting(.postgres(databaseVictim, .failing), until: .postgres(.all, .healthy))
+    case 4: lasting(.postgres(databaseVictim, .slow), until: .postgres(.all, .healthy))
     case 5: lasting(.postgres(databaseVictim, .hang), until: .postgres(.all, .thaw))
-    case 6: lasting(.postgres(databaseVictim, .overload), until: .postgres(.all, .well))
-    case 7: lasting(.postgres(databaseVictim, .fill), until: .postgres(.all, .well))
+    case 6: lasting(.postgres(databaseVictim, .overload), until: .postgres(.all, .healthy))
+    case 7: lasting(.postgres(databaseVictim, .fill), until: .postgres(.all, .healthy))
     case 8: once(.operate(.database(.restart), via: nil))
     case 9: once(.operate(.database(.reinit), via: nil))
     default: once(.operate(.database(.misconfigure), via: nil))
@@ -263,9 +263,9 @@ struct EpisodeDrawing: Sendable {
     switch dice.below(5, "cache's fault") {
     case 0: return lasting(.varnish(target, .unreachable), until: .varnish(target, .reachable))
     case 1: return once(.varnish(target, .restart))
-    case 2: return lasting(.varnish(target, .slow), until: .varnish(target, .well))
-    case 3: return lasting(.varnish(target, .answersTwice), until: .varnish(target, .well))
-    default: return lasting(.varnish(target, .halfDone), until: .varnish(target, .well))
+    case 2: return lasting(.varnish(target, .slow), until: .varnish(target, .healthy))
+    case 3: return lasting(.varnish(target, .answersTwice), until: .varnish(target, .healthy))
+    default: return lasting(.varnish(target, .halfDone), until: .varnish(target, .healthy))
     }
   }
 
@@ -273,9 +273,9 @@ struct EpisodeDrawing: Sendable {
     let target = dice.pick([Target.named("a"), .named("b"), .all], "balancer")
     switch dice.below(4, "balancer's fault") {
     case 0: return lasting(.haproxy(target, .down), until: .haproxy(target, .up))
-    case 1: return lasting(.haproxy(target, .slow), until: .haproxy(target, .well))
-    case 2: return lasting(.haproxy(target, .failing), until: .haproxy(target, .well))
-    default: return lasting(.haproxy(target, .halfDone), until: .haproxy(target, .well))
+    case 1: return lasting(.haproxy(target, .slow), until: .haproxy(target, .healthy))
+    case 2: return lasting(.haproxy(target, .failing), until: .haproxy(target, .healthy))
+    default: return lasting(.haproxy(target, .halfDone), until: .haproxy(target, .healthy))
     }
   }
 
@@ -337,7 +337,7 @@ struct EpisodeDrawing: Sendable {
     return [
       .init(.at(beginning), [.postgres(server, .slow)]),
       .init(.when(.bound(unflushed), within: .seconds(2)), [fault]),
-      .init(.at(beginning + .seconds(2) + length), [.postgres(.all, .well), .start(.all)]),
+      .init(.at(beginning + .seconds(2) + length), [.postgres(.all, .healthy), .start(.all)]),
     ]
   }
 

@@ -61,9 +61,9 @@ extension ScenarioDrawing {
   private var firewallFault: [Scenario.Step] {
     guard networkUse != .none, dice.isOne(in: 2, "firewall") else { return [] }
     let zone = Target.named(dice.pick(["a", "b"], "firewall's zone"))
-    let fault = dice.pick(FirewallFault.allCases.filter { $0 != .well }, "firewall's fault")
+    let fault = dice.pick(FirewallFault.allCases.filter { $0 != .healthy }, "firewall's fault")
     let start = Duration.milliseconds(dice.below(50_000, "firewall's moment"))
     let end = start + .milliseconds(dice.below(20_000, "firewall's length"))
-    return [.init(.at(start), [.firewall(zone, fault)]), .init(.at(end), [.firewall(zone, .well)])]
+    return [.init(.at(start), [.firewall(zone, fault)]), .init(.at(end), [.firewall(zone, .healthy)])]
   }
 }

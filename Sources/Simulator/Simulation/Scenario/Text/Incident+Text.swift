@@ -59,7 +59,7 @@ extension EngineFault {
     case .failing: "failing"
     case .halfDone: "half-done"
     case .answersTwice: "answers-twice"
-    case .well: "well"
+    case .healthy: "well"
     }
   }
 }

@@ -151,7 +151,8 @@ extension ScenarioLine {
   // MARK: Services
 
   private enum EngineWord: String, CaseIterable {
-    case down, up, slow, failing, well
+    case down, up, slow, failing
+    case healthy = "well"
     case halfDone = "half-done"
     case answersTwice = "answers-twice"
   }
@@ -165,7 +166,7 @@ extension ScenarioLine {
     case .failing: return .failing
     case .halfDone: return .halfDone
     case .answersTwice: return .answersTwice
-    case .well: return .well
+    case .healthy: return .healthy
     }
   }
 

@@ -2,7 +2,7 @@ extension ScenarioLine {
   /// The targets that are found out when something befalls them.
   private static let roles: [(name: String, target: Target)] = [
     ("@leader", .leader), ("@follower", .follower), ("@primary", .primary), ("@secondary", .secondary),
-    ("@last-killed", .lastKilled), ("@decider", .decider), ("@lost", .lost),
+    ("@last-killed", .lastKilled), ("@decider", .witness), ("@lost", .lost),
   ]
 
   /// `m1`, `a`, `zone a`, `all`, `@leader`.
@@ -58,7 +58,7 @@ extension Target {
     case .primary: "@primary"
     case .secondary: "@secondary"
     case .lastKilled: "@last-killed"
-    case .decider: "@decider"
+    case .witness: "@decider"
     case .lost: "@lost"
     }
   }

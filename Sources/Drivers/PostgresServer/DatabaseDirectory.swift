@@ -1,0 +1,180 @@
+internal import Cluster
+internal import Glibc
+
+/// The directory of one database on this node: where its parts lie, and what of it survives a crash.
+package struct DatabaseDirectory: Hashable, Sendable {
+  package let path: String
+
+  package init(dataDirectory: String, database: String) { path = dataDirectory + "/" + database }
+
+  /// The server's data, once an initialization or a copy is complete.
+  package var data: String { path + "/data" }
+  /// A copy being made; only whole copies leave this name.
+  package var cloning: String { path + "/cloning" }
+  /// A former primary's data while it is being changed into its successor's.
+  package var rewinding: String { path + "/rewinding" }
+  /// A new database being made.
+  var initializing: String { path + "/initializing" }
+  /// A scratch server that validates parameters. The name is as long as `run`: its socket lies here.
+  var trial: String { path + "/try" }
+  package var run: String { path + "/run" }
+  package var log: String { path + "/log" }
+  var tls: String { path + "/tls" }
+  private var epochFile: String { path + "/epoch" }
+  private var barrierFile: String { path + "/barrier" }
+
+  /// Makes the directory and its parts. The directory itself stays this process's own, so that the server's user
+  /// cannot change what the manager remembers there.
+  func make(owner: Owner?) throws {
+    try Directory.make(path, mode: 0o755, owner: nil)
+    for part in [run, log] { try Directory.make(part, mode: 0o755, owner: owner) }
+    try Directory.make(tls, mode: 0o700, owner: owner)
+  }
+
+  // MARK: The fence
+
+  /// The highest epoch a step was taken under; 0 before the first.
+  func epoch() throws -> UInt64 {
+    guard access(epochFile, F_OK) == 0 else { return 0 }
+    let text = String(decoding: try DurableFile.read(epochFile), as: UTF8.self)
+    guard let epoch = UInt64(text.filter { !$0.isNewline }) else {
+      throw PostgresError.unreadableData(
+        directory: epochFile,
+        reason: "it should hold a number; write the database's epoch (tercet status) into it")
+    }
+    return epoch
+  }
+
+  /// Refuses an epoch below one seen before, and remembers a new one before anything is done under it.
+  func admit(epoch: UInt64, of database: String) throws {
+    let seen = try self.epoch()
+    guard DatabaseAction.mayTake(epoch: epoch, after: seen) else {
+      throw PostgresError.staleEpoch(database: database, epoch: epoch, seen: seen, directory: path)
+    }
+    if epoch > seen { try DurableFile.write("\(epoch)\n", to: epochFile) }
+  }
+
+  // MARK: Requests
+
+  /// The last `DatabaseRequest` that was carried out; 0 if none.
+  var completedRequest: UInt64 {
+    DurableFile.text(path + "/request").flatMap { UInt64($0.filter { !$0.isNewline }) } ?? 0
+  }
+
+  func record(completedRequest request: UInt64) throws {
+    try DurableFile.write("\(request)\n", to: path + "/request")
+  }
+
+  // MARK: The barrier
+
+  /// Remembers that every commit of this server process waits for the standby.
+  func record(barrier standby: String, of server: ServerProcess) throws {
+    try DurableFile.write(Self.barrier(standby, server), to: barrierFile)
+  }
+
+  /// Takes back what was proven, before another name is set: the old one may come again unproven.
+  func forgetBarrier() throws { try DurableFile.remove(barrierFile) }
+
+  func hasPassedBarrier(_ standby: String, of server: ServerProcess) -> Bool {
+    DurableFile.text(barrierFile) == Self.barrier(standby, server)
+  }
+
+  private static func barrier(_ standby: String, _ server: ServerProcess) -> String {
+    "\(standby) \(server.pid) \(server.started)\n"
+  }
+
+  // MARK: What lies in the data directory
+
+  /// Nothing was ever put there.
+  var isEmpty: Bool { Directory.names(in: data).isEmpty }
+
+  var isMarkedAsStandby: Bool { Self.isMarkedAsStandby(data) }
+
+  /// Makes a primary's data a standby's. The mark names the timeline on which it was a primary; Postgres only looks
+  /// whether the file is there.
+  func markAsStandby(primaryUntil timeline: UInt64, owner: Owner?) throws {
+    try DurableFile.write("\(timeline)\n", to: data + "/standby.signal", mode: 0o600, owner: owner)
+  }
+
+  /// Whether the data may hold what was never replicated: a primary's, or that of one which has not come to a later
+  /// timeline since.
+  func mayHoldTail(on timeline: UInt64?) -> Bool {
+    guard let mark = DurableFile.text(data + "/standby.signal") else { return !isEmpty }
+    guard let last = UInt64(mark.filter { !$0.isNewline }) else { return false }
+    return timeline.map { $0 <= last } ?? true
+  }
+
+  /// Postgres takes the mark away as it is promoted; that the server was a standby in this epoch is known for longer.
+  func record(promotionIn epoch: UInt64) throws {
+    try DurableFile.write("\(epoch)\n", to: promotionFile)
+  }
+
+  /// The epoch in which the server was last promoted; nil when it never was.
+  var promotingEpoch: UInt64? {
+    DurableFile.text(promotionFile).flatMap { UInt64($0.filter { !$0.isNewline }) }
+  }
+
+  private var promotionFile: String { path + "/promotion" }
+
+  static func isMarkedAsStandby(_ directory: String) -> Bool {
+    access(directory + "/standby.signal", F_OK) == 0
+  }
+
+  /// The epoch under which `initialize` made this data; nil when it did not.
+  var initializedEpoch: UInt64? {
+    DurableFile.text(data + "/tercet.initialized").flatMap { UInt64($0.filter { !$0.isNewline }) }
+  }
+
+  /// Takes a finished copy into use. What was there goes, unless it is to be kept. A crash between the two renames
+  /// leaves the old data aside and the copy to be made anew.
+  func adopt(_ directory: String, keepingOld: Bool, epoch: UInt64) throws {
+    if Directory.exists(data) {
+      // Whoever wants to see what is in it starts a server on it that follows nobody.
+      if keepingOld { try DurableFile.remove(data + "/standby.signal") }
+      try Directory.move(data, to: newKept(epoch: epoch))
+    }
+    try Directory.move(directory, to: data)
+    try removeKept(butNewest: 1)
+  }
+
+  func newKept(epoch: UInt64) -> String { path + "/kept-\(epoch)-\(timestamp())" }
+
+  /// Removes what standbys left, which holds nothing that their primary had not, and what former primaries left but for
+  /// the newest.
+  func removeKept(butNewest count: Int) throws {
+    let standbys = kept.filter { Self.isMarkedAsStandby($0) }
+    let primaries = kept.filter { !Self.isMarkedAsStandby($0) }.sorted(by: Self.isOlder)
+    for directory in standbys + primaries.dropLast(count) { try Directory.remove(directory) }
+  }
+
+  var kept: [String] {
+    Directory.names(in: path).filter { $0.hasPrefix("kept-") }.map { path + "/" + $0 }
+  }
+
+  /// The server begins a new log each day and at 16 MB; the ten newest stay.
+  func removeOldLogs() throws {
+    let logs = Directory.names(in: log).filter { $0.hasPrefix("postgres-") }
+    for name in logs.dropLast(10) { try DurableFile.remove(log + "/" + name) }
+  }
+
+  /// By time, which stands last in the name.
+  private static func isOlder(_ left: String, _ right: String) -> Bool {
+    func time(_ path: String) -> Substring { path[path.lastIndex(of: "-")!...] }
+    return time(left) < time(right)
+  }
+}
+
+/// The present time for a directory's name, to the millisecond: `20260131T235959.123`.
+func timestamp() -> String {
+  var now = timespec()
+  clock_gettime(CLOCK_REALTIME, &now)
+  var parts = tm()
+  gmtime_r(&now.tv_sec, &parts)
+  func digits(_ number: Int, _ count: Int) -> String {
+    let text = String(number)
+    return String(repeating: "0", count: max(0, count - text.count)) + text
+  }
+  return digits(Int(parts.tm_year) + 1900, 4) + digits(Int(parts.tm_mon) + 1, 2)
+    + digits(Int(parts.tm_mday), 2) + "T" + digits(Int(parts.tm_hour), 2) + digits(Int(parts.tm_min), 2)
+    + digits(Int(parts.tm_sec), 2) + "." + digits(now.tv_nsec / 1_000_000, 3)
+}

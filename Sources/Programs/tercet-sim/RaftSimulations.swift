@@ -1,0 +1,98 @@
+import ArgumentParser
+import Simulation
+import StandardStreams
+
+struct RaftSimulations: AsyncParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "raft",
+    abstract: "Lives through random worlds of Raft's core alone: one for each seed.",
+    discussion: """
+      Clusters of one to five voters, with learners and changes of members, on networks that lose, double and delay \
+      for seconds, and with settings so small that every limit is met: messages in flight, bytes that are not \
+      committed, snapshots in chunks of a byte. Every rule of Raft is checked after each step. Then the faults end, \
+      and the cluster must recover. The last line sums up.
+
+      Exit codes: 0 every promise was kept, 1 one was broken, 64 usage, 130 interrupted and nothing found.
+      """)
+
+  @Option(help: "Tell the world of this seed, step by step, and no other.")
+  var seed: UInt64?
+
+  @OptionGroup var range: SeedRange
+
+  mutating func validate() throws { try range.tellsOne(seed) }
+
+  mutating func run() async throws {
+    if let seed { return try tell(seed) }
+    var reached = Reached()
+    let command = "tercet-sim raft --seed "
+    try await range.each(again: command) { seed in
+      var simulation = RaftSimulation(seed: seed)
+      let failure = simulation.run()
+      return Outcome(simulation, failure)
+    } then: { outcome in
+      reached.add(outcome.simulation)
+      guard let failure = outcome.failure else { return }
+      reached.failed += 1
+      console.line(
+        """
+        FAILED a world of Raft, seed \(outcome.seed), step \(outcome.simulation.steps)\(Commit.told)
+          \(failure)
+          again: \(command)\(outcome.seed)
+        """)
+    }
+    console.line(reached.text)
+    if reached.failed > 0 { throw ExitCode(1) }
+    try Interruption.check()
+  }
+
+  private func tell(_ seed: UInt64) throws {
+    var simulation = RaftSimulation(seed: seed, keepsTrace: true)
+    let failure = simulation.run()
+    for line in simulation.trace { console.line(line) }
+    if let failure {
+      console.line("\(failure)\(Commit.told)")
+      throw ExitCode(1)
+    }
+    console.line("every promise was kept")
+  }
+
+  private struct Outcome: Traceable {
+    let simulation: RaftSimulation
+    let failure: String?
+    var seed: UInt64 { simulation.seed }
+    var traceHash: UInt64 { simulation.digest }
+
+    init(_ simulation: RaftSimulation, _ failure: String?) {
+      self.simulation = simulation
+      self.failure = failure
+    }
+  }
+
+  /// What the worlds went through: a run without truncations proves nothing about them.
+  private struct Reached {
+    var worlds = 0
+    var steps = 0
+    var elections = 0
+    var truncations = 0
+    var restores = 0
+    var reads = 0
+    var committed: UInt64 = 0
+    var failed = 0
+
+    mutating func add(_ simulation: RaftSimulation) {
+      worlds += 1
+      steps += simulation.steps
+      elections += simulation.cluster.elections
+      truncations += simulation.cluster.truncations
+      restores += simulation.cluster.restores
+      reads += simulation.readsAnswered
+      committed += simulation.cluster.committedIndex
+    }
+
+    var text: String {
+      "\(worlds) runs, \(steps) steps, \(elections) elections, \(truncations) truncations, "
+        + "\(restores) snapshots restored, \(reads) reads, \(committed) entries committed, \(failed) failed"
+    }
+  }
+}

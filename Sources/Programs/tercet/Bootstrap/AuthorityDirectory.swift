@@ -1,0 +1,31 @@
+import ClusterAuthority
+import Foundation
+
+extension Authority {
+  /// The authority of a cluster, from the directory that `tercet bootstrap` made.
+  ///
+  /// - Parameter cluster: the cluster that it must belong to; nil for any.
+  /// - Throws: `CommandFailure`.
+  static func read(from directory: String, of cluster: String?) throws -> Authority {
+    func text(_ name: String) throws -> String {
+      do {
+        return try String(contentsOfFile: "\(directory)/\(name)", encoding: .utf8)
+      } catch {
+        throw CommandFailure(
+          .error,
+          "\(directory)/\(name) cannot be read; name the authority's folder that `tercet bootstrap` made with --authority"
+        )
+      }
+    }
+    let (certificate, key) = (try text("authority.pem"), try text("authority.key"))
+    do throws(AuthorityError) {
+      let authority = try Authority(certificatePEM: certificate, keyPEM: key)
+      if let cluster, authority.cluster != cluster {
+        throw .unreadable(what: "authority", reason: "it is that of \(authority.cluster), not of \(cluster)")
+      }
+      return authority
+    } catch {
+      throw CommandFailure(.error, "\(directory): \(error.description)")
+    }
+  }
+}

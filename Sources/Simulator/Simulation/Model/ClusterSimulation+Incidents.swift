@@ -1,0 +1,442 @@
+import Cluster
+import Manager
+import Raft
+
+// MARK: What befalls the cluster
+
+extension ClusterSimulation {
+  /// Lets something befall; returns false if nothing was there to be befallen: what does not run cannot be killed. Only
+  /// what was befallen counts.
+  @discardableResult
+  public mutating func befall(_ incident: Incident) -> Bool {
+    trace?.note(now, nil, .befell(incident))
+    guard carryOut(incident) else { return false }
+    if incident.isFault {
+      counters[.faults] += 1
+      faults[incident.kind, default: 0] += 1
+    }
+    return true
+  }
+
+  private mutating func carryOut(_ incident: Incident) -> Bool {
+    switch incident {
+    case .cut(let from, let to, let direction):
+      return eachLink(from, to, direction) { $0.cut($1, $2) }
+    case .isolate(let target):
+      let inside = machines(target)
+      let outside = machines.indices.filter { !inside.contains($0) }
+      return eachLink(inside, outside, .bothWays) { $0.cut($1, $2) }
+    case .healLink(let from, let to):
+      return eachLink(from, to, .bothWays) { $0.heal($1, $2) }
+    case .heal(let target):
+      return healAll(machines(target))
+    case .link(let from, let to, let direction, let quality):
+      return eachLink(from, to, direction) { $0.network.setQuality(quality, from: $1, to: $2) }
+    case .clog(let from, let to, let direction, let duration):
+      return eachLink(from, to, direction) { $0.network.clog(from: $1, to: $2, until: $0.now + duration) }
+    case .flap(let from, let to, let period, let duration):
+      return flap(from, to, every: period, for: duration)
+    case .internet(let target, let fault):
+      return each(able(target) { $0.uplink.isUp == (fault == .down) }) { $0.setInternet(fault, on: $1) }
+    case .kill(let target), .stop(let target):
+      return bringDown(able(target) { $0.process != nil }) { $0.kill($1) }
+    case .start(let target):
+      return each(able(target) { $0.process == nil || $0.hasHalted }) { simulation, index in
+        if simulation.machines[index].hasHalted { simulation.kill(index, keeping: 0) }
+        simulation.switchOn(index)
+      }
+    case .pause(let target):
+      return bringDown(able(target) { $0.process != nil && !$0.isPaused }) { simulation, index in
+        simulation.machines[index].isPaused = true
+        simulation.trace?.note(simulation.now, index, .paused)
+      }
+    case .resume(let target): return each(able(target) { $0.isPaused }) { $0.resume($1) }
+    case .reboot(let target, let down):
+      return bringDown(able(target) { $0.isOn }) { simulation, index in
+        simulation.disturbedAt = simulation.now + down
+        simulation.powerOff(index)
+        simulation.schedule(.powerOn(machine: index), after: down)
+      }
+    case .powerOff(let target):
+      return bringDown(able(target) { $0.isOn }) { simulation, index in
+        simulation.disturbedAt = simulation.now
+        simulation.powerOff(index)
+      }
+    case .wipe(let target):
+      return each(able(target) { $0.process == nil }) { simulation, index in
+        simulation.invariants.wiped(simulation.machines[index].id)
+        simulation.machines[index].wipe()
+      }
+    case .recover(let target): return machines(target).first.map { recover($0) } ?? false
+    case .install(let target, let program):
+      let isOther = { (machine: Machine) in machine.configuration.featureLevel != program.featureLevel }
+      return each(able(target, isOther)) { $0.install(program, on: $1) }
+    case .disk(let target, let fault):
+      return each(able(target) { $0.canBefallDisk(fault) }) { $0.befallDisk($1, fault) }
+    case .clockJump(let target, let ahead):
+      return each(target) { simulation, index in
+        simulation.machines[index].clock.jump(ahead, at: simulation.now)
+        simulation.machines[index].wake = .never
+        simulation.arm(index)
+      }
+    case .clockDrift(let target, let drift):
+      return each(target) { $0.setDrift(drift, of: $1) }
+    case .wallClock(let target, let offset): return each(target) { $0.machines[$1].clock.wallOffset = offset }
+    case .docker(let target, let fault):
+      return each(able(target) { $0.node.runsContainers }) { $0.befallEngine($1, fault) }
+    case .container(let target, let fault):
+      let befallen = machines(target).filter { machines[$0].containers.befall(fault) }
+      for index in befallen { changed(index) }
+      guard !befallen.isEmpty else { return false }
+      disturbedAt = now
+      counters[.crashes] += 1
+      return true
+    case .image(let image, let nature):
+      images[image] = nature
+      return true
+    case .postgres(let target, let fault):
+      return each(able(target) { !$0.databases.isEmpty }) { $0.befallServers($1, fault) }
+    case .varnish(let target, let fault):
+      return each(able(target) { $0.node.cache != nil }) { $0.befallCache($1, fault) }
+    case .haproxy(let target, let fault):
+      return each(able(target) { $0.node.runsBalancer }) { $0.befallBalancer($1, fault) }
+    case .firewall(let target, let fault):
+      return each(able(target) { $0.node.runsContainers }) { $0.machines[$1].network.befall(fault) }
+    case .clients(let target, let fault):
+      return each(target) { simulation, index in
+        simulation.machines[index].isUnheard = fault == .unheard
+        simulation.machines[index].isUnanswered = fault == .unanswered
+      }
+    case .restore(let target):
+      if target == .all { for image in images.keys.sorted() { images[image] = .healthy } }
+      return each(target) { $0.restore($1) }
+    case .operate(let operation, let target): return !operate(operation, via: target).isEmpty
+    }
+  }
+
+  /// Ends all that lasts on a machine.
+  private mutating func restore(_ index: Int) {
+    _ = healAll([index])
+    releaseDisk(index)
+    machines[index].disk.isFull = false
+    if machines[index].hasHalted { kill(index, keeping: 0) }
+    setDrift(0, of: index)
+    for fault in [EngineFault.up, .healthy] { befallEngine(index, fault) }
+    for fault in [ServerFault.thaw, .healthy] { befallServers(index, fault) }
+    for fault in [CacheFault.reachable, .healthy] { befallCache(index, fault) }
+    for fault in [BalancerFault.up, .healthy] { befallBalancer(index, fault) }
+    machines[index].network.befall(.healthy)
+    setInternet(.up, on: index)
+    machines[index].isUnheard = false
+    machines[index].isUnanswered = false
+    switchOn(index)
+    resume(index)
+  }
+
+  // MARK: Links
+
+  private mutating func eachLink(
+    _ from: Target, _ to: Target, _ direction: Direction, _ body: (inout ClusterSimulation, Int, Int) -> Void
+  ) -> Bool {
+    eachLink(machines(from), machines(to), direction, body)
+  }
+
+  private mutating func eachLink(
+    _ from: [Int], _ to: [Int], _ direction: Direction, _ body: (inout ClusterSimulation, Int, Int) -> Void
+  ) -> Bool {
+    var found = false
+    for one in from {
+      for other in to where one != other {
+        found = true
+        body(&self, one, other)
+        if direction == .bothWays { body(&self, other, one) }
+      }
+    }
+    return found
+  }
+
+  private mutating func cut(_ from: Int, _ to: Int) {
+    network.cut(from: from, to: to, at: now)
+    trace?.note(now, from, .cut(to: to))
+  }
+
+  private mutating func mend(_ from: Int, _ to: Int) {
+    network.mend(from: from, to: to)
+    trace?.note(now, from, .mended(to: to))
+  }
+
+  private mutating func heal(_ from: Int, _ to: Int) {
+    endFlapping(between: from, and: to)
+    network.heal(from: from, to: to)
+    trace?.note(now, from, .mended(to: to))
+  }
+
+  private mutating func healAll(_ ends: [Int]) -> Bool {
+    eachLink(ends, Array(machines.indices), .bothWays) { simulation, from, to in
+      simulation.heal(from, to)
+      simulation.network.setQuality(
+        simulation.usualQualities[from * simulation.machines.count + to], from: from, to: to)
+    }
+  }
+
+  private mutating func flap(
+    _ from: Target, _ to: Target, every period: Duration, for duration: Duration
+  ) -> Bool {
+    let flapping = Flapping(from: machines(from), to: machines(to), period: period, end: now + duration)
+    guard eachLink(flapping.from, flapping.to, .bothWays, { _, _, _ in }) else { return false }
+    let number = sequence
+    self.flapping[number] = flapping
+    flapInTurn(number)
+    return true
+  }
+
+  mutating func flapInTurn(_ number: UInt64) {
+    guard let turn = flapping[number] else { return }
+    let isOver = now >= turn.end
+    flapping[number] = isOver ? nil : turn
+    flapping[number]?.isCut.toggle()
+    _ = eachLink(turn.from, turn.to, .bothWays) { simulation, one, other in
+      if turn.isCut {
+        simulation.mend(one, other)
+      } else if !isOver {
+        simulation.cut(one, other)
+      }
+    }
+    if !isOver { schedule(.flap(number), after: min(turn.period, turn.end - now)) }
+  }
+
+  private mutating func endFlapping(between one: Int, and other: Int) {
+    for number in flapping.keys.sorted() {
+      guard let turn = flapping[number], turn.isOf(one, other) || turn.isOf(other, one) else { continue }
+      flapping[number] = nil
+      if turn.isCut { _ = eachLink(turn.from, turn.to, .bothWays) { $0.mend($1, $2) } }
+    }
+  }
+
+  // MARK: Machines
+
+  /// Those that are meant and that can be befallen.
+  private func able(_ target: Target, _ canBefall: (Machine) -> Bool) -> [Int] {
+    machines(target).filter { canBefall(machines[$0]) }
+  }
+
+  private mutating func each(_ target: Target, _ body: (inout ClusterSimulation, Int) -> Void) -> Bool {
+    each(machines(target), body)
+  }
+
+  private mutating func each(_ able: [Int], _ body: (inout ClusterSimulation, Int) -> Void) -> Bool {
+    for index in able { body(&self, index) }
+    return !able.isEmpty
+  }
+
+  /// Likewise, and they are the last ones that were.
+  private mutating func bringDown(_ able: [Int], _ body: (inout ClusterSimulation, Int) -> Void) -> Bool {
+    if !able.isEmpty { lastKilled = able }
+    return each(able, body)
+  }
+
+  private mutating func switchOn(_ index: Int) {
+    if machines[index].isOn { start(index) } else { powerOn(index) }
+  }
+
+  private mutating func install(_ program: Program, on index: Int) {
+    let isRunning = machines[index].process != nil
+    if isRunning { kill(index) }
+    machines[index].install(program)
+    if isRunning { start(index) }
+  }
+
+  private mutating func befallDisk(_ index: Int, _ fault: DiskFault) {
+    switch fault {
+    case .stall: machines[index].disk.isStalled = true
+    case .slow: machines[index].disk.isSlow = true
+    case .release:
+      machines[index].disk.isSlow = false
+      releaseDisk(index)
+    case .fill: machines[index].disk.isFull = true
+    case .free: machines[index].disk.isFull = false
+    case .corrupt: machines[index].disk.corrupt()
+    case .loseUnsynced: kill(index, keeping: 0)
+    case .tearTail: kill(index)
+    }
+  }
+
+  private mutating func setDrift(_ drift: Int, of index: Int) {
+    machines[index].clock.set(drift: drift, at: now)
+    machines[index].wake = .never
+    arm(index)
+  }
+
+  // MARK: Services
+
+  private mutating func befallEngine(_ index: Int, _ fault: EngineFault) {
+    disturbedAt = now
+    switch fault {
+    case .down: machines[index].containers.isDown = true
+    case .up: machines[index].containers.isDown = false
+    case .slow(let time): machines[index].containers.extraTime = time
+    case .failing: machines[index].containers.isFailing = true
+    case .halfDone: machines[index].containers.isHalfDone = true
+    case .answersTwice: machines[index].containers.answersTwice = true
+    case .healthy:
+      machines[index].containers.extraTime = .zero
+      machines[index].containers.isFailing = false
+      machines[index].containers.isHalfDone = false
+      machines[index].containers.answersTwice = false
+    }
+    changed(index)
+  }
+
+  private mutating func befallServers(_ index: Int, _ fault: ServerFault) {
+    for name in machines[index].databases.keys.sorted() {
+      switch fault {
+      case .crash: crashServer(name, on: index)
+      case .freeze, .hang:
+        if fault == .freeze { machines[index].databases[name]?.isFrozen = true }
+        let since = machines[index].databases[name]?.unresponsiveSince ?? now
+        machines[index].databases[name]?.unresponsiveSince = since
+      case .overload: machines[index].databases[name]?.isOverloaded = true
+      case .fill:
+        machines[index].databases[name]?.isDiskFull = true
+        crashServer(name, on: index)
+      case .override: machines[index].databases[name]?.hasOverride = true
+      case .raiseLimit: machines[index].databases[name]?.limits.configured += 1
+      case .damage: machines[index].databases[name]?.isDamaged = true
+      case .corruptPage: machines[index].databases[name]?.hasCorruptPage = true
+      case .unpromotable: machines[index].databases[name]?.isUnpromotable = true
+      case .thaw:
+        machines[index].databases[name]?.unresponsiveSince = nil
+        machines[index].databases[name]?.isFrozen = false
+        resumeLog(of: name, on: index)
+      case .slow: machines[index].databases[name]?.isSlow = true
+      case .failing: machines[index].databases[name]?.isFailing = true
+      case .halfDone: machines[index].databases[name]?.isHalfDone = true
+      case .healthy:
+        machines[index].databases[name]?.hasCorruptPage = false
+        machines[index].databases[name]?.isUnpromotable = false
+        machines[index].databases[name]?.isOverloaded = false
+        machines[index].databases[name]?.isDiskFull = false
+        machines[index].databases[name]?.isSlow = false
+        machines[index].databases[name]?.isFailing = false
+        machines[index].databases[name]?.isHalfDone = false
+      }
+    }
+    changed(index)
+  }
+
+  private mutating func befallCache(_ index: Int, _ fault: CacheFault) {
+    switch fault {
+    case .unreachable: machines[index].cache.isReachable = false
+    case .reachable: machines[index].cache.isReachable = true
+    case .restart: machines[index].cache.restart()
+    case .slow: machines[index].cache.isSlow = true
+    case .halfDone: machines[index].cache.isHalfDone = true
+    case .answersTwice: machines[index].cache.answersTwice = true
+    case .healthy:
+      machines[index].cache.isSlow = false
+      machines[index].cache.isHalfDone = false
+      machines[index].cache.answersTwice = false
+    }
+    changed(index)
+  }
+
+  private mutating func befallBalancer(_ index: Int, _ fault: BalancerFault) {
+    disturbedAt = now
+    switch fault {
+    case .down: machines[index].balancer.end()
+    case .up: if machines[index].balancer.isDown { machines[index].balancer.start(at: now) }
+    case .slow: machines[index].balancer.isSlow = true
+    case .failing: machines[index].balancer.isFailing = true
+    case .halfDone: machines[index].balancer.isHalfDone = true
+    case .healthy:
+      // What it has not answered yet keeps what comes next waiting.
+      if machines[index].balancer.isSlow { disturbedAt = now + BalancerModel.slowness }
+      machines[index].balancer.isSlow = false
+      machines[index].balancer.isFailing = false
+      machines[index].balancer.isHalfDone = false
+    }
+    changed(index)
+  }
+
+  // MARK: Operators
+
+  /// Asks for something; returns the tokens of the requests, none if no machine could be asked.
+  mutating func operate(_ operation: Operation, via target: Target?) -> [UInt64] {
+    let candidates = machines(target ?? .all).filter { machines[$0].process != nil }
+    guard let index = candidates.first else { return [] }
+    switch operation {
+    case .deploy(let image, let order):
+      var replicas = 3
+      if case .replicated(let count)? = newestState?.services[ExampleStack.web]?.specification.mode {
+        replicas = count
+      }
+      let stack = ExampleStack.stack(
+        image: image, replicas: replicas, order: order, zones: dataZones, hasAgents: hasAgents,
+        agentsAreCaches: agentsAreCaches, jobs: jobs, hasStore: hasStore, namesDatabase: hasActiveNetwork)
+      return [submit(.deploy(addingSecret(to: stack, image: image, via: index)), to: index)]
+    case .scale(let replicas): return [submit(.scale(ExampleStack.web, replicas: replicas), to: index)]
+    case .rollBack: return [submit(.rollBack(ExampleStack.web), to: index)]
+    case .restart: return [submit(.restart(ExampleStack.web), to: index)]
+    case .promote: return [submit(.promote(database: ExampleStack.database), to: index)]
+    case .purge(let path, nil): return [edit(path, at: index)]
+    case .purge(let path, let pages?): return [purge(Self.pages(pages, beneath: path), at: index)]
+    case .drain(let node): return machines(node).map { submit(.drain(node: machines[$0].name), to: index) }
+    case .activate(let node):
+      return machines(node).map { submit(.activate(node: machines[$0].name), to: index) }
+    case .forget(let node): return machines(node).map { submit(.forget(node: machines[$0].name), to: index) }
+    case .database(let operation): return operate(operation, via: index)
+    case .release: return releaseStore(via: index)
+    case .network(.enable): return [submit(.network(.enable(Self.networkSettings)), to: index)]
+    case .network(.join): return [submit(.network(.join), to: index)]
+    case .replace(let node), .add(let node):
+      return machines(node).compactMap { setUpManager(of: $0, via: index) }
+    case .remove(let node): return machines(node).compactMap { removeManager(of: $0, via: index) }
+    }
+  }
+
+  /// Addresses of a kibibyte each.
+  private static func pages(_ count: Int, beneath path: String) -> [Purge] {
+    (0..<count).map { page in
+      let start = "\(path)/\(page)/"
+      return .address(host: nil, path: start + String(repeating: "x", count: 1_024 - start.utf8.count))
+    }
+  }
+
+  /// The zones that carry data, in the machines' order.
+  public var dataZones: [String] {
+    var zones: [String] = []
+    for machine in machines where machine.node.runsDatabases && !zones.contains(machine.zone) {
+      zones.append(machine.zone)
+    }
+    return Array(zones.prefix(2))
+  }
+
+  /// A page is cached everywhere, then edited, and its purge is asked for at a machine's door.
+  @discardableResult
+  mutating func edit(_ path: String, at index: Int) -> UInt64 {
+    let edition = editions[path, default: 0]
+    for machine in machines.indices { machines[machine].fetch(path, version: edition) }
+    editions[path] = edition + 1
+    let token = purge([.address(host: nil, path: path)], at: index)
+    edits.append(Edit(path: path, edition: edition + 1, token: token))
+    return token
+  }
+}
+
+extension Machine {
+  /// Its manager has stopped for good, and its process with it.
+  var hasHalted: Bool { process?.manager.haltReason != nil }
+
+  /// Whether something on its disk would change, or its manager end.
+  fileprivate func canBefallDisk(_ fault: DiskFault) -> Bool {
+    switch fault {
+    case .stall: !disk.isStalled
+    case .slow: !disk.isSlow
+    case .release: disk.isStalled || disk.isSlow
+    case .fill: !disk.isFull
+    case .free: disk.isFull
+    case .corrupt: !disk.isDamaged
+    case .loseUnsynced, .tearTail: process != nil
+    }
+  }
+}

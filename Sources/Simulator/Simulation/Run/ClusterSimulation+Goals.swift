@@ -1,0 +1,166 @@
+import Cluster
+import Manager
+import Raft
+
+// MARK: Goals
+
+extension ClusterSimulation {
+  /// Whether a goal is met now; those that need a fresh request are met by `ScenarioRun`'s.
+  func meets(_ goal: Scenario.Goal) -> Bool {
+    switch goal {
+    case .allApplied: hasAllApplied
+    case .oneLeader: hasOneLeader
+    case .onePrimary: hasOnePrimary
+    case .primaryReachable: hasReachablePrimary
+    case .desiredIsActual: runsDesiredState
+    case .allPurged: hasPurgedAll
+    case .levelRaised: newestState?.featureLevel == understoodByAll
+    case .networkReady: networkShortfall == nil
+    case .freshIntent, .freshRow: true
+    }
+  }
+
+  private var hasAllApplied: Bool {
+    let applied = taken.map { machines[$0].process?.manager.state.appliedIndex }
+    return applied.allSatisfy { $0 != nil && $0 == applied[0] }
+  }
+
+  private var hasOneLeader: Bool {
+    guard let leader else { return false }
+    let id = machines[leader].id
+    return taken.allSatisfy { machines[$0].process?.manager.raft.leader == id }
+  }
+
+  /// All machines but those whose disk was lost, which wait for an operator to set up a new manager, and those whose
+  /// managers were removed.
+  var taken: [Int] {
+    let removed = newestState?.managers.removed ?? []
+    return machines.indices.filter { !machines[$0].disk.isLost && !removed.contains(machines[$0].id) }
+  }
+
+  private var hasOnePrimary: Bool {
+    guard let databases = newestState?.databases.values else { return false }
+    return databases.allSatisfy { database in
+      let name = database.specification.name
+      // The one that the log means: another one would be on nobody's watch.
+      return isReplicated(database) && database.primary != nil
+        && machines.allSatisfy { ($0.databases[name]?.server == .primary) == ($0.name == database.primary) }
+    }
+  }
+
+  /// In the log and in fact: the leader takes a while to give up a secondary that cannot follow.
+  private func isReplicated(_ database: Database) -> Bool {
+    guard case .sync(_, let secondary) = database.mode else { return database.specification.zones.count < 2 }
+    return machines.indices.contains {
+      let model = machines[$0].databases[database.specification.name]
+      return machines[$0].name == secondary && source(of: database.specification.name, standby: $0) != nil
+        && model?.isReplayPaused == false && model?.isDamaged == false
+    }
+  }
+
+  private var runsDesiredState: Bool {
+    guard let state = newestState else { return false }
+    let servers = state.services.filter { name, _ in name != ExampleStack.work }
+    let desired = servers.reduce(0) { $0 + state.desiredTasks(of: $1.1) }
+    // Of the work those are left that somebody wants, whether it is done or not.
+    let containers = machines.map { machine in
+      machine.containers.running.filter { !$0.isOfWork && !$0.isOfCron || state.tasks[$0.task] == nil }
+    }
+    let running = containers.reduce(0) { $0 + $1.count { $0.isHealthy } }
+    let present = containers.reduce(0) { $0 + $1.count }
+    let isServing = machines.indices.allSatisfy { index in
+      let own = containers[index].count { $0.isHealthy }
+      return own == 0 || serving(at: index).count >= own
+    }
+    return running == desired && present == desired && isServing && misconfigured == nil && hasDoneWork(state)
+      && followsSchedule(state)
+      && state.services.values.allSatisfy { $0.rollout?.isMoving != true }
+      && isSpread(containers.map { $0.count { !$0.isOfStore } })
+  }
+
+  /// A machine whose server, as the primary, is not as its database's specification says; nil if there is none.
+  private var misconfigured: String? {
+    for (name, database) in newestState?.databases ?? SortedMap() {
+      let machine = machines.first { machine in
+        machine.name == database.primary
+          && machine.databases[name]?.configuration != database.effectiveSpecification
+          || database.members.contains(machine.name) && machine.databases[name]?.hasOverride == true
+      }
+      if let machine { return machine.name }
+    }
+    return nil
+  }
+
+  /// No zone has two tasks more than another, unless a node of it is drained.
+  private func isSpread(_ counts: [Int]) -> Bool {
+    let isDrained = newestState?.nodes.values.contains { $0.availability == .drained } ?? false
+    guard !isDrained else { return true }
+    let zones = dataZones.map { zone in
+      machines.indices.filter { machines[$0].zone == zone }.reduce(0) { $0 + counts[$1] }
+    }
+    return (zones.max() ?? 0) - (zones.min() ?? 0) <= 1
+  }
+
+  private var understoodByAll: FeatureLevel? { taken.map { machines[$0].configuration.featureLevel }.min() }
+
+  private var hasPurgedAll: Bool {
+    guard let state = newestState else { return false }
+    return state.caches.values.allSatisfy { $0.position >= state.purges.last }
+  }
+
+  /// A page that some cache still holds though its purge was acknowledged; nil if there is none.
+  var stalePage: (path: String, machine: String)? {
+    for edit in edits where answer(to: edit.token) == .purged {
+      for machine in machines where machine.node.cache != nil {
+        let versions = ([machine.cache] + machine.contained.values).compactMap { $0.version(of: edit.path) }
+        if versions.contains(where: { $0 < edit.edition }) { return (edit.path, machine.name) }
+      }
+    }
+    return nil
+  }
+
+  /// What the leader reports not to work.
+  var problems: [String] {
+    guard let leader, let manager = machines[leader].manager else { return [] }
+    return manager.view(at: machines[leader].clock.local(at: now)).reports.flatMap(\.report.problems)
+  }
+
+  /// Why a goal is not met, for people.
+  func shortfall(of goal: Scenario.Goal) -> String {
+    switch goal {
+    case .allApplied:
+      "applied: "
+        + machines.map { "\($0.name) \($0.manager.map { "\($0.state.appliedIndex)" } ?? "down")" }
+        .joined(separator: ", ")
+    case .oneLeader:
+      "leaders: "
+        + machines.map { machine in
+          let leader = machine.process?.manager.raft.leader.map { "\($0)" } ?? "none"
+          return "\(machine.name) follows \(leader)"
+        }.joined(separator: ", ")
+    case .onePrimary:
+      "database \(newestState?.databases.values.first?.mode.summary ?? "unknown"), servers "
+        + machines.map { "\($0.name) \($0.databases[ExampleStack.database]?.server ?? .stopped)" }
+        .joined(separator: ", ")
+        + ", replicated in fact: \(newestState?.databases.values.allSatisfy(isReplicated) == true), problems \(problems)"
+    case .desiredIsActual:
+      "containers "
+        + machines.indices.map { index in
+          let running = machines[index].containers.running
+          return
+            "\(machines[index].name) \(running.count { $0.isHealthy })/\(running.count) serving \(serving(at: index).count)"
+        }.joined(separator: ", ")
+        + ", wanted \(newestState.map { state in state.services.values.map { state.desiredTasks(of: $0) } } ?? [])"
+        + ", rollouts \(newestState?.services.values.compactMap(\.rollout?.phase) ?? []), server not as deployed: \(misconfigured ?? "none"), "
+        + (newestState.map(followsSchedule) == false ? "the cron job is behind, " : "")
+        + "work \(newestState.map(hasDoneWork) == false ? "not done" : "done"), problems \(problems)"
+    case .allPurged:
+      "positions \(newestState?.caches.values.map(\.position) ?? []) of \(newestState?.purges.last ?? 0)"
+    case .levelRaised:
+      "feature level \(newestState?.featureLevel.rawValue ?? 0), understood by all \(understoodByAll?.rawValue ?? 0)"
+    case .primaryReachable: "no primary takes writes in a zone that visitors can reach"
+    case .networkReady: networkShortfall ?? ""
+    case .freshIntent, .freshRow: "\(goal.rawValue)"
+    }
+  }
+}

@@ -1,0 +1,61 @@
+/// Where an incident can be brought about. What a world cannot do is refused there, never passed over.
+public struct Runners: OptionSet, Hashable, Sendable {
+  public let rawValue: UInt8
+
+  public init(rawValue: UInt8) { self.rawValue = rawValue }
+
+  /// The simulator.
+  public static let simulated = Runners(rawValue: 1)
+  /// Zones on real machines or in network namespaces.
+  public static let real = Runners(rawValue: 2)
+  public static let both: Runners = [.simulated, .real]
+}
+
+extension Incident {
+  /// In real zones: cut, isolate, flap and an unreachable cache are packet filters; link qualities are packet
+  /// filters and VDE's `wirefilter`; kill and crash are SIGKILL, stop is SIGTERM, pause and freeze are SIGSTOP; a
+  /// reboot ends every process of the zone and takes its links down; a full disk is a small tmpfs. Nothing there
+  /// loses the page cache, bends a clock or makes an engine lie.
+  public var runners: Runners {
+    switch self {
+    case .cut, .isolate, .healLink, .heal, .link, .flap: .both
+    case .internet: .both
+    case .clog: .simulated
+    case .kill, .stop, .start, .pause, .resume, .reboot, .powerOff, .wipe, .restore: .both
+    case .disk(_, let fault): fault.runners
+    case .recover, .install: .simulated
+    case .clockJump, .clockDrift, .wallClock: .simulated
+    case .docker(_, let fault): fault.runners
+    case .container(_, let fault): fault == .crash ? .both : .simulated
+    case .image: .simulated
+    case .postgres(_, let fault):
+      [.crash, .freeze, .hang, .thaw, .overload, .fill, .healthy].contains(fault) ? .both : .simulated
+    case .varnish(_, let fault): [.slow, .halfDone, .answersTwice].contains(fault) ? .simulated : .both
+    case .haproxy(_, let fault): [.down, .up, .healthy].contains(fault) ? .both : .simulated
+    case .clients, .firewall: .simulated
+    case .operate(.replace, _), .operate(.add, _), .operate(.remove, _): .simulated
+    case .operate(.database(let operation), _):
+      [.restart, .reinit, .pause, .resume, .misconfigure].contains(operation) ? .both : .simulated
+    case .operate(.rollBack, _), .operate(.restart, _): .simulated
+    case .operate: .both
+    }
+  }
+}
+
+extension DiskFault {
+  fileprivate var runners: Runners {
+    switch self {
+    case .fill, .free: .both
+    case .stall, .slow, .release, .corrupt, .loseUnsynced, .tearTail: .simulated
+    }
+  }
+}
+
+extension EngineFault {
+  fileprivate var runners: Runners {
+    switch self {
+    case .down, .up, .healthy: .both
+    case .slow, .failing, .halfDone, .answersTwice: .simulated
+    }
+  }
+}

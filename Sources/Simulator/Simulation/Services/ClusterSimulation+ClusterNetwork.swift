@@ -1,0 +1,101 @@
+package import Cluster
+import Manager
+import Raft
+
+// MARK: The cluster network
+
+extension ClusterSimulation {
+  /// The smallest range, with 253 addresses a node.
+  static let networkSettings = NetworkSettings(range: "172.16.0.0/18")
+
+  var hasActiveNetwork: Bool { newestState?.network?.isActive == true }
+
+  /// What the machine's network driver tells its manager; it repeats itself with every probe.
+  mutating func observeNetwork(on index: Int) {
+    let own = machines[index].network
+    guard let settings = own.plan?.topology.settings, !machines[index].isPaused else { return }
+    let reached = machines.indices.filter { other in
+      own.hasTunnel(to: machines[other].network) && machines[other].network.hasTunnel(to: own)
+        && network.connects(index, other) && network.connects(other, index)
+    }
+    step(index, .observed(.network(.reached(reached.map { machines[$0].name }, settings))))
+    if own.hasDrifted { step(index, .observed(.network(.drifted))) }
+  }
+
+  /// Checks a state that no manager had reached before.
+  mutating func checkAddresses(in state: State) {
+    guard let network = state.network else { return }
+    for (task, attachment) in addresses.last?.tasks ?? SortedMap() where !network.attachments.has(task) {
+      checkRelease(of: task, on: attachment.node)
+    }
+    if let broken = addresses.check(.init(network)) { violate(broken.invariant, broken.text) }
+  }
+
+  /// Pools rotate, so an early release would hardly ever show as a collision.
+  private mutating func checkRelease(of task: TaskID, on node: String) {
+    guard let machine = machines.first(where: { $0.name == node }), !orphanedStarts.contains(task),
+      !wasForgotten(node),
+      let container = machine.containers.running.first(where: { $0.task == task && $0.condition == .running })
+    else { return }
+    violate(.addressHeldWhileUsed, "the address of \(container.name) is released while it runs on \(node)")
+  }
+
+  /// A manager has decided to start a container.
+  package mutating func checkInterface(of launch: TaskLaunch, on index: Int) {
+    guard let interface = launch.network else { return }
+    let (name, plan) = (launch.task.containerName, machines[index].network.plan)
+    if plan?.tasks.contains(launch.task.id) != true || plan?.topology.local.subnet != interface.subnet {
+      violate(.networkBeforeStart, "\(machines[index].name) starts \(name) before its network knows the task")
+    }
+    for other in machines.indices {
+      guard let holder = machines[other].containers.holder(ofAddressOf: launch) else { continue }
+      // The subnet of a forgotten node is free, whatever still runs there.
+      if other != index, wasForgotten(machines[other].name) || wasForgotten(machines[index].name) { continue }
+      violate(.addressHeldWhileUsed, "\(name) gets \(interface.address), which \(holder) is using")
+    }
+  }
+
+  private func wasForgotten(_ node: String) -> Bool {
+    calls.values.contains { $0.intent == .forget(node: node) }
+  }
+
+  /// What the cluster network still lacks; nil if nothing, or if it is not enabled.
+  package var networkShortfall: String? {
+    guard let state = newestState, let network = state.network else { return nil }
+    guard network.isActive else { return "the cluster network is not active" }
+    if let (task, attachment) = network.attachments.first(where: { !state.tasks.has($0.0) }) {
+      return "\(attachment.address) of the ended task \(task) is not released"
+    }
+    return taken.lazy.map { machines[$0] }.filter(\.node.runsContainers).compactMap { machine in
+      (machine.planShortfall(state) ?? machine.routeShortfall(state)).map { "\(machine.name): \($0)" }
+    }.first
+  }
+}
+
+extension Machine {
+  fileprivate func planShortfall(_ state: State) -> String? {
+    let desired = state.networkPlan(for: name) { task, _ in state.tasks[task]?.isDone == false }
+    return desired != nil && network.plan == desired && !network.hasDrifted
+      ? nil : "its network is out of date"
+  }
+
+  fileprivate func routeShortfall(_ state: State) -> String? {
+    let routing = balancer.balancing.routing
+    for database in state.databases.values {
+      guard let service = database.specification.service else { continue }
+      let address = state.network?.serviceAddresses[ServiceName(stack: database.stack, service: service.name)]
+      guard let route = routing?.databases.first(where: { $0.address == address?.description }),
+        route.primary == database.primary, route.servers.contains(where: { $0.name == route.primary })
+      else { return "its route to \(service.name) does not lead to the primary" }
+    }
+    for service in state.services.keys {
+      let address = state.network?.serviceAddresses[service]?.description
+      let healthy = containers.running.filter { $0.isHealthy && state.tasks[$0.task]?.service == service }
+      guard
+        routing?.services.first(where: { $0.address == address })?.servers.map(\.address)
+          == healthy.compactMap(\.address)
+      else { return "its route to \(service) does not lead to its healthy tasks" }
+    }
+    return nil
+  }
+}

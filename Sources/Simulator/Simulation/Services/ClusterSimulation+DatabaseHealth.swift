@@ -1,0 +1,83 @@
+import Cluster
+import Manager
+import Raft
+
+// MARK: What the driver's probes find, and what operators ask of a database
+
+extension ClusterSimulation {
+  private static let hungAfter = Duration.seconds(10)
+  /// Postgres 13 and later do not know it.
+  static let invalidParameter = Setting("wal_keep_segments", "8")
+
+  func addProbes(to seen: inout DatabaseObservation, of model: DatabaseModel, on index: Int) {
+    seen.completedRequest = model.completedRequest
+    seen.isReplayPaused = model.isReplayPaused
+    seen.needsConfiguration = model.server != .stopped && (model.hasOverride || model.isReplayPaused)
+    seen.isUnpromoted = model.server == .stopped && model.isMarkedStandby && !model.wasPromoted
+    if model.isDiskFull {
+      seen.health = .diskFull
+    } else if model.server != .stopped, let since = model.unresponsiveSince {
+      seen.health = now - since >= Self.hungAfter ? .hung : .overloaded
+    } else if model.server != .stopped, model.isDamaged {
+      seen.health = .damaged
+    } else if model.server != .stopped, model.isOverloaded {
+      seen.health = .overloaded
+    }
+    switch seen.server {
+    case .standby:
+      seen.reachesPrimary =
+        source(of: seen.database, standby: index).map { network.connects($0, index) } ?? false
+    case .primary:
+      seen.isFenced = model.isFenced
+      guard model.synchronousStandby != nil, let oldest = model.waiting.first,
+        now - oldest.since >= .milliseconds(500)
+      else { break }
+      let isServed = machines.indices.contains {
+        source(of: seen.database, standby: $0) == index && network.connects(index, $0)
+      }
+      if !isServed { seen.standbySilence = now - oldest.since }
+    case .stopped, .busy: break
+    }
+  }
+
+  func validate(_ specification: DatabaseSpecification, on index: Int) -> ActionResult {
+    if machines[index].databases[specification.name]?.isDiskFull == true {
+      return .failed("the disk is full")
+    }
+    return specification.parameters.contains(Self.invalidParameter)
+      ? .refused("Postgres rejects \(Self.invalidParameter.name)") : .done
+  }
+
+  mutating func operate(_ operation: DatabaseOperation, via index: Int) -> [UInt64] {
+    let name = ExampleStack.database
+    guard let state = newestState, state.featureLevel >= .operatesDatabases,
+      let database = state.databases[name]
+    else { return [] }
+    let intent: Intent
+    switch operation {
+    case .restart: intent = .databaseChange(name, .restart(nodes: []))
+    case .reinit: intent = .databaseChange(name, .reinit(node: database.members.last ?? ""))
+    case .cancelReinit: intent = .databaseChange(name, .cancelReinit)
+    case .pause: intent = .databaseChange(name, .pause)
+    case .resume: intent = .databaseChange(name, .resume)
+    case .upgrade:
+      intent = .databaseChange(name, .maintenance(.upgrade(to: UpgradeModel.newVersion, onlyChecks: false)))
+    case .cancelUpgrade: intent = .databaseChange(name, .maintenance(.cancelUpgrade))
+    case .rollBackUpgrade: intent = .databaseChange(name, .maintenance(.rollBackUpgrade))
+    case .finishUpgrade: intent = .databaseChange(name, .maintenance(.finishUpgrade))
+    case .protect: intent = .deploy(stackWithBackups(database, in: state))
+    case .backup: intent = .backup(name, .begin(BackupRequest(.backup)))
+    case .restore: intent = .backup(name, .begin(BackupRequest(.restore)))
+    case .backupFirst:
+      var stack = ExampleStack.cronStack(skipsRunning: cronSkipsRunning == true)
+      stack.services[0].labels = [Setting(Service.backupFirstLabel, name)]
+      intent = .deploy(stack)
+    case .misconfigure:
+      var specification = database.specification
+      specification.parameters.append(Self.invalidParameter)
+      let services = state.services.filter { $0.0.stack == database.stack }.map(\.1.specification)
+      intent = .deploy(Stack(name: database.stack, services: services, databases: [specification]))
+    }
+    return [submit(intent, to: index)]
+  }
+}

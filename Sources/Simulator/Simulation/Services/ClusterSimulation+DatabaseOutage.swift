@@ -1,0 +1,98 @@
+import Cluster
+import Manager
+import Raft
+
+// MARK: `Invariant.databaseHasWayOut`
+
+/// Since when the database has taken no writes, under one leader that reaches an intact copy.
+struct DatabaseOutage: Sendable {
+  var nextCheck = Instant.origin
+  var began: (at: Instant, term: Term)?
+}
+
+extension ClusterSimulation {
+  /// A promotion, its abandonment and the wait before a takeover is offered may take 30 s each.
+  private static let wayOutWithin = Duration.seconds(100)
+
+  mutating func checkWayOut() {
+    outage.nextCheck = now + .seconds(1)
+    let name = ExampleStack.database
+    guard !machines.indices.contains(where: { takesWrites(name, on: $0) }), let leader,
+      let state = machines[leader].process?.manager.state, state.featureLevel >= .verifiedEffects,
+      let database = state.databases[name], hasQuorum(leader),
+      machines.indices.contains(where: {
+        hasIntactCopy(of: database, on: $0) && isReachable($0, from: leader)
+      })
+    else {
+      outage.began = nil
+      return
+    }
+    let term = machines[leader].glance.term
+    guard let began = outage.began, began.term == term else {
+      outage.began = (now, term)
+      return
+    }
+    guard now - began.at > Self.wayOutWithin else { return }
+    if remedies(for: database, in: state).contains(where: { isAccepted($0, by: state) }) { return }
+    violate(
+      .databaseHasWayOut,
+      "\(name) is \(database.mode.summary) and takes no writes; no accepted command is among \(problems)")
+  }
+
+  private func takesWrites(_ name: String, on index: Int) -> Bool {
+    guard let model = machines[index].databases[name], model.isServing, !model.isFenced, !model.isDamaged
+    else {
+      return false
+    }
+    return model.synchronousStandby == nil
+      || machines.indices.contains { source(of: name, standby: $0) == index }
+  }
+
+  private func hasIntactCopy(of database: Database, on index: Int) -> Bool {
+    guard let model = machines[index].databases[database.specification.name],
+      let identifier = model.identifier
+    else { return false }
+    let faults = [
+      model.isDamaged, model.isDiskFull, model.isFailing, model.isHalfDone, model.isUnpromotable,
+      model.isOverloaded,
+      model.unresponsiveSince != nil,
+    ]
+    return identifier == database.systemIdentifier && !faults.contains(true)
+  }
+
+  private func isReachable(_ index: Int, from leader: Int) -> Bool {
+    let machine = machines[index]
+    return machine.process != nil && !machine.isPaused && !machine.hasHalted
+      && network.connects(index, leader)
+  }
+
+  private func hasQuorum(_ leader: Int) -> Bool {
+    let members = taken
+    return isReachable(leader, from: leader)
+      && members.count { isReachable($0, from: leader) } * 2 > members.count
+  }
+
+  /// The commands that `tercet status` names for the database.
+  private func remedies(for database: Database, in state: State) -> [Intent] {
+    let name = database.specification.name
+    let problems = problems
+    var intents = machines.map(\.name).filter { node in
+      problems.contains { $0.contains("`tercet promote \(name) --on \(node) --accept-lost-commits`") }
+    }.map { Intent.takeOver(database: name, on: $0) }
+    // The status derives this one from the state, not from the leader's notes.
+    if database.isPaused { intents.append(.databaseChange(name, .resume)) }
+    if problems.contains(where: { $0.contains("deploy it with a time for relax_after") }) {
+      var specification = database.specification
+      specification.relaxAfter = .seconds(5)
+      let services = state.services.filter { $0.0.stack == database.stack }.map(\.1.specification)
+      intents.append(.deploy(Stack(name: database.stack, services: services, databases: [specification])))
+    }
+    return intents
+  }
+
+  private func isAccepted(_ intent: Intent, by state: State) -> Bool {
+    var state = state
+    let proposal = Proposal(request: nil, origin: "operator/check", wallClockMilliseconds: 0, intent: intent)
+    return state.apply(proposal, at: state.appliedIndex + 1).outcome == .accepted
+  }
+}

@@ -1,0 +1,251 @@
+import Cluster
+import Manager
+import PlantedBugs
+import Raft
+
+// MARK: Postgres
+
+extension ClusterSimulation {
+  func observation(of database: String, on index: Int) -> DatabaseObservation {
+    let model = machines[index].databases[database] ?? DatabaseModel()
+    let data: DatabaseObservation.Data =
+      model.identifier.map {
+        .present(
+          systemIdentifier: $0, timeline: model.timeline, standby: model.isMarkedStandby,
+          shutdown: model.shutdown)
+      } ?? .absent
+    let server: DatabaseObservation.Server =
+      switch model.server {
+      case .stopped: .stopped
+      case _ where model.isFrozen || model.isOverloaded: .busy
+      case .primary:
+        .primary(
+          position: model.wal.position(at: model.flushed),
+          synchronousStandby: model.synchronousStandby.map { model.isSynchronousProven ? $0 : "" },
+          standbys: standbys(of: database, primary: index))
+      case .standby:
+        .standby(
+          // `pg_last_wal_receive_lsn` is what the receiver has flushed (`GetWalRcvFlushRecPtr`).
+          received: model.wal.position(at: max(model.received, model.replayed)),
+          replayed: model.wal.position(at: model.replayed),
+          streaming: seemsToStream(database, standby: index), name: model.standbyName,
+          upstream: model.upstream)
+      }
+    var seen = DatabaseObservation(database: database, data: data, server: server, epoch: model.epoch)
+    addProbes(to: &seen, of: model, on: index)
+    addMaintenance(to: &seen, of: model)
+    seen.backup = backupObservation(on: index)
+    return seen
+  }
+
+  /// After so long without a word a server takes its connection for broken (`wal_sender_timeout`).
+  private static let replicationTimeout = Duration.seconds(1)
+
+  /// The machine from whose server a standby receives; nil if it cannot.
+  func source(of database: String, standby index: Int) -> Int? {
+    guard let model = machines[index].databases[database], model.server == .standby, !model.isFrozen,
+      let source = machines.firstIndex(where: { $0.configuration.node.address == model.upstream }),
+      let primary = machines[source].databases[database], primary.isServing,
+      primary.identifier == model.identifier, primary.wal.begins(with: model.wal.mark),
+      network.silence(source, index, at: now) < Self.replicationTimeout
+    else { return nil }
+    return source
+  }
+
+  /// A standby whose log has a tail that its primary's has not connects and is sent away, again and again.
+  private func seemsToStream(_ database: String, standby index: Int) -> Bool {
+    guard source(of: database, standby: index) == nil else { return true }
+    guard let model = machines[index].databases[database],
+      let source = machines.firstIndex(where: { $0.configuration.node.address == model.upstream }),
+      machines[source].databases[database]?.isServing == true, network.connects(source, index)
+    else { return false }
+    return chance.below(2, .observation, UInt64(index), UInt64(now.nanoseconds)) == 0
+  }
+
+  private func standbys(of database: String, primary: Int) -> [DatabaseObservation.Standby] {
+    let desired = machines[primary].databases[database]?.synchronousStandby
+    return machines.indices.compactMap { index in
+      guard index != primary, source(of: database, standby: index) == primary,
+        let model = machines[index].databases[database]
+      else { return nil }
+      return DatabaseObservation.Standby(
+        name: model.standbyName, isStreaming: true, isSynchronous: model.standbyName == desired,
+        flushed: model.wal.position(at: model.flushed))
+    }
+  }
+
+  // MARK: Steps
+
+  mutating func perform(_ action: DatabaseAction, on index: Int, life: Int) -> ActionResult {
+    let name = action.specification.name
+    var model = machines[index].databases[name] ?? DatabaseModel()
+    guard DatabaseAction.mayTake(epoch: action.epoch, after: model.epoch) else {
+      return .failed("epoch \(action.epoch) is below \(model.epoch)")
+    }
+    if action.epoch < fences[name, default: [:]][index, default: 0] {
+      violate(.fencesRise, "an old step was carried out")
+    }
+    fences[name, default: [:]][index] = action.epoch
+    model.epoch = action.epoch
+    defer { machines[index].databases[name] = model }
+    if action.specification.parameters.contains(Self.invalidParameter) {
+      violate(.validParameters, "\(machines[index].name) was given a parameter that Postgres rejects")
+    }
+    if action.step.setsStandby { model.isSynchronousProven = true }
+    switch action.step {
+    case .initialize where action.seed != nil:
+      if let failure = startRestored(action.seed ?? "", &model, of: name, on: index) { return failure }
+    case .initialize:
+      model.identifier = chance.draw(.action, UInt64(index), UInt64(now.nanoseconds)) | 1
+      model.startPrimary()
+    case .startPrimary(let standby):
+      guard model.server != .stopped || !model.isMarkedStandby else {
+        return .failed("its data is a standby's; it can be promoted, not started as the primary")
+      }
+      model.synchronousStandby = standby
+      if model.server != .primary { model.fence = PrimaryFence(at: now) }
+      model.startPrimary()
+      model.shutdown = nil
+    case .clone(let upstream):
+      guard let source = source(at: upstream.address, of: name, seenFrom: index) else {
+        return .failed("the primary does not answer")
+      }
+      let isRequested = action.request.map { $0 != model.completedRequest } ?? false
+      if model.isFreshCopy, !isRequested, canFollow(model, source) { break }
+      if source.hasCorruptPage { return .failed("a page fails its checksum") }
+      if source.isDamaged, model.identifier == source.identifier, !model.isDamaged {
+        violate(.copyNeedsEvidence, "\(machines[index].name) replaced intact data of \(name) by damaged data")
+      }
+      if !isRequested, canFollow(model, source), isAlive(index, life), !action.keepsFormerData {
+        violate(
+          .copyNeedsEvidence, "\(machines[index].name) replaced data of \(name) that could have followed")
+      }
+      counters[.clones] += 1
+      model.completedRequest = action.request ?? model.completedRequest
+      model.copy(source)
+      model.isMarkedStandby = true
+      model.shutdown = nil
+    case .follow(let upstream):
+      let source = source(at: upstream.address, of: name, seenFrom: index)
+      if model.server == .stopped, !model.isMarkedStandby {
+        guard model.shutdown != nil else {
+          return .refused("a former primary that was not shut down cleanly")
+        }
+        guard source != nil else { return .failed("the primary does not answer") }
+      }
+      if let source, !source.wal.begins(with: model.wal.mark),
+        model.server == .standby || !model.isMarkedStandby
+      {
+        return .refused("its log has diverged")
+      }
+      let redone = chance.below(8, .walReplay, UInt64(index), model.life)
+      model.startStandby(redoing: Int(redone))
+      model.isMarkedStandby = true
+      model.standbyName = upstream.standbyName
+      model.upstream = upstream.address
+      model.shutdown = nil
+      model.synchronousStandby = nil
+      machines[index].databases[name] = model
+      beginReplay(of: name, on: index)
+    case .admit(let standby):
+      guard model.synchronousStandby != standby else { break }
+      model.synchronousStandby = nil
+      machines[index].databases[name] = model
+      acknowledge(through: model.flushed, of: name, at: index)
+      model = machines[index].databases[name] ?? model
+    case .configure:
+      guard model.server != .stopped else { return .failed("the server does not run") }
+      guard model.isReplayPaused else { break }
+      stop(&model, name, on: index)
+      model.startStandby(redoing: 0)
+      machines[index].databases[name] = model
+      beginReplay(of: name, on: index)
+    case .synchronize(let standby):
+      model.synchronousStandby = standby
+      machines[index].databases[name] = model
+      // Nobody is waited for any more (`synchronous_standby_names = ''`).
+      if standby == nil { acknowledge(through: model.flushed, of: name, at: index) }
+      model = machines[index].databases[name] ?? model
+    case .retire:
+      model = DatabaseModel()
+      fences[name]?[index] = nil
+      return .done
+    case .stop where model.unresponsiveSince != nil:
+      model.crash(keeping: 0)
+      model.completedRequest = action.request ?? model.completedRequest
+    case .stop:
+      model.completedRequest = action.request ?? model.completedRequest
+      stop(&model, name, on: index)
+    case .maintain(let step): return maintain(step, &model, action, on: index, life: life)
+    case .promote where model.isUnpromotable && model.server != .primary:
+      return .failed("the server does not leave recovery")
+    case .promote:
+      if model.isReplayPaused { stop(&model, name, on: index) }
+      promote(&model, name, on: index)
+    }
+    checkStanza(of: action.specification, model, on: index)
+    // A tool may outlive its manager. But the manager writes the files itself: before its successor does, or never.
+    if action.step != .stop, life >= model.configuredInLife {
+      (model.configuration, model.configuredInLife) = (action.specification, life)
+      model.hasOverride = false
+    }
+    return .done
+  }
+
+  mutating func stop(_ model: inout DatabaseModel, _ name: String, on index: Int) {
+    // The shutdown checkpoint is a record of its own, and standbys get it before the server ends.
+    let connected = machines.indices.filter {
+      source(of: name, standby: $0) == index && network.connects(index, $0)
+    }
+    model.stop(shutdownCheckpoint: chance.draw(.action, UInt64(index), UInt64(now.nanoseconds)))
+    for standby in connected {
+      machines[standby].databases[name]?.receiveAll(of: model.wal)
+      beginReplay(of: name, on: standby)
+    }
+  }
+
+  private func canFollow(_ model: DatabaseModel, _ primary: DatabaseModel) -> Bool {
+    model.identifier == primary.identifier && !model.isDamaged
+      && (model.isMarkedStandby || model.shutdown != nil)
+      && primary.wal.begins(with: model.wal.mark)
+  }
+
+  private mutating func promote(_ model: inout DatabaseModel, _ name: String, on index: Int) {
+    guard model.server != .primary else { return }
+    let wasHandedOver = machines.contains { $0.databases[name]?.shutdown == model.wal.position }
+    counters[wasHandedOver ? .switchovers : .failovers] += 1
+    if let acknowledged = acknowledgedRows[name], !model.wal.begins(with: acknowledged.mark) {
+      violate(
+        .noLostRow, "\(machines[index].name) was promoted without rows of \(name) that were acknowledged")
+    }
+    model.timeline += 1
+    if promotions[name, default: 0] >= model.timeline {
+      violate(.promoteOnce, "two servers of \(name) were promoted to timeline \(model.timeline)")
+    }
+    promotions[name] = model.timeline
+    lastPromotions[name] = now
+    model.fence = PrimaryFence(at: now)
+    model.isMarkedStandby = false
+    model.synchronousStandby = nil
+    model.upstream = ""
+    // The end-of-recovery record: from here on the logs differ.
+    model.promote(endOfRecovery: Chance.mix(model.timeline ^ UInt64(index) << 32))
+  }
+
+  private func source(at address: String, of database: String, seenFrom index: Int) -> DatabaseModel? {
+    guard let source = machines.firstIndex(where: { $0.configuration.node.address == address }),
+      network.connects(source, index), let model = machines[source].databases[database], model.isServing
+    else { return nil }
+    return model
+  }
+}
+
+extension DatabaseAction.Step {
+  /// Whether it sets whom commits wait for, and proves that they do.
+  var setsStandby: Bool {
+    switch self {
+    case .startPrimary, .synchronize: true
+    default: false
+    }
+  }
+}

@@ -1,0 +1,68 @@
+import Cluster
+import Manager
+import Raft
+
+/// A machine's connection to the internet.
+struct UplinkModel: Sendable {
+  /// As with the real probe's defaults.
+  static let timeout = Duration.seconds(2)
+  static let detectionTime = Duration.seconds(3)
+
+  var isUp = true
+  var changedAt = Instant.origin
+
+  /// Whether it has been up, or down, at some moment since then.
+  func was(up: Bool, since: Instant) -> Bool { isUp == up || changedAt >= since }
+}
+
+// MARK: The outside
+
+extension ClusterSimulation {
+  mutating func setInternet(_ fault: InternetFault, on index: Int) {
+    guard machines[index].uplink.isUp != (fault == .up) else { return }
+    machines[index].uplink = UplinkModel(isUp: fault == .up, changedAt: now)
+  }
+
+  /// A success is known at once, a failure when the probe has timed out.
+  mutating func probeOutside(on index: Int) {
+    let uplink = machines[index].uplink
+    guard probesOutside, machines[index].isOn, machines[index].process != nil,
+      uplink.isUp || now - uplink.changedAt >= UplinkModel.timeout
+    else { return }
+    let result = OutsideReport(isReachable: uplink.isUp, detectionTime: UplinkModel.detectionTime)
+    tell(.outside(result), of: "outside", on: index)
+  }
+
+  var hasReachablePrimary: Bool {
+    guard let databases = newestState?.databases else { return false }
+    return databases.allSatisfy { name, database in
+      machines.contains { machine in
+        machine.name == database.primary && machine.uplink.isUp
+          && machine.databases[name].map { $0.isServing && !$0.isFenced } == true
+      }
+    }
+  }
+
+  /// Compares a move that the log blames on the outside with the uplinks' true states.
+  mutating func checkMoves(in state: State) {
+    guard let move = state.databases[ExampleStack.database]?.transitions.last, move.epoch > checkedMove,
+      move.reason == .outsideUnreachable
+    else { return }
+    checkedMove = move.epoch
+    let (from, to): (String, String)
+    switch move.mode {
+    case .switching(let old, let new), .promoting(let new, let old): (from, to) = (old, new)
+    default: return violate(.movesTowardVisitors, "the outside led to \(move.mode.summary)")
+    }
+    // The probe, the report and the commit take time. Faults of links and disks can hold the last two up for long.
+    let lag = isDrawn ? Duration.seconds(60) : UplinkModel.detectionTime
+    let since = Instant(nanoseconds: now.nanoseconds - lag.nanoseconds)
+    func was(_ node: String, up: Bool) -> Bool {
+      machines.contains { $0.name == node && $0.uplink.was(up: up, since: since) }
+    }
+    if !was(from, up: false) || !was(to, up: true) {
+      violate(
+        .movesTowardVisitors, "the primary moved from \(from) to \(to), which is no better for visitors")
+    }
+  }
+}

@@ -1,0 +1,328 @@
+import Cluster
+import Manager
+import Raft
+
+// MARK: Local services
+
+extension ClusterSimulation {
+  /// How long an action takes in this world.
+  private func duration(of action: Action, on index: Int, _ id: Manager.ActionID) -> Duration {
+    let machine = machines[index]
+    let usual: Duration =
+      switch action {
+      case .runTask: .milliseconds(400) + machine.containers.extraTime
+      case .drainTask: .milliseconds(20)
+      case .removeTask: .milliseconds(300) + machine.containers.extraTime
+      case .fetchImage: .milliseconds(400) + machine.containers.extraTime
+      case .database(let action): duration(of: action.step) + slowness(of: action, on: index)
+      case .validateParameters: .milliseconds(300)
+      case .backups: .milliseconds(1)
+      case .cache: .milliseconds(machine.cache.isSlow ? 3_000 : 2)
+      case .balance: .milliseconds(50)
+      case .network: .milliseconds(50) + machine.network.extraTime
+      }
+    let jitter = chance.below(UInt64(usual.nanoseconds / 4) + 1, .action, UInt64(index), id)
+    return usual + Duration(nanoseconds: Int64(jitter))
+  }
+
+  private func duration(of step: DatabaseAction.Step) -> Duration {
+    switch step {
+    case .initialize, .clone: .milliseconds(1_500)
+    case .maintain(.convert): .seconds(8)
+    case .promote: .milliseconds(70)
+    default: .milliseconds(200)
+    }
+  }
+
+  private func slowness(of action: DatabaseAction, on index: Int) -> Duration {
+    machines[index].databases[action.specification.name]?.isSlow == true ? .seconds(3) : .zero
+  }
+
+  mutating func begin(_ action: Action, _ id: Manager.ActionID, on index: Int, life: Int) {
+    trace?.note(now, index, .acts(action))
+    if case .runTask(let launch) = action {
+      checkWork(launch.task, on: index)
+      checkInterface(of: launch, on: index)
+      checkSecrets(of: launch)
+    }
+    if case .database(let action) = action, action.step.background == nil {
+      let begun = begunEpochs[action.specification.name]?[index] ?? 0
+      begunEpochs[action.specification.name, default: [:]][index] = max(begun, action.epoch)
+    }
+    schedule(.finished(machine: index, life: life, id, action), after: duration(of: action, on: index, id))
+  }
+
+  /// The action takes effect; its manager, if it still lives, learns of it.
+  mutating func finish(_ action: Action, _ id: Manager.ActionID, on index: Int, life: Int) {
+    // A driver is part of its manager's process: what it had not begun with the service ends with it. Whether it had,
+    // the simulation decides for each action.
+    let isAlive = isAlive(index, life)
+    guard machines[index].isOn,
+      isAlive || chance.below(2, .action, UInt64(index), id ^ UInt64(life) << 32) == 0
+    else { return }
+    checkMinimum(action, on: index)
+    if !isAlive, case .runTask(let launch) = action { orphanedStarts.insert(launch.task.id) }
+    let result: ActionResult =
+      switch action {
+      case .runTask(let launch) where images[launch.template.image] == .missing: .failed("no such image")
+      case .fetchImage(let image) where images[image.name] == .missing: .failed("no such image")
+      case .runTask(let launch) where machines[index].containers.holder(ofAddressOf: launch) != nil:
+        .failed("address already in use")
+      case .network(let plan): machines[index].network.apply(plan, life: life)
+      case .fetchImage: inEngine(on: index) { _ in }
+      case .runTask(let launch): inEngine(on: index) { $0.run(launch, on: index) }
+      // The model has no requests in flight.
+      case .drainTask: .done
+      case .removeTask(let task, let name, _):
+        inEngine(on: index) { simulation in
+          simulation.machines[index].containers.remove(task)
+          simulation.machines[index].contained[name] = nil
+        }
+      case .validateParameters(let specification, _): validate(specification, on: index)
+      case .backups(let plan): apply(plan, on: index, life: life)
+      case .cache(let action): forget(action, on: index, life: life)
+      case .balance(let balancing): balance(balancing, on: index)
+      case .database(let action) where action.step.background != nil:
+        action.step.background.map { inBackground($0, of: action.specification.name, on: index) } ?? .done
+      case .database(let action) where isOvertaken(action, id, on: index): overtake(action, on: index)
+      case .database(let action): inServer(action, on: index, life: life)
+      }
+    guard isAlive else { return changed(index) }
+    // A slow load balancer does as it is told, and answers late.
+    if case .balance = action, machines[index].balancer.isSlow {
+      schedule(.told(machine: index, life: life, id, action, result), after: BalancerModel.slowness)
+    } else {
+      tell(result, of: action, id, on: index, life: life)
+    }
+  }
+
+  mutating func tell(
+    _ result: ActionResult, of action: Action, _ id: Manager.ActionID, on index: Int, life: Int
+  ) {
+    guard isAlive(index, life) else { return }
+    trace?.note(now, index, .acted(action, result))
+    if case .cache = action {} else { observe(index) }
+    step(index, .finished(id, result))
+    if answersTwice(action, on: index) { step(index, .finished(id, result)) }
+  }
+
+  private func answersTwice(_ action: Action, on index: Int) -> Bool {
+    if case .cache = action { return machines[index].cache.answersTwice }
+    return machines[index].containers.answersTwice
+  }
+
+  private mutating func inEngine(on index: Int, _ work: (inout ClusterSimulation) -> Void) -> ActionResult {
+    let engine = machines[index].containers
+    if engine.isDown { return .failed("the engine does not answer") }
+    if engine.isFailing { return .failed("the engine refused") }
+    work(&self)
+    return engine.isHalfDone ? .failed("the connection to the engine broke") : .done
+  }
+
+  private mutating func run(_ launch: TaskLaunch, on index: Int) {
+    counters[.starts] += 1
+    if launch.task.service == ExampleStack.work { beginWork(launch.task, on: index) }
+    if launch.task.service == ExampleStack.cron { beginCronTask(launch.task, on: index) }
+    if launch.task.service == ExampleStack.store { mountVolume(for: launch.task, on: index) }
+    let nature = images[launch.template.image] ?? .healthy
+    guard let started = machines[index].containers.run(launch, as: nature, at: now) else { return }
+    if agentsAreCaches, launch.task.service == ExampleStack.agent {
+      machines[index].contained[launch.task.containerName] = CacheModel()
+    }
+    schedule(.health(machine: index, launch.task.id, started.health), after: started.healthAfter)
+  }
+
+  /// A step of a later epoch ends one that is under way: half of those have not had their effect by then.
+  private func isOvertaken(_ action: DatabaseAction, _ id: Manager.ActionID, on index: Int) -> Bool {
+    action.epoch < begunEpochs[action.specification.name]?[index] ?? 0
+      && chance.below(2, .overtaken, UInt64(index), id) == 0
+  }
+
+  private mutating func overtake(_ action: DatabaseAction, on index: Int) -> ActionResult {
+    let name = action.specification.name
+    // What is to be promoted is started as a standby, also when it was promoted before.
+    if action.step == .promote, machines[index].databases[name]?.server == .stopped {
+      machines[index].databases[name]?.isMarkedStandby = true
+    }
+    return .failed("a step of a later epoch has taken its place")
+  }
+
+  private mutating func inServer(_ action: DatabaseAction, on index: Int, life: Int) -> ActionResult {
+    let server = machines[index].databases[action.specification.name] ?? DatabaseModel()
+    if server.unresponsiveSince != nil, action.step != .stop { return .failed("the server does not answer") }
+    if server.isDiskFull, action.step != .stop { return .failed("the disk is full") }
+    if server.isFailing { return .failed("the server's tool failed") }
+    let result = perform(action, on: index, life: life)
+    guard result == .done, server.isHalfDone || !isAlive(index, life) else { return result }
+    // The proof comes last.
+    if action.step.setsStandby {
+      machines[index].databases[action.specification.name]?.isSynchronousProven = false
+    }
+    return .failed("the server's tool was not heard of again")
+  }
+
+  private mutating func balance(_ balancing: Balancing, on index: Int) -> ActionResult {
+    let result = machines[index].balancer.take(balancing, at: now)
+    // The load balancer's own check lets a new server take traffic.
+    schedule(.notice(machine: index), after: .milliseconds(200))
+    return result
+  }
+
+  private mutating func forget(_ action: CacheAction, on index: Int, life: Int) -> ActionResult {
+    let isHalfDone = machines[index].cache.isHalfDone
+    guard let cache = machines[index].reachableCache(action.cache) else { return .failed("no answer") }
+    switch action.step {
+    case .purge(_, let through):
+      if cache.through >= through { counters[.replays] += 1 }
+    case .flush: counters[.flushes] += 1
+    }
+    overtakeFetches(action, of: cache, on: index)
+    let isAlive = isAlive(index, life)
+    var disorder: String?
+    var previous: Index = 0
+    machines[index].updateCache(action.cache) { cache in
+      disorder = cache.take(action.step, life: life, isKnown: !isHalfDone)
+      cache.carryOut(action)
+      if isAlive { previous = cache.beginSecondPass(of: action.step, life: life) }
+    }
+    if let disorder { violate(.purgesInOrder, "\(machines[index].name): \(disorder)") }
+    if isAlive {
+      schedule(
+        .secondPass(machine: index, life: life, action, behind: previous), after: Self.secondPassAfter)
+    }
+    return isHalfDone ? .failed("the connection broke") : .done
+  }
+
+  /// What is being fetched during a purge has come in by then.
+  private static let secondPassAfter = Duration.milliseconds(500)
+
+  /// Some of the pages are just being fetched, as they were before the edit: they come in after their purge.
+  ///
+  /// Not before the managers' reports say how far nothing is left to be done: until then a second pass that is held up
+  /// for longer than a cache's place is held back (65 s; here 1 s) is lost with its manager. That is how it was.
+  private mutating func overtakeFetches(_ action: CacheAction, of cache: CacheModel, on index: Int) {
+    guard machines[index].process?.manager.tellsWhatIsSettled() == true else { return }
+    let (paths, through) = forgotten(by: action.step)
+    for path in paths {
+      guard let edition = cache.version(of: path) else { continue }
+      let draw = chance.draw(.lateFetch, UInt64(index) &+ through << 8, Dice.hash(path))
+      guard draw % 8 == 0 else { continue }
+      schedule(
+        .lateFetch(
+          machine: index, cache: action.cache, instance: cache.instance, path: path, edition: edition),
+        after: .milliseconds(Int(draw >> 8 % 400)))
+    }
+  }
+
+  /// The pages that a step is about, and how far it goes: of all of them those that were edited last are enough.
+  private func forgotten(by step: CacheAction.Step) -> (paths: [String], through: Index) {
+    let newest = edits.suffix(8).map(\.path)
+    switch step {
+    case .flush(let through): return (newest, through)
+    case .purge(let purges, let through):
+      let addresses = purges.compactMap { purge -> String? in
+        if case .address(_, let path) = purge { path } else { nil }
+      }
+      return (addresses.count == purges.count ? addresses : addresses + newest, through)
+    }
+  }
+
+  /// What a purge has missed is removed. The driver is a part of its manager's process, and ends with it.
+  mutating func passAgain(_ action: CacheAction, behind previous: Index, on index: Int, life: Int) {
+    // A container takes its cache with it.
+    let isThere = action.cache == machines[index].node.cache || machines[index].contained[action.cache] != nil
+    guard isAlive(index, life), isThere else { return }
+    guard machines[index].reachableCache(action.cache) != nil, !machines[index].isPaused else {
+      schedule(
+        .secondPass(machine: index, life: life, action, behind: previous), after: Self.secondPassAfter)
+      return
+    }
+    machines[index].updateCache(action.cache) { $0.endSecondPass(of: action.step, behind: previous) }
+  }
+
+  // MARK: What the drivers see
+
+  /// Something changed on a machine: its drivers notice soon.
+  mutating func changed(_ index: Int) {
+    guard !machines[index].isObservationDue else { return }
+    machines[index].isObservationDue = true
+    machines[index].observations += 1
+    let draw = chance.below(20, .observation, UInt64(index), machines[index].observations)
+    let latency = Duration.milliseconds(5 + Int(draw))
+    schedule(.notice(machine: index), after: latency)
+  }
+
+  /// What the machine's drivers tell its manager.
+  mutating func observe(_ index: Int) {
+    guard machines[index].isOn else { return }
+    let databases = machines[index].process?.drivers.databases ?? []
+    for name in databases { resumeStreaming(of: name, standby: index) }
+    let node = machines[index].node
+    guard node.runsContainers || node.runsDatabases, machines[index].process != nil else { return }
+    if node.runsContainers {
+      let engine = machines[index].containers
+      tell(
+        engine.isDown ? .unavailable(.containers, reason: "no answer") : .containers(engine.running),
+        of: "containers", on: index)
+    }
+    if let cache = node.cache {
+      let model = machines[index].cache
+      let seen = CacheObservation(
+        cache: cache, isReachable: model.isReachable, instance: "\(model.instance)",
+        settledThrough: model.settledThrough(life: machines[index].life))
+      tell(.cache(seen), of: "cache", on: index)
+    }
+    observeContained(on: index)
+    if node.runsBalancer {
+      let isDown = machines[index].balancer.isDown
+      tell(
+        isDown
+          ? .unavailable(.balancer, reason: "no answer")
+          : .balancer(BalancerObservation(serving: serving(at: index, withRoutes: true))), of: "balancer",
+        on: index)
+    }
+    if node.runsDatabases {
+      for name in databases { tell(.database(observation(of: name, on: index)), of: name, on: index) }
+    }
+  }
+
+  /// The driver asks the caches in containers that its manager has told it of.
+  private mutating func observeContained(on index: Int) {
+    guard !machines[index].contained.isEmpty,
+      let known = machines[index].process?.drivers.caches?.map(\.cache)
+    else { return }
+    for name in machines[index].contained.keys.sorted() {
+      let seen = CacheObservation(
+        cache: name, isReachable: known.contains(name) && machines[index].reachableCache(name) != nil,
+        settledThrough: machines[index].contained[name]?.settledThrough(life: machines[index].life))
+      tell(.cache(seen), of: name, on: index)
+    }
+  }
+
+  mutating func tell(_ observation: Observation, of service: String, on index: Int) {
+    guard machines[index].told.isChange(observation, of: service) else { return }
+    step(index, .observed(observation))
+  }
+
+  /// The names of the servers that take traffic at a machine's load balancer: those whose container runs, on any machine
+  /// that has power. A server is named after its task (`Balancing.serverName`).
+  func serving(at index: Int, withRoutes: Bool = false) -> [String] {
+    var prefixes: [String] = []
+    for machine in machines.indices where machines[machine].isOn {
+      for container in machines[machine].containers.running where container.condition == .running {
+        prefixes.append("\(container.task)_")
+      }
+    }
+    let balancing = machines[index].balancer.balancing
+    let routes = withRoutes ? balancing.routing?.services ?? [] : []
+    let names = (balancing.frontends.flatMap(\.servers) + routes.flatMap(\.servers)).map(\.name)
+    return names.filter { name in prefixes.contains { name.hasPrefix($0) } }
+  }
+}
+
+extension Manager {
+  /// In place, as `Manager.live` is.
+  fileprivate mutating func tellsWhatIsSettled() -> Bool {
+    state.featureLevel >= .passesOverUnknownFields
+  }
+}

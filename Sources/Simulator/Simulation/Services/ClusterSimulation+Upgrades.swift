@@ -1,0 +1,111 @@
+import Cluster
+import Manager
+import Raft
+
+/// The data directories of one server that are not in use.
+struct UpgradeModel: Sendable {
+  static let (oldVersion, newVersion) = (15, 18)
+
+  /// The major version of the data in use.
+  var version = oldVersion
+  var kept: [DatabaseModel] = []
+  var hasConversion = false
+  /// At most one; an array because it is a model itself.
+  var converted: [(upgrade: Index, data: DatabaseModel)] = []
+}
+
+// MARK: Upgrades and vacuums
+
+extension ClusterSimulation {
+  func addMaintenance(to seen: inout DatabaseObservation, of model: DatabaseModel) {
+    func copy(_ data: DatabaseModel) -> MaintenanceObservation.Copy {
+      .init(version: data.upgrade.version, systemIdentifier: data.identifier ?? 0)
+    }
+    // Other runs keep their reports short.
+    guard hasUpgrades else { return }
+    seen.maintenance.installed = [UpgradeModel.oldVersion, UpgradeModel.newVersion]
+    seen.maintenance.version = model.identifier == nil ? 0 : model.upgrade.version
+    seen.maintenance.kept = model.upgrade.kept.map(copy)
+    seen.maintenance.hasConversion = model.upgrade.hasConversion
+    seen.maintenance.converted = model.upgrade.converted.first.map { copy($0.data) }
+    seen.maintenance.convertedFor = model.upgrade.converted.first?.upgrade ?? 0
+  }
+
+  mutating func inBackground(_ step: MaintenanceStep, of name: String, on index: Int) -> ActionResult {
+    guard let model = machines[index].databases[name], !model.isFailing, !model.isDiskFull else {
+      return .failed("the server's tool failed")
+    }
+    if case .discard(let identifier) = step {
+      if newestState?.databases[name]?.upgrade?.keepsData == true {
+        violate(
+          .upgradeKeepsData, "\(machines[index].name) deleted kept data of \(name) before it was told to")
+      }
+      machines[index].databases[name]?.upgrade.kept.removeAll { $0.identifier == identifier }
+    }
+    return .done
+  }
+
+  mutating func maintain(
+    _ step: MaintenanceStep, _ model: inout DatabaseModel, _ action: DatabaseAction, on index: Int, life: Int
+  ) -> ActionResult {
+    switch step {
+    case .convert(let upgrade, let version):
+      guard model.upgrade.converted.first?.upgrade != upgrade else { break }
+      stop(&model, action.specification.name, on: index)
+      (model.upgrade.hasConversion, model.upgrade.converted) = (true, [])
+      // Only a living manager records the result.
+      guard isAlive(index, life) else { break }
+      if model.isHalfDone { return .refused("pg_upgrade has failed") }
+      var data = model
+      data.upgrade = UpgradeModel(version: version)
+      data.identifier = chance.draw(.action, upgrade, UInt64(now.nanoseconds)) | 1
+      model.upgrade.converted = [(upgrade, data)]
+    case .cleanUp: (model.upgrade.hasConversion, model.upgrade.converted) = (false, [])
+    case .exchange(let aside): exchange(aside, &model, action, on: index)
+    case .check, .discard, .tuneTables, .vacuum: preconditionFailure("background steps are not queued")
+    }
+    return .done
+  }
+
+  private mutating func exchange(
+    _ aside: UInt64, _ model: inout DatabaseModel, _ action: DatabaseAction, on index: Int
+  ) {
+    let name = action.specification.name
+    var kept = model.upgrade.kept
+    guard model.identifier == aside || model.identifier == nil else { return }
+    if model.identifier != nil {
+      stop(&model, name, on: index)
+      var old = model
+      old.upgrade = UpgradeModel(version: model.upgrade.version)
+      kept.append(old)
+    }
+    let successor = (kept + model.upgrade.converted.map(\.data)).first {
+      $0.identifier == action.systemIdentifier
+    }
+    model.replaceData(by: successor ?? DatabaseModel())
+    model.upgrade = UpgradeModel(
+      version: model.upgrade.version, kept: kept.filter { $0.identifier != action.systemIdentifier })
+    guard successor != nil, action.members.first?.node == machines[index].name,
+      let acknowledged = rowsBeforeUpgrade, model.upgrade.version == UpgradeModel.newVersion,
+      !model.wal.begins(with: acknowledged.mark)
+    else { return }
+    violate(
+      .upgradeKeepsData, "the upgraded data on \(machines[index].name) lacks acknowledged rows of \(name)")
+  }
+
+  /// Follows the log's upgrade. A rollback gives up the rows that the new version has acknowledged, and no others.
+  mutating func noteUpgrade(in state: State) {
+    let name = ExampleStack.database
+    guard let upgrade = state.databases[name]?.upgrade, upgrade.newIdentifier != 0 else { return }
+    if !upgradedIdentifiers.contains(upgrade.newIdentifier) {
+      upgradedIdentifiers.append(upgrade.newIdentifier)
+      (rowsBeforeUpgrade, promotionsBeforeUpgrade) = (acknowledgedRows[name], promotions[name])
+      counters[.upgrades] += 1
+    }
+    if upgrade.phase == .rolledBack, !abandonedIdentifiers.contains(upgrade.newIdentifier) {
+      abandonedIdentifiers.append(upgrade.newIdentifier)
+      (acknowledgedRows[name], promotions[name]) = (rowsBeforeUpgrade, promotionsBeforeUpgrade)
+      counters[.rollbacks] += 1
+    }
+  }
+}

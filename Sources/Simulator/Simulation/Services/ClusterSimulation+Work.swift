@@ -1,0 +1,52 @@
+import Cluster
+import Manager
+import Raft
+
+// MARK: Tasks that end by themselves
+
+extension ClusterSimulation {
+  /// A manager has decided to start a task. It may be one whose work another has done, as long as it does not know.
+  mutating func checkWork(_ task: Task, on index: Int) {
+    // Each run of the cron job uses the same slot again; `CronRule` checks those.
+    guard task.service != ExampleStack.cron else { return }
+    if machines[index].process?.manager.hasDone(task) == true {
+      violate(.workDoneOnce, "\(machines[index].name) does \(task.containerName) again")
+    }
+  }
+
+  /// A task of the work begins; one in four will fail.
+  mutating func beginWork(_ task: Task, on index: Int) {
+    let draw = chance.draw(.work, task.id.rawValue)
+    schedule(
+      .workEnds(machine: index, task.id, succeeded: draw % 4 != 0),
+      after: .milliseconds(300 + Int(draw >> 8 % 4_000)))
+  }
+
+  mutating func endWork(_ task: TaskID, succeeded: Bool, on index: Int) {
+    guard machines[index].isOn, machines[index].containers.end(task, succeeded: succeeded) else { return }
+    if succeeded { finishedWork.insert(task) }
+    changed(index)
+  }
+
+  /// Whether each task of the work has come to its end. Below that feature level the log does not tell: there the
+  /// containers count that have ended.
+  func hasDoneWork(_ state: State) -> Bool {
+    guard let work = state.services[ExampleStack.work] else { return true }
+    let tasks = state.tasks(of: ExampleStack.work)
+    return tasks.count == state.desiredTasks(of: work)
+      && tasks.allSatisfy { $0.isDone || state.featureLevel < .remembersWork && finishedWork.contains($0.id) }
+  }
+}
+
+extension ContainerObservation {
+  var isOfWork: Bool { name.hasPrefix("example_work.") }
+}
+
+extension Manager {
+  /// In place, as `live` is: whether the work of a task is done.
+  fileprivate mutating func hasDone(_ task: Task) -> Bool {
+    state.tasks(of: task.service).contains {
+      $0.isDone && $0.slot == task.slot && $0.revision == task.revision
+    }
+  }
+}

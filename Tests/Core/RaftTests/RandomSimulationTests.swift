@@ -1,0 +1,43 @@
+import Raft
+import Simulation
+import Testing
+
+/// Always the same seeds; `tercet-sim raft` lives through others, and tells what happens in one.
+@Suite("Random worlds")
+struct RandomSimulationTests {
+  #if DEBUG
+    static let seeds: UInt64 = 15
+  #else
+    static let seeds: UInt64 = 1_000
+  #endif
+
+  @Test("no random world breaks an invariant, and every one recovers")
+  func manySeeds() {
+    var elections = 0
+    var truncations = 0
+    var restores = 0
+    var reads = 0
+    for seed in 1...RandomSimulationTests.seeds {
+      var simulation = RaftSimulation(seed: seed)
+      let failure = simulation.run()
+      #expect(failure == nil, "step \(simulation.steps); tercet-sim raft --seed \(seed)")
+      elections += simulation.cluster.elections
+      truncations += simulation.cluster.truncations
+      restores += simulation.cluster.restores
+      reads += simulation.readsAnswered
+    }
+    // Worlds without them prove nothing about them.
+    #expect(elections > 0 && truncations > 0 && restores > 0 && reads > 0)
+  }
+
+  @Test("equal seeds give equal runs")
+  func deterministic() {
+    for seed: UInt64 in 1...3 {
+      var one = RaftSimulation(seed: seed)
+      var two = RaftSimulation(seed: seed)
+      _ = one.run()
+      _ = two.run()
+      #expect(one.digest == two.digest && one.steps == two.steps)
+    }
+  }
+}
