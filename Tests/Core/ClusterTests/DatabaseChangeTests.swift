@@ -127,12 +127,12 @@ struct DatabaseChangeTests {
   func fence() {
     func at(_ milliseconds: Int) -> Instant { .origin + .milliseconds(milliseconds) }
     var fence = PrimaryFence(at: at(0))
-    let looks = [
+    let checks = [
       (1_400, true, false), (1_500, true, true), (1_600, false, false), (60_000, false, false),
       (60_499, true, false),
       (60_500, true, true),
     ]
-    for (time, isExposed, rejects) in looks {
+    for (time, isExposed, rejects) in checks {
       let answer = fence.rejectsClients(at: at(time)) { isExposed }
       #expect(answer == rejects, "at \(time) ms")
     }

@@ -73,9 +73,9 @@ extension State {
     guard database.members.first != node, database.systemIdentifier != nil else {
       return .refused(reason: "database \(name) is \(database.mode.summary)")
     }
-    let isThere = database.completeCopies.first { $0 != node && nodes[$0]?.health == .ready }
-    if let isThere, !database.hasFailed {
-      return .refused(reason: "node \(isThere) is there, and holds every commit of database \(name)")
+    let reachableCopy = database.completeCopies.first { $0 != node && nodes[$0]?.health == .ready }
+    if let reachableCopy, !database.hasFailed {
+      return .refused(reason: "node \(reachableCopy) is there, and holds every commit of database \(name)")
     }
     guard nodes[node]?.description.runsDatabases == true else {
       return .refused(reason: "node \(node) runs no databases")
@@ -105,10 +105,10 @@ extension State {
       return .refused(
         reason: "database \(step.database) is at epoch \(database.epoch), not \(step.expectedEpoch)")
     }
-    let isLawful =
+    let isAllowed =
       step.reason == .promotionAbandoned
       ? database.mayAbandonPromotion(for: step.mode) : database.mode.maySucceed(to: step.mode)
-    guard isLawful else {
+    guard isAllowed else {
       return .refused(
         reason: "database \(step.database) cannot go from \(database.mode.summary) to \(step.mode.summary)")
     }

@@ -136,8 +136,8 @@ extension State {
     var room = Self.finishedTasksKept
     let lastFailure = finished.last { $0.phase == .failed }.map { [$0] } ?? []
     let recent: [JobRun] = Array(finished.reversed().prefix(Self.runsWithLogs))
-    let desired: [JobRun] = Array(recent.prefix(1)) + lastFailure + recent
-    for (rank, run) in desired.enumerated() where !kept.contains(run.tasks[0].id) {
+    let candidates: [JobRun] = Array(recent.prefix(1)) + lastFailure + recent
+    for (rank, run) in candidates.enumerated() where !kept.contains(run.tasks[0].id) {
       room -= run.tasks.count
       if rank == 0 || room >= 0 { kept.formUnion(run.tasks.map(\.id)) }
     }

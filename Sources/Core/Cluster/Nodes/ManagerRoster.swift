@@ -147,7 +147,7 @@ extension State {
 }
 
 extension ManagerRoster {
-  mutating func giveUp(_ id: NodeID) {
+  mutating func exclude(_ id: NodeID) {
     guard !excluded.contains(id) else { return }
     excluded.append(id)
     excluded.sort()

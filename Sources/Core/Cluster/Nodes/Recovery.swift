@@ -24,7 +24,7 @@ extension State {
     let joining = managers.change?.change.adding?.node
     managers.change = nil
     for id in recovery.excluded + [joining].compactMap(\.self) where id != recovery.survivor {
-      managers.giveUp(id)
+      managers.exclude(id)
     }
     if featureLevel >= .outlivesLostEntries { outliveLostEntries() }
     abandonRunsAfterRecovery()

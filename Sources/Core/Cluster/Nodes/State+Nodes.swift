@@ -61,7 +61,7 @@ extension State {
     guard nodes[name] != nil else { return .unchanged }
     if let diagnostic = diagnosticForForgetting(name) { return .refused(reason: diagnostic) }
     nodes[name] = nil
-    let ending = tasks.values.filter { $0.node == name && (!$0.isDone || isEverywhere($0.service)) }
+    let ending = tasks.values.filter { $0.node == name && (!$0.isDone || isGlobal($0.service)) }
     for task in ending { tasks[task.id] = nil }
     setServiceCaches(at: index)
     caches.removeAll { _, cache in cache.node == name }
@@ -76,7 +76,7 @@ extension State {
     guard node.health == .lost else { return "node \(name) is there; only one that is lost can be forgotten" }
     if let reason = pinConflict(ofForgetting: name) { return reason }
     if let task = tasks.values.first(where: {
-      $0.node == name && !$0.isDone && !isEverywhere($0.service) && !isJob($0.service)
+      $0.node == name && !$0.isDone && !isGlobal($0.service) && !isJob($0.service)
     }) {
       return "\(task.containerName) has no other place than node \(name) yet"
     }
@@ -86,7 +86,7 @@ extension State {
     return nil
   }
 
-  private func isEverywhere(_ service: ServiceName) -> Bool {
+  private func isGlobal(_ service: ServiceName) -> Bool {
     if case .global? = services[service]?.specification.mode { true } else { false }
   }
 }

@@ -44,7 +44,7 @@ extension State {
       if case .replicated(let count) = service.mode, !(0...Service.maximumReplicas).contains(count) {
         return "service \(service.name): replicas must be from 0 to \(Service.maximumReplicas), not \(count)"
       }
-      if let reason = service.impossibleNumber { return reason }
+      if let reason = service.rangeError { return reason }
       if let reason = placeholderRefusal(of: service) { return reason }
       if let reason = volumeNameRefusal(of: service, inStack: stack.name) { return reason }
       if let reason = portConflict(of: service, in: stack) { return reason }
@@ -178,7 +178,7 @@ extension Service {
 
   /// What no service can have, as a sentence; nil when all numbers make sense. A client may send anything, and what
   /// is in the log is calculated with for ever.
-  fileprivate var impossibleNumber: String? {
+  fileprivate var rangeError: String? {
     let policies = [update, rollback]
     let resources = template.resources
     let limits = [
@@ -276,9 +276,9 @@ extension State {
     guard done.allSatisfy({ tasks[$0] != nil }) else {
       return .refused(reason: "a task that is done is gone already")
     }
-    let news = done.filter { tasks[$0]?.isDone == false }
-    for task in news { tasks.update(task) { ($0.isDone, $0.hasFailed) = (true, hasFailed) } }
-    return news.isEmpty ? .unchanged : .accepted
+    let unfinished = done.filter { tasks[$0]?.isDone == false }
+    for task in unfinished { tasks.update(task) { ($0.isDone, $0.hasFailed) = (true, hasFailed) } }
+    return unfinished.isEmpty ? .unchanged : .accepted
   }
 
   private mutating func forgetUnusedRevisions() {

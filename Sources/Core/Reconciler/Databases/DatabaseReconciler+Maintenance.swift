@@ -52,7 +52,7 @@ extension DatabaseReconciler {
     if database.upgrade?.keepsData == true, let replaced = database.replacedIdentifier {
       // A secondary gets a copy. A primary without the successor keeps what it has, for a rollback.
       let mustYield = seen.systemIdentifier == replaced && (hasSuccessor || database.primary != node)
-      if mustYield || seen.data == .absent && hasSuccessor { return .exchange(aside: replaced) }
+      if mustYield || seen.data == .absent && hasSuccessor { return .exchange(retiring: replaced) }
     }
     var isConverting = false
     if case .database(let action)? = attempts.action(on: .database(seen.database)) {

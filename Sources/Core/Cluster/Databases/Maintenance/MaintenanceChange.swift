@@ -50,7 +50,7 @@ extension Database {
     case .upgrade(let version, let onlyChecks): return beginUpgrade(to: version, onlyChecks, at: index)
     case .cancelUpgrade:
       guard let upgrade, upgrade.isUnderWay else { return "no upgrade is being checked or converted" }
-      return giveUp(upgrade.id, because: "it was cancelled")
+      return abandonUpgrade(upgrade.id, because: "it was cancelled")
     case .rollBackUpgrade:
       guard upgrade?.phase == .upgraded, replacedIdentifier == upgrade?.oldIdentifier else {
         return "no data from before an upgrade is kept"
@@ -78,7 +78,7 @@ extension Database {
       guard var next = upgrade, next.id == id, next.wantsRollback else { return Self.outdated }
       (next.phase, next.wantsRollback) = (.rolledBack, false)
       replaceData(by: next.oldIdentifier, version: next.from, on: node, next)
-    case .failed(let id, let reason): return giveUp(id, because: reason)
+    case .failed(let id, let reason): return abandonUpgrade(id, because: reason)
     case .vacuum(let run): vacuum = run
     }
     return nil
@@ -121,7 +121,7 @@ extension Database {
     return nil
   }
 
-  private mutating func giveUp(_ id: Index, because reason: String) -> String? {
+  private mutating func abandonUpgrade(_ id: Index, because reason: String) -> String? {
     guard var next = upgrade, next.id == id, next.isUnderWay || next.wantsRollback else {
       return Self.outdated
     }

@@ -10,7 +10,7 @@ public enum MaintenanceStep: Hashable, Sendable, CustomStringConvertible {
   case cleanUp
   /// Stops the server on the data with this system identifier and keeps that aside. If the node has the database's
   /// data elsewhere, it takes that into use.
-  case exchange(aside: UInt64)
+  case exchange(retiring: UInt64)
   /// Deletes the kept data with this system identifier.
   case discard(UInt64)
   /// Gives the profile's tables their autovacuum settings.
