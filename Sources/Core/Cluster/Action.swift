@@ -1,10 +1,11 @@
 public import Raft
 
-/// One local step on Docker, Postgres, Varnish or HAProxy. An action may be carried out twice, or have been
-/// carried out without anyone noticing: drivers make each idempotent.
+/// One local step on Docker, Postgres, Varnish or HAProxy. An action may be repeated, or its result may be
+/// lost, so drivers make each one idempotent.
 public enum Action: Hashable, Sendable {
   case runTask(TaskLaunch)
-  /// Waits until the load balancer, which has left the task out, has no request to it, or until the timeout.
+  /// Waits until the load balancer has no open requests to a task that it no longer routes to, or until the
+  /// timeout.
   case drainTask(TaskID, containerName: String, timeout: Duration)
   /// Stops the task's container with its grace period and removes it. It may be gone already.
   case removeTask(TaskID, containerName: String, stopGracePeriod: Duration)
@@ -23,9 +24,9 @@ public enum Action: Hashable, Sendable {
 /// How an action ended.
 public enum ActionResult: Hashable, Sendable {
   case done
-  /// Done in another way than it was asked for, of which people should hear; it is not tried again.
+  /// Done in another way than requested. The message is reported, and the action is not retried.
   case replaced(String)
-  /// Carried out but for what the message names, which is tried again.
+  /// Done except for the part that the message names, which is retried.
   case partial(String)
   /// The driver has evidence that it cannot succeed as asked.
   case refused(String)

@@ -15,7 +15,7 @@ public struct ClusterEvent: Hashable, Sendable, CustomStringConvertible {
     case leadershipChanged
     /// The cluster has accepted this manager's disk.
     case managerAdmitted
-    /// A manager that joined while this one was away has introduced itself.
+    /// A manager that joined while this one was offline has introduced itself.
     case managerIntroduced
     /// This manager takes no further part.
     case managerQuarantined

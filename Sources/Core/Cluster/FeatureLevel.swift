@@ -1,46 +1,46 @@
-/// How much of the log and the state a program understands, as one number that rises from version to version.
+/// The log and state features that a program understands, as one number that rises with releases.
 ///
-/// While managers of two versions run side by side, the newer ones must not write what the older ones cannot read, nor
-/// apply an entry by a rule that those do not know. So the cluster has a level of its own, which stands in the log: the
-/// leader raises it once every manager has said that it understands as much (etcd's cluster version, Kafka's
-/// `metadata.version`). Until then an intent above it is refused, and the way back to the older program is open; a
-/// program below it stops with the advice to be upgraded.
+/// While managers of two versions run together, the newer ones must not write entries that the older ones
+/// cannot read, nor apply an entry by a rule that those do not know. So the log records a level for the
+/// cluster, which the leader raises once every manager has reported support for it (like etcd's cluster
+/// version and Kafka's `metadata.version`). Until then an intent above the level is refused, and a downgrade
+/// is possible. A program below the cluster's level stops and asks to be upgraded.
 ///
-/// A new kind of intent, a new field of an intent or of the state, and a changed rule of `State.apply` each take a new
-/// level. What managers tell each other beside the log may gain fields without one: programs pass them over from the
-/// second level on.
+/// A new kind of intent, a new field of an intent or of the state, and a changed rule of `State.apply` each
+/// need a new level. Messages between managers outside the log may gain fields without one: from the second
+/// level on, programs skip unknown fields there.
 public struct FeatureLevel: RawRepresentable, Hashable, Comparable, Sendable {
   public let rawValue: UInt64
 
   public init(rawValue: UInt64) { self.rawValue = rawValue }
 
-  /// Every cluster's at its beginning.
+  /// The level of a new cluster.
   public static let first = FeatureLevel(rawValue: 1)
-  /// Nodes that are gone for good are forgotten: `Intent.forget`.
+  /// Permanently lost nodes can be removed: `Intent.forget`.
   public static let forgetsNodes = FeatureLevel(rawValue: 2)
-  /// The queue of purges is bounded by bytes, beside their number: `PurgeQueue.maximumBytes`.
+  /// The purge queue is bounded by bytes as well as by count: `PurgeQueue.maximumBytes`.
   public static let boundsPurgeBytes = FeatureLevel(rawValue: 2)
-  /// Reports may hold what a program does not know; before, it could not read them at all.
+  /// Reports may hold unknown fields. Earlier programs could not decode such a report.
   public static let passesOverUnknownFields = FeatureLevel(rawValue: 2)
-  /// That a task has done its work stands in the log: `Intent.done`.
+  /// The log records that a task has completed: `Intent.done`.
   public static let remembersWork = FeatureLevel(rawValue: 3)
-  /// A rollout does not go back to a port that another service has by then.
+  /// A rollout does not roll back to a port that another service has taken meanwhile.
   public static let keepsPortsApart = FeatureLevel(rawValue: 3)
-  /// The same file deployed again takes a paused rollout up once more.
+  /// Deploying the same file again retries a paused rollout.
   public static let retriesRollouts = FeatureLevel(rawValue: 3)
-  /// Nodes say which images they have got: an update that stops tasks first waits for them.
+  /// Nodes report the images that they have pulled, and a stop-first update waits for them.
   public static let fetchesImages = FeatureLevel(rawValue: 3)
-  /// So does that it has failed and is not to run again: `Intent.failed`.
+  /// The log records that a task has failed and is not to run again: `Intent.failed`.
   public static let remembersFailures = FeatureLevel(rawValue: 4)
-  /// An incomplete copy takes a database over because an operator says so: `Intent.takeOver`.
+  /// An operator can make an incomplete copy the primary: `Intent.takeOver`.
   public static let takesOverIncomplete = FeatureLevel(rawValue: 4)
-  /// The leader ends a change of managers that was taken back or cannot go on: `ManagerStep.abandoned`.
+  /// The leader ends a membership change that was cancelled or cannot continue: `ManagerStep.abandoned`.
   public static let endsManagerChanges = FeatureLevel(rawValue: 5)
-  /// After such a takeover each complete copy that was lost is remembered until it follows again.
+  /// After a forced takeover, each lost complete copy is recorded until it follows again.
   public static let namesCompleteCopies = FeatureLevel(rawValue: 5)
-  /// After a recovery what only the lost managers knew of does no harm: `State.recover`.
+  /// A recovery compensates for entries that only the lost managers had: `State.recover`.
   public static let outlivesLostEntries = FeatureLevel(rawValue: 5)
-  /// No task after a recovery has the identity of one that only the lost managers knew of: `State.recoveries`.
+  /// Tasks after a recovery never reuse an ID that only the lost managers knew: `State.recoveries`.
   public static let countsRecoveries = FeatureLevel(rawValue: 6)
   /// The cluster network, and the stack fields that rely on it: `Intent.network`.
   public static let clusterNetwork = FeatureLevel(rawValue: 7)
@@ -68,15 +68,15 @@ public struct FeatureLevel: RawRepresentable, Hashable, Comparable, Sendable {
   public static let drainsAtShutdown = FeatureLevel(rawValue: 7)
   /// Intents are authorised by their effects, and databases and backups are judged by what was observed.
   public static let verifiedEffects = FeatureLevel(rawValue: 8)
-  /// The highest that this program understands.
+  /// The highest level that this program understands.
   public static let current = FeatureLevel(rawValue: 8)
 
   public static func < (left: FeatureLevel, right: FeatureLevel) -> Bool { left.rawValue < right.rawValue }
 }
 
 extension Intent {
-  /// The cluster's level from which on it may stand in the log. The switch has no `default`, so that a new intent
-  /// does not compile without a level.
+  /// The lowest cluster level at which it may be appended to the log. The switch has no `default`, so that a
+  /// new intent does not compile without a level.
   public var requiredLevel: FeatureLevel {
     switch self {
     case .forget: .forgetsNodes

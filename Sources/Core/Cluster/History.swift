@@ -1,8 +1,8 @@
 public import DequeModule
 public import Raft
 
-/// The last intents with who wanted them and when, for people. Purges have a list of their own, so that a busy
-/// site's edits do not push out what operators did.
+/// The latest intents with their authors and times, for operators. Purges have their own list, so that a busy
+/// site's edits do not push out operators' changes.
 public struct History: Hashable, Sendable {
   public internal(set) var intents: Deque<HistoryRecord> = []
   public internal(set) var purges: Deque<HistoryRecord> = []
@@ -29,8 +29,8 @@ public struct History: Hashable, Sendable {
   }
 }
 
-/// The requests applied of late and their outcomes: an intent that is sent again is answered, not applied.
-/// The window is counted in requests, not in time, so that every manager forgets the same ones.
+/// Recently applied requests and their outcomes: a repeated request gets the recorded answer and is not
+/// applied again. The window is counted in requests, not in time, so that every manager drops the same ones.
 public struct RequestLedger: Hashable, Sendable {
   public struct Answer: Hashable, Sendable {
     public var index: Index

@@ -36,7 +36,7 @@ extension Proposal: WireCodable {
       intent: try intent.required("a proposal's intent"), isShared: isShared)
   }
 
-  /// The version comes first: nothing else of a newer format is looked at.
+  /// The version comes first, so that no other field of a newer format is read.
   private static func checkVersion(_ reader: inout WireReader) throws(WireError) {
     guard try reader.next() == 1 else { throw .malformed("a proposal's format version is missing") }
     let version = try reader.uint()

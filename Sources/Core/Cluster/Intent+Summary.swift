@@ -1,8 +1,9 @@
 import Raft
 
 extension Intent {
-  /// In words, without secrets, such as `scale example/web to 4`: one line of at most `maximumSummaryLength`
-  /// characters.
+  /// One line without secrets, such as `scale example/web to 4`, of at most `maximumSummaryLength`
+  /// characters. The history stores it, so replaying a release's log gives that release's snapshot only while
+  /// the wording stays.
   public var summary: String { words.asOneLine(atMost: Self.maximumSummaryLength) }
 
   /// In Unicode scalars.
@@ -107,7 +108,7 @@ private func counted(_ count: Int, _ one: String, _ many: String) -> String {
 }
 
 extension Array {
-  /// The first elements in words and how many more there are.
+  /// Lists the first elements, and the number of the others.
   fileprivate func list(_ words: (Element) -> String) -> String {
     let shown = 8
     let rest = count > shown ? [" and \(count - shown) more"] : []
@@ -116,9 +117,9 @@ extension Array {
 }
 
 extension String {
-  /// Without control characters, so that a line of the history cannot steer a terminal, and cut to a length.
+  /// Truncated, and without control characters, so that a line of the history cannot control a terminal.
   fileprivate func asOneLine(atMost limit: Int) -> String {
-    // Nearly all are so.
+    // The fast path: nearly all summaries are short, printable ASCII.
     if utf8.count <= limit, allBytes({ 0x20...0x7E ~= $0 }) { return self }
     let isTooLong = unicodeScalars.dropFirst(limit).first != nil
     var line = UnicodeScalarView()

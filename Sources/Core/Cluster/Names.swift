@@ -1,5 +1,5 @@
-/// One container slot of a service, filled once: a replacement has an identity of its own. Unique over the
-/// cluster's life, rising with the log.
+/// Identifies one task; a replacement in the same slot gets a new ID. IDs are unique over the cluster's life
+/// and rise with the log.
 public struct TaskID: Hashable, Comparable, Codable, Sendable, CustomStringConvertible {
   public let rawValue: UInt64
 

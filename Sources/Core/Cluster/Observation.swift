@@ -1,4 +1,4 @@
-/// What a local driver sees. Each kind replaces the last of its kind.
+/// A local driver's observation. Each one replaces the previous one of its kind.
 public enum Observation: Hashable, Sendable {
   /// All containers of this cluster on the node, in any condition.
   case containers([ContainerObservation])
@@ -9,7 +9,7 @@ public enum Observation: Hashable, Sendable {
   case outside(OutsideReport)
   /// The machine shuts down.
   case shutdown
-  /// The local service does not answer: what was seen last is no longer known to be so.
+  /// The local service does not answer, so its last observation may be out of date.
   case unavailable(LocalService, reason: String)
 }
 

@@ -1,4 +1,4 @@
-/// What all programs of one build say of themselves.
+/// The version that all programs of one build report.
 public enum Release {
   public static let version = "0.1.0"
 }

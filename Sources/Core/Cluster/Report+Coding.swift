@@ -1,8 +1,8 @@
 import Raft
 public import WireFormat
 
-// Reports are soft: what a newer program tells besides is passed over. That it is unreadable as a whole would make its
-// node a lost one.
+// Reports are soft state, so unknown fields from a newer program are skipped. If the whole report were
+// unreadable, its node would count as lost.
 
 extension Report: WireCodable {
   public func encode(into writer: inout WireWriter) {
@@ -166,7 +166,7 @@ extension CacheReport: WireCodable {
     writer.field(3, position)
     writer.field(4, bans)
     writer.field(5, counts)
-    // One more than it is: 0 is a place, too.
+    // Stored plus one, so that position 0 differs from nil.
     writer.field(6, settled.map { $0 + 1 } ?? 0)
   }
 

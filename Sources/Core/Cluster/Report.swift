@@ -1,9 +1,9 @@
 public import Raft
 
-/// What a node tells all managers, beside the log: soft, rebuilt after any restart.
+/// The soft state that a node sends to all managers outside the log. It is rebuilt after a restart.
 public struct Report: Hashable, Sendable {
   public var description: NodeDescription
-  /// A number of the reporting process alone: after a restart the sequence begins anew.
+  /// Identifies the reporting process: after a restart the sequence begins again.
   public var process: UInt64
   /// Rises with each report of one process.
   public var sequence: UInt64
@@ -13,11 +13,11 @@ public struct Report: Hashable, Sendable {
   public var databases: [DatabaseObservation]
   /// Sorted by name.
   public var caches: [CacheReport]
-  /// What does not work on the node, for people.
+  /// The node's problems, as messages for operators.
   public var problems: [String]
-  /// Of the images that updates wait for before they stop a task those that were tried here; sorted.
+  /// The results of pulling the images that stop-first updates wait for; sorted.
   public var images: [ImageReport]
-  /// Its container engine does not answer: what it says of tasks was so before.
+  /// The container engine does not answer, so `tasks` may be out of date.
   public var lacksEngine: Bool
   /// Nil if the node has no part in the cluster network.
   public var network: NetworkReport?

@@ -1,9 +1,8 @@
-/// A map in the order of its keys: two equal maps iterate alike, on every machine and in every run, which the
-/// standard library's dictionary does not promise. Lookup is O(log n), insertion O(n); made for hundreds of
-/// keys.
+/// A map ordered by key. Equal maps iterate in the same order on every machine and in every run, which
+/// `Dictionary` does not guarantee. Lookup is O(log n) and insertion O(n); it is meant for hundreds of keys.
 ///
-/// All of it is inlinable: every look at the state goes through here, and without its types known at the caller's
-/// each would cost ten times as much.
+/// Everything is inlinable: every read of the state goes through here, and would cost ten times as much
+/// without specialisation at the call site.
 public struct SortedMap<Key: Comparable & Hashable & Sendable, Value: Hashable & Sendable>: Hashable, Sendable
 {
   @inlinable public var keys: [Key] { storedKeys }

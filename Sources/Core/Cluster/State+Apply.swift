@@ -1,7 +1,7 @@
 import PlantedBugs
 public import Raft
 
-/// What applying one entry did.
+/// The result of applying one entry.
 public struct Applied: Hashable, Sendable {
   public var index: Index
   public var outcome: Outcome
@@ -16,7 +16,7 @@ public struct Applied: Hashable, Sendable {
 }
 
 extension State {
-  /// Takes note of an entry without an intent: a leader's opening entry or a membership.
+  /// Advances past an entry without an intent: a leader's first entry or a membership entry.
   public mutating func skip(_ index: Index) {
     precondition(index == appliedIndex + 1, "entries are applied in order, each once")
     appliedIndex = index
@@ -98,7 +98,7 @@ extension State {
 }
 
 extension Intent {
-  /// Whether tasks, or the labels of their services, may be others afterwards.
+  /// Whether it may change tasks or the labels of their services.
   fileprivate var movesTasks: Bool {
     switch self {
     case .deploy, .remove, .assign, .done, .failed, .job, .release: true

@@ -2,7 +2,7 @@ import DequeModule
 import PlantedBugs
 public import WireFormat
 
-/// A snapshot's bytes: the whole state. Field 1 is the form's version; a newer one is refused.
+/// The snapshot encoding of the whole state. Field 1 is the format version; a newer one is refused.
 extension State: WireCodable {
   private static let formVersion: UInt64 = 1
 

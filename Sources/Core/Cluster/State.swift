@@ -1,22 +1,21 @@
 public import Raft
 
-/// What the log says, after all entries up to `appliedIndex`. Every manager that has applied as far holds an
-/// equal value.
+/// The replicated state after all entries up to `appliedIndex`. Managers at the same index hold equal values,
+/// except that the stored wording of a refusal depends on the version that applied the entry.
 ///
-/// `apply` is total: an intent that cannot be is an outcome with a reason, never a crash. The controllers
-/// propose from a state that may be some entries old, so every decision is checked again here against what
-/// the state is by then.
+/// `apply` is total: an invalid intent is refused with a reason, and never crashes. Controllers propose from
+/// a state that may be some entries old, so every decision is checked again here against the current state.
 public struct State: Hashable, Sendable {
   /// The cluster's identity, fixed at its bootstrap.
   public let cluster: String
   public internal(set) var appliedIndex: Index = 0
-  /// What every manager understands.
+  /// The level that every manager understands.
   public internal(set) var featureLevel = FeatureLevel.first
   public internal(set) var managers = ManagerRoster()
-  /// How often the cluster went on without its majority, and so gave the indices of lost entries anew.
+  /// The number of recoveries from a lost majority. Each one reuses the indices of lost entries.
   var recoveries: UInt64 = 0
   public internal(set) var nodes = SortedMap<String, Node>()
-  /// The stacks' names; their services and databases stand in the maps below.
+  /// The stacks' names. Their services and databases are in the maps below.
   public internal(set) var stacks: [String] = []
   public internal(set) var services = SortedMap<ServiceName, ServiceState>()
   public internal(set) var tasks = SortedMap<TaskID, Task>()
@@ -67,7 +66,7 @@ extension State {
     return service.specification.template.imageKey
   }
 
-  /// How many tasks a service should keep running, on the nodes there are. A job keeps none.
+  /// The number of tasks that a service should keep running on the current nodes; 0 for a job.
   public func desiredTasks(of service: ServiceState) -> Int {
     switch service.specification.mode {
     case _ where service.specification.job != nil: 0

@@ -1,12 +1,12 @@
-/// What the encodings of the stack's and the cluster's types have in common.
+/// Conventions for the encodings of the stack's and the cluster's types.
 ///
-/// Whatever a person can ask for or configure can be written and read back, even if it makes no sense (a stack
-/// without a name, say): an entry of the log must never be unreadable, and `apply` refuses it with a reason.
-/// What only the program itself makes (a task, a step of a database) is refused here when an identity is
-/// missing: the bytes are not its own.
+/// Any value that a user can submit can be encoded and decoded, even an invalid one such as a stack without a
+/// name: a log entry must never be unreadable, and `apply` refuses it with a reason. Values that only the
+/// program creates, such as a task or a database step, fail to decode if an ID is missing, because the
+/// program cannot have written those bytes.
 ///
-/// Numbers of fields are never given a second meaning. A field that is added later gets the next free number,
-/// and old programs refuse the record that has it.
+/// Field numbers are never reused. A new field gets the next free number, and old programs refuse a record
+/// that has it.
 package import Raft
 package import WireFormat
 
@@ -40,8 +40,7 @@ extension String {
 }
 
 extension [Setting] {
-  /// Restores the order and the uniqueness that lists of settings have; of two values under one name the later
-  /// counts.
+  /// Sorts the settings by name and removes duplicates. Of two values with one name, the later wins.
   package func sortedByName() -> [Setting] {
     let isSorted = zip(self, dropFirst()).allSatisfy { $0.name < $1.name }
     guard !isSorted else { return self }

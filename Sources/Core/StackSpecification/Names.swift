@@ -23,8 +23,8 @@ public struct ServiceName: Hashable, Comparable, Sendable, CustomStringConvertib
 }
 
 /// Whether a text may name a stack, service, node, zone, database or cache: 1 to 63 letters, digits, `-`, `_`
-/// or `.`, the first a letter or digit. The rule of Docker's own names, so that a name can be part of a
-/// container's or a directory's.
+/// or `.`, the first a letter or digit. This is Docker's rule, so a name can be part of a container's or a
+/// directory's name.
 public func isValidName(_ text: String) -> Bool {
   let bytes = Array(text.utf8)
   guard let first = bytes.first, first.isAlphanumeric, bytes.count <= 63 else { return false }

@@ -1,5 +1,6 @@
 extension Setting {
-  /// Whether a name sounds like that of a secret: a guess on the safe side, for what is shown or logged.
+  /// Whether a name suggests a secret, to decide which values are masked in output and logs. It errs towards
+  /// masking.
   ///
   /// Short terms count only at the end of a word: `APIKEY` and `basicauth` are secrets, `keycloak` and `author` are not.
   public static func soundsSecret(_ name: String) -> Bool {

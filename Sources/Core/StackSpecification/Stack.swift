@@ -2,7 +2,7 @@
 
 public import Raft
 
-/// What one stack file says: services and databases that are deployed together.
+/// The content of one stack file: services and databases that are deployed together.
 public struct Stack: Hashable, Codable, Sendable {
   public var name: String
   /// Sorted by name.
@@ -26,7 +26,7 @@ extension Stack {
   }
 }
 
-/// One service of a stack: what its containers are made of, how many, where, and how they change.
+/// One service of a stack: its container template, replicas, placement and policies.
 public struct Service: Hashable, Codable, Sendable {
   /// Without the stack's name.
   public var name: String
@@ -44,9 +44,9 @@ public struct Service: Hashable, Codable, Sendable {
   public var job: Job?
 
   public enum Mode: Hashable, Codable, Sendable {
-    /// So many tasks, wherever they fit.
+    /// This many tasks, on any eligible nodes.
     case replicated(Int)
-    /// One task on every node that fits.
+    /// One task on every eligible node.
     case global
   }
 }
@@ -140,7 +140,7 @@ extension TaskTemplate {
   }
 }
 
-/// A place of the host, or a volume, inside a container.
+/// A host path, volume or tmpfs that is mounted into a container.
 public struct Mount: Hashable, Codable, Sendable {
   public enum Kind: Hashable, Codable, Sendable {
     /// A path of the host.
@@ -174,7 +174,7 @@ public struct Port: Hashable, Codable, Sendable {
   public enum Mode: UInt64, Hashable, Codable, Sendable {
     /// The zone's load balancer listens on the published port and spreads over the zone's tasks.
     case balanced = 0
-    /// The container's own node listens; one task a node can have it.
+    /// The port is published on the container's node, so only one task per node can have it.
     case host = 1
   }
 
@@ -199,7 +199,7 @@ public struct Port: Hashable, Codable, Sendable {
   }
 }
 
-/// How Docker asks a container whether it is well.
+/// A container's Docker health check.
 public struct Healthcheck: Hashable, Codable, Sendable {
   /// Docker's form: `["CMD", …]`, `["CMD-SHELL", line]`, or `["NONE"]` to switch the image's own off.
   public var test: [String]
@@ -220,7 +220,7 @@ public struct Healthcheck: Hashable, Codable, Sendable {
   }
 }
 
-/// What a task may use, and what a node must have left for it.
+/// A task's resource limits and reservations.
 public struct Resources: Hashable, Codable, Sendable {
   /// Billionths of a processor; 0 is no limit.
   public var limitNanoCPUs: Int64
@@ -321,7 +321,7 @@ public struct Constraint: Hashable, Codable, Sendable, CustomStringConvertible {
   }
 }
 
-/// What happens when a container ends by itself.
+/// The policy for a container that exits by itself.
 public struct RestartPolicy: Hashable, Codable, Sendable {
   public enum Condition: UInt64, Hashable, Codable, Sendable {
     case any = 0
@@ -332,9 +332,9 @@ public struct RestartPolicy: Hashable, Codable, Sendable {
   public var condition: Condition
   /// Between two attempts; the first replacement is immediate.
   public var delay: Duration
-  /// Replacements of one slot before it is given up; 0 is no limit.
+  /// The number of replacements of one slot before retries stop; 0 is no limit.
   public var maximumAttempts: Int
-  /// A task that ran so long starts counting anew.
+  /// A task that ran this long resets the count of attempts.
   public var window: Duration
 
   public init(
@@ -347,7 +347,7 @@ public struct RestartPolicy: Hashable, Codable, Sendable {
     self.window = window
   }
 
-  /// Whether a task that ended has done what it was for, and is not to run again.
+  /// Whether a task that exited is finished, and is not to run again.
   public func isOver(succeeded: Bool) -> Bool {
     switch condition {
     case .any: false
@@ -358,8 +358,9 @@ public struct RestartPolicy: Hashable, Codable, Sendable {
 }
 
 extension Service {
-  /// Whether a task of it that ended has done what it was for, and is not to run again. What publishes a port or has a
-  /// health check is a server: it ends with a success when its machine is shut down, too, and has to be back afterwards.
+  /// Whether one of its tasks that exited is finished, and is not to run again. A service with a published
+  /// port or a health check is a server: it also exits successfully when its machine shuts down, and has to
+  /// restart afterwards.
   public func isOver(succeeded: Bool) -> Bool {
     let isServer = !template.ports.isEmpty || template.healthcheck != nil
     return restart.isOver(succeeded: succeeded) && (restart.condition == .none || !isServer)
@@ -382,7 +383,7 @@ public struct UpdatePolicy: Hashable, Codable, Sendable {
   /// Tasks replaced at the same time; 0 is all at once.
   public var parallelism: Int
   public var delay: Duration
-  /// A task that fails within this time after it was well counts as a failure of the update.
+  /// A task that fails within this time after it became healthy counts as a failure of the update.
   public var monitor: Duration
   public var failureAction: FailureAction
   /// Failures tolerated, in thousandths of the tasks.

@@ -144,7 +144,7 @@ struct BackupTests {
     #expect(database?.epoch == before?.epoch)
   }
 
-  @Test("a restored copy that does not start can be given up, and backups go on", arguments: [true, false])
+  @Test("a restored copy that does not start can be cancelled, and backups go on", arguments: [true, false])
   mutating func copyAbandoned(byOperator: Bool) {
     begin(.restore, copy: "old")
     finish()

@@ -3,7 +3,7 @@ import Raft
 import Testing
 import WireFormat
 
-/// What holds for the encoding of every type.
+/// Properties of every type's encoding.
 @Suite("Encoding")
 struct CodingTests {
   @Test("a value comes back as it was written", arguments: CodedType.all)
@@ -69,7 +69,7 @@ struct CodingTests {
     #expect(try reread(value) == value, "seed \(seed)")
   }
 
-  /// Foreign bytes throw, or read as a value that is itself written and read alike.
+  /// Arbitrary bytes either throw, or decode to a value that survives a round trip.
   private func expectTotal<Value: Coded>(_ original: Value, _ bytes: [UInt8]) {
     guard let value = try? Value(decoding: bytes) else { return }
     #expect((try? Value(decoding: value.encoded())) == value, "from \(bytes)")

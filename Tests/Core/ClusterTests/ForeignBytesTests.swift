@@ -3,7 +3,7 @@ import Raft
 import Testing
 import WireFormat
 
-/// What is refused when it is read, with which words, and what is put right.
+/// The input that decoding refuses, its error messages, and the input that it normalises.
 @Suite("Foreign bytes")
 struct ForeignBytesTests {
   @Test("a command of a newer format is refused before anything else of it is looked at")
@@ -50,7 +50,7 @@ struct ForeignBytesTests {
     }
   }
 
-  @Test("what a record cannot be without is named when it is missing")
+  @Test("a missing required field is named")
   func missing() {
     #expect(throws: malformed("a task's identity is missing")) { try Task(decoding: []) }
     #expect(throws: malformed("a task's service is missing")) {

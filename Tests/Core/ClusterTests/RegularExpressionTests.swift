@@ -17,7 +17,7 @@ struct RegularExpressionTests {
       // A repeat that begins behind a byte which it cannot take: its runs do not overlap.
       #"/news/\d+$"#, "/images/[^/]+$", "^/.*/[^/]*$", "/[^/]+/edit$", "/[^/]+.$", #"/@@images/[^/]*-\d+"#,
       #"/(de|en)/[^?]*\?"#,
-      // The first `.*` that is come to ends the search.
+      // The first `.*` that is reached ends the search.
       #"\.(css|js)(\?.*)?$"#, #"\.(png|jpe?g|woff2?)(\?.*)?$"#, "/news(/.*)?",
     ])
   func taken(expression: String) {
@@ -25,9 +25,9 @@ struct RegularExpressionTests {
   }
 
   @Test(
-    "what Varnish would refuse after it was promised, or would not survive, is refused, with its place",
+    "an expression that Varnish would reject or not survive is refused, with its position",
     arguments: [
-      // Not well formed.
+      // Malformed.
       ("a[b-a]", 3), ("(a", 1), ("a(b))", 5), ("x[a", 2), (#"ab\"#, 3), ("*a", 1), ("a|+", 3), ("a(?)", 2),
       ("a{3,1}", 2), ("a{,3}", 2), ("a{", 2), ("^*", 1), ("a**", 3), (#"[a-\d]"#, 2), (#"[\w-.]"#, 2),
       (#"[\b]"#, 2),
@@ -36,12 +36,12 @@ struct RegularExpressionTests {
       ("b(?R)", 2), ("(?1)", 1), ("(?<=a)b", 1), ("(*ACCEPT)", 2), ("[[:alpha:]]", 2), ("a(?i)b", 2),
       // Too large.
       ("a{1001}", 2), ("((a{1000}){1000})", 1), (String(repeating: "(", count: 30), 21),
-      // Matching them could go through every division of a text.
+      // Matching could backtrack through every partition of the text.
       ("^(a+)+$", 3), ("^(a*)*b", 3), ("(/[^/]+)*$", 3), ("^(a|a)+b", 2), ("^(.|a)*b", 2), ("^(a|ab)+c", 2),
       ("^(a?){50}a{50}", 2), ("^/.*a.*=", 6), ("^(.*){2}", 3), ("/x.*y", 3), ("[^/]+.$", 1),
       (String(repeating: "a?", count: 20) + String(repeating: "a", count: 20), 17),
       ("^" + String(repeating: "(a|aa)", count: 22) + "b", 128),
-      // From every character on it would be gone through anew.
+      // Matching would rescan the text from every character.
       (#"\d+/[^/]+$"#, 5), (#"(\?.*)?x$"#, 4), (#"\?(.*&)?page="#, 4), (#"\.css(\?.*)?(#.*)?$"#, 9),
       ("x.{0,1000}a$", 2), ("(/|.)[^/]+$", 6), ("/?[^/]+$", 3), ("(ab)*=", 1), ("[ab]+$", 1), ("a+?/", 1),
       (#"^.*(?:a[^a]*|b[^b]*|c[^c]*).{0,850}[!~]"#, 28), ("^.{0,3000}[^/]*", 3),

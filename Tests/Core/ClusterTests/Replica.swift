@@ -17,7 +17,7 @@ struct Replica {
     return state.apply(proposal, at: state.appliedIndex + 1)
   }
 
-  /// Applies what must succeed on the way to the test's subject.
+  /// Applies a setup intent, which must succeed.
   mutating func accept(_ intents: Intent...) {
     for intent in intents {
       let outcome = apply(intent)

@@ -37,7 +37,7 @@ struct StateCacheTests {
     #expect(replica.state.caches.values == [Cache(name: "other", node: "b", position: 5, isNew: true)])
     replica.accept(.purge([purge]), .register(described("b")))
     #expect(replica.state.caches.isEmpty)
-    // Without a cache nobody has to catch up.
+    // Without caches nothing needs to be kept.
     #expect(replica.state.purges.batches.isEmpty)
   }
 

@@ -42,7 +42,7 @@ struct StateDatabaseTests {
       (stack(database("x", zones: ["a", "b", "c"], port: 1)), "one or two different zones"),
       (stack(database("x", port: 0)), "not from 1 to 65535"),
       (stack(database("x", port: 65_536)), "not from 1 to 65535"),
-      // What would fail at the next promotion.
+      // These would fail at the next promotion.
       (stack(database(with: Setting("wal_level", "logical"))), "wal_level is not yours to set"),
       (stack(database(with: Setting("max_wal_senders", "20"))), "max_wal_senders is not yours to set"),
       (stack(database(with: Setting("ssl_key_file", "/x"))), "ssl_key_file is not yours to set"),
@@ -269,7 +269,7 @@ struct StateDatabaseTests {
     #expect(replica.state.databases["db"]?.mode == .solo(primary: "b"), "its server knows the old epoch")
   }
 
-  @Test("what a lost complete copy has is kept until that very node follows again")
+  @Test("a lost complete copy's data is kept until that node follows again")
   func formerCopy() {
     var replica = Self.replica(after: [Self.initializing])
     var first = Self.step(Self.solo, replica)

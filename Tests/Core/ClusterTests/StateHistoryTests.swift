@@ -41,7 +41,7 @@ struct StateHistoryTests {
     #expect(replica.state.requests[request(RequestLedger.capacity)] != nil)
   }
 
-  @Test("purges gathered at a door do not push requests out of the ledger; one with a request counts once")
+  @Test("batched purges do not push requests out of the ledger; one with a request ID counts once")
   func sharedPurgesAreNotRemembered() {
     var replica = Replica()
     replica.accept(.register(described("a", cache: "one")))
@@ -76,7 +76,7 @@ struct StateHistoryTests {
     #expect(history.records(after: 2_006).map(\.index) == [2_007, 2_008, 2_009, 2_010])
   }
 
-  @Test("a line of the history says who wanted what, when, and what came of it")
+  @Test("a history record has the author, the change, the time and the outcome")
   func line() {
     var replica = Replica()
     replica.apply(.scale(shopWeb, replicas: 4))
@@ -89,7 +89,7 @@ struct StateHistoryTests {
 
   // MARK: Snapshots
 
-  /// A life of sensible intents with random ones between them.
+  /// A log of valid intents with random ones between them.
   private func lived(seed: UInt64) -> Replica {
     var random = RandomValues(seed: seed)
     var replica = Replica()

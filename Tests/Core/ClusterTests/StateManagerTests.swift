@@ -44,7 +44,7 @@ struct StateManagerTests {
     #expect(replica.apply(.managerStep(.completed(1))).isRefused)
   }
 
-  @Test("what is taken back goes when the leader says that it does not vote yet")
+  @Test("a cancelled join is removed when the leader reports that it is not a voter yet")
   func takenBack() {
     var replica = Replica()
     replica.accept(.raise(.endsManagerChanges), replacing(1, by: 4))
@@ -56,7 +56,7 @@ struct StateManagerTests {
     #expect(replica.state.managers.change == nil)
   }
 
-  @Test("what is taken back and votes already goes as any other, unless it has taken another's place")
+  @Test("a cancelled join that is a voter already is removed normally, unless it replaced a manager")
   func takenBackTooLate() {
     var replica = Replica()
     replica.accept(.raise(.endsManagerChanges), .managers(ManagerChange(adding: member(4))))
@@ -100,7 +100,7 @@ struct StateManagerTests {
   }
 
   @Test(
-    "after a recovery the lost ones are given up until they are replaced, and the change under way is over")
+    "a recovery excludes the lost managers until they are replaced, and ends the pending change")
   func recovery() throws {
     var replica = Replica()
     replica.accept(replacing(1, by: 4))

@@ -89,7 +89,7 @@ struct StateNodeTests {
     expect(replica.apply(.forget(node: "a")), refusedWith: "database shop has a copy on node a")
   }
 
-  @Test("what a service runs everywhere does not keep a node that is gone, and goes with it")
+  @Test("a global service's task does not block forgetting a node, and is removed with it")
   func globalTask() {
     var replica = Replica()
     let service = Service(name: "agent", template: TaskTemplate(image: "i"), mode: .global)

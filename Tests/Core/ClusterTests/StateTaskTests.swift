@@ -67,7 +67,7 @@ struct StateTaskTests {
     #expect(replica.state.tasks.isEmpty)
   }
 
-  @Test("what has done its work has done it for good, though its node is forgotten")
+  @Test("a completed task stays completed when its node is forgotten")
   func ended() {
     var replica = prepared()
     replica.accept(.assign(remove: [], add: [task(1, on: "a", revision: 3), task(2, on: "b", revision: 3)]))
@@ -116,7 +116,7 @@ struct StateTaskTests {
     .failed(count: 2), .completed, .paused(reason: "p"), .rollBack(reason: "r"),
   ]
 
-  /// What comes of each event in each phase; nil where it is refused.
+  /// The result of each event in each phase; nil where it is refused.
   private static let phases: [(path: [RolloutEvent], after: [Rollout.Phase?])] = [
     ([], [.updating, .completed, .paused(reason: "p"), .rollingBack(reason: "r")]),
     ([.paused(reason: "p")], [nil, nil, nil, nil]),

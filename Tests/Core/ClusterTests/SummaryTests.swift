@@ -85,7 +85,7 @@ struct SummaryTests {
     #expect(summary.hasSuffix(" and 22 more"))
   }
 
-  @Test("what does not fit is cut visibly; what just fits is not")
+  @Test("a long summary is visibly truncated; one at the limit is not")
   func cut() {
     let fits = Intent.drain(node: String(repeating: "n", count: 200 - "drain ".count)).summary
     #expect(fits.unicodeScalars.count == 200)

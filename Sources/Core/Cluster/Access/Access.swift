@@ -1,6 +1,6 @@
 public import Raft
 
-/// What an operator may do.
+/// An operator's role and rights.
 public struct Grant: Hashable, Codable, Sendable {
   public enum Role: String, Hashable, Codable, CaseIterable, Sendable {
     case viewer, deployer, admin
@@ -42,7 +42,7 @@ public struct Grant: Hashable, Codable, Sendable {
   }
 }
 
-/// An operator whom the log knows by name.
+/// An operator who is recorded in the replicated state.
 public struct OperatorRecord: Hashable, Sendable {
   public var grant: Grant
   /// The fingerprints of the public keys that were registered since the last revocation.
@@ -102,7 +102,7 @@ public struct Redemption: Hashable, Sendable {
   }
 }
 
-/// Who belongs to the cluster, besides its managers, and what they may do.
+/// The cluster's operators, workers and join tokens, and their rights.
 public struct Access: Hashable, Sendable {
   /// By name.
   public internal(set) var operators = SortedMap<String, OperatorRecord>()
@@ -125,8 +125,8 @@ public struct Access: Hashable, Sendable {
 
   /// An operator's rights; nil if the certificate is revoked or unknown.
   ///
-  /// - Parameter needsRecord: the certificate is valid only with a registered key. Any other one is an admin's until
-  ///   the log says otherwise.
+  /// - Parameter needsRecord: the certificate is valid only with a registered key. Other certificates have
+  ///   admin rights until a record restricts them.
   public func grant(of name: String, key: String, needsRecord: Bool) -> Grant? {
     guard let record = operators[name] else { return needsRecord ? nil : .admin }
     return record.keys.contains(key) || !(needsRecord || record.wasRevoked) ? record.grant : nil

@@ -1,10 +1,10 @@
-/// The rights of an operator, judged by the state that would result. The operator API asks before it submits or plans an
-/// intent, and `State.apply` asks again.
+/// Authorises an operator's intent by the state that it would produce. The operator API checks before it
+/// submits or plans an intent, and `State.apply` checks again.
 public struct Policy {
   public enum Verdict: Hashable, Sendable {
     case allowed
     case forbidden(reason: String)
-    /// The state refuses the intent whoever asks, so there is no result to judge.
+    /// The state refuses the intent for any author, so there is no result to authorise.
     case invalid(reason: String)
   }
 
@@ -174,8 +174,8 @@ extension Intent {
 }
 
 extension State {
-  /// Why the author of an entry may not do this by now; nil if it may, or if the author is not an operator. The operator's
-  /// rights, or the stack, may have changed since a manager took the request.
+  /// Why the entry's author is no longer authorised; nil if authorised, or if the author is not an operator.
+  /// The operator's rights, or the stack, may have changed since a manager accepted the request.
   func refusal(ofAuthorOf proposal: Proposal) -> String? {
     let prefix = "operator/"
     guard featureLevel >= .verifiedEffects, proposal.origin.utf8.starts(with: prefix.utf8) else { return nil }

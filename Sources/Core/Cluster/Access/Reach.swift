@@ -14,11 +14,12 @@ struct Reach {
     var container: TaskTemplate?
   }
 
-  /// Of the stack as it is deployed.
+  /// The effects of the stack as it is deployed.
   private(set) var desired: [Item] = []
-  /// Of the revisions to which an update in progress returns by itself if it fails.
+  /// The effects of the revisions to which a running update rolls back automatically if it fails.
   private(set) var fallback: [Item] = []
-  /// Of earlier revisions from which tasks may still be made. Their placeholders get the present labels.
+  /// The effects of earlier revisions from which tasks may still be created. Their placeholders get the
+  /// current labels.
   private(set) var outgoing: [Item] = []
 
   private let stack: String

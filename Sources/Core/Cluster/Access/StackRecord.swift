@@ -3,14 +3,14 @@ import WireFormat
 /// The volumes that a stack has mounted. Like the volumes on the nodes, the record outlives the stack.
 struct StackRecord: Hashable, Sendable {
   struct Volume: Hashable, Sendable {
-    /// Of a pattern: the beginning that its names share.
+    /// For a pattern, the prefix that its names share.
     var name = ""
     var isPattern = false
     /// The stack declared a driver or `driver_opts` for it.
     var hasDriver = false
 
-    /// Whether the two may be the same volume. A pattern that does not begin within the names of the other volume's
-    /// stack, such as `{{.Node.ID}}_cache`, would match every name of every stack; it matches only its like.
+    /// Whether the two may be the same volume. A pattern without the prefix of the other volume's stack, such
+    /// as `{{.Node.ID}}_cache`, would match every name of every stack, so it matches only other patterns.
     func overlaps(_ other: VolumeName, ofStack stack: String) -> Bool {
       if other.isPattern, name.utf8.starts(with: other.prefix.utf8) { return true }
       guard isPattern else { return name == other.prefix }
@@ -40,10 +40,11 @@ struct StackRecord: Hashable, Sendable {
 }
 
 extension State {
-  /// The stacks that are deployed, and the removed ones of which something is known.
+  /// The deployed stacks, and the removed ones that still have records.
   var knownStacks: [String] { Set(stacks + stackRecords.keys + volumeRecords.keys.map(\.stack)).sorted() }
 
-  /// Below `FeatureLevel.verifiedEffects` nothing is recorded, and the rest of the state has to tell.
+  /// Below `FeatureLevel.verifiedEffects` nothing is recorded, so the record is derived from the rest of the
+  /// state.
   func record(ofStack stack: String) -> StackRecord {
     var record = stackRecords[stack] ?? StackRecord()
     if featureLevel < .verifiedEffects { record.add(pinnedVolumes(of: stack) + mountedVolumes(of: stack)) }
@@ -87,7 +88,7 @@ extension State {
     stackRecords[stack] = record
   }
 
-  /// Of all revisions that are kept.
+  /// The volumes of all retained revisions.
   private func mountedVolumes(of stack: String) -> [StackRecord.Volume] {
     var volumes: [StackRecord.Volume] = []
     for (name, service) in services where name.stack == stack {
@@ -105,7 +106,7 @@ extension State {
     return volumes
   }
 
-  /// Also of services that were removed. Their options are not known.
+  /// Includes the volumes of removed services. Their options are not known.
   private func pinnedVolumes(of stack: String) -> [StackRecord.Volume] {
     volumeRecords.values.filter { $0.service.stack == stack }.flatMap { record in
       record.volumes.filter { !$0.hasPrefix("/") }.compactMap { source -> StackRecord.Volume? in

@@ -1,4 +1,5 @@
-/// All backup work of one node. The driver starts what is missing, ends what is not listed and deletes its files.
+/// All backup work of one node. The driver starts missing runs, and stops unlisted ones and deletes their
+/// files.
 public struct BackupPlan: Hashable, Sendable {
   public var work: [BackupWork] = []
   /// The tokens of restored data that a database is about to start from.
@@ -13,7 +14,7 @@ public struct BackupPlan: Hashable, Sendable {
 /// The WAL archive of a database whose primary is on this node. The node checks it against the repository.
 public struct ArchiveWork: Hashable, Sendable {
   public var database: String
-  /// They have a stanza.
+  /// Always with a stanza.
   public var settings: BackupSettings
   /// The stanza's last backup succeeded, so the repository must hold one.
   public var expectsBackup = false
@@ -44,7 +45,7 @@ public struct BackupWork: Hashable, Sendable {
   }
 }
 
-/// What a node sees of a database's archiving and of its own run.
+/// A node's observation of a database's archiving and of its own run.
 public struct BackupObservation: Hashable, Sendable {
   /// The token of the run that `progress` and `outcome` belong to; empty if there is none.
   public var token = ""

@@ -50,7 +50,7 @@ public struct BackupGeneration: Hashable, Sendable {
   }
 }
 
-/// What a run is to do.
+/// The parameters of a backup, drill or restore.
 public struct BackupRequest: Hashable, Sendable {
   public enum Kind: UInt64, Hashable, Sendable, CustomStringConvertible {
     case backup = 0
@@ -97,7 +97,8 @@ public struct BackupRun: Hashable, Sendable {
     case working = 0
     /// The restored data is ready, and the stack's tasks are being stopped.
     case stopping = 1
-    /// The restored data is being started. In place, the old data is set aside, and this cannot be cancelled.
+    /// The restored data is being started. An in-place restore renames the old data directory and cannot be
+    /// cancelled.
     case opening = 2
   }
 
@@ -184,7 +185,7 @@ public enum BackupChange: Hashable, Sendable {
   case begin(BackupRequest)
   case cancel
   // MARK: Decisions of the leader
-  /// The node's work has ended, or the run is given up.
+  /// The node's work has ended, or the run is abandoned.
   case finish(run: Index, BackupOutcome)
   /// The stack's tasks have stopped: the restored data replaces the database's.
   case replace(run: Index)

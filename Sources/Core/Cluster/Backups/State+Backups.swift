@@ -112,7 +112,7 @@ extension State {
     databases.update(name) { $0.backups.end(outcome, time: time) }
   }
 
-  /// Keeps the backups in step with whatever an accepted intent did to their databases.
+  /// Updates the backup state after an accepted intent, which may have changed the databases.
   mutating func recordBackups(after proposal: Proposal) {
     guard !proposal.intent.isPurge else { return }
     let time = proposal.wallClockMilliseconds

@@ -6,8 +6,8 @@ import Raft
 //   into a new database:  working → opening
 //   in place:             working → stopping → opening
 //
-// In place, the database is removed and created again in one entry. Every node sets its old directory aside before it
-// takes another step, whenever it learns of that, and the secondary is copied anew.
+// In place, the database is removed and created again in one entry. Whenever a node learns of that, it
+// renames its old directory before it takes another step. The secondary is copied again.
 
 extension State {
   /// Whether an in-place restore keeps the stack's tasks stopped. Their caches would be ahead of the restored data.
@@ -121,7 +121,8 @@ extension State {
     databases[name] = restored
   }
 
-  /// Once the restored data serves, the stack's tasks may start, and the caches forget the pages of the old data.
+  /// Once the restored data serves, the stack's tasks may start, and the caches are flushed of the old data's
+  /// pages.
   mutating func openRestoredData(of name: String, time: Int64) {
     guard let database = databases[name], let seed = database.backups.seed, database.primary != nil else {
       return

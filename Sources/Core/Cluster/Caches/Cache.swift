@@ -1,15 +1,15 @@
 public import Raft
 
-/// One Varnish and how far it has come: every purge at or before `position` is applied there.
+/// One Varnish and its progress: it has applied every purge at or before `position`.
 public struct Cache: Hashable, Sendable {
-  /// A name of its own, or that of its container.
+  /// The configured name, or the container's name.
   public var name: String
   public var node: String
   public var position: Index
-  /// It was not known before: what it holds was never purged, so it begins by forgetting everything.
+  /// The cache's content may have missed purges, so it begins with a flush.
   public var isNew: Bool
-  /// When the oldest of the purges was proposed that the queue has dropped and this cache lacks, milliseconds since
-  /// 1970; nil when the queue still has all that it lacks.
+  /// The proposal time of the oldest purge that this cache still needs and the queue has dropped, in
+  /// milliseconds since 1970; nil if the queue holds all of its pending purges.
   public var lackingSinceMilliseconds: Int64?
   /// The container that it runs in, when it is a task of a service; nil for the node's own Varnish.
   public var task: TaskID?
@@ -35,7 +35,7 @@ public struct CachePosition: Hashable, Sendable {
   }
 }
 
-/// Where a Varnish that runs as a task of a service takes commands.
+/// The management address of a Varnish that runs as a task of a service.
 public struct CacheEndpoint: Hashable, Sendable {
   /// The cache's name.
   public var cache: String
@@ -59,12 +59,12 @@ extension Service {
   /// container, or `true` for 6082.
   public static let cacheLabel = ServiceLabel.cache.rawValue
 
-  /// The port of Varnish's command line in the service's containers; nil when they are no caches.
+  /// The port of Varnish's command line in the service's containers; nil if they are not caches.
   public var cachePort: Int? {
     labels[Self.cacheLabel].flatMap(Self.cachePort(of:))
   }
 
-  /// The port that a value of the label means; nil when it means none.
+  /// The port for a value of the label; nil if the value does not give one.
   public static func cachePort(of label: String) -> Int? {
     label == "true" ? 6_082 : Int(label).flatMap { (1...65_535).contains($0) ? $0 : nil }
   }

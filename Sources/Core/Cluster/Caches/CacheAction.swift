@@ -3,9 +3,9 @@ public import Raft
 /// A step on one of this node's caches.
 public struct CacheAction: Hashable, Sendable {
   public enum Step: Hashable, Sendable {
-    /// Applies purges, in any order among themselves; afterwards the cache has come to `through`.
+    /// Applies purges in any order; afterwards the cache's position is `through`.
     case purge([Purge], through: Index)
-    /// Forgets everything; afterwards the cache has come to `through`.
+    /// Invalidates everything; afterwards the cache's position is `through`.
     case flush(through: Index)
   }
 

@@ -3,13 +3,14 @@ public import Raft
 public struct CacheObservation: Hashable, Sendable {
   public var cache: String
   public var isReachable: Bool
-  /// Changes when the cache lost its memory.
+  /// Changes when the cache loses its content.
   public var instance: String
   public var bans: Int
-  /// Nil when nobody tells.
+  /// Nil if the driver does not report them.
   public var counts: CacheCounts?
-  /// The last purge of the log up to which the driver has done everything, what has to be done a second time too: what
-  /// was being fetched during a purge may come in behind it. Nil when nobody tells.
+  /// The log index up to which the driver has applied all purges and their repeats. A repeat is needed
+  /// because a fetch that overlaps a purge may store a stale object after it. Nil if the driver does not
+  /// report it.
   public var settledThrough: Index?
 
   public init(
@@ -25,7 +26,7 @@ public struct CacheObservation: Hashable, Sendable {
   }
 }
 
-/// What a cache counts since it began.
+/// A cache's counters since it started.
 public struct CacheCounts: Hashable, Codable, Sendable {
   /// Objects it holds now.
   public var objects: UInt64
@@ -43,9 +44,10 @@ public struct CacheCounts: Hashable, Codable, Sendable {
 public struct CacheReport: Hashable, Sendable {
   public var cache: String
   public var isReachable: Bool
-  /// 0 while a new cache has not yet forgotten what it held.
+  /// 0 until a new cache has been flushed.
   public var position: Index
-  /// Up to where nothing is left to be done a second time, at most `position`; nil when the node does not tell.
+  /// The index up to which no purge has to be repeated, at most `position`; nil if the node does not report
+  /// it.
   public var settled: Index?
   public var bans: Int
   public var counts: CacheCounts?

@@ -1,8 +1,8 @@
 import Raft
 public import WireFormat
 
-/// Purges in order. They are by far the most numerous things in the log, so they are not a record each: the
-/// fields of the list are read one after the other, and a host counts until the next one.
+/// Purges in order. They are by far the most numerous items in the log, so they do not get a record each: the
+/// list's fields are read in sequence, and a host applies until the next one.
 ///
 ///     1  the host of the addresses that follow
 ///     2  the addresses that follow have no host (as those at the start of the list)

@@ -1,21 +1,21 @@
-/// Something that every cache must forget.
+/// An invalidation that every cache must apply.
 public enum Purge: Hashable, Codable, Sendable {
   /// One address with all its variants. Without a host it is purged under whatever host it was cached.
   case address(host: String?, path: String)
   /// Everything a ban expression matches, see `BanExpression`.
   case ban(expression: String)
-  /// Everything tagged with a key: `xkey`, or an identity of `X-Ids-Involved`. A soft purge leaves the pages for
-  /// their grace: each is served once more while it is fetched anew.
+  /// Everything tagged with a key: `xkey`, or an ID in `X-Ids-Involved`. A soft purge keeps the pages for
+  /// their grace period: each is served once more while it is fetched again.
   case key(name: String, soft: Bool)
 
-  /// Forgets everything: no response has the status 0.
+  /// Matches every object: no response has the status 0.
   public static let everything = Purge.ban(expression: "obj.status != 0")
 
-  /// Why no cache could carry it out, as a sentence without an end; nil when it makes sense. It is asked before a purge
-  /// is proposed, and may be stricter in a later version.
+  /// Why no cache could apply it, without a final full stop; nil if it is valid. This is checked before a
+  /// purge is proposed, and may become stricter in a later version.
   ///
-  /// An address that holds what no request can carry does: it is in no cache. One that is longer than a cache takes
-  /// does not: asked to forget it, a cache would answer with an error, and wait with what follows.
+  /// A URL with characters that no request can carry is valid: it is in no cache. A URL longer than a cache
+  /// accepts is invalid: the cache would answer with an error, which would block all later purges.
   public var diagnostic: String? {
     guard case .ban(let expression) = self else { return flaw }
     do throws(BanExpression.Malformed) {
@@ -26,11 +26,11 @@ public enum Purge: Hashable, Codable, Sendable {
     }
   }
 
-  /// Why it does not come into the queue of purges though it stands in the log; nil when it does.
+  /// Why a committed purge is not added to the queue; nil if it is added.
   ///
-  /// Every version has to come to the same: what an earlier one has taken and answered is purged, and all managers have
-  /// the same state. So no rule of how caches are spoken to belongs here; a ban that may not be said to Varnish any more
-  /// is carried out in another way (`VarnishCache`).
+  /// Every version must give the same result, so that a purge acknowledged by an earlier version is applied
+  /// and all managers have the same state. Rules of the cache protocol therefore do not belong here: a ban
+  /// that may no longer be sent to Varnish is applied in another way (`VarnishCache`).
   var flaw: String? {
     switch self {
     case .address(let host, let path):
@@ -47,12 +47,12 @@ public enum Purge: Hashable, Codable, Sendable {
     }
   }
 
-  /// Bytes of the longest host: a DNS name and a port.
+  /// The longest host in bytes: a DNS name and a port.
   public static let maximumHostBytes = 260
-  /// Bytes of the longest path with its query, as the zone's door takes it.
+  /// The longest path with its query that the zone endpoint accepts, in bytes.
   public static let maximumPathBytes = BanExpression.maximumSubjectBytes
 
-  /// Bytes of its texts.
+  /// The total size of its strings.
   public var byteCount: Int {
     switch self {
     case .address(let host, let path): (host?.utf8.count ?? 0) + path.utf8.count
@@ -63,7 +63,8 @@ public enum Purge: Hashable, Codable, Sendable {
 }
 
 extension Purge {
-  /// By bytes, as caches tell addresses apart: two spellings of one letter, which are equal as texts, are two pages.
+  /// Compares bytes, as caches do: two Unicode spellings of a letter are equal as strings, but name different
+  /// pages.
   public static func == (one: Purge, other: Purge) -> Bool {
     switch (one, other) {
     case (.address(let host, let path), .address(let otherHost, let otherPath)):
@@ -78,7 +79,7 @@ extension Purge {
 }
 
 extension String {
-  /// Whether it is the same text in the same encoding; `==` takes canonically equivalent ones for equal.
+  /// Whether the UTF-8 bytes are equal. `==` also accepts canonically equivalent strings.
   public func hasBytes(of other: String) -> Bool {
     guard utf8.count == other.utf8.count else { return false }
     let isSame = utf8.withContiguousStorageIfAvailable { own in
@@ -87,8 +88,8 @@ extension String {
     return (isSame ?? nil) ?? utf8.elementsEqual(other.utf8)
   }
 
-  /// Whether every byte is as asked. They are looked at where they lie, and all of them, which the processor does
-  /// sixteen at a time: a busy door has millions of bytes a second.
+  /// Whether every byte satisfies the predicate. It reads in place and has no early exit, so that the loop is
+  /// vectorised: a busy zone endpoint receives millions of bytes a second.
   @inlinable @inline(__always)
   public func allBytes(_ isAsked: (UInt8) -> Bool) -> Bool {
     var text = self

@@ -2,13 +2,13 @@ public import DequeModule
 import PlantedBugs
 public import Raft
 
-/// The purges that some cache may still lack, in the log's order. It is bounded, by their number and their bytes: what
-/// falls out is remembered as `droppedThrough`, and a cache that has not come so far must forget everything instead.
+/// The purges that some cache may still need, in log order. The queue is bounded by count and by bytes.
+/// `droppedThrough` records overflow, and a cache whose position is before it must be flushed instead.
 public struct PurgeQueue: Hashable, Sendable {
   public struct Batch: Hashable, Sendable {
     public var index: Index
     public var purges: [Purge]
-    /// When they were proposed, milliseconds since 1970 by the proposing manager's clock: for people.
+    /// The proposal time in milliseconds since 1970, by the proposing manager's clock. For display only.
     public var wallClockMilliseconds: Int64
 
     public init(index: Index, purges: [Purge], wallClockMilliseconds: Int64 = 0) {
@@ -21,35 +21,35 @@ public struct PurgeQueue: Hashable, Sendable {
   public internal(set) var batches: Deque<Batch> = []
   /// Purges in `batches`.
   public internal(set) var count = 0
-  /// Bytes of their texts.
+  /// The total size of their strings.
   public internal(set) var byteCount = 0
-  /// Purges at or before this index may be missing from `batches` though a cache lacks them.
+  /// Purges at or before this index may be missing from `batches` although a cache still needs them.
   public internal(set) var droppedThrough: Index = 0
   /// The index of the newest purge of all; 0 before the first.
   public internal(set) var last: Index = 0
 
-  /// The most purges held for caches that are away.
+  /// The most purges held for unreachable caches.
   public static var capacity: Int {
-    // Planted with a short queue, so that small worlds reach its end.
+    // The planted bug uses a short queue, so that small simulations overflow it.
     planted(.flushSkipped) ? 10 : 100_000
   }
-  /// The most bytes that their texts may have: an address can have 8 kilobytes.
+  /// The limit on the total size of their strings: one URL can have 8 kilobytes.
   public static let maximumBytes = 32 << 20
-  /// What is left at most once there were too many: room for so many new ones that making room stays rare.
+  /// The size to which a full queue shrinks. It leaves enough room that shrinking stays rare.
   static var roomyCount: Int { capacity * 3 / 4 }
   static var roomyBytes: Int { maximumBytes * 3 / 4 }
 
-  /// It should not be made to keep what it need not: all of it is in every snapshot.
+  /// Whether the queue should be trimmed soon: all of it is in every snapshot.
   public var isLong: Bool { count > Self.capacity / 10 || byteCount > Self.maximumBytes / 10 }
 
-  /// Half of it is left before a cache that lacks some has to forget everything.
+  /// Whether the queue is over half full. When it overflows, a lagging cache has to be flushed.
   public var isHalfFull: Bool { count > Self.capacity / 2 || byteCount > Self.maximumBytes / 2 }
 
   public init() {}
 
-  /// Takes a batch in; returns those that had to be dropped for it, in order.
+  /// Appends a batch. Returns the batches that were dropped to make room, in order.
   ///
-  /// - Parameter boundsBytes: whether `maximumBytes` counts, which older programs do not know.
+  /// - Parameter boundsBytes: whether `maximumBytes` applies. Older programs do not know that limit.
   mutating func append(_ batch: Batch, boundsBytes: Bool = false) -> [Batch] {
     take(batch)
     let isFull = count > Self.capacity || boundsBytes && byteCount > Self.maximumBytes
@@ -63,8 +63,8 @@ public struct PurgeQueue: Hashable, Sendable {
     last = batch.index
   }
 
-  /// While a cache is away for long, the same few pages are edited again and again: only the last purge of each
-  /// counts. When that is not enough the oldest go.
+  /// During a long outage of a cache the same few pages are purged repeatedly, so only the last purge of each
+  /// is kept. If that is not enough, the oldest batches are dropped.
   private mutating func makeRoom(boundsBytes: Bool) -> [Batch] {
     fold()
     var dropped: [Batch] = []
@@ -76,8 +76,8 @@ public struct PurgeQueue: Hashable, Sendable {
     return dropped
   }
 
-  /// Removes every purge that stands again further back. A cache comes by the later one, so it forgets the page
-  /// at a time at which it would have had to anyway.
+  /// Removes every purge that occurs again later in the queue. A cache applies the later one before it has
+  /// caught up, so the page is still invalidated.
   private mutating func fold() {
     var known: Set<Purge> = []
     for place in batches.indices.reversed() {
@@ -90,7 +90,7 @@ public struct PurgeQueue: Hashable, Sendable {
     batches.removeAll { $0.purges.isEmpty }
   }
 
-  /// Forgets what every cache has applied.
+  /// Removes the purges that every cache has applied.
   mutating func remove(through index: Index) {
     while let first = batches.first, first.index <= index { _ = removeFirst() }
   }
@@ -102,8 +102,8 @@ public struct PurgeQueue: Hashable, Sendable {
     return first
   }
 
-  /// What a cache at `position` lacks: whole batches until they hold `limit` purges, or nil when the queue no
-  /// longer reaches back.
+  /// The pending purges of a cache at `position`: whole batches until they hold `limit` purges. Nil if the
+  /// queue has dropped some of them.
   public func pending(after position: Index, limit: Int) -> ArraySlice<Batch>? {
     guard position >= droppedThrough || planted(.flushSkipped) else { return nil }
     var place = firstPlace(after: position)
@@ -118,13 +118,13 @@ public struct PurgeQueue: Hashable, Sendable {
     return taken[...]
   }
 
-  /// How many purges a cache at `position` lacks, and the oldest batch of them. The count is nil when the queue no
-  /// longer reaches back.
+  /// The number of pending purges of a cache at `position`, and their oldest batch. The count is nil if the
+  /// queue has dropped some of them.
   public func missing(after position: Index) -> (count: Int?, oldest: Batch?) {
     guard position < last else { return (0, nil) }
     guard position >= droppedThrough else { return (nil, nil) }
     let place = firstPlace(after: position)
-    // Most caches lack little, so this counts a few batches only.
+    // Most caches lag little, so this sums only a few batches.
     let lacking = batches[place...].reduce(0) { $0 + $1.purges.count }
     return (lacking, place < batches.count ? batches[place] : nil)
   }

@@ -7,7 +7,7 @@ extension State {
   /// The most purges one intent may hold.
   public static let maximumPurges = 10_000
 
-  /// Why purges cannot be asked for together; nil when they can.
+  /// Why the purges are not a valid request; nil if they are.
   public static func diagnostic(of purges: [Purge]) -> String? {
     diagnostic(ofCount: purges.count) ?? purges.lazy.compactMap(\.diagnostic).first
   }
@@ -24,12 +24,12 @@ extension State {
       PurgeQueue.Batch(index: index, purges: requested, wallClockMilliseconds: wallClock),
       boundsBytes: featureLevel >= .boundsPurgeBytes)
     for batch in dropped { noteDropped(batch) }
-    // Without a cache nobody has to catch up.
+    // Without caches nothing needs to be kept.
     trimPurges()
     return .accepted
   }
 
-  /// How stale a cache is must be known also when what it lacks is not.
+  /// Records since when each cache is stale, which must stay known after its pending purges are dropped.
   private mutating func noteDropped(_ batch: PurgeQueue.Batch) {
     for (name, cache) in caches where cache.position < batch.index && cache.lackingSinceMilliseconds == nil {
       caches.update(name) { $0.lackingSinceMilliseconds = batch.wallClockMilliseconds }
@@ -60,7 +60,7 @@ extension State {
     return .accepted
   }
 
-  /// Makes the node's own cache what its description says.
+  /// Updates the node's own cache to match its description.
   mutating func setCache(of description: NodeDescription, at index: Index) {
     caches.removeAll { name, cache in
       cache.task == nil && cache.node == description.name && name != description.cache
@@ -77,7 +77,7 @@ extension State {
       || purgers[name.stack, \.cache] == name.service
   }
 
-  /// Every task of a service that is labelled so is a cache, for as long as it is wanted to run.
+  /// Registers each desired task of a cache service as a cache, and removes the caches of other tasks.
   mutating func setServiceCaches(at index: Index) {
     let labelled = services.keys.filter(isCache)
     let desired = tasks.values.filter { !$0.isDone && labelled.contains($0.service) }

@@ -19,8 +19,8 @@ public struct LSN: Hashable, Comparable, Sendable, CustomStringConvertible {
   public static func < (left: LSN, right: LSN) -> Bool { left.rawValue < right.rawValue }
 }
 
-/// A database as the log has it. Every step raises the epoch; an intent or an action that expects another
-/// epoch is refused. The secondary may be promoted only from `sync`, or from `stopped`.
+/// The replicated state of a database. Every step raises the epoch; an intent or an action that expects
+/// another epoch is refused. The secondary may be promoted only from `sync` or `stopped`.
 public struct Database: Hashable, Sendable {
   public var specification: DatabaseSpecification
   /// The stack whose file holds it.
@@ -31,7 +31,8 @@ public struct Database: Hashable, Sendable {
   public var incarnation: UInt64
   /// Postgres' own identity of the data (pg_control), known once the first primary is up; every copy has it.
   public var systemIdentifier: UInt64?
-  /// An incomplete copy took over (`Intent.takeOver`): what others have may hold commits that are lost otherwise.
+  /// An incomplete copy took over (`Intent.takeOver`), so other nodes' data may hold commits that exist
+  /// nowhere else.
   public var lacksCommits = false
   /// The nodes that had a complete copy then, and have not followed since; none below `FeatureLevel.namesCompleteCopies`.
   public var formerCopies: [String] = []
@@ -57,7 +58,7 @@ public struct Database: Hashable, Sendable {
     incarnation = 0
   }
 
-  /// Who may write, who follows. Names are nodes.
+  /// The replication mode. The strings are node names.
   public enum Mode: Hashable, Sendable {
     /// No node is chosen yet.
     case waiting
@@ -69,9 +70,10 @@ public struct Database: Hashable, Sendable {
     case syncing(primary: String, secondary: String)
     /// Every commit waits for the secondary: it may be promoted.
     case sync(primary: String, secondary: String)
-    /// Planned switchover, first half: the old primary stops for good.
+    /// The first half of a planned switchover: the old primary shuts down.
     case switching(from: String, to: String)
-    /// The old primary has shut down, and its last record ends at `at`; the secondary must have received so far.
+    /// The old primary has shut down, and its last record ends at `at`. The secondary must receive the WAL up
+    /// to there.
     case stopped(from: String, to: String, at: LSN)
     /// The node becomes the primary. `from` follows it afterwards: without a rewind after a switchover.
     case promoting(primary: String, from: String)
@@ -101,7 +103,7 @@ extension Database {
     }
   }
 
-  /// Whether a step is under way that somebody waits for.
+  /// Whether the database is in a transitional mode.
   public var isMoving: Bool {
     switch mode {
     case .initializing, .syncing, .switching, .stopped, .promoting: true
@@ -127,10 +129,11 @@ extension Database {
     return last.epoch == epoch && last.reason == .promotionAbandoned
   }
 
-  /// Whether a recovery has left open which copies are complete: the log may have missed that a primary went on alone.
+  /// Whether a recovery has left it unknown which copies are complete: the log may have missed that a primary
+  /// continued without its secondary.
   public var isInDoubt: Bool { lacksCommits && formerCopies.isEmpty }
 
-  /// Whether a node's old data may hold commits that are lost otherwise: it is kept whole.
+  /// Whether a node's old data may hold commits that exist nowhere else. Such data is kept in full.
   public func mayHoldLostCommits(on node: String) -> Bool {
     lacksCommits && (formerCopies.isEmpty || formerCopies.contains(node))
   }
@@ -146,21 +149,22 @@ extension Database {
     }
   }
 
-  /// The name under which a node's server connects as a standby: tagged with the epoch at which it joined, so
-  /// that no other server, and no earlier life of this one, counts as the synchronous secondary.
+  /// The name under which a node's server connects as a standby. It includes the epoch at which the server
+  /// joined, so that no other server, and no earlier incarnation of this one, counts as the synchronous
+  /// secondary.
   public static func standbyName(node: String, epoch: UInt64) -> String {
     let safe = node.utf8.map { $0.isWordCharacter ? $0 : UInt8(ascii: "_") }
     return "tercet_\(String(decoding: safe, as: UTF8.self))_\(epoch)"
   }
 
-  /// The name under which a copy of a primary's data is made; no standby's.
+  /// The name under which a primary's data is copied. No standby has this name.
   public static let copyName = "tercet_copy"
 }
 
-/// One move of the database machine, proposed by the leader.
+/// One transition of the database's state machine, proposed by the leader.
 public struct DatabaseStep: Hashable, Sendable {
   public var database: String
-  /// The epoch the proposer saw; another one refuses the step.
+  /// The epoch that the proposer saw. The step is refused in any other epoch.
   public var expectedEpoch: UInt64
   public var mode: Database.Mode
   public var systemIdentifier: UInt64?

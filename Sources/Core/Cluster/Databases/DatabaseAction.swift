@@ -7,29 +7,30 @@ public struct DatabaseAction: Hashable, Sendable {
   public enum Step: Hashable, Sendable {
     /// Makes a new, empty database and starts it as a primary.
     case initialize
-    /// Starts the server on the existing data as a primary. It starts with the synchronous name, so that it
-    /// never acknowledges alone what should be replicated.
+    /// Starts the server on the existing data as a primary. The synchronous standby is set from the start, so
+    /// that no commit that should be replicated is acknowledged without it.
     case startPrimary(synchronousStandby: String?)
-    /// Makes the data here the primary's, by a rewind or a copy; what only a former primary had is kept aside.
+    /// Replaces the local data with the primary's, by a rewind or a copy. Data that only a former primary had
+    /// is preserved.
     case clone(from: Upstream)
     /// Starts the server as a standby of the primary, or points a running standby to it. Refused on evidence that the
     /// data cannot follow.
     case follow(Upstream)
     /// Lets standbys connect: makes the replication slot for the name, removes slots of others.
     case admit(standby: String)
-    /// Sets whom commits wait for (nil: nobody), reloads, sees from a new connection that it is in force, and
+    /// Sets the synchronous standby (nil: none), reloads, verifies the setting on a new connection, and
     /// writes a checkpoint as a barrier.
     case synchronize(standby: String?)
-    /// Brings what the specification says of a running server into force, and leaves its part in replication as it
-    /// is: parameters, who may connect and, on a primary, the owner's password. A standby is started anew if a
-    /// parameter needs it; a primary reports it as pending.
+    /// Applies the specification to a running server without changing its replication role: parameters,
+    /// client authentication and, on a primary, the owner's password. A standby is restarted if a parameter
+    /// needs it; a primary reports the restart as pending.
     case configure(following: Upstream?)
     /// Shuts down with a checkpoint; clients are disconnected.
     case stop
     /// Ends WAL reception for good, replays what was received, becomes a primary without a synchronous name.
     case promote
     case maintain(MaintenanceStep)
-    /// Stops the server of a removed database and sets its directory aside.
+    /// Stops the server of a removed database and renames its directory.
     case retire
   }
 
@@ -41,8 +42,8 @@ public struct DatabaseAction: Hashable, Sendable {
   public var majorVersion: Int?
   public var step: Step
 
-  /// Whether a server may take a step of an epoch when it has taken one of another: a late step of a leader that was
-  /// deposed must not undo what came after it (a fencing token; Kleppmann, 2016-02-08).
+  /// Whether a server that has seen one epoch may take a step of another. A deposed leader's late step must
+  /// not undo later steps (a fencing token; Kleppmann, 2016-02-08).
   public static func mayTake(epoch: UInt64, after seen: UInt64) -> Bool {
     epoch >= seen || planted(.epochNotFenced)
   }
@@ -73,7 +74,8 @@ public struct DatabaseAction: Hashable, Sendable {
     }
   }
 
-  /// Whether what was here before a copy may hold commits that are lost otherwise: it is kept whole (`Database.mayHoldLostCommits`).
+  /// Whether the data that a copy replaces is kept in full, because it may hold commits that exist nowhere
+  /// else (`Database.mayHoldLostCommits`).
   public var keepsFormerData: Bool
   /// The `DatabaseRequest` that this `stop` or `clone` carries out; the driver records it. Such a clone never rewinds.
   public var request: Index?

@@ -12,7 +12,7 @@ public enum DatabaseChange: Hashable, Sendable {
   /// Suspends failover and automatic starts, stops and copies.
   case pause
   case resume
-  /// Removes the database from the cluster. Each node sets its data aside.
+  /// Removes the database from the cluster. Each node keeps its data under another name.
   case remove
   /// A step of an upgrade or a vacuum; some are the leader's.
   case maintenance(MaintenanceChange)
@@ -76,7 +76,7 @@ public struct DatabaseRequest: Hashable, Sendable {
 
 /// The record of a removed database. It is kept, because a node may return with the data at any time.
 public struct RemovedDatabase: Hashable, Sendable {
-  /// Data last used at or below this epoch is set aside. A new database of the same name begins above it.
+  /// Data last used at or below this epoch is retired. A new database of the same name begins above it.
   public var epoch: UInt64
 
   public init(epoch: UInt64) { self.epoch = epoch }

@@ -2,20 +2,22 @@ public import Raft
 
 /// One database server of the node, running or not.
 public struct DatabaseObservation: Hashable, Sendable {
-  /// What lies in the data directory.
+  /// The content of the data directory.
   public enum Data: Hashable, Sendable {
-    /// Nothing, or the rest of an unfinished copy.
+    /// Nothing, or the remains of an unfinished copy.
     case absent
-    /// `standby`: the directory is marked to start as a standby. `shutdown`: where the shutdown checkpoint's record
-    /// ends, when the server was stopped cleanly as a primary; a standby that received so far has everything.
+    /// `standby`: the directory is marked to start as a standby. `shutdown`: the end of the shutdown
+    /// checkpoint's record, if the server was stopped cleanly as a primary. A standby that has received the
+    /// WAL up to there has all commits.
     case present(systemIdentifier: UInt64, timeline: UInt64, standby: Bool, shutdown: LSN?)
   }
 
   public enum Server: Hashable, Sendable {
     case stopped
-    /// A process is there and takes no connections yet, or no longer.
+    /// The process runs, but does not accept connections.
     case busy
-    /// `synchronousStandby`: whom all commits wait for; empty while some may wait and others not; nil when none does.
+    /// `synchronousStandby`: the standby that all commits wait for; empty while only some may wait; nil if
+    /// none waits.
     case primary(position: LSN, synchronousStandby: String?, standbys: [Standby])
     /// `streaming`: the WAL receiver is connected. `upstream`: its primary_conninfo's host.
     case standby(received: LSN, replayed: LSN, streaming: Bool, name: String, upstream: String)
@@ -41,7 +43,7 @@ public struct DatabaseObservation: Hashable, Sendable {
   public var server: Server
   /// The highest epoch an action was taken under, across restarts.
   public var epoch: UInt64
-  /// The server is a standby's and starting: it may take no connections for as long as its primary is gone.
+  /// The server is starting as a standby. It may refuse connections for as long as its primary is down.
   public var isRecovering: Bool
   public var health = Health.healthy
   /// The server is shutting down and takes no more clients.

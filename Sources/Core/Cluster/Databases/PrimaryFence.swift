@@ -23,8 +23,8 @@ public struct PrimaryFence: Hashable, Sendable {
 
   public mutating func renew(at now: Instant) { renewedAt = now }
 
-  /// - Parameter isExposed: whether commits are set to wait for a standby that is not connected. It is asked only while
-  ///   the lease runs out.
+  /// - Parameter isExposed: whether commits are set to wait for a standby that is not connected. It is called
+  ///   only once half of the lease has passed.
   public mutating func rejectsClients(at now: Instant, isExposed: () -> Bool) -> Bool {
     let age = now - renewedAt
     if age * 2 < Self.leaseDuration || !isExposed() { followedAt = now }

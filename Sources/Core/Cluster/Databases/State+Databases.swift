@@ -36,7 +36,7 @@ extension State {
     }
   }
 
-  /// Where managers listen unless they are told otherwise: operators, one another, the zone.
+  /// The managers' default ports: operator API, peers and zone endpoint.
   static let managerPorts = [7443, 7444, 7480]
 
   /// Each database of a stack has a name and a port of its own.
@@ -65,8 +65,9 @@ extension State {
         database: name, expectedEpoch: database.epoch, mode: .switching(from: primary, to: secondary)))
   }
 
-  /// Makes a node's copy the primary whatever it lacks, while all copies that hold every commit are lost or have failed. If one
-  /// comes back, its server is stopped, and its data is kept aside whole before it follows.
+  /// Makes a node's copy the primary even if it lacks commits, provided that all complete copies are lost or
+  /// have failed. If one of them returns, its server is stopped and its data is preserved in full before it
+  /// follows.
   mutating func takeOver(_ name: String, on node: String) -> Outcome {
     guard var database = databases[name] else { return .refused(reason: "there is no database \(name)") }
     if let reason = database.refusalWhilePaused { return .refused(reason: "database \(name): \(reason)") }
@@ -96,7 +97,7 @@ extension State {
     return .accepted
   }
 
-  /// One move of the database machine, if it is a lawful one from where the machine stands.
+  /// Applies one transition of the database's state machine, if the current mode allows it.
   mutating func take(_ step: DatabaseStep) -> Outcome {
     guard var database = databases[step.database] else {
       return .refused(reason: "there is no database \(step.database)")
@@ -121,7 +122,7 @@ extension State {
     }
     database.epoch += 1
     if case .syncing = step.mode { database.incarnation = database.epoch }
-    // A switchover that was given up proves nothing.
+    // An abandoned switchover does not prove that the secondary has caught up.
     if case .sync(_, let secondary) = step.mode, database.primary != nil {
       database.formerCopies.removeAll { $0 == secondary }
       database.lacksCommits = !database.formerCopies.isEmpty
@@ -143,14 +144,15 @@ extension Database {
 }
 
 extension Database.Mode {
-  /// The lawful moves. What safety rests on stands here, where every manager checks it alike: a secondary
-  /// becomes the primary only when it holds every acknowledged commit — from `sync`, where each commit waited
-  /// for it, or from `stopped`, where it received everything the old primary wrote.
+  /// The allowed transitions. Every manager enforces the safety rule here: a secondary becomes the primary
+  /// only if it holds every acknowledged commit. That holds in `sync`, where each commit waited for it, and
+  /// in `stopped`, where it has received all of the old primary's WAL.
   func maySucceed(to next: Database.Mode) -> Bool {
     if planted(.databaseEpochIgnored) { return true }
     return switch (self, next) {
     case (.waiting, .initializing): true
-    // No other node begins meanwhile: this one, cut off, may have made its database, and taken commits.
+    // No other node may initialize meanwhile: this one may be partitioned, and may already have accepted
+    // commits.
     case (.initializing(let node), .solo(let primary)): node == primary
     case (.solo(let before), .syncing(let primary, let secondary)): before == primary && primary != secondary
     case (.syncing(let before, _), .solo(let primary)): before == primary
@@ -158,13 +160,13 @@ extension Database.Mode {
     case (.syncing(let before, let follower), .sync(let primary, let secondary)):
       before == primary && follower == secondary
     case (.sync(let before, _), .solo(let primary)): before == primary
-    // What a recovery had left in doubt.
+    // Confirms a mode that a recovery left in doubt.
     case (.sync, .sync): self == next
     case (.sync(let primary, let secondary), .switching(let from, let to)): primary == from && secondary == to
     case (.sync(let before, let secondary), .promoting(let primary, let from)):
       secondary == primary && before == from
     case (.switching(let from, let to), .stopped(let stopped, let next, _)): from == stopped && to == next
-    // Given up before the stop was recorded: the old primary goes on, its secondary unchanged.
+    // Abandoned before the stop was recorded: the old primary continues with the same secondary.
     case (.switching(let from, let to), .sync(let primary, let secondary)): from == primary && to == secondary
     case (.switching(let before, let to), .promoting(let primary, let from)): before == from && to == primary
     case (.stopped(let before, let to, _), .promoting(let primary, let from)): before == from && to == primary
@@ -174,7 +176,7 @@ extension Database.Mode {
     }
   }
 
-  /// In words.
+  /// For messages. The history stores this text.
   public var summary: String {
     switch self {
     case .waiting: "waiting for a node"

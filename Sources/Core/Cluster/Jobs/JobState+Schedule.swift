@@ -58,7 +58,7 @@ extension JobState {
     record(job, schedule, after: start, through: end, at: now)
   }
 
-  /// Gives every due time of a stretch a record. Only the last one may still start.
+  /// Records every due time in an interval. Only the last one may still start.
   private mutating func record(
     _ job: Job, _ schedule: Schedule, after start: Int64, through end: Int64, at now: Int64
   ) {

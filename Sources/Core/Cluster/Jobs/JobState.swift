@@ -14,8 +14,8 @@ public struct JobState: Hashable, Sendable {
   var anchor: Int64 = 0
   /// Every due time up to this Unix second has a record. It never goes back, so no due time starts twice.
   public internal(set) var cursor: Int64 = 0
-  /// Stretches before `cursor` in which nothing started. If the clock jumped ahead and is set back, the job runs in
-  /// them, and does not have to wait until the clock reaches `cursor` again.
+  /// Intervals before `cursor` in which nothing started. If the clock jumped ahead and is set back, the job
+  /// runs in them, and does not have to wait until the clock reaches `cursor` again.
   var gaps: [Gap] = []
   /// A recovery may have lost entries that started runs: the next `advance` starts nothing.
   var isAfterRecovery = false

@@ -27,7 +27,7 @@ extension State {
 extension State {
   /// The containers of so many finished runs are kept for their logs, and those of the last failed one.
   public static let runsWithLogs = 5
-  /// Kept containers hold addresses: older runs give way when a job has this many.
+  /// Retained containers hold addresses, so those of older runs are removed when a job has this many.
   static let finishedTasksKept = 20
 
   mutating func change(job name: ServiceName, _ change: JobChange, proposedAt time: Int64, at index: Index)

@@ -4,7 +4,7 @@ public struct NetworkSettings: Hashable, Codable, Sendable {
   public var range: String
   /// The UDP port of VXLAN between nodes.
   public var port: Int
-  /// Of containers. The links between nodes need 50 bytes more.
+  /// The containers' MTU. The links between nodes need 50 bytes more.
   public var mtu: Int
 
   /// Docker's default pools start above this range, and Swarm has port 4789: both can run beside it.

@@ -1,4 +1,4 @@
-/// One node's part of the cluster network, whole: routes, packet filter and names.
+/// One node's complete configuration of the cluster network: routes, packet filter and names.
 public struct NetworkPlan: Hashable, Sendable {
   /// A node on the network.
   public struct Host: Hashable, Sendable {
@@ -63,7 +63,7 @@ public struct TaskInterface: Hashable, Sendable {
   }
 }
 
-/// What the network driver sees.
+/// An observation of the network driver.
 public enum NetworkObservation: Hashable, Sendable {
   /// The peers that answer through the tunnel, under these settings.
   case reached([String], NetworkSettings)

@@ -156,7 +156,7 @@ struct NetworkPlanner {
 
 /// Collects names. Two stacks on a shared network may both have a `db`: each sees its own.
 private struct NameTable {
-  /// The first wins; equals share the name.
+  /// Earlier cases win. Entries of equal precedence share the name.
   enum Precedence: Comparable { case ownService, ownHost, service, host }
 
   private(set) var records = SortedMap<String, [IPv4]>()

@@ -1,5 +1,6 @@
 extension Service {
-  /// The protocols that the stack file declares, by container port. Traefik's labels count least.
+  /// The protocols that the stack file declares, by container port. Traefik's labels have the lowest
+  /// precedence.
   public var declaredProtocols: SortedMap<Int, ApplicationProtocol> {
     var protocols = SortedMap<Int, ApplicationProtocol>()
     for label in labels where label.name.hasPrefix("traefik.") {

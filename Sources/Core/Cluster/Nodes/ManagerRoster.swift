@@ -1,8 +1,8 @@
 public import Raft
 
-/// A manager that joined after the cluster's beginning, as the others find it.
+/// A manager that joined after the cluster was created, with its address.
 public struct ManagerMember: Hashable, Codable, Sendable {
-  /// Never another one's, now or before: an identity belongs to one disk for ever.
+  /// Never reused: an ID belongs to one disk permanently.
   public var id: UInt64
   public var name: String
   public var zone: String
@@ -31,7 +31,7 @@ public struct ManagerMember: Hashable, Codable, Sendable {
   }
 }
 
-/// A change of who decides: one manager comes, one goes, or one takes another's place.
+/// A membership change: adds, removes or replaces one manager.
 public struct ManagerChange: Hashable, Sendable {
   public var adding: ManagerMember?
   public var removing: NodeID?
@@ -44,35 +44,36 @@ public struct ManagerChange: Hashable, Sendable {
 
 /// A step of a change, which the leader decides on.
 public enum ManagerStep: Hashable, Sendable {
-  /// The disk from which a manager that joins was first heard: from now on it is known by no other.
+  /// The disk with which a joining manager first connected. From now on no other disk is accepted for it.
   case disk(NodeID, Incarnation)
-  /// The change that stands at this index is complete: Raft's membership is as it wants it.
+  /// The change at this index is complete: Raft's membership matches it.
   case completed(Index)
-  /// The change that stands at this index is over, and Raft's voters are as they were before it.
+  /// The change at this index is abandoned: Raft's voters are as they were before it.
   case abandoned(Index)
 }
 
-/// What the log says about managers that came and went since the cluster's beginning. Those of the beginning stand in
-/// every manager's configuration; who votes at a moment is Raft's membership.
+/// The managers that joined or left since the cluster was created. The initial managers are in every
+/// manager's configuration, and Raft's membership determines the current voters.
 public struct ManagerRoster: Hashable, Sendable {
   public struct Joined: Hashable, Sendable {
     public var member: ManagerMember
-    /// Nil until it was first heard.
+    /// Nil until the manager first connects.
     public var disk: Incarnation?
   }
 
   public struct Begun: Hashable, Sendable {
-    /// Where it stands in the log.
+    /// The index of the change's entry.
     public var index: Index
     public var change: ManagerChange
-    /// The manager that it adds is to go again. Whether that one votes already, only the leader knows.
+    /// An operator has cancelled adding the manager. Only the leader knows whether it is a voter already.
     public var isTakenBack = false
   }
 
   public internal(set) var joined = SortedMap<NodeID, Joined>()
   /// Identities that are never used again, sorted.
   public internal(set) var removed: [NodeID] = []
-  /// Managers that the cluster went on without after a majority was lost, sorted: they are to be replaced or removed.
+  /// Managers that a recovery excluded after the loss of a majority, sorted. They have to be replaced or
+  /// removed.
   public internal(set) var excluded: [NodeID] = []
   /// The change under way; there is at most one.
   public internal(set) var change: Begun?
@@ -83,7 +84,7 @@ public struct ManagerRoster: Hashable, Sendable {
 }
 
 extension State {
-  /// One change at a time. To remove the manager that is being added takes that change back.
+  /// Allows one change at a time. Removing the manager that is being added cancels that change.
   mutating func change(_ change: ManagerChange, at index: Index) -> Outcome {
     if let begun = managers.change {
       guard change.adding == nil, let id = change.removing, id == begun.change.adding?.node else {
@@ -133,9 +134,9 @@ extension State {
       }
       managers.change = nil
       let (new, isCompleted) = (begun.change.adding?.node, step == .completed(index))
-      // Whoever took the place of another stays: the other one is gone.
+      // A replacement stays even if it was cancelled, because the manager that it replaced is gone.
       if isCompleted, begun.isTakenBack, begun.change.removing == nil, let new {
-        // It voted already when it was taken back: it goes as any other does.
+        // It was a voter already when the change was cancelled, so it needs an ordinary removal.
         managers.change = .init(index: appliedIndex, change: ManagerChange(removing: new))
       }
       guard let id = isCompleted ? begun.change.removing : new else { break }

@@ -1,4 +1,4 @@
-/// What a node says of itself; committed when it first reports and whenever it changes.
+/// A node's description of itself, committed when it first reports and whenever it changes.
 public struct NodeDescription: Hashable, Sendable {
   public var name: String
   public var zone: String
@@ -10,11 +10,11 @@ public struct NodeDescription: Hashable, Sendable {
   public var architecture: String
   /// Whether it votes and holds the log (`manager`), in the words of Docker's `node.role`.
   public var isManager: Bool
-  /// Billionths of a processor in all.
+  /// Total CPU, in billionths of a processor.
   public var nanoCPUs: Int64
-  /// Bytes in all.
+  /// Total memory.
   public var memoryBytes: Int64
-  /// What is managed there.
+  /// The services that the node manages.
   public var runsContainers: Bool
   public var runsDatabases: Bool
   public var runsBalancer: Bool
@@ -40,11 +40,11 @@ public struct NodeDescription: Hashable, Sendable {
     version = ""
   }
 
-  /// A node without data: the leader's preferred place, so that losing a data zone needs no election.
+  /// A node without data. It is the preferred leader, so that losing a data zone needs no election.
   public var isWitness: Bool { !runsContainers && !runsDatabases && cache == nil }
 }
 
-/// A node as the log has it.
+/// The replicated state of a node.
 public struct Node: Hashable, Sendable {
   public enum Availability: UInt64, Hashable, Sendable {
     case active = 0

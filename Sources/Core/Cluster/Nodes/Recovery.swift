@@ -1,12 +1,12 @@
 public import Raft
 public import WireFormat
 
-/// That the cluster goes on with one manager alone, because a majority of them was lost for good: an operator's act on
-/// that manager's log while it was stopped. It stands there as the record of who did it, when and why.
+/// Records that the cluster continues with one manager after the permanent loss of a majority. An operator
+/// writes it into that manager's log while the manager is stopped; the entry shows who did so, when and why.
 public struct Recovery: Hashable, Sendable {
-  /// Whose log the cluster goes on with.
+  /// The manager whose log the cluster continues with.
   public var survivor: NodeID
-  /// The members that it goes on without, sorted. They are heard no more, whatever they hold.
+  /// The excluded members, sorted. Their messages are ignored, whatever their logs hold.
   public var excluded: [NodeID]
   /// In the operator's words.
   public var reason: String
@@ -19,7 +19,7 @@ public struct Recovery: Hashable, Sendable {
 }
 
 extension State {
-  /// A change of the managers that was under way has lost those who were to decide on it: it is over.
+  /// Also ends a pending membership change, because the managers that had to commit it are lost.
   mutating func recover(_ recovery: Recovery) -> Outcome {
     let joining = managers.change?.change.adding?.node
     managers.change = nil
@@ -32,16 +32,16 @@ extension State {
     return .accepted
   }
 
-  /// What only the lost ones knew of may have been done: a purge that this cluster will not repeat, so that all caches
-  /// forget everything; a database's steps of later epochs, so that its servers would take none of this log any more. One
-  /// that was promoted meanwhile has commits that the primary of this log lacks.
+  /// Entries that only the lost managers had may have taken effect. A lost purge will not be repeated, so all
+  /// caches are flushed. Database servers may have seen later epochs and would refuse this log's steps, so
+  /// the epochs jump ahead. A server that was promoted meanwhile has commits that this log's primary lacks.
   private mutating func outliveLostEntries() {
     for name in caches.keys { caches.update(name) { ($0.position, $0.isNew) = (appliedIndex, true) } }
     for (name, database) in databases where database.systemIdentifier != nil {
       databases.update(name) {
         $0.epoch += 1_000
         ($0.lacksCommits, $0.formerCopies) = (true, [])
-        // Its server knows the promotion by the epoch that it had.
+        // The server identifies a promotion by its epoch, which has just changed.
         if case .promoting(let primary, _) = $0.mode { $0.mode = .solo(primary: primary) }
       }
     }

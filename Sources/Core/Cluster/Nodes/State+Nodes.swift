@@ -18,7 +18,8 @@ extension State {
     return .accepted
   }
 
-  /// Why a node cannot be what it says; nil when it can. Of two caches with one name only one would be told to forget.
+  /// Why a node's description is refused; nil if it is valid. Of two caches with one name, only one would get
+  /// purges.
   public func diagnostic(of description: NodeDescription) -> String? {
     guard let cache = description.cache,
       let holder = nodes.values.first(where: {
@@ -55,8 +56,8 @@ extension State {
     return .accepted
   }
 
-  /// A node that comes back after all registers anew. What a service runs everywhere ends there with the node; what has
-  /// done its work elsewhere than everywhere has done it for good.
+  /// A node that returns later registers again. Tasks of global services are removed with the node. Finished
+  /// tasks of other services stay recorded, so that they do not run again.
   mutating func forget(node name: String, at index: Index) -> Outcome {
     guard nodes[name] != nil else { return .unchanged }
     if let diagnostic = diagnosticForForgetting(name) { return .refused(reason: diagnostic) }

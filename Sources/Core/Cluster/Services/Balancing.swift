@@ -1,4 +1,4 @@
-/// What the zone's load balancer should do, whole.
+/// The complete desired configuration of the zone's load balancer.
 public struct Balancing: Hashable, Sendable {
   public struct Server: Hashable, Sendable {
     /// A task's identity and its port, such as `3a8f_80`; or a node, whose load balancer it is.
@@ -18,7 +18,7 @@ public struct Balancing: Hashable, Sendable {
     /// Such as `example_web_8080`.
     public var name: String
     public var port: Int
-    /// The node's own.
+    /// The node's own servers.
     public var servers: [Server]
     /// The same port of the other nodes' load balancers, for as long as no server of the node's own is up.
     public var elsewhere: [Server]

@@ -192,7 +192,7 @@ extension TaskTemplate {
   }
 }
 
-/// A stretch of a text: a placeholder with its braces, or what stands between two of them.
+/// A part of a text: a placeholder with its braces, or the text between two placeholders.
 private struct Piece {
   var text: Substring
   var isBraced = false

@@ -48,7 +48,7 @@ public struct BalancerObservation: Hashable, Sendable {
 /// Whether a node could get an image.
 public struct ImageReport: Hashable, Sendable {
   public var image: String
-  /// Why it could not, for people; nil when the image is there.
+  /// Why the pull failed, for operators; nil if the node has the image.
   public var failure: String?
 
   public init(image: String, failure: String?) {
@@ -59,16 +59,16 @@ public struct ImageReport: Hashable, Sendable {
   public var isThere: Bool { failure == nil }
 }
 
-/// A task as its node sees it, wanted or not.
+/// A task as its node sees it, whether or not it is still desired.
 public struct TaskReport: Hashable, Sendable {
   public enum Phase: Hashable, Sendable {
-    /// The container is being made.
+    /// The container is being created.
     case preparing
-    /// It runs and has not passed its first health check; or the log no longer wants it, and it serves nobody.
+    /// It runs and has not passed its first health check; or it is no longer desired and gets no traffic.
     case starting
-    /// It runs and is well, but no traffic reaches it yet.
+    /// It runs and is healthy, but no traffic reaches it yet.
     case healthy
-    /// It runs, is well, and receives traffic if it publishes a port.
+    /// It runs, is healthy, and receives traffic if it publishes a port.
     case serving
     /// It runs and fails its health check.
     case unhealthy
@@ -79,7 +79,7 @@ public struct TaskReport: Hashable, Sendable {
   }
 
   public var task: TaskID
-  /// The container's name, which says service and slot also when the task is no longer in the log.
+  /// The container's name, which gives the service and slot even when the task is no longer in the state.
   public var name: String
   public var phase: Phase
 

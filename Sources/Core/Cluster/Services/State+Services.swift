@@ -3,9 +3,9 @@ public import Raft
 // MARK: Stacks and services
 
 extension State {
-  /// Makes the stack's services and databases what the file says. A service whose template changed gets a new
-  /// revision and a rollout; one that is no longer in the file goes with its tasks; a database that is no
-  /// longer in the file stays, for its data's sake.
+  /// Updates the stack's services and databases to match the file. A service whose template changed gets a
+  /// new revision and a rollout. A service that is no longer in the file is removed with its tasks. A
+  /// database that is no longer in the file stays, to protect its data.
   mutating func deploy(_ stack: Stack, at index: Index) -> Outcome {
     guard var stack = assigningPorts(in: stack) else {
       return .refused(reason: "too few ports from 30000 to 32767 are free; name the published ports")
@@ -80,8 +80,8 @@ extension State {
     return nil
   }
 
-  /// Who has a port by now that an earlier revision of a service published, such as `port 80 is that of shop/proxy`;
-  /// nil if nobody has.
+  /// Describes a conflict over a port that an earlier revision of a service published and that is now taken;
+  /// nil if there is none.
   public func holder(ofPortsOf revision: UInt64, of name: ServiceName) -> String? {
     for port in services[name]?.template(of: revision)?.ports ?? [] {
       let service = services.first { other, service in
@@ -100,8 +100,8 @@ extension State {
     return nil
   }
 
-  /// What else than a service listens at a port of every node: one failed opening would keep the load balancer from
-  /// every change.
+  /// The managers or the database that listen on a port. A single failed bind would block every change to the
+  /// load balancer.
   private func holder(ofPort port: Int, in stack: Stack) -> String? {
     if Self.managerPorts.contains(port) { return "the managers" }
     let all = stack.databases + databases.values.map(\.specification)
@@ -169,15 +169,15 @@ extension State {
 }
 
 extension Service {
-  /// The most tasks a service may have: beyond it a typing error is more likely than a wish.
+  /// The most tasks that a service may have. A larger number is probably a typing error.
   public static let maximumReplicas = 1_000
-  /// The most ports that a service may publish; a stack file that is above it holds a typing error.
+  /// The most ports that a service may publish. A larger number is probably a typing error.
   public static let maximumPorts = 1_000
-  /// No time in a service's settings is longer.
+  /// The limit for every duration in a service's settings.
   public static let maximumDuration = Duration.seconds(366 * 86_400)
 
-  /// What no service can have, as a sentence; nil when all numbers make sense. A client may send anything, and what
-  /// is in the log is calculated with for ever.
+  /// Describes a number that is out of range; nil if all are valid. A client may send any value, and values
+  /// in the log are used in calculations indefinitely.
   fileprivate var rangeError: String? {
     let policies = [update, rollback]
     let resources = template.resources
@@ -217,8 +217,8 @@ extension Service {
 }
 
 extension ServiceState {
-  /// Brings a new template in force. When the one to go back to is still being rolled out itself, the older
-  /// one, known to have worked, stays the one to go back to.
+  /// Starts the rollout of a new template. If the current revision has not finished rolling out, the older
+  /// one, which is known to work, stays the rollback target.
   mutating func begin(_ template: TaskTemplate, at index: Index) {
     let settled =
       switch rollout?.phase {
@@ -241,7 +241,8 @@ extension ServiceState {
 // MARK: Tasks and rollouts
 
 extension State {
-  /// Replaces tasks, all or nothing: a decision made on a state that has moved on is refused, and made anew.
+  /// Replaces tasks atomically. A decision based on an outdated state is refused, and the controller decides
+  /// again.
   mutating func assign(remove: [TaskID], add: [Assignment], at index: Index) -> Outcome {
     guard remove.allSatisfy({ tasks[$0] != nil }) else {
       return .refused(reason: "a task to be removed is gone already")

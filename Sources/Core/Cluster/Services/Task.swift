@@ -1,6 +1,6 @@
-/// A task as the log wants it: this slot of this service runs on this node, made from this revision. A task
-/// that is no longer wanted is not in the state; its node stops and removes what is left of it, unless it was away when
-/// that was decided and too little else serves.
+/// A desired task: one slot of a service, on one node, at one revision. A task that is no longer desired is
+/// not in the state. Its node stops and removes the container, unless the node was unreachable when that was
+/// decided and too few other tasks serve.
 public struct Task: Hashable, Sendable {
   public var id: TaskID
   public var service: ServiceName
@@ -10,7 +10,7 @@ public struct Task: Hashable, Sendable {
   public var revision: UInt64
   /// How many tasks of this slot failed one after another before this one.
   public var attempt: Int
-  /// It ended and is not to run again, though its container be removed or its node lost.
+  /// It ended and is not to run again, even if its container is removed or its node is lost.
   public var isDone = false
   /// It ended with a failure.
   public var hasFailed = false
@@ -28,7 +28,7 @@ public struct Task: Hashable, Sendable {
   public var containerName: String { "\(service.stack)_\(service.service).\(slot).\(id)" }
 }
 
-/// A wish of the scheduler; `apply` gives the task its identity.
+/// A placement by the scheduler; `apply` gives the task its ID.
 public struct Assignment: Hashable, Sendable {
   public var service: ServiceName
   public var slot: Int
@@ -45,17 +45,17 @@ public struct Assignment: Hashable, Sendable {
   }
 }
 
-/// A service as the log has it.
+/// The replicated state of a service.
 public struct ServiceState: Hashable, Sendable {
-  /// What the last deployment asked for; `replicas` may have been scaled since.
+  /// The last deployed specification; `replicas` may have been scaled since.
   public var specification: Service
   /// The index of the entry that brought the template in force.
   public var revision: UInt64
-  /// The revision before, to go back to.
+  /// The previous revision, for a rollback.
   public var previousRevision: UInt64?
   /// The revision for `tercet rollback` when it is not `previousRevision`: after a restart or a rollback.
   public var rollbackRevision: UInt64?
-  /// Templates still in use, or kept to go back to; sorted by revision.
+  /// Templates that are in use or kept for a rollback; sorted by revision.
   public var revisions: [Revision]
   public var rollout: Rollout?
 
@@ -90,7 +90,7 @@ public struct ServiceState: Hashable, Sendable {
     revisions.indices.first { revisions[$0].number == revision }
   }
 
-  /// Where visitors reach the tasks of a revision: at its ports that the service still publishes.
+  /// A revision's load-balanced ports that the service still publishes.
   public func balancedPorts(of revision: UInt64) -> [Port] {
     let present = specification.template.ports
     return ports(of: revision).filter { port in
@@ -98,8 +98,8 @@ public struct ServiceState: Hashable, Sendable {
     }
   }
 
-  /// The policy by which tasks are replaced at present. What has a port of its node cannot start beside what it
-  /// replaces.
+  /// The policy by which tasks are currently replaced. A task with a host port cannot start beside the one
+  /// that it replaces.
   public var replacement: UpdatePolicy {
     var policy = specification.update
     if case .rollingBack? = rollout?.phase { policy = specification.rollback }
@@ -108,8 +108,8 @@ public struct ServiceState: Hashable, Sendable {
   }
 }
 
-/// A change of a service's revision on its way. Each step is committed, so that any later leader goes on where
-/// the last one was.
+/// The progress of a change of a service's revision. Each step is committed, so that a new leader can
+/// continue it.
 public struct Rollout: Hashable, Sendable {
   public enum Phase: Hashable, Sendable {
     case updating
@@ -147,7 +147,7 @@ public struct Rollout: Hashable, Sendable {
   }
 }
 
-/// What the leader saw of a rollout.
+/// A rollout's progress, as the leader observed it.
 public enum RolloutEvent: Hashable, Sendable {
   /// Tasks of the new revision failed.
   case failed(count: Int)

@@ -1,7 +1,7 @@
 public import Raft
 
-/// A task's identity tells where in the log it was assigned: 44 bits for the index, 6 for the recoveries before it, 14 for
-/// its place in the entry.
+/// A task's ID encodes where in the log it was assigned: 44 bits for the index, 6 for the number of earlier
+/// recoveries, and 14 for its position in the entry.
 extension TaskID {
   /// - Parameters:
   ///   - recoveries: `State.recoveries`. A container may still run whose entry was lost and had the same index.

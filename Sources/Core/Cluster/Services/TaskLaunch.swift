@@ -1,4 +1,4 @@
-/// A container to be made and started, with its networks and volumes, whatever of it exists already.
+/// A container to create and start, with its networks and volumes. Any of these may exist already.
 public struct TaskLaunch: Hashable, Sendable {
   public var task: Task
   /// With all placeholders filled in.

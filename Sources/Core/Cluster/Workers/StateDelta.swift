@@ -115,7 +115,7 @@ extension State {
     caches.values.lazy.filter { $0.node == node }.map(\.position).min()
   }
 
-  /// How often the cluster has gone on without its majority. Indices are comparable only within one count.
+  /// The number of recoveries from a lost majority. Indices are comparable only within one count.
   public var recoveryCount: UInt64 { recoveries }
 }
 

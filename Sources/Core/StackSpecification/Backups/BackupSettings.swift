@@ -1,13 +1,13 @@
 public import Cron
 
-/// What a stack file says under a database's `backup:`.
+/// A database's `backup:` section in a stack file.
 public struct BackupSettings: Hashable, Codable, Sendable {
   /// An absolute directory, or `s3://BUCKET/PREFIX`. The database's backups lie beneath it, under its name.
   public var repository: String
   /// `HOST` or `HOST:PORT` of the S3 server, which speaks HTTPS.
   public var endpoint = ""
   public var region = ""
-  /// The bucket stands in the path of requests instead of in the host name.
+  /// The bucket goes in the request path instead of the host name.
   public var usesPathStyle = false
   /// A file on the nodes with the S3 server's certificate authority; empty for the system's.
   public var authorityFile = ""
@@ -64,7 +64,7 @@ public struct BackupSettings: Hashable, Codable, Sendable {
 // MARK: Rules
 
 extension BackupSettings {
-  /// Why a text names no repository; nil if it does.
+  /// Why a text is not a valid repository; nil if it is.
   public static func diagnostic(aboutRepository text: String) -> String? {
     let path = text.hasPrefix("s3://") ? text.dropFirst(4) : text[...]
     let parts = path.split(separator: "/", omittingEmptySubsequences: false).dropFirst()

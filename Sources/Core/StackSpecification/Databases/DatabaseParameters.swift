@@ -1,6 +1,7 @@
-/// `postgresql.conf` as a stack file may set it: not what replication and its safety rest on, which the manager sets.
+/// The rules for `postgresql.conf` parameters in a stack file. Only the manager sets those that replication
+/// and its safety depend on.
 public enum DatabaseParameters {
-  /// Why a parameter cannot be so, as a sentence; nil if Postgres alone has to judge it.
+  /// Why a parameter is refused; nil if it is left to Postgres to validate.
   public static func diagnostic(about parameter: Setting) -> String? {
     let name = parameter.name
     guard !name.isEmpty, name.utf8.allSatisfy(isNameByte) else {
@@ -12,7 +13,7 @@ public enum DatabaseParameters {
       return
         "synchronous_commit can be on or remote_apply: a commit that does not wait for the secondary's disk can be lost in a failover"
     }
-    // The file has one line for each.
+    // The configuration file has one line for each parameter.
     guard !parameter.value.unicodeScalars.contains(where: { $0.value < 32 }) else {
       return "the value of the parameter \(name) has a line break or control character"
     }
@@ -24,13 +25,13 @@ public enum DatabaseParameters {
     managed.contains(name) || managedPrefixes.contains { name.hasPrefix($0) }
   }
 
-  /// Whether a value of `lc_messages` leaves the server's log in English, in which the manager reads it.
+  /// Whether a value of `lc_messages` keeps Postgres' messages in English, which the manager parses.
   public static func isEnglish(locale: String) -> Bool {
     ["", "c", "posix", "en"].contains(locale.prefix { $0 != "_" && $0 != "." }.lowercased())
   }
 
-  /// Limits that a standby needs as high as its primary, with Postgres' defaults: it does not start, or cannot be
-  /// promoted, with less.
+  /// Limits that must be at least as high on a standby as on its primary, with Postgres' defaults. With lower
+  /// values it does not start, or cannot be promoted.
   package static let standbyLimits = [
     Setting("max_connections", "100"), Setting("max_locks_per_transaction", "64"),
     Setting("max_prepared_transactions", "0"), Setting("max_worker_processes", "8"),

@@ -1,10 +1,10 @@
 import Raft
 
-// What a database may be. Checked when a stack is deployed, so that what is in force cannot fail a promotion later;
-// and by those who read stack files, and who write servers' files, with the same words.
+// Validation of a database. It runs when a stack is deployed, so that an accepted specification cannot fail a
+// promotion later. The stack file reader and the Postgres driver use the same rules and messages.
 
 extension DatabaseSpecification {
-  /// Why no server can be run so, as a sentence; nil if only Postgres may still object.
+  /// Why the specification is invalid; nil if it is valid, although Postgres may still reject it.
   public var diagnostic: String? {
     if ["template0", "template1"].contains(name) {
       return "\(name) is the name of one of Postgres' templates"
@@ -30,8 +30,8 @@ extension DatabaseSpecification {
     return nil
   }
 
-  /// Why it cannot take the place of an earlier one, as a sentence; nil if no limit is lower than before. The rule
-  /// holds below `FeatureLevel.verifiedEffects`: older managers do not raise a standby's limits to its primary's.
+  /// Why it cannot replace an earlier specification; nil if no limit is lower than before. The rule applies
+  /// below `FeatureLevel.verifiedEffects`: older managers do not raise a standby's limits to its primary's.
   package func diagnostic(asSuccessorOf old: DatabaseSpecification) -> String? {
     for limit in DatabaseParameters.standbyLimits {
       func value(_ specification: DatabaseSpecification) -> Int {
@@ -65,7 +65,7 @@ private func isIPv4(_ text: Substring) -> Bool {
     }
 }
 
-/// Without an address of IPv4 at its end.
+/// Does not accept an embedded IPv4 address.
 private func isIPv6(_ text: Substring) -> Bool {
   func groups(_ half: Substring) -> Int? {
     guard !half.isEmpty else { return 0 }

@@ -1,7 +1,7 @@
 public import Cron
 public import Raft
 
-/// What a stack file says of a database under `x-databases`.
+/// A database under `x-databases` in a stack file.
 public struct DatabaseSpecification: Hashable, Codable, Sendable {
   /// Unique in the cluster, over all stacks.
   public var name: String
@@ -19,7 +19,8 @@ public struct DatabaseSpecification: Hashable, Codable, Sendable {
   public var parameters: [Setting]
   /// Networks in CIDR form whose clients may connect with a password.
   public var clientNetworks: [String]
-  /// After how long without its secondary a primary goes on alone; nil blocks writes until it is back.
+  /// How long a primary waits for a lost secondary before it commits alone; nil blocks writes until the
+  /// secondary returns.
   public var relaxAfter: Duration?
   public var profile: DatabaseProfile?
   /// When the large objects are vacuumed; nil leaves that to autovacuum.

@@ -17,7 +17,7 @@ extension Stack {
 }
 
 extension Service {
-  /// Without those of its template.
+  /// Excludes the effects of its template.
   package var effects: [StackEffect] {
     _ = Service.init(name:template:mode:placement:restart:update:rollback:labels:endpoint:job:)
     return labels.compactMap { ServiceLabel.effect(of: $0, onService: name) }

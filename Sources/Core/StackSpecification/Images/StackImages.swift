@@ -1,4 +1,4 @@
-/// What a deployment says about images besides the services' templates. `GET /v1/stacks` never returns it.
+/// A deployment's registry logins and pin adoptions. `GET /v1/stacks` never returns them.
 public struct StackImages: Hashable, Codable, Sendable {
   /// Each replaces the stack's stored login for the same registry.
   public var logins: [RegistryLogin]

@@ -26,7 +26,8 @@ public struct NetworkAlias: Hashable, Codable, Sendable {
 /// A service name that Tercet itself serves, without containers.
 public struct ProvidedService: Hashable, Codable, Sendable {
   public var name: String
-  /// Those of the service that it replaces, by full name. Empty: every task of its own stack reaches it.
+  /// The networks of the service that it replaces, by full name. If empty, every task of its own stack
+  /// reaches it.
   public var networks: [String]
   public var aliases: [NetworkAlias]
 

@@ -14,7 +14,7 @@ public enum MaintenanceChange: Hashable, Sendable {
   case converted(Index, systemIdentifier: UInt64)
   /// The old data on this node becomes the database again.
   case rolledBack(Index, node: String)
-  /// The upgrade, or the rollback that was asked for, is given up.
+  /// The upgrade, or the requested rollback, is abandoned.
   case failed(Index, reason: String)
   case vacuum(VacuumRun)
 

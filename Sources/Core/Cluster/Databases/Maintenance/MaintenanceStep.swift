@@ -6,10 +6,10 @@ public enum MaintenanceStep: Hashable, Sendable, CustomStringConvertible {
   case check(Index, version: Int)
   /// Stops the primary and converts a copy of its data. Refused if that fails.
   case convert(Index, version: Int)
-  /// Ends a conversion that was given up, and deletes its files.
+  /// Ends an abandoned conversion and deletes its files.
   case cleanUp
-  /// Stops the server on the data with this system identifier and keeps that aside. If the node has the database's
-  /// data elsewhere, it takes that into use.
+  /// Stops the server on the data with this system identifier, and moves that data out of use without
+  /// deleting it. If the node has the database's current data in another directory, it switches to that.
   case exchange(retiring: UInt64)
   /// Deletes the kept data with this system identifier.
   case discard(UInt64)
@@ -76,7 +76,7 @@ public struct MaintenanceObservation: Hashable, Sendable {
   public var installed: [Int] = []
   /// The major version of the data in use; 0 without data.
   public var version = 0
-  /// Data that an upgrade or its rollback has set aside.
+  /// Data that an upgrade or its rollback has replaced.
   public var kept: [Copy] = []
   /// Files of a conversion exist, complete or not.
   public var hasConversion = false
@@ -91,7 +91,7 @@ public struct MaintenanceObservation: Hashable, Sendable {
 }
 
 extension DatabaseObservation {
-  /// That of the data in use; nil without data.
+  /// The system identifier of the data in use; nil without data.
   public var systemIdentifier: UInt64? {
     if case .present(let identifier, _, _, _) = data { identifier } else { nil }
   }

@@ -51,8 +51,8 @@ extension State {
     return oversized.map { _ in "a registry login may have at most \(RegistryLogin.maximumBytes >> 10) KiB" }
   }
 
-  /// The first step of a deployment: stores its logins and adopts its pins. An adoption alone leaves the deployment
-  /// `unchanged`: it only records what runs already.
+  /// The first step of a deployment: stores its logins and adopts its pins. An adoption alone leaves the
+  /// deployment `unchanged`: it only records the image that runs already.
   ///
   /// - Returns: the stack to deploy. A service without a pin that is otherwise unchanged keeps the deployed pin, so
   ///   that a client that resolves no tags restarts nothing.

@@ -53,7 +53,7 @@ extension State {
 // MARK: Applying intents
 
 extension State {
-  /// Gives up a service's data on a node and ends its task, so that the scheduler places it again.
+  /// Unpins a service from its data on a node and ends its task, so that the scheduler places it again.
   mutating func release(_ name: ServiceName, from node: String) -> Outcome {
     guard services.has(name) else { return .refused(reason: "there is no service \(name)") }
     guard let pinned = pinnedNode(of: name) else { return .unchanged }
