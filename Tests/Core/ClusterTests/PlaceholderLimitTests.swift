@@ -30,7 +30,7 @@ struct PlaceholderLimitTests {
     #expect(replica.apply(.deploy(stack(times: 100_000))) == .accepted)
     #expect(
       replica.apply(.deploy(stack("{{print .Service.Labels}}", times: 1)))
-        == .refused(reason: "service web: nothing can be put in the place of {{print .Service.Labels}}"))
+        == .refused(reason: "service web: cannot evaluate the placeholder {{print .Service.Labels}}"))
   }
 
   @Test("a task of such an entry gets its values whole, as far as a process can take them")

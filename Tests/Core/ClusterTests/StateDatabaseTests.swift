@@ -32,26 +32,26 @@ struct StateDatabaseTests {
       (stack(database(), name: "other"), "belongs to stack shop"),
       (stack(database(port: 5433)), "port and owner cannot be changed"),
       (stack(database(owner: "bea")), "port and owner cannot be changed"),
-      (stack(database(), database("second")), "is that of db"),
-      (stack(database("second"), name: "other"), "is that of db"),
-      (stack(database("x", port: 1), database("y", port: 1), name: "other"), "is that of"),
-      (stack(database("x", port: 1), database("x", port: 2), name: "other"), "stands twice"),
-      (stack(database("a b", port: 1)), "no valid name"),
+      (stack(database(), database("second")), "is used by db"),
+      (stack(database("second"), name: "other"), "is used by db"),
+      (stack(database("x", port: 1), database("y", port: 1), name: "other"), "is used by"),
+      (stack(database("x", port: 1), database("x", port: 2), name: "other"), "appears twice"),
+      (stack(database("a b", port: 1)), "not a valid name"),
       (stack(database("x", zones: [], port: 1)), "one or two different zones"),
       (stack(database("x", zones: ["a", "a"], port: 1)), "one or two different zones"),
       (stack(database("x", zones: ["a", "b", "c"], port: 1)), "one or two different zones"),
       (stack(database("x", port: 0)), "not from 1 to 65535"),
       (stack(database("x", port: 65_536)), "not from 1 to 65535"),
       // These would fail at the next promotion.
-      (stack(database(with: Setting("wal_level", "logical"))), "wal_level is not yours to set"),
-      (stack(database(with: Setting("max_wal_senders", "20"))), "max_wal_senders is not yours to set"),
-      (stack(database(with: Setting("ssl_key_file", "/x"))), "ssl_key_file is not yours to set"),
+      (stack(database(with: Setting("wal_level", "logical"))), "wal_level cannot be set"),
+      (stack(database(with: Setting("max_wal_senders", "20"))), "max_wal_senders cannot be set"),
+      (stack(database(with: Setting("ssl_key_file", "/x"))), "ssl_key_file cannot be set"),
       (stack(database(with: Setting("synchronous_commit", "true"))), "can be on or remote_apply"),
-      (stack(database(with: Setting("Work_Mem", "8MB"))), "small letters"),
+      (stack(database(with: Setting("Work_Mem", "8MB"))), "lower case"),
       (stack(database(with: Setting("work_mem", "8MB\nfsync = off"))), "line break"),
       (stack(database(with: Setting("max_connections", "50"))), "max_connections cannot be lowered"),
-      (stack(database(clients: ["10.0.0.0/33"])), "no network in CIDR form"),
-      (stack(database(relaxAfter: .zero)), "goes on alone"),
+      (stack(database(clients: ["10.0.0.0/33"])), "not a network in CIDR form"),
+      (stack(database(relaxAfter: .zero)), "commits alone"),
       (stack(database("x", port: 1, owner: "postgres")), "cannot own a database"),
     ])
   func refused(stack: Stack, reason: String) {
@@ -244,7 +244,7 @@ struct StateDatabaseTests {
     var other = node
     (other.name, other.runsDatabases) = ("d", true)
     replica.accept(.register(other))
-    expect(replica.apply(.takeOver(database: "db", on: "d")), refusedWith: "node a is there")
+    expect(replica.apply(.takeOver(database: "db", on: "d")), refusedWith: "node a is reachable")
     replica.accept(.takeOver(database: "db", on: "a"))
     #expect(replica.state.databases["db"]?.lacksCommits == false, "it was in step")
   }

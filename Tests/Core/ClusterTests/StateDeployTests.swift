@@ -70,12 +70,12 @@ struct StateDeployTests {
   @Test(
     "a stack that cannot be is refused with a reason, and the state stays",
     arguments: [
-      (Stack(name: "a b"), "no valid name for a stack"),
-      (Stack(name: ""), "no valid name for a stack"),
-      (shop(name: "-web"), "no valid name for a service"),
+      (Stack(name: "a b"), "not a valid name for a stack"),
+      (Stack(name: ""), "not a valid name for a stack"),
+      (shop(name: "-web"), "not a valid name for a service"),
       (shop(replicas: -1), "replicas must be"),
       (shop(replicas: 1_001), "replicas must be"),
-      (Stack(name: "shop", services: shop().services + shop().services), "stands twice"),
+      (Stack(name: "shop", services: shop().services + shop().services), "appears twice"),
     ])
   func refused(stack: Stack, reason: String) {
     var replica = Replica()
@@ -131,7 +131,7 @@ struct StateDeployTests {
     }
     #expect(
       replica.apply(.deploy(stack(.tcp)))
-        == .refused(reason: "port \(port) of shop/web is that of \(holder)"))
+        == .refused(reason: "port \(port) of shop/web is used by \(holder)"))
     replica.accept(.deploy(stack(.udp)))
   }
 
@@ -139,7 +139,7 @@ struct StateDeployTests {
   func portOfAService() {
     var replica = Replica()
     replica.accept(.deploy(shop(template(published: 8_080))))
-    for (port, diagnostic) in [(8_080, "is published by shop/web"), (7_443, "is that of the managers")] {
+    for (port, diagnostic) in [(8_080, "is published by shop/web"), (7_443, "is used by the managers")] {
       let database = DatabaseSpecification(name: "plone", zones: ["a"], port: port, owner: "x")
       #expect(
         replica.apply(.deploy(Stack(name: "other", databases: [database])))

@@ -128,7 +128,7 @@ struct StateImageTests {
       .deploy(Stack(name: "blog", services: [Service(name: "web", template: template(published: 80))])))
     #expect(
       replica.apply(.rollBack(shopWeb))
-        == .refused(reason: "shop/web cannot roll back: port 80 is that of blog/web"))
+        == .refused(reason: "shop/web cannot roll back: port 80 is used by blog/web"))
   }
 
   @Test("labels set by command override the configuration's and survive a new registration")

@@ -35,7 +35,7 @@ struct StateNodeTests {
   @Test("a node without a valid name or zone is refused", arguments: [("", "a"), ("a", ""), ("a/b", "a")])
   func badNames(name: String, zone: String) {
     var replica = Replica()
-    expect(replica.apply(.register(described(name, zone: zone))), refusedWith: "no valid name")
+    expect(replica.apply(.register(described(name, zone: zone))), refusedWith: "not a valid name")
     #expect(replica.state.nodes.isEmpty)
   }
 
@@ -46,7 +46,7 @@ struct StateNodeTests {
     node.cache = "va"
     replica.accept(.register(node), .drain(node: "a"))
     #expect(replica.apply(.forget(node: "x")) == .unchanged)
-    expect(replica.apply(.forget(node: "a")), refusedWith: "node a is there")
+    expect(replica.apply(.forget(node: "a")), refusedWith: "node a is reachable")
     replica.accept(.health(node: "a", .lost), .forget(node: "a"))
     #expect(replica.state.nodes.isEmpty && replica.state.caches.isEmpty)
     replica.accept(.register(node))
@@ -78,7 +78,7 @@ struct StateNodeTests {
     let assignment = Assignment(
       service: ServiceName(stack: "s", service: "web"), slot: 1, node: "a", revision: revision)
     replica.accept(.assign(remove: [], add: [assignment]), .health(node: "a", .lost))
-    expect(replica.apply(.forget(node: "a")), refusedWith: "has no other place than node a yet")
+    expect(replica.apply(.forget(node: "a")), refusedWith: "has not moved off node a yet")
     let task = replica.state.tasks.keys[0]
     replica.accept(
       .assign(remove: [task], add: []),

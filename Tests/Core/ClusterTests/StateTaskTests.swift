@@ -77,7 +77,7 @@ struct StateTaskTests {
     #expect(replica.apply(.done([tasks[0]])) == .unchanged)
     replica.accept(.health(node: "a", .lost), .forget(node: "a"), .health(node: "b", .lost))
     #expect(replica.state.tasks.keys == tasks)
-    expect(replica.apply(.forget(node: "b")), refusedWith: "has no other place")
+    expect(replica.apply(.forget(node: "b")), refusedWith: "has not moved off")
     replica.accept(.assign(remove: [tasks[0]], add: []))
     expect(replica.apply(.done([tasks[0]])), refusedWith: "gone already")
     replica.accept(.failed([tasks[1]]))

@@ -173,7 +173,7 @@ struct RolloutTests {
     scene.accept(.deploy(image: "web:2", update: update), .deploy(Stack(name: "other", services: [other])))
     scene.act()
     scene.phases[scene.task(1).id] = Self.boom
-    let reason = "exit code 1; it does not go back, because port 80 is that of other/proxy"
+    let reason = "exit code 1; it does not go back, because port 80 is used by other/proxy"
     #expect(scene.act().events == [.failed(count: 1), .paused(reason: reason)])
   }
 

@@ -312,7 +312,7 @@ struct RequestTests {
   @Test(
     "purges that are too many, or too large for any frame, are refused before the log, alone, and told why",
     arguments: [
-      (State.maximumPurges + 1, 8, "a purge names 1 to 10000 things to forget, not 10001"),
+      (State.maximumPurges + 1, 8, "a purge names 1 to 10000 URLs, bans or keys, not 10001"),
       (300, 8_000, "it takes 2400928 bytes; an intent has at most 2097152"),
     ])
   func refusedPurge(count: Int, bytes: Int, reason: String) {

@@ -228,9 +228,9 @@ struct ZoneEndpointServerTests {
       (#"{"urls": ["/ok"], "bans": ["req.url ~ [b-a]"]}"#, "at character 2: "),
       (#"{"urls": ["/ok"], "bans": ["req.url ~ ^/(a+)+b"]}"#, "at character 4: "),
       (#"{"urls": ["/ok"], "bans": ["req.http.cookie ~ x"]}"#, "req.http.cookie"),
-      (#"{"urls": ["http://\#(String(repeating: "h", count: 261))/"]}"#, "is no host"),
+      (#"{"urls": ["http://\#(String(repeating: "h", count: 261))/"]}"#, "a host has at most"),
       (#"{"urls": ["/\#(String(repeating: "x", count: 8_192))"]}"#, "too long"),
-      (#"{"keys": ["a b"]}"#, "no key"), (#"{"keys": [""]}"#, "no key"),
+      (#"{"keys": ["a b"]}"#, "not a valid key"), (#"{"keys": [""]}"#, "not a valid key"),
       (#"{"urls": ["/ok"], "requestID": "1"}"#, "requestID"),
     ])
   func badBatch(body: String, diagnostic: String) async throws {

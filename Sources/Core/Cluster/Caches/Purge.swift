@@ -35,7 +35,7 @@ public enum Purge: Hashable, Codable, Sendable {
     switch self {
     case .address(let host, let path):
       if let host, host.utf8.count > Self.maximumHostBytes {
-        return "'\(host.prefix(80))…' is no host: it takes at most \(Self.maximumHostBytes) bytes"
+        return "'\(host.prefix(80))…' is too long: a host has at most \(Self.maximumHostBytes) bytes"
       }
       return path.utf8.count <= Self.maximumPathBytes
         ? nil : "'\(path.prefix(80))…' is too long: a path takes at most \(Self.maximumPathBytes) bytes"
@@ -43,7 +43,7 @@ public enum Purge: Hashable, Codable, Sendable {
       return expression.utf8.count <= BanExpression.maximumLength
         ? nil
         : "'\(expression.prefix(80))…' is too long: a ban takes at most \(BanExpression.maximumLength) bytes"
-    case .key(let key, _): return isValidKey(key) ? nil : "'\(key.prefix(80))' is no key: \(keyRule)"
+    case .key(let key, _): return isValidKey(key) ? nil : "'\(key.prefix(80))' is not a valid key: \(keyRule)"
     }
   }
 

@@ -14,7 +14,7 @@ extension State {
 
   private static func diagnostic(ofCount count: Int) -> String? {
     (1...maximumPurges).contains(count)
-      ? nil : "a purge names 1 to \(maximumPurges) things to forget, not \(count)"
+      ? nil : "a purge names 1 to \(maximumPurges) URLs, bans or keys, not \(count)"
   }
 
   mutating func purge(_ requested: [Purge], proposedAt wallClock: Int64, at index: Index) -> Outcome {

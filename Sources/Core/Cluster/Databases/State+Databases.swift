@@ -4,7 +4,7 @@ import Raft
 extension State {
   func refusal(of specification: DatabaseSpecification, of stack: String) -> String? {
     let name = specification.name
-    guard isValidName(name) else { return "\(name) is no valid name for a database" }
+    guard isValidName(name) else { return "\(name) is not a valid name for a database" }
     guard (1...2).contains(specification.zones.count),
       Set(specification.zones).count == specification.zones.count
     else { return "database \(name) needs one or two different zones" }
@@ -26,10 +26,10 @@ extension State {
       $0.specification.name != name && $0.specification.port == specification.port
     }
     if let holder {
-      return "port \(specification.port) of database \(name) is that of \(holder.specification.name)"
+      return "port \(specification.port) of database \(name) is used by \(holder.specification.name)"
     }
     if Self.managerPorts.contains(specification.port) {
-      return "port \(specification.port) of database \(name) is that of the managers"
+      return "port \(specification.port) of database \(name) is used by the managers"
     }
     return publisher(ofPort: specification.port, besides: stack).map {
       "port \(specification.port) of database \(name) is published by \($0)"
@@ -43,9 +43,9 @@ extension State {
   func databaseConflict(in stack: Stack) -> String? {
     for (place, first) in stack.databases.enumerated() {
       for second in stack.databases.dropFirst(place + 1) {
-        if first.name == second.name { return "database \(first.name) stands twice in stack \(stack.name)" }
+        if first.name == second.name { return "database \(first.name) appears twice in stack \(stack.name)" }
         if first.port == second.port {
-          return "port \(second.port) of database \(second.name) is that of \(first.name)"
+          return "port \(second.port) of database \(second.name) is used by \(first.name)"
         }
       }
     }
@@ -76,7 +76,7 @@ extension State {
     }
     let reachableCopy = database.completeCopies.first { $0 != node && nodes[$0]?.health == .ready }
     if let reachableCopy, !database.hasFailed {
-      return .refused(reason: "node \(reachableCopy) is there, and holds every commit of database \(name)")
+      return .refused(reason: "node \(reachableCopy) is reachable and holds every commit of database \(name)")
     }
     guard nodes[node]?.description.runsDatabases == true else {
       return .refused(reason: "node \(node) runs no databases")

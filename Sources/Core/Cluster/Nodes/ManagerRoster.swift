@@ -27,7 +27,7 @@ public struct ManagerMember: Hashable, Codable, Sendable {
   /// Why it cannot be a manager; nil when it can.
   public var diagnostic: String? {
     isValidName(name) && isValidName(zone) && !address.isEmpty
-      ? nil : "\(name) in zone \(zone) at \(address) is no valid manager"
+      ? nil : "\(name) in zone \(zone) at \(address) is not a valid manager"
   }
 }
 

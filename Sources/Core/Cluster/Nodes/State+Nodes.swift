@@ -6,7 +6,8 @@ import Raft
 extension State {
   mutating func register(_ description: NodeDescription, at index: Index) -> Outcome {
     guard isValidName(description.name), isValidName(description.zone) else {
-      return .refused(reason: "\(description.name) in zone \(description.zone) is no valid name for a node")
+      return .refused(
+        reason: "\(description.name) in zone \(description.zone) is not a valid name for a node")
     }
     if let known = nodes[description.name], known.description == description { return .unchanged }
     if let diagnostic = diagnostic(of: description) { return .refused(reason: diagnostic) }
@@ -74,15 +75,15 @@ extension State {
   /// Why a node cannot be forgotten; nil when it can.
   public func diagnosticForForgetting(_ name: String) -> String? {
     guard let node = nodes[name] else { return nil }
-    guard node.health == .lost else { return "node \(name) is there; only one that is lost can be forgotten" }
+    guard node.health == .lost else { return "node \(name) is reachable; only a lost node can be forgotten" }
     if let reason = pinConflict(ofForgetting: name) { return reason }
     if let task = tasks.values.first(where: {
       $0.node == name && !$0.isDone && !isGlobal($0.service) && !isJob($0.service)
     }) {
-      return "\(task.containerName) has no other place than node \(name) yet"
+      return "\(task.containerName) has not moved off node \(name) yet"
     }
     if let database = databases.values.first(where: { $0.members.contains(name) }) {
-      return "database \(database.specification.name) has a copy on node \(name) and counts on it"
+      return "database \(database.specification.name) has a copy on node \(name) and depends on it"
     }
     return nil
   }

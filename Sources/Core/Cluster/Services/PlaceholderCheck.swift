@@ -47,6 +47,6 @@ extension State {
     } else {
       unknown = service.template.placeholdersBeyondBasicSet()
     }
-    return unknown.first.map { "service \(service.name): nothing can be put in the place of \($0)" }
+    return unknown.first.map { "service \(service.name): cannot evaluate the placeholder \($0)" }
   }
 }

@@ -35,12 +35,12 @@ extension State {
   }
 
   private func refusal(of stack: Stack) -> String? {
-    guard isValidName(stack.name) else { return "\(stack.name) is no valid name for a stack" }
+    guard isValidName(stack.name) else { return "\(stack.name) is not a valid name for a stack" }
     for (first, second) in zip(stack.services, stack.services.dropFirst()) where first.name == second.name {
-      return "service \(first.name) stands twice in stack \(stack.name)"
+      return "service \(first.name) appears twice in stack \(stack.name)"
     }
     for service in stack.services {
-      guard isValidName(service.name) else { return "\(service.name) is no valid name for a service" }
+      guard isValidName(service.name) else { return "\(service.name) is not a valid name for a service" }
       if case .replicated(let count) = service.mode, !(0...Service.maximumReplicas).contains(count) {
         return "service \(service.name): replicas must be from 0 to \(Service.maximumReplicas), not \(count)"
       }
@@ -63,7 +63,7 @@ extension State {
     var published: [(number: Int, transport: Port.Transport)] = []
     for port in service.template.ports {
       if port.transport == .tcp, let holder = holder(ofPort: port.published, in: stack) {
-        return "port \(port.published) of \(stack.name)/\(service.name) is that of \(holder)"
+        return "port \(port.published) of \(stack.name)/\(service.name) is used by \(holder)"
       }
       if published.contains(where: { $0 == (port.published, port.transport) }) {
         return "port \(port.published) is published twice by \(stack.name)/\(service.name)"
@@ -94,7 +94,7 @@ extension State {
         port.transport == .tcp && $0.specification.port == port.published
       }
       if let holder = service?.0.description ?? database.map({ "database \($0.specification.name)" }) {
-        return "port \(port.published) is that of \(holder)"
+        return "port \(port.published) is used by \(holder)"
       }
     }
     return nil
@@ -207,7 +207,7 @@ extension Service {
     if policies.contains(where: { $0.parallelism < 0 }) { return refuse("a parallelism is negative") }
     if restart.maximumAttempts < 0 || placement.maximumPerNode < 0 { return refuse("a limit is negative") }
     if limits.contains(where: { !(0...1 << 56).contains($0) }) {
-      return refuse("a resource limit makes no sense")
+      return refuse("a resource limit is out of range")
     }
     if durations.contains(where: { $0 < .zero || $0 > Self.maximumDuration }) {
       return refuse("a duration is negative or longer than a year")
@@ -301,7 +301,7 @@ extension State {
     switch (event, rollout.phase) {
     case (.failed(let count), .updating), (.failed(let count), .rollingBack):
       guard (1...Service.maximumReplicas).contains(count) else {
-        return .refused(reason: "\(count) failures at once cannot be")
+        return .refused(reason: "the number of failures, \(count), is out of range")
       }
       rollout.failures += count
     case (.completed, .updating):
@@ -312,7 +312,7 @@ extension State {
       rollout.phase = .paused(reason: reason)
     case (.rollBack(let reason), .updating):
       guard let template = service.template(of: rollout.from) else {
-        return .refused(reason: "\(name) has nothing to go back to")
+        return .refused(reason: "\(name) has no revision to roll back to")
       }
       if featureLevel >= .keepsPortsApart, let holder = holder(ofPortsOf: rollout.from, of: name) {
         return .refused(reason: holder)

@@ -1,7 +1,8 @@
 import Raft
 
-/// The part of the state that workers are told. Every worker learns where services run and how they are reached. Secrets,
-/// environments, commands and registry logins go only to the workers that need them for a task.
+/// The part of the state that is sent to workers. Every worker learns where services run and how they are
+/// reached. Secrets, environments, commands and registry logins go only to the workers that need them for a
+/// task.
 ///
 /// Both parts are built from allowlists, so a new field of the state stays on the managers.
 public struct WorkerProjection: Sendable {

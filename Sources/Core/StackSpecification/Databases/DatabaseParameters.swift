@@ -6,9 +6,11 @@ public enum DatabaseParameters {
     let name = parameter.name
     guard !name.isEmpty, name.utf8.allSatisfy(isNameByte) else {
       return name.lowercased() != name && name.lowercased().utf8.allSatisfy(isNameByte)
-        ? "the parameter \(name) has to be written in small letters" : "`\(name)` is no parameter's name"
+        ? "the parameter \(name) must be in lower case" : "`\(name)` is not a valid parameter name"
     }
-    if isManaged(name) { return "the parameter \(name) is not yours to set: \(reasons[name] ?? common)" }
+    if isManaged(name) {
+      return "the parameter \(name) cannot be set in a stack file: \(reasons[name] ?? common)"
+    }
     if name == "synchronous_commit", !["on", "remote_apply"].contains(parameter.value.lowercased()) {
       return
         "synchronous_commit can be on or remote_apply: a commit that does not wait for the secondary's disk can be lost in a failover"
@@ -49,9 +51,9 @@ public enum DatabaseParameters {
   private static let common = "the manager sets it"
 
   private static let reasons = [
-    "synchronous_standby_names": "the manager decides whom commits wait for",
-    "primary_conninfo": "the manager decides whom a standby follows",
-    "primary_slot_name": "the manager decides whom a standby follows",
+    "synchronous_standby_names": "the manager chooses the synchronous standby",
+    "primary_conninfo": "the manager chooses a standby's upstream",
+    "primary_slot_name": "the manager chooses a standby's upstream",
     "port": "write it as the database's `port`",
     "listen_addresses": "the server listens on its node's address",
     "fsync": "it is on; without it a crash destroys the database",

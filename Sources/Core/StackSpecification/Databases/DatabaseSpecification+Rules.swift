@@ -14,10 +14,10 @@ extension DatabaseSpecification {
     if let reason = parameters.lazy.compactMap(DatabaseParameters.diagnostic).first { return reason }
     if let backupDiagnostic { return backupDiagnostic }
     if let network = clientNetworks.first(where: { !isNetwork($0) }) {
-      return "`\(network)` is no network in CIDR form, such as 10.0.0.0/8 or fd00::/8"
+      return "`\(network)` is not a network in CIDR form, such as 10.0.0.0/8 or fd00::/8"
     }
     if let relaxAfter, relaxAfter <= .zero || relaxAfter > .seconds(366 * 86_400) {
-      return "the time after which its primary goes on alone is not from above 0 to a year"
+      return "the time after which its primary commits alone must be above 0 and at most a year"
     }
     return nil
   }

@@ -28,7 +28,7 @@ public enum MaintenanceChange: Hashable, Sendable {
     case .checked: "the upgrade's checks have passed"
     case .converted: "the upgraded data is in force"
     case .rolledBack(_, let node): "the old data on \(node) is in force again"
-    case .failed(_, let reason): "upgrade or rollback given up: \(reason)"
+    case .failed(_, let reason): "upgrade or rollback abandoned: \(reason)"
     case .vacuum(let run): run.finishedAt == nil ? "vacuum large objects" : "large objects vacuumed"
     }
   }
@@ -102,7 +102,7 @@ extension Database {
 
   private mutating func beginUpgrade(to version: Int, _ onlyChecks: Bool, at index: Index) -> String? {
     guard DatabaseUpgrade.versions.contains(version) else {
-      return "\(version) is no major version of Postgres"
+      return "\(version) is not a major version of Postgres"
     }
     if let refusal = refusalWhilePaused ?? refusalWhileUpgrading { return refusal }
     if backups.run?.request.isInPlace == true { return "it is being restored; try again afterwards" }

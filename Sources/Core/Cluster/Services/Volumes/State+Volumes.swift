@@ -79,7 +79,7 @@ extension State {
   /// Why forgetting a node would lose a deployed service's data; nil if it would not.
   func pinConflict(ofForgetting node: String) -> String? {
     volumeRecords.keys.first { pinnedNode(of: $0) == node }.map {
-      "the data of \($0) is on node \(node); give it up with `tercet release \($0)` first"
+      "the data of \($0) is on node \(node); abandon it with `tercet release \($0)` first"
     }
   }
 
