@@ -14,7 +14,7 @@ enum Condition: Hashable, Comparable, Sendable {
   case done(TaskID)
 
   /// So many places are updated, and no more.
-  case rolloutStands(ServiceName, to: UInt64, updated: Int)
+  case rolloutStalled(ServiceName, to: UInt64, updated: Int)
   /// The next places could be updated.
   case rolloutMayGoOn(ServiceName, updated: Int)
   case rolloutComplete(ServiceName, to: UInt64)

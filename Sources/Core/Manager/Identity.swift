@@ -11,13 +11,13 @@ public struct Identity: Hashable, Sendable {
   public var known: Incarnation?
   public var wantsAnswer: Bool
   /// The sender's cluster has gone on without the receiver after a majority was lost.
-  public var isFarewell: Bool
+  public var isExclusion: Bool
 
-  public init(isAdmitted: Bool, known: Incarnation?, wantsAnswer: Bool, isFarewell: Bool = false) {
+  public init(isAdmitted: Bool, known: Incarnation?, wantsAnswer: Bool, isExclusion: Bool = false) {
     self.isAdmitted = isAdmitted
     self.known = known
     self.wantsAnswer = wantsAnswer
-    self.isFarewell = isFarewell
+    self.isExclusion = isExclusion
   }
 }
 
@@ -26,7 +26,7 @@ extension Identity: WireCodable {
     writer.field(1, isAdmitted)
     writer.field(2, known?.bytes ?? [])
     writer.field(3, wantsAnswer)
-    writer.field(4, isFarewell)
+    writer.field(4, isExclusion)
   }
 
   public init(from reader: inout WireReader) throws(WireError) {
@@ -36,7 +36,7 @@ extension Identity: WireCodable {
       case 1: isAdmitted = try reader.bool()
       case 2: known = try reader.incarnation()
       case 3: wantsAnswer = try reader.bool()
-      case 4: isFarewell = try reader.bool()
+      case 4: isExclusion = try reader.bool()
       default: try reader.skip()
       }
     }
@@ -52,7 +52,7 @@ struct Acquaintances: Sendable {
   /// Who belongs to a cluster that does not know this disk.
   var unaware: [NodeID] = []
   /// Managers heard from disks that are not those by which they are known, and when.
-  var strangers = SortedMap<NodeID, UnrecognizedManager>()
+  var unrecognized = SortedMap<NodeID, UnrecognizedManager>()
   /// Managers that the log does not tell of yet, as they say themselves.
   var introduced = SortedMap<NodeID, Introduced>()
   /// Others that the log does not tell of, and why they are not heard, as it was last told.
@@ -60,7 +60,7 @@ struct Acquaintances: Sendable {
   var nextIntroduction = Instant.origin
   /// Why this manager takes no part any more: it is known by another disk, or was given up.
   var refusal: String?
-  var nextWord = Instant.origin
+  var nextHandshake = Instant.origin
 
   struct Introduced: Hashable, Sendable {
     var member: ManagerMember

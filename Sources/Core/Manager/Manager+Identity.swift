@@ -22,25 +22,25 @@ extension Manager {
 
   /// A manager speaks that is known by another disk.
   mutating func meet(
-    stranger disk: Incarnation, of peer: Peer, at now: Instant, into effects: inout [Effect]
+    unrecognized disk: Incarnation, of peer: Peer, at now: Instant, into effects: inout [Effect]
   ) {
-    if managers.acquaintances.strangers[peer.id]?.disk != disk {
+    if managers.acquaintances.unrecognized[peer.id]?.disk != disk {
       effects.append(.event(.diskReplaced, .manager(peer.name), Self.diagnostic(about: peer.name)))
       changes.needsPass = true
     }
-    managers.acquaintances.strangers[peer.id] = .init(disk: disk, lastHeard: now)
+    managers.acquaintances.unrecognized[peer.id] = .init(disk: disk, lastHeard: now)
     introduce(to: peer.id, wantsAnswer: false, into: &effects)
   }
 
   mutating func take(
     _ identity: Identity, from peer: Peer, disk: Incarnation, at now: Instant, into effects: inout [Effect]
   ) {
-    if identity.isFarewell {
+    if identity.isExclusion {
       withdraw(because: peer.id, at: now, into: &effects)
       return
     }
     managers.acquaintances.disks[peer.id] = disk
-    managers.acquaintances.strangers[peer.id] = nil
+    managers.acquaintances.unrecognized[peer.id] = nil
     if var admission = raft.admission {
       if identity.isAdmitted, admission[peer.id] == nil {
         admission[peer.id] = disk
@@ -102,9 +102,9 @@ extension Manager {
   /// Why a manager takes no part; nil if nothing is known against it.
   func diagnostic(about manager: Peer, at now: Instant) -> String? {
     if manager.id == configuration.id { return ownDiagnostic }
-    if isExcluded(manager.id) { return Self.farewell(to: manager.name) }
-    guard let stranger = managers.acquaintances.strangers[manager.id],
-      now - stranger.lastHeard < Self.idleInterval * 2
+    if isExcluded(manager.id) { return Self.exclusionReason(to: manager.name) }
+    guard let unrecognized = managers.acquaintances.unrecognized[manager.id],
+      now - unrecognized.lastHeard < Self.idleInterval * 2
     else { return nil }
     return Self.diagnostic(about: manager.name)
   }
@@ -128,21 +128,21 @@ extension Manager {
   // MARK: Speaking up
 
   /// When there is something to say or to ask.
-  var nextWord: Instant {
-    lacksWords ? managers.acquaintances.nextWord : .never
+  var nextHandshake: Instant {
+    needsHandshake ? managers.acquaintances.nextHandshake : .never
   }
 
-  private var lacksWords: Bool {
+  private var needsHandshake: Bool {
     guard let admission = raft.admission else { return !others.isEmpty }
     return others.contains { admission[$0.id] == nil || isExcluded($0.id) }
   }
 
-  mutating func speakUp(at now: Instant, into effects: inout [Effect]) {
-    guard now >= managers.acquaintances.nextWord, lacksWords else { return }
+  mutating func sendHandshakes(at now: Instant, into effects: inout [Effect]) {
+    guard now >= managers.acquaintances.nextHandshake, needsHandshake else { return }
     // One that was given up has to know before it elects a leader with others of its kind.
     let isUrgent =
       managers.acquaintances.refusal == nil && (!raft.isAdmitted || others.contains { isExcluded($0.id) })
-    managers.acquaintances.nextWord = now + (isUrgent ? Self.urgentInterval : Self.idleInterval)
+    managers.acquaintances.nextHandshake = now + (isUrgent ? Self.urgentInterval : Self.idleInterval)
     for peer in others where raft.admission?[peer.id] == nil || isExcluded(peer.id) {
       introduce(to: peer.id, wantsAnswer: true, into: &effects)
     }
@@ -151,15 +151,15 @@ extension Manager {
   func introduce(to peer: NodeID, wantsAnswer: Bool, into effects: inout [Effect]) {
     let known = raft.isAdmitted ? knownDisk(of: peer) : managers.acquaintances.disks[peer]
     let identity = Identity(
-      isAdmitted: raft.isAdmitted, known: known, wantsAnswer: wantsAnswer, isFarewell: isExcluded(peer))
+      isAdmitted: raft.isAdmitted, known: known, wantsAnswer: wantsAnswer, isExclusion: isExcluded(peer))
     effects.append(.send(to: peer, PeerMessage.identity(identity).encoded()))
   }
 
   /// What a manager still does that is not taken for its old self: it says so.
-  mutating func stepAside(
+  mutating func stepQuarantined(
     _ input: Input, because reason: String, at now: Instant, into effects: inout [Effect]
   ) {
     refuse(input, because: reason, into: &effects)
-    speakUp(at: now, into: &effects)
+    sendHandshakes(at: now, into: &effects)
   }
 }

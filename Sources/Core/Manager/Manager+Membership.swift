@@ -84,7 +84,7 @@ extension Manager {
   private func isHeard(_ id: NodeID, at now: Instant) -> Bool {
     guard id != configuration.id else { return true }
     guard let name = manager(id)?.name, let last = contact.heard[name] else { return false }
-    return managers.acquaintances.strangers[id] == nil && now - last < configuration.control.nodeLostAfter
+    return managers.acquaintances.unrecognized[id] == nil && now - last < configuration.control.nodeLostAfter
   }
 }
 

@@ -20,7 +20,7 @@ extension Manager {
       return
     }
     guard isTaken(disk, of: peer) else {
-      meet(stranger: disk, of: sender, at: now, into: &effects)
+      meet(unrecognized: disk, of: sender, at: now, into: &effects)
       return
     }
     contact.heard[sender.name] = now
@@ -145,9 +145,9 @@ extension Manager {
     contact.heard[configuration.node.name] = now
     if isChange { changes.needsPass = true }
     var frames = [PeerMessage.report(report).encoded()]
-    if configuration.featureLevel > .first, now >= reporting.nextLevelWord {
+    if configuration.featureLevel > .first, now >= reporting.nextLevelAnnouncement {
       // More often than reports are due: whoever is silent about it for long counts as an older program.
-      reporting.nextLevelWord = now + Duration(nanoseconds: configuration.reportInterval.nanoseconds / 2)
+      reporting.nextLevelAnnouncement = now + Duration(nanoseconds: configuration.reportInterval.nanoseconds / 2)
       frames.append(PeerMessage.understands(configuration.featureLevel).encoded())
     }
     for peer in others {

@@ -22,17 +22,17 @@ extension Manager {
     }
     quarantine(
       because:
-        "manager \(manager(peer)?.name ?? "\(peer)") says: \(Self.farewell(to: configuration.node.name))",
+        "manager \(manager(peer)?.name ?? "\(peer)") says: \(Self.exclusionReason(to: configuration.node.name))",
       into: &effects)
   }
 
   /// At a start of one that was given up before.
   mutating func quarantineIfWithdrawn(into effects: inout [Effect]) {
     guard raft.admission?.isWithdrawn ?? false else { return }
-    quarantine(because: Self.farewell(to: configuration.node.name), into: &effects)
+    quarantine(because: Self.exclusionReason(to: configuration.node.name), into: &effects)
   }
 
-  static func farewell(to manager: String) -> String {
+  static func exclusionReason(to manager: String) -> String {
     "the cluster went on without \(manager), and may hold other entries: it takes no part. Stop it for good; if the "
       + "cluster still lists it, replace it: `tercet manager replace \(manager)`"
   }

@@ -75,7 +75,7 @@ public struct Manager: Sendable {
       return
     }
     if let reason = managers.acquaintances.refusal {
-      stepAside(input, because: reason, at: now, into: &effects)
+      stepQuarantined(input, because: reason, at: now, into: &effects)
       return
     }
     notePause(at: now)
@@ -104,7 +104,7 @@ public struct Manager: Sendable {
       // What the cache has carried out concerns the cache alone: a busy door must not keep everything else looking.
       let ending = reconciler.finish(action, result, at: now)
       if !ending.concernsCachesAlone { changes.needsPass = true }
-      if let news = ending.news { effects.append(.event(news)) }
+      if let event = ending.event { effects.append(.event(event)) }
     case .observed(let observation):
       if reconciler.observe(observation, at: now) { changes.needsPass = true }
     }
@@ -115,7 +115,7 @@ public struct Manager: Sendable {
   /// When `step(.timer)` is due at the latest.
   public var nextDeadline: Instant {
     if haltReason != nil { return .never }
-    if managers.acquaintances.refusal != nil { return nextWord }
+    if managers.acquaintances.refusal != nil { return nextHandshake }
     var deadline = min(raft.nextDeadline, reporting.nextReport, contact.heldAppends.nextDeadline)
     deadline = min(
       deadline, clients.requests.nextDeadline(hasLeader: raft.leader != nil),
@@ -123,7 +123,7 @@ public struct Manager: Sendable {
     )
     deadline = min(deadline, reconciler.nextPass, reconciler.caches.nextCachePass)
     deadline = min(deadline, clients.purges.nextDeadline(isUnderWay: clients.requests.purgeEntry != nil))
-    deadline = min(deadline, nextWord, nextIntroduction, nextWorkerPass)
+    deadline = min(deadline, nextHandshake, nextIntroduction, nextWorkerPass)
     if raft.isLeader, raft.isCurrent, let nextPass = leading?.nextPass {
       deadline = min(deadline, max(nextPass, leaderBackoff.decideAfter))
     }
@@ -181,7 +181,7 @@ public struct Manager: Sendable {
   private mutating func finish(at now: Instant, into effects: inout [Effect]) {
     guard takesPart else { return }
     beAdmittedIfJoined(at: now, into: &effects)
-    speakUp(at: now, into: &effects)
+    sendHandshakes(at: now, into: &effects)
     introduceItself(at: now, into: &effects)
     confirm(at: now)
     renewLeases(at: now, into: &effects)

@@ -100,12 +100,12 @@ struct Requests: Sendable {
   /// Whose time is up.
   mutating func expired(at now: Instant) -> [UInt64] {
     var tokens: [UInt64] = []
-    while let next = nextToExpire, next.deadline <= now { tokens += giveUp(next.request, at: now) }
+    while let next = nextToExpire, next.deadline <= now { tokens += expireWaiters(next.request, at: now) }
     return tokens
   }
 
   /// Ends the waiting of those whose time is up, and the request with the last of them.
-  private mutating func giveUp(_ request: RequestID, at now: Instant) -> [UInt64] {
+  private mutating func expireWaiters(_ request: RequestID, at now: Instant) -> [UInt64] {
     let waiters = pending[request]?.waiters ?? []
     let over = waiters.prefix { $0.deadline <= now }
     if over.count == waiters.count { return remove(request) }

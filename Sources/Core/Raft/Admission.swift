@@ -38,7 +38,7 @@ public struct Admission: Hashable, Sendable {
   }
 
   /// Goes on without these members.
-  mutating func giveUp(_ nodes: [NodeID]) {
+  mutating func exclude(_ nodes: [NodeID]) {
     for node in nodes where !excluded.contains(node) { excluded.append(node) }
     excluded.sort()
     others.removeAll { excluded.contains($0.node) }

@@ -4,7 +4,7 @@ import PlantedBugs
 extension Raft {
   /// Commits what a quorum has on disk; the leader's own log counts as far as it is on its own disk. Only an
   /// entry of the current term is committed by counting (5.4.2).
-  mutating func commitWhatAMajorityHas() {
+  mutating func advanceCommitIndex() {
     let leading = self.leading
     let durable = planted(.ownUnsyncedCounted) ? log.last.index : writes.durableIndex
     let reached = membership.reached { $0 == id ? durable : leading.progress(of: $0)?.matched ?? 0 }

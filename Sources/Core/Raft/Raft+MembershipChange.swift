@@ -34,7 +34,7 @@ extension Raft {
       append([.membership(Membership(voters: membership.voters, learners: membership.learners))])
     } else if !membership.isVoter(id) {
       sendToAll()
-      giveUpLeadership(toBestFollower: true)
+      stepDown(toBestFollower: true)
     }
   }
 }

@@ -69,7 +69,7 @@ extension Raft {
     let patience = settings.electionTimeout.lowerBound + settings.electionTimeout.lowerBound
     let question = ForwardedReads.Question(
       number: number, tokens: following.reads.waiting, repeatAt: now + settings.heartbeatInterval,
-      giveUpAt: now + patience)
+      expiresAt: now + patience)
     following.reads.waiting = []
     following.reads.question = question
     send(.readRequest(number: question.number), to: leader)
@@ -89,7 +89,7 @@ extension Raft {
     guard case .following(let following) = state, let leader = following.leader,
       let question = following.reads.question, now >= following.reads.deadline
     else { return }
-    if now >= question.giveUpAt {
+    if now >= question.expiresAt {
       for token in question.tokens { output.append(.refused(token: token, .leadershipLost)) }
       self.following.reads.question = nil
       askLeader()

@@ -53,12 +53,12 @@ extension Raft {
   }
 
   mutating func sendToAll() {
-    for slot in leading.members.indices { sendWhatIsDue(to: slot) }
+    for slot in leading.members.indices { replicate(to: slot) }
   }
 
   /// Sends a member what it lacks, as far as its window allows; if it lacks nothing but the news of a commit,
   /// that.
-  mutating func sendWhatIsDue(to slot: Int) {
+  mutating func replicate(to slot: Int) {
     while true {
       let member = leading.members[slot]
       switch member.phase {
@@ -109,11 +109,11 @@ extension Raft {
   mutating func heartbeatDue() {
     leading.nextHeartbeat = now + settings.heartbeatInterval
     if diskIsStalled {
-      giveUpLeadership(toBestFollower: true)
+      stepDown(toBestFollower: true)
       return
     }
     guard hearsMajority else {
-      giveUpLeadership(toBestFollower: false)
+      stepDown(toBestFollower: false)
       return
     }
     transferHeartbeat()
@@ -131,7 +131,7 @@ extension Raft {
 
   /// Steps down in the same term. If only this node's own disk fails, a follower is asked to take over at
   /// once.
-  mutating func giveUpLeadership(toBestFollower: Bool) {
+  mutating func stepDown(toBestFollower: Bool) {
     if toBestFollower, let heir = bestVoter { send(.timeoutNow, to: heir) }
     follow(nil, term: term)
   }
@@ -143,7 +143,7 @@ extension Raft {
     leading.members[slot].heard(at: now)
     leading.members[slot].answered(round)
     let isChange = leading.members[slot].accepted(through: matched)
-    if isChange { commitWhatAMajorityHas() }
+    if isChange { advanceCommitIndex() }
     afterAnswer(of: sender)
   }
 
@@ -170,7 +170,7 @@ extension Raft {
     answerConfirmedReads()
     transferIfCaughtUp()
     guard let slot = leading.slot(of: sender) else { return }
-    sendWhatIsDue(to: slot)
+    replicate(to: slot)
   }
 
   mutating func connectionBroke(to node: NodeID) {

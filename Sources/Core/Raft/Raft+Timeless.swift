@@ -47,6 +47,6 @@ extension ForwardedReads.Question {
   fileprivate mutating func forgetTime(_ settings: Settings) {
     self = ForwardedReads.Question(
       number: number, tokens: tokens, repeatAt: .origin + settings.heartbeatInterval,
-      giveUpAt: .origin + settings.electionTimeout.lowerBound)
+      expiresAt: .origin + settings.electionTimeout.lowerBound)
   }
 }

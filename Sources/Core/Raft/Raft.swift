@@ -164,7 +164,7 @@ public struct Raft: Hashable, Sendable {
     switch state {
     case .following: acknowledge()
     case .campaigning: countOwnVote()
-    case .leading: commitWhatAMajorityHas()
+    case .leading: advanceCommitIndex()
     case .halted: break
     }
   }

@@ -59,7 +59,7 @@ struct ForwardedReads: Hashable, Sendable {
     let number: UInt64
     let tokens: [UInt64]
     var repeatAt: Instant
-    let giveUpAt: Instant
+    let expiresAt: Instant
   }
 
   var question: Question?
@@ -71,6 +71,6 @@ struct ForwardedReads: Hashable, Sendable {
   /// When something is due.
   var deadline: Instant {
     guard let question else { return .never }
-    return min(question.repeatAt, question.giveUpAt)
+    return min(question.repeatAt, question.expiresAt)
   }
 }

@@ -36,7 +36,7 @@ extension Restored {
     guard !admission.isWithdrawn else { throw .withdrawn(node) }
     let known = membership.members
     guard voters.contains(node) else { throw .withoutThisNode(node) }
-    if let stranger = voters.first(where: { !known.contains($0) }) { throw .stranger(stranger, known: known) }
+    if let unknown = voters.first(where: { !known.contains($0) }) { throw .stranger(unknown, known: known) }
     guard !record.isEmpty else { throw .withoutRecord }
 
     let last = last
@@ -45,7 +45,7 @@ extension Restored {
     func entry(_ offset: Index, _ payload: Payload) -> Entry {
       Entry(position: Position(index: last.index + offset, term: term), payload: payload)
     }
-    admission.giveUp(known.filter { !voters.contains($0) })
+    admission.exclude(known.filter { !voters.contains($0) })
     var recovered = self
     recovered.admission = admission
     recovered.hardState = HardState(term: term)

@@ -93,7 +93,7 @@ struct Attempts: Sendable {
   /// under way.
   mutating func end(
     _ number: ActionID, _ result: ActionResult, at now: Instant
-  ) -> (action: Action, news: ClusterEvent?)? {
+  ) -> (action: Action, event: ClusterEvent?)? {
     guard let action = underWay[number]?.action else { return nil }
     underWay[number] = nil
     let target = action.retryKey.target
@@ -111,10 +111,10 @@ struct Attempts: Sendable {
     case .failed(let message), .refused(let message):
       noteFailure(of: action, message, isDoneInPart: false, at: now)
     }
-    let news = diagnostics[target].flatMap {
+    let event = diagnostics[target].flatMap {
       $0 == known ? nil : ClusterEvent(.actionFailed, target, reason: $0)
     }
-    return (action, news)
+    return (action, event)
   }
 
   private mutating func noteFailure(

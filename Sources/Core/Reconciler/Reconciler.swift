@@ -70,7 +70,7 @@ package struct Reconciler: Sendable {
     /// Only the caches have to be looked at.
     package var concernsCachesAlone = true
     /// What failed, if it is not the same as before.
-    package var news: ClusterEvent?
+    package var event: ClusterEvent?
   }
 
   package mutating func finish(_ id: ActionID, _ result: ActionResult, at now: Instant) -> Ending {

@@ -61,9 +61,9 @@ extension ResourceReconciler {
 
   /// Returns nil if the action is not under way in this resource.
   mutating func finish(_ id: ActionID, _ result: ActionResult, at now: Instant) -> Reconciler.Ending? {
-    guard let (action, news) = attempts.end(id, result, at: now) else { return nil }
+    guard let (action, event) = attempts.end(id, result, at: now) else { return nil }
     didEnd(action, result, at: now)
-    return Reconciler.Ending(concernsCachesAlone: false, news: news)
+    return Reconciler.Ending(concernsCachesAlone: false, event: event)
   }
 
   func contribute(to report: inout Report, _ all: inout Problems, _ state: State, _ facts: LocalFacts) {

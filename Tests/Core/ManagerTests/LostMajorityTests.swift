@@ -20,7 +20,7 @@ struct LostMajorityTests {
 
   private func farewells(_ subject: Subject) -> [NodeID] {
     subject.sent.compactMap { to, message in
-      if case .identity(let identity) = message, identity.isFarewell { to } else { nil }
+      if case .identity(let identity) = message, identity.isExclusion { to } else { nil }
     }
   }
 
@@ -62,8 +62,8 @@ struct LostMajorityTests {
   @Test("one that is told so stands aside, and still does after a restart")
   func quarantined() {
     var subject = Subject()
-    let farewell = Identity(isAdmitted: true, known: nil, wantsAnswer: false, isFarewell: true)
-    subject.receive(.identity(farewell), from: 2)
+    let exclusion = Identity(isAdmitted: true, known: nil, wantsAnswer: false, isExclusion: true)
+    subject.receive(.identity(exclusion), from: 2)
     #expect(subject.alarms.count == 1)
     #expect(subject.admission?.isWithdrawn == true, "it is on disk")
     subject.forgetSent()

@@ -196,13 +196,13 @@ struct OrphanTests {
   @Test("of a global service until the node's own task works, whatever serves on elsewhere")
   mutating func global() {
     let old = serve { $0.mode = .global }
-    let stranded = assign(1, to: "b")
+    let retained = assign(1, to: "b")
     let elsewhere = assign(1, to: "b")
     beAway()
-    let new = assign(1, to: "a", inPlaceOf: old + stranded)
+    let new = assign(1, to: "a", inPlaceOf: old + retained)
     subject.pass(.seconds(2))
-    hear(stranded + elsewhere)
-    hear(stranded + elsewhere, sequence: 2)
+    hear(retained + elsewhere)
+    hear(retained + elsewhere, sequence: 2)
     #expect(removed == [old[0].id, old[1].id])
     // While the others take the node for lost, it does so too.
     subject.commit(.health(node: "a", .lost))

@@ -111,7 +111,7 @@ extension Controllers {
   }
 
   /// Says why a database stays where visitors cannot reach it.
-  func noteStranded(_ database: Database, _ input: ControllerInput, _ pass: inout ControllerPass) {
+  func noteUnreachablePrimary(_ database: Database, _ input: ControllerInput, _ pass: inout ControllerPass) {
     guard let primary = database.primary, input.outsideReaches(primary) == false else { return }
     if case .sync = database.mode { return }
     let other = input.state.nodes.values.first {

@@ -15,7 +15,7 @@ extension Controllers {
       flapDampers.update(name) { $0.observe(database, at: input.now) }
       decideParameters(of: database, input, &pass)
       decideRequest(of: database, input, &pass)
-      noteStranded(database, input, &pass)
+      noteUnreachablePrimary(database, input, &pass)
       decideVacuum(of: database, input, &pass)
       if decideUpgrade(of: database, input, &pass) { continue }
       guard let next = next(for: name, database, input, &pass) else {

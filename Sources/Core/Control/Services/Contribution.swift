@@ -5,7 +5,7 @@ import PlantedBugs
 enum Contribution: Int, Comparable {
   case nothing
   /// Its node is lost; cut off, it may still run.
-  case outOfSight
+  case unreachable
   /// Not yet, when its node last spoke: it may by now.
   case starting
   /// Nobody has said yet.
@@ -23,7 +23,7 @@ extension ServicePlan {
       contributions[task.id] =
         switch (standing, input.phase(of: task)) {
         case (.finished, _): .serves
-        case (.lost, _): .outOfSight
+        case (.lost, _): .unreachable
         case (_, .unhealthy?), (_, .ended?): .nothing
         // That this manager has heard nothing of its node says nothing of the task, however long that lasts.
         case (_, nil) where !input.reports.has(task.node): .unknown

@@ -8,7 +8,7 @@ extension ServicePlan {
     guard let rollout = service.rollout, rollout.isMoving || hasStragglers else { return }
     if newFailures > 0 {
       report(.failed(count: newFailures))
-      if isBeyondTolerance(rollout.failures + newFailures), giveUp(rollout, because: lastFailure) { return }
+      if isBeyondTolerance(rollout.failures + newFailures), abortRollout(rollout, because: lastFailure) { return }
     }
     // What waits for a lost node, or for room, holds up nothing; what is about to start elsewhere does. So does a
     // takeover from a task that has to leave: room is looked for only when that is settled.
@@ -27,14 +27,14 @@ extension ServicePlan {
     }
     let abandoned = places.flatMap(\.tasks).filter { $0.standing.isAbandoned && !remove.contains($0.task.id) }
     if case .abandoned(let message)? = abandoned.last?.standing,
-      isBeyondTolerance(rollout.failures + newFailures + abandoned.count), giveUp(rollout, because: message)
+      isBeyondTolerance(rollout.failures + newFailures + abandoned.count), abortRollout(rollout, because: message)
     {
       return
     }
     let isTooMany = isBeyondTolerance(rollout.failures + newFailures + 1)
     let mayMove = !isTooMany || rollout.phase != .updating || policy.failureAction == .proceed
     if let failure = missingImage(mayMove: mayMove), isTooMany,
-      giveUp(rollout, because: failure)
+      abortRollout(rollout, because: failure)
     {
       return
     }
@@ -50,8 +50,8 @@ extension ServicePlan {
       return
     }
     let patience = settings.progressWithin + policy.delay
-    if timers.hasHeld(.rolloutStands(name, to: rollout.to, updated: updated), for: patience, &pass),
-      giveUp(rollout, because: "no progress for \(patience.milliseconds / 1_000) s")
+    if timers.hasHeld(.rolloutStalled(name, to: rollout.to, updated: updated), for: patience, &pass),
+      abortRollout(rollout, because: "no progress for \(patience.milliseconds / 1_000) s")
     {
       return
     }
@@ -182,7 +182,7 @@ extension ServicePlan {
   }
 
   /// Does what the policy says about a failed rollout; says whether the rollout ends so.
-  private mutating func giveUp(_ rollout: Rollout, because reason: String) -> Bool {
+  private mutating func abortRollout(_ rollout: Rollout, because reason: String) -> Bool {
     switch (policy.failureAction, rollout.phase) {
     case (.proceed, _): return false
     case (.rollBack, .updating):

@@ -12,7 +12,7 @@ extension Controllers {
       var plan = ServicePlan(
         name: name, service: service, input: input, settings: settings, scheduler: scheduler)
       plan.assess(&timers, &pass)
-      plan.rememberWork(&timers, &pass)
+      plan.recordFinishedTasks(&timers, &pass)
       plan.settlePlaces(&timers, &pass)
       plan.adjustCount(&pass)
       plan.advanceRollout(&timers, &pass)
@@ -110,7 +110,7 @@ struct ServicePlan {
 extension ServicePlan {
   /// Has it committed: a report is gone with its node, and a container with the next clean-up. Only when its node is there
   /// for a while longer: what ends because its machine is shut down may say that it succeeded, too.
-  func rememberWork(_ timers: inout Timers, _ pass: inout ControllerPass) {
+  func recordFinishedTasks(_ timers: inout Timers, _ pass: inout ControllerPass) {
     let done = over(succeeded: true, since: .remembersWork, &timers, &pass)
     if !done.isEmpty { pass.propose(.done(done)) }
     let failed = over(succeeded: false, since: .remembersFailures, &timers, &pass)

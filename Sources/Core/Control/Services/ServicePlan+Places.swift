@@ -117,7 +117,7 @@ extension ServicePlan {
       for old in older where !old.standing.isGood { drop(old.task) }
     case .unknown:
       break
-    case .outOfSight, .starting, .nothing:
+    case .unreachable, .starting, .nothing:
       if !holders.isEmpty || start(slot: place.slot, on: place.node, revision: service.revision, &pass) {
         drop(newest)
       }

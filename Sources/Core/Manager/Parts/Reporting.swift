@@ -6,7 +6,7 @@ package struct Reporting: Sendable {
   package var reports = SortedMap<String, Report>()
   var nextReport: Instant
   /// When the others are told again what this program understands.
-  var nextLevelWord = Instant.origin
+  var nextLevelAnnouncement = Instant.origin
   var sentReport: Report?
   var reportSequence: UInt64 = 0
 

@@ -77,7 +77,7 @@ public struct Worker: Sendable {
     case .finished(let action, let result):
       let ending = reconciler.finish(action, result, at: now)
       if !ending.concernsCachesAlone { needsPass = true }
-      if let news = ending.news { effects.append(.event(news)) }
+      if let event = ending.event { effects.append(.event(event)) }
     case .observed(let observation):
       if reconciler.observe(observation, at: now) { needsPass = true }
     case .timer, .wallClock, .disconnected, .stored, .writeFailed:

@@ -15,7 +15,7 @@ extension ServiceReconciler {
   private static let balancerPatience = Duration.seconds(2)
 
   /// How long stranded containers serve on at most: what is wanted in their place may never come to serve.
-  private static let strandedPatience = Duration.seconds(300)
+  private static let retentionLimit = Duration.seconds(300)
 
   /// Takes note of the containers that are no longer wanted. Those that became so while the node was away, or while this
   /// process did not run, are stranded.
@@ -24,7 +24,7 @@ extension ServiceReconciler {
     let isFirstPass = !hasSeenContainers
     hasSeenContainers = true
     for container in containers where !state.tasks.has(container.task) && orphans[container.task] == nil {
-      orphans[container.task] = wasAway || isFirstPass ? .stranded(since: now) : .abandoned
+      orphans[container.task] = wasAway || isFirstPass ? .retained(since: now) : .abandoned
     }
     orphans.removeAll { task, _ in !containers.contains { $0.task == task } }
   }
@@ -33,7 +33,7 @@ extension ServiceReconciler {
   mutating func passOver(_ pause: Duration) {
     for task in leavingSince.keys { leavingSince.update(task) { $0 = $0 + pause } }
     for (task, orphan) in orphans {
-      if case .stranded(let since) = orphan { orphans[task] = .stranded(since: since + pause) }
+      if case .retained(let since) = orphan { orphans[task] = .retained(since: since + pause) }
     }
   }
 
@@ -44,7 +44,7 @@ extension ServiceReconciler {
       !isUnavailable("balancer")
     else { return false }
     return orphans.values.contains { orphan in
-      guard case .stranded(let since) = orphan else { return false }
+      guard case .retained(let since) = orphan else { return false }
       return now - since < Self.balancerPatience
     }
   }
@@ -62,7 +62,7 @@ extension ServiceReconciler {
     let own = taskReports(state)
     let reports = own + others.flatMap(\.tasks)
     let here = own.filter { !state.tasks.has($0.task) && $0.phase == .serving }
-    let elsewhere = strandedElsewhere(state, others, isCatchingUp: isCatchingUp)
+    let elsewhere = retainedElsewhere(state, others, isCatchingUp: isCatchingUp)
     for (name, service) in state.services {
       let working = reports.compactMap { report in
         report.phase.doesItsWork(in: service.specification) ? state.tasks[report.task] : nil
@@ -78,7 +78,7 @@ extension ServiceReconciler {
       // A load balancer that does not answer may well work on: its containers count for nobody else, and stay.
       let staysAll = isUnavailable("balancer")
       needed[name] = containers.filter {
-        name.named($0.name) && (serving.contains($0.task) || staysAll) && isStranded($0, at: now)
+        name.named($0.name) && (serving.contains($0.task) || staysAll) && isRetained($0, at: now)
           && servesOn($0, state)
       }
     }
@@ -102,23 +102,23 @@ extension ServiceReconciler {
 
   /// What serves on other nodes though it is no longer wanted, as they say who know that it is not: before that they
   /// spoke of a task, and may give it up.
-  private mutating func strandedElsewhere(
+  private mutating func retainedElsewhere(
     _ state: State, _ others: [Report], isCatchingUp: Bool
   ) -> [TaskReport] {
-    var stranded: [TaskReport] = []
+    var retained: [TaskReport] = []
     var known = SortedMap<TaskID, Index>()
     for report in others {
       for task in report.tasks where !state.tasks.has(task.task) {
         let since = undesiredElsewhere[task.task] ?? state.appliedIndex
         known[task.task] = since
         if task.phase == .serving, report.appliedIndex >= since || planted(.tasksTakenForStranded) {
-          stranded.append(task)
+          retained.append(task)
         }
       }
     }
     // What this node does not know yet may be a task.
     undesiredElsewhere = isCatchingUp ? SortedMap() : known
-    return stranded
+    return retained
   }
 
   /// What a leader gives up too early its node would keep if it could: both have to be wrong.
@@ -126,9 +126,9 @@ extension ServiceReconciler {
     planted(.leftoversDropped) || planted(.stoppedBeforeServing) || planted(.rolloutAllAtOnce)
   }
 
-  private func isStranded(_ container: ContainerObservation, at now: Instant) -> Bool {
-    guard case .stranded(let since)? = orphans[container.task] else { return false }
-    return now - since < Self.strandedPatience
+  private func isRetained(_ container: ContainerObservation, at now: Instant) -> Bool {
+    guard case .retained(let since)? = orphans[container.task] else { return false }
+    return now - since < Self.retentionLimit
   }
 
   /// Whether a stranded container still does its work.
@@ -164,7 +164,7 @@ enum Orphan: Hashable, Sendable {
   /// While its node was in touch with the leader.
   case abandoned
   /// While its node was away; `since`: when it found out.
-  case stranded(since: Instant)
+  case retained(since: Instant)
 }
 
 extension TaskReport.Phase {
