@@ -2,8 +2,9 @@
 
 /// Which objects to ban: conditions that all hold (`man vcl`, "Ban expressions").
 ///
-/// It is read before it is taken into the log, so that no expression can smuggle a second command, a here
-/// document (`<<`) or an open quote into Varnish's command line, and so that whoever sends a malformed one is told.
+/// It is parsed before it enters the log, so that no expression can inject a second command, a here document
+/// (`<<`) or an open quote into Varnish's command line, and so that the sender of a malformed one gets an
+/// error.
 public struct BanExpression: Hashable, Sendable {
   public struct Condition: Hashable, Sendable {
     /// Such as `obj.http.x-url` or `obj.status`.
@@ -19,7 +20,7 @@ public struct BanExpression: Hashable, Sendable {
     }
   }
 
-  /// Why a text is no ban expression.
+  /// Why a text is not a ban expression.
   public struct Malformed: Error, Hashable, Sendable, CustomStringConvertible {
     public var text: String
     public var reason: String
@@ -64,7 +65,7 @@ public struct BanExpression: Hashable, Sendable {
     }
   }
 
-  /// What objects keep of the request that fetched them.
+  /// The request fields that are stored on each object.
   private static let kept = ["req.url": "obj.http.x-url", "req.http.host": "obj.http.x-host"]
 
   /// Splits at white space outside of quotes; a backslash in quotes keeps a quote or backslash. Nil when a quote
@@ -99,7 +100,7 @@ public struct BanExpression: Hashable, Sendable {
 }
 
 extension BanExpression.Condition {
-  /// Why Varnish would not take it, or never be done with it; nil when it makes sense.
+  /// Why Varnish would refuse the condition, or take too long on it; nil if it is valid.
   fileprivate var diagnostic: String? {
     guard let comparisons else {
       return
@@ -120,7 +121,7 @@ extension BanExpression.Condition {
     return nil
   }
 
-  /// What the field can be compared by; nil for a field that cannot be banned on.
+  /// The field's comparison operators; nil if bans cannot use the field.
   private var comparisons: [String]? {
     switch field {
     case "obj.status": ["==", "!="]

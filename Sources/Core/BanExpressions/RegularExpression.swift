@@ -1,13 +1,13 @@
-/// The regular expressions that bans may hold: a part of PCRE that every Varnish takes, and is done with soon whatever
-/// it is tried on.
+/// The regular expressions allowed in bans: a subset of PCRE that every Varnish accepts and matches quickly
+/// on any input.
 ///
-/// A ban that Varnish refuses would be an acknowledged purge that no cache carries out. One that it takes is tried on
-/// addresses that any visitor can make up. Varnish 7.1 tries bans without PCRE's compiler and without the limits that
-/// its parameters set, and panics, with all its pages, once a match takes more than PCRE's own 10,000,000 steps from one
-/// character on: `^/.*a.*a=` is enough on an address of 4,500 bytes. So the steps are counted that an expression can
-/// take on the longest address, from all its characters together: see `RegularExpressionWork`.
+/// A ban that Varnish refuses would be an acknowledged purge that no cache applies. An accepted one is
+/// matched against URLs that any visitor can choose. Varnish 7.1 matches bans without PCRE's JIT compiler and
+/// without the limits in its parameters, and panics, losing its cache, once a match exceeds PCRE's own
+/// 10,000,000 steps from one start position: `^/.*a.*a=` does so on a URL of 4,500 bytes. So
+/// `RegularExpressionWork` bounds the steps on the longest URL, summed over all start positions.
 struct RegularExpression {
-  /// What is wrong with an expression, and where.
+  /// An error in an expression, with its position.
   struct Flaw: Error, Hashable, CustomStringConvertible {
     /// Of the character, from 1.
     var place: Int
@@ -18,7 +18,7 @@ struct RegularExpression {
 
   /// Bytes that PCRE may need for it; it gives up at 65,536.
   private static let maximumSize = 30_000
-  /// PCRE remembers each with every step that it may have to take back.
+  /// PCRE saves every capture at each backtracking point.
   private static let maximumCaptures = 30
 
   static func check(_ text: String) throws(Flaw) {
@@ -32,9 +32,9 @@ struct RegularExpression {
   }
 }
 
-/// What is known of a part of an expression.
+/// The properties of a part of an expression.
 struct RegularExpressionPart {
-  /// What it can begin with; everything, where it can take nothing at the end of a text.
+  /// Its possible first bytes; all bytes if it can match the empty end of a text.
   var first: ByteSet
   var canBeEmpty = false
   /// Bytes that PCRE needs for it, or more.
@@ -43,7 +43,7 @@ struct RegularExpressionPart {
   var isAnchored = false
   /// It is one byte.
   var isSingle = false
-  /// It looks and takes nothing: `^`, `$`, `\b`, `(?=…)` and the like.
+  /// A zero-width assertion: `^`, `$`, `\b`, `(?=…)` and the like.
   var isAssertion = false
   /// It is `$`.
   var isEnd = false
@@ -60,13 +60,13 @@ struct RegularExpressionPart {
   }
 }
 
-/// One part with how often it stands there.
+/// A part with its quantifier.
 struct RegularExpressionItem {
   var part: RegularExpressionPart
   var least = 1
   /// Nil without a bound.
   var most: Int? = 1
-  /// As `+?`: it takes as little as it can.
+  /// A lazy quantifier, such as `+?`.
   var isLazy = false
   /// Of what is repeated, from 0.
   var place: Int
@@ -74,14 +74,14 @@ struct RegularExpressionItem {
   var isRepeat: Bool { least != 1 || most != 1 }
   var canBeEmpty: Bool { part.canBeEmpty || least == 0 }
 
-  /// `^`, or what PCRE takes for it: a `.*` at the beginning.
+  /// `^`, or a leading `.*`, which PCRE treats as an anchor.
   var isAnchor: Bool {
     isRepeat
       ? most == nil && least == 0 && part.isSingle && part.first == RegularExpressionReader.any
       : part.isAnchored
   }
 
-  /// PCRE writes out what is repeated.
+  /// PCRE expands counted repeats.
   var size: Int { isRepeat ? limited((part.size + 6) * (most ?? least + 2)) : part.size }
 }
 

@@ -1,5 +1,5 @@
 extension RegularExpressionReader {
-  /// What `.` matches.
+  /// The bytes that `.` matches.
   static let any = ByteSet(UInt8(ascii: "\n")).inverted
 
   mutating func readClass() throws(Flaw) -> ByteSet {
@@ -35,7 +35,7 @@ extension RegularExpressionReader {
     return ByteSet(from...to)
   }
 
-  /// What one character in a class stands for, and which byte it is if it can be an end of a range.
+  /// The bytes of one character in a class, and its single byte if it can end a range.
   private mutating func readClassCharacter() throws(Flaw) -> (set: ByteSet, byte: UInt8?) {
     guard peek == "\\" else {
       guard let scalar = peek else { return (ByteSet(), nil) }

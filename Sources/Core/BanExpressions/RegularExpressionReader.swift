@@ -2,7 +2,7 @@
 struct RegularExpressionReader {
   let scalars: [Unicode.Scalar]
   var place = 0
-  /// Groups that PCRE keeps the text of.
+  /// The number of capturing groups.
   private(set) var captures = 0
   /// Signs `|` read so far.
   private var alternatives = 0
@@ -10,7 +10,7 @@ struct RegularExpressionReader {
   private var ignoresCase = false
 
   private static let maximumDepth = 20
-  /// PCRE finds out what a repeat need not try again by comparing it with what follows, about 1,000 times at most.
+  /// PCRE's auto-possessification compares a repeat with what follows, about 1,000 times at most.
   private static let maximumAlternatives = 200
   private static let maximumCount = 1_000
 
@@ -148,7 +148,7 @@ struct RegularExpressionReader {
     }
   }
 
-  /// Of a character that is no ASCII the bytes are matched one by one, and only the last can be repeated.
+  /// A non-ASCII character is matched byte by byte, and only its last byte can be repeated.
   private mutating func readCharacter() -> Part {
     let bytes = Array(String(scalars[place]).utf8)
     place += 1

@@ -1,18 +1,18 @@
-/// Counts the steps that PCRE can take at most for an expression, on whatever text.
+/// Computes an upper bound on PCRE's steps for an expression, over all texts.
 ///
-/// It goes through the expression from left to right and keeps how many ways can come to each place of it: a way begins
-/// at a character of the text, goes through the expression so far, and ends at a character. What a part costs is what it
-/// costs one way, times the ways that come to it. PCRE has no better idea than to try them all, one after the other, and
-/// leaves out many; so the count is an upper bound.
+/// It walks the expression from left to right and counts the ways to reach each position. A way is a partial
+/// match: it starts at some character of the text, follows the expression so far, and ends at some character.
+/// A part costs its steps for one way, times the ways that reach it. At worst PCRE tries them all, so the
+/// count is an upper bound.
 ///
-/// What keeps most expressions small: a repeat whose byte in front it cannot take, as in `/[^/]+`, begins anew behind
-/// each such byte, so that its runs do not overlap, and together are no longer than the text.
+/// One rule keeps most counts small: if a repeat cannot match the byte before it, as in `/[^/]+`, its runs do
+/// not overlap, and together are no longer than the text.
 struct RegularExpressionWork {
-  /// Bytes of the longest text: what `deploy/varnish/tercet.vcl` keeps of an address.
+  /// The length of the longest text: the bytes of a URL that `deploy/varnish/tercet.vcl` stores.
   static let longest = Double(BanExpression.maximumSubjectBytes)
-  /// Steps from all characters of a text together: less than PCRE allows from one, and a third of a second's.
+  /// The step limit over all start positions: below PCRE's limit for one, and about a third of a second.
   static let maximum = 8_000_000.0
-  /// To compare a byte is no step to PCRE, and costs about a thirtieth.
+  /// PCRE does not count a byte comparison as a step; it costs about a thirtieth of one.
   private static let compared = 1.0 / 32
 
   private typealias Flaw = RegularExpression.Flaw
@@ -25,11 +25,11 @@ struct RegularExpressionWork {
     var count: Double
     /// The most of them that end at the same byte of the text.
     var atOneByte: Double
-    /// What the byte before can be; nil when nothing is known of it.
+    /// The possible values of the preceding byte; nil if unknown.
     var behind: ByteSet?
   }
 
-  /// What comes behind a part.
+  /// The continuation after a part.
   private enum Following {
     /// The match is found.
     case nothing
@@ -87,7 +87,7 @@ struct RegularExpressionWork {
     return ways
   }
 
-  /// What a part sees behind it that stands before an item.
+  /// The continuation of a part that precedes an item.
   private static func following(_ item: Item, then next: Following) -> Following {
     if item.part.isEnd, case .nothing = next { return .end }
     return .bytes(item.canBeEmpty ? item.part.first.union(next.first) : item.part.first)
@@ -124,7 +124,7 @@ struct RegularExpressionWork {
         ? try goThroughRepeat(item, from: ways, before: next) : try goThroughByte(item, from: ways)
     }
     if part.isAssertion {
-      // What it has looked at it forgets: one way leads out of it for each that comes.
+      // A lookaround is atomic: one way leaves it for each that enters.
       _ = try goThrough(part.alternatives, item, from: ways, before: .bytes(.all))
       try take(ways.count, at: item)
       return ways
@@ -170,8 +170,8 @@ struct RegularExpressionWork {
     }
     if !isApart { after.atOneByte = min(ways.count, ways.atOneByte * lengths) }
     if lengths == 1 { return after }
-    // What follows cannot begin with what a shorter run leaves. PCRE sees that and tries none, unless it is to begin
-    // with the shortest.
+    // If the continuation cannot begin with a repeated byte, PCRE tries no shorter run, unless the repeat is
+    // lazy.
     let isFree = !set.intersects(next.first)
     if isFree, !item.isLazy { return after }
     let tried = min(ways.count * lengths, inAll)
@@ -182,7 +182,8 @@ struct RegularExpressionWork {
     return after
   }
 
-  /// Whether the match is found as soon as the least is there. No header holds a line feed, so `.*$` is.
+  /// Whether the match succeeds as soon as the minimum count is reached. No header holds a line feed, so
+  /// `.*$` does.
   private func isFound(_ item: Item, before next: Following) -> Bool {
     switch next {
     case .nothing: true

@@ -1,11 +1,11 @@
 public import Cluster
 public import Raft
 
-/// Control: what the leader decides. Pure: from the committed state and the nodes' reports to the intents that
-/// bring the cluster nearer to what is wanted. Every decision is committed before it has an effect, so a later
-/// leader goes on where this one was.
+/// Control: the leader's controllers, as pure functions from the committed state and the nodes' reports to
+/// intents that move the cluster towards the desired state. Every decision is committed before it takes
+/// effect, so a later leader can continue the work.
 
-/// What the leader looks at when it decides.
+/// The input of one controller pass.
 public struct ControllerInput: Sendable {
   public var state: State
   /// The last report of each node, by node.
@@ -14,7 +14,7 @@ public struct ControllerInput: Sendable {
   /// to listen.
   public var heard: SortedMap<String, Instant>
   public var listeningSince: Instant
-  /// Since when this manager leads: before that not everyone spoke to it often.
+  /// When this manager became the leader. Before that, not every node contacted it often.
   public var leadingSince: Instant
   public var now: Instant
   /// The leader's wall clock at `now`, in milliseconds since 1970; 0 if it is unknown. Only schedules depend on it.
@@ -43,7 +43,7 @@ public struct ControllerInput: Sendable {
     now - max(heard[node] ?? listeningSince, listeningSince)
   }
 
-  /// How old what a node has said is at least, whatever this manager did meanwhile.
+  /// The minimum age of a node's last report, including any pause of this manager.
   func age(of node: String) -> Duration { now - (heard[node] ?? listeningSince) }
 
   /// Whether anything has been heard from a node since this manager listens.
@@ -54,14 +54,14 @@ public struct ControllerInput: Sendable {
     min(silence(of: node), now - leadingSince)
   }
 
-  /// The last report of a node, if it is not silent: what it says is still so.
+  /// The node's last report; nil if the node has been silent for `limit`.
   func report(of node: String, within limit: Duration) -> Report? {
     guard silence(of: node) < limit else { return nil }
     return reports[node]
   }
 
-  /// How a task is, as its node last said; nil when the node has not spoken of it. What is done stays so.
-  /// A message lacks the container's output, because decisions quote it in the log.
+  /// A task's last reported phase; nil if its node has not reported it. A done task stays ended. The message
+  /// omits the container's output, because decisions quote it in the log.
   func phase(of task: Task) -> TaskReport.Phase? {
     if task.isDone { return .ended(succeeded: !task.hasFailed, message: "") }
     let phase = index.phase(of: task)
@@ -74,16 +74,17 @@ public struct ControllerInput: Sendable {
   }
 }
 
-/// The times the controllers keep. All are bounds on waiting; none decides who may write.
+/// The controllers' timeouts. They only bound waiting; none decides who may write.
 public struct ControlSettings: Hashable, Sendable {
   /// A node that is silent for so long is lost, and its tasks are replaced.
   public var nodeLostAfter: Duration = .seconds(2)
-  /// What a node has said counts for so long after it was last heard: one that has gone, and is not lost yet, must not
-  /// be the reason to take away what serves elsewhere.
+  /// A node's report counts for this long after the node was last heard. A dead node that is not yet marked
+  /// lost must not justify stopping tasks that serve elsewhere.
   public var nodeHeardWithin: Duration = .seconds(1)
-  /// Tasks are replaced whose node's container engine does not answer for so long: an upgrade of it takes less.
+  /// Tasks are replaced when their node's container engine is unreachable for this long. An engine upgrade
+  /// takes less.
   public var engineAwayWithin: Duration = .seconds(30)
-  /// A job has done its work when its node is still there so long after it ended.
+  /// A task counts as done if its node is still up this long after the task ended.
   public var doneAfter: Duration = .seconds(10)
   /// A primary whose node is silent for so long is replaced by its secondary.
   public var databaseFailoverAfter: Duration = .milliseconds(600)
@@ -99,7 +100,7 @@ public struct ControlSettings: Hashable, Sendable {
   public var databaseRestartWithin: Duration = .seconds(5)
   /// A secondary that is to take over and has been starting for so long is promoted all the same.
   public var databaseStartWithin: Duration = .seconds(30)
-  /// A switchover that has not stopped the old primary by then is given up.
+  /// A switchover that has not stopped the old primary by then is abandoned.
   public var switchoverWithin: Duration = .seconds(30)
   /// A zone that has been back for so long gets its share of the tasks again.
   public var rebalanceAfter: Duration = .seconds(30)
@@ -107,8 +108,8 @@ public struct ControlSettings: Hashable, Sendable {
   public var progressWithin: Duration = .seconds(600)
   /// Caches' positions are committed at most so often.
   public var cachePositionInterval: Duration = .seconds(1)
-  /// A cache's purges are through, with their second pass, when its manager has worked on for so long: a minute for the
-  /// slowest page that was being fetched (`VarnishCache.Configuration`), and what it takes to notice.
+  /// A purge's second pass is complete once its manager has run for this long: a minute for the slowest fetch
+  /// in progress (`VarnishCache.Configuration`), plus a margin to notice.
   public var secondPassWithin: Duration = .seconds(65)
 
   public init() {}

@@ -1,19 +1,19 @@
 public import Cluster
 public import Raft
 
-/// All controllers of the leader. What it remembers between two looks is since when something is so; a new leader starts
-/// without it and at worst waits a little longer.
+/// The leader's controllers. Between passes they remember how long conditions have held. A new leader starts
+/// without this memory, and at worst waits a little longer.
 ///
-/// It is asked again only when everything it proposed before has been applied or given up, so that it never
-/// proposes twice what is already on its way.
+/// `decide` is called again only after all earlier proposals were applied or dropped, so that nothing in
+/// flight is proposed twice.
 public struct Controllers: Hashable, Sendable {
   public let settings: ControlSettings
-  /// What cannot be done at the moment and why, for people; sorted.
+  /// Problems that block progress, for operators; sorted.
   public private(set) var problems: [String] = []
-  /// When to look again though nothing has changed.
+  /// When the next pass is due even if nothing changes.
   public private(set) var nextPass: Instant = .origin
   var timers = Timers()
-  /// Where the caches were when what they had come to began to settle.
+  /// Each cache's position when the wait for its second pass began.
   var cacheMarks = SortedMap<String, CacheMark>()
   var setbacks = Setbacks()
   /// By database.
@@ -24,8 +24,8 @@ public struct Controllers: Hashable, Sendable {
     self.settings = settings
   }
 
-  /// The intents that bring the cluster nearer to what is wanted, in the order to be proposed; none when there
-  /// is nothing to do but wait.
+  /// The intents that move the cluster towards the desired state, in the order to propose them; empty if
+  /// there is nothing to do but wait.
   public mutating func decide(_ input: ControllerInput) -> [Intent] {
     timers.begin(at: input.now)
     var pass = ControllerPass(nextPass: input.now + .seconds(1))
@@ -36,14 +36,15 @@ public struct Controllers: Hashable, Sendable {
         && timers.hasHeld(.engineAway(node: node), for: settings.engineAwayWithin, &pass)
     }
     decideNodes(input, &pass)
-    // The rest is decided on a state that knows its nodes.
+    // The other controllers run only once the nodes' records are up to date.
     if pass.intents.isEmpty {
       decideDatabases(input, &pass)
       decideBackups(input, &pass)
       decideNetwork(input, &pass)
       decideServices(input, &pass)
       decideCaches(input, &pass)
-      // Only now has everything been asked about: a node that comes or goes must not start anew what others wait for.
+      // Only a full pass has checked every condition. A node that joins or leaves must not reset other
+      // timers.
       timers.forgetUnused()
     }
     problems = pass.problems.sorted()
@@ -52,7 +53,7 @@ public struct Controllers: Hashable, Sendable {
   }
 }
 
-/// What one look brings.
+/// The result of one pass.
 struct ControllerPass {
   var intents: [Intent] = []
   var problems: [String] = []

@@ -1,11 +1,11 @@
 import Cluster
 import Raft
 
-/// What has to be so for a while before the controllers act on it.
+/// A condition that must hold for some time before the controllers act on it.
 enum Condition: Hashable, Comparable, Sendable {
   case engineAway(node: String)
   case takesTasks(node: String)
-  /// A worker says something new of itself.
+  /// A worker reports a changed description.
   case workerChanged(node: String)
 
   case healthy(TaskID)
@@ -13,7 +13,7 @@ enum Condition: Hashable, Comparable, Sendable {
   case failed(TaskID)
   case done(TaskID)
 
-  /// So many places are updated, and no more.
+  /// The rollout is stalled at this number of updated places.
   case rolloutStalled(ServiceName, to: UInt64, updated: Int)
   /// The next places could be updated.
   case rolloutMayGoOn(ServiceName, updated: Int)
@@ -37,11 +37,11 @@ enum Condition: Hashable, Comparable, Sendable {
   case cachesMoved
 }
 
-/// Since when conditions have held. One that is not asked about in a whole look is forgotten: it has ended.
+/// Tracks how long conditions have held. A condition that is not checked during a whole pass has ended.
 struct Timers: Hashable, Sendable {
   private struct Timer: Hashable, Sendable {
     let since: Instant
-    /// In the present look.
+    /// In the current pass.
     var wasAsked = true
   }
 
@@ -53,7 +53,7 @@ struct Timers: Hashable, Sendable {
     timers.updateAll { $0.wasAsked = false }
   }
 
-  /// For how long the condition has held, look after look; zero the first time.
+  /// How long the condition has held in consecutive passes; zero the first time.
   mutating func duration(of condition: Condition) -> Duration {
     var since: Instant?
     timers.update(condition) { timer in
@@ -65,7 +65,7 @@ struct Timers: Hashable, Sendable {
     return .zero
   }
 
-  /// Whether the condition has held for so long; if not, the look is repeated when it will have.
+  /// Whether the condition has held for `duration`. If not, schedules a pass for when it will have.
   mutating func hasHeld(_ condition: Condition, for duration: Duration, _ pass: inout ControllerPass) -> Bool
   {
     let held = self.duration(of: condition)

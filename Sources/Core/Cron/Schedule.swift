@@ -111,7 +111,7 @@ public struct Schedule: Hashable, Sendable, CustomStringConvertible {
   }
 }
 
-/// The reason why a text is not a schedule.
+/// The reason why a text is not a valid schedule.
 public struct ScheduleError: Error, Hashable, Sendable, CustomStringConvertible {
   public let message: String
   public let remedy: String?

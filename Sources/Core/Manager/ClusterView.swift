@@ -1,8 +1,8 @@
 public import Cluster
 public import Raft
 
-/// What one manager knows of the cluster at a moment: what operators are shown. It may be behind; a reader who
-/// needs to be sure asks for a barrier first.
+/// One manager's view of the cluster, as shown to operators. It may be stale; a linearizable reader asks for
+/// a barrier first.
 public struct ClusterView: Sendable {
   /// The manager whose view this is.
   public var node: String
@@ -15,11 +15,11 @@ public struct ClusterView: Sendable {
   public var reports: [ReceivedReport]
   /// A report that is older says nothing of the present.
   public var maximumReportAge: Duration
-  /// Whether the state is known to be the cluster's, not one left over from before a restart.
+  /// Whether the state has caught up with the cluster since the last restart.
   public var isCurrent: Bool
   /// How long ago the state was last known to be the cluster's: near zero while a leader is heard.
   public var unconfirmedFor: Duration
-  /// How long ago each of this node's caches lacked no purge, at most; missing while nobody has seen it so.
+  /// An upper bound on how long ago each local cache had applied all purges; missing if it never had.
   public var cacheAges = SortedMap<String, Duration>()
   /// This process has configured the node's load balancer, and it answers.
   public var isBalancing = false
@@ -36,11 +36,11 @@ public struct ClusterView: Sendable {
     public var isReachable: Bool
     /// As it last reported; nil before it ever did.
     public var appliedIndex: Index?
-    /// Why it takes no part though it runs, and what to do; nil if nothing is known against it.
+    /// Why it is running but not participating, and the remedy; nil if there is no known problem.
     public var diagnostic: String?
-    /// Whether it decides with others, or only learns what they decide.
+    /// False for a learner.
     public var isVoter: Bool
-    /// Where it is, if it joined after the beginning.
+    /// Its address, if it joined an existing cluster.
     public var address: String?
 
     public init(
@@ -89,7 +89,7 @@ public struct ClusterView: Sendable {
 }
 
 extension ClusterView {
-  /// What a manager shows that has stopped: nothing.
+  /// The empty view of a stopped manager.
   public static func stopped(node: String) -> ClusterView {
     ClusterView(
       node: node, leadership: Leadership(term: 0, leader: nil, isLeader: false), commitIndex: 0, managers: [],

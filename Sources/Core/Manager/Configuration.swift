@@ -3,17 +3,17 @@ public import Control
 public import Raft
 
 extension Manager {
-  /// What a manager is told at its start and keeps for its life.
+  /// The settings of a manager, fixed for the life of the process.
   public struct Configuration: Sendable {
-    /// The cluster's identity, fixed at its bootstrap.
+    /// The cluster's identity, fixed when the cluster is created.
     public var cluster: String
     public var id: NodeID
     public var node: NodeDescription
-    /// All managers as far as its operator knows, this one included. What the log says of them counts more.
+    /// All managers in the configuration file, this one included. The log takes precedence.
     public var managers: [Peer]
     /// Whether this manager joins a cluster that exists: it waits to be taken in, and never begins one.
     public var isJoining = false
-    /// The highest level that this program understands; another one only where an older program is played.
+    /// The highest feature level that this program supports. Overridden only to simulate an older program.
     public var featureLevel = FeatureLevel.current
     public var raft: Settings
     public var control: ControlSettings
@@ -25,13 +25,14 @@ extension Manager {
     /// held in memory.
     public var snapshotEntries = 10_000
     public var snapshotBytes = 4 << 20
-    /// When nothing was applied for so long, a quarter of a mebibyte is enough: a log at rest needs no memory.
+    /// After `restAfter` without entries, this many bytes trigger a snapshot, so that an idle log frees its
+    /// memory.
     public var restBytes = 256 << 10
     public var restAfter: Duration = .seconds(5)
     /// For how long purges must have followed each other closely before a leader joins its appends: those of one edit
     /// are through before that, and reach the caches without a delay.
     public var streamAfter: Duration = .milliseconds(200)
-    /// How long a better place for the leader must have been there before leadership moves.
+    /// How long a preferred leader must be available before leadership is transferred.
     public var transferAfter: Duration = .seconds(3)
 
     public init(
@@ -46,8 +47,8 @@ extension Manager {
       self.control = control
     }
 
-    /// By how much the first snapshot under load is made earlier: the managers make theirs in turn, not all at the same
-    /// entry, so that while one's disk is busy with it the others' are a majority.
+    /// How many bytes early the first snapshot under load is taken. This staggers the managers' snapshots, so
+    /// that a majority of disks is free while one is busy.
     var snapshotLead: Int { snapshotBytes / 3 * Int(id.rawValue % 3) }
 
     /// The membership with which this manager's log begins. One that joins learns it.

@@ -1,22 +1,23 @@
 import Cluster
 import Raft
 
-/// A leader's appends that no commit needs, while purges come in a stream: they wait for the next ones, and leave as one.
+/// Batches a leader's appends that no commit needs while purges arrive in a stream.
 ///
-/// - The news of a commit goes with the next entry, which follows in a moment.
-/// - A manager without which the last entry was committed gets the next ones together, and syncs once for them. The last
-///   of them leaves for all at the same time, so whoever is faster by then is served first from there on.
-/// - Nothing is held for a manager that brings requests: it answers its clients when it hears of the commit.
+/// - A commit notice is sent with the next entry, which follows shortly.
+/// - A manager that the last commit did not need gets the next entries together, and syncs once for them. The
+///   last of them is sent to all at the same time, so the faster manager is preferred from then on.
+/// - Nothing is held for a manager that forwards requests: it answers its clients when it learns of the
+///   commit.
 ///
-/// Two appends that are joined say what both said, and a delay is what any network does: safety rests on none of this.
-/// The price is `longestWait` at most: for the followers' caches, and for one commit when a manager fails that was counted
-/// on.
+/// Safety does not depend on this: a merged append is equivalent to its parts, and any network may delay
+/// messages. The cost is at most `longestWait`, for the followers' caches, and for one commit when a manager
+/// of the quorum fails.
 struct HeldAppends: Sendable {
   /// Commits that are closer together are a stream.
   private static let streamGap = Duration.milliseconds(4)
   /// A stream goes on after a shorter break, such as a checkpoint of the log.
   private static let pause = Duration.milliseconds(50)
-  /// What has waited for so long leaves with the next entry.
+  /// A message that has waited this long is sent with the next entry.
   private static let patience = Duration.milliseconds(8)
   /// When no entry comes.
   private static let longestWait = patience + streamGap
@@ -28,7 +29,7 @@ struct HeldAppends: Sendable {
   private struct Held {
     var message: Message
     let since: Instant
-    /// The majority did without its addressee.
+    /// The last commit did not need its recipient.
     let isSpare: Bool
   }
 
@@ -53,9 +54,10 @@ struct HeldAppends: Sendable {
     return gap < Self.streamGap && now - purges.first >= length
   }
 
-  /// Takes every message that is about to leave, and hands what does to `send`.
+  /// Takes every outgoing message, and either holds it or passes it to `send`.
   ///
-  /// - Parameter spare: if the message follows from a commit in a stream, who lacked the entry; otherwise nil.
+  /// - Parameter spare: if the message follows from a commit in a stream, the managers that lacked the entry;
+  ///   otherwise nil.
   mutating func pass(_ message: Message, spare: [NodeID]?, at now: Instant, send: (Message) -> Void) {
     guard let append = message.append else { return send(message) }
     let mayWait = now >= interestedUntil[message.to] ?? .origin
@@ -74,7 +76,7 @@ struct HeldAppends: Sendable {
     }
   }
 
-  /// The next message that has waited in vain.
+  /// The next message that has waited for `longestWait`.
   mutating func takeDue(at now: Instant) -> Message? {
     now >= nextDeadline ? held.removeFirst().message : nil
   }
@@ -89,8 +91,8 @@ extension Message {
     }
   }
 
-  /// One append in the place of two; nil if the later one does not go on where this one ends, or begins a round, which
-  /// wants its answer at once.
+  /// Merges two appends. Nil if the later one does not continue this one, or starts a round, which needs a
+  /// prompt reply.
   fileprivate func joined(with later: Message) -> Message? {
     guard let first = append, let second = later.append, term == later.term, first.round == second.round,
       second.previous == first.entries.last?.position ?? first.previous

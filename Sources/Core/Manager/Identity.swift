@@ -2,15 +2,15 @@ import Cluster
 public import Raft
 public import WireFormat
 
-/// What managers tell each other about disks, so that one whose disk was replaced is not taken for its old self. The
-/// link says which disk a frame comes from.
+/// The disk handshake between managers, which keeps one with a replaced disk from being mistaken for the
+/// original. The link identifies the disk that a frame comes from.
 public struct Identity: Hashable, Sendable {
   /// Whether the sender's disk is known to belong to the cluster.
   public var isAdmitted: Bool
   /// The disk by which the sender knows the receiver, and agrees to no other once it is admitted itself.
   public var known: Incarnation?
   public var wantsAnswer: Bool
-  /// The sender's cluster has gone on without the receiver after a majority was lost.
+  /// The sender's cluster has excluded the receiver in a recovery from a lost majority.
   public var isExclusion: Bool
 
   public init(isAdmitted: Bool, known: Incarnation?, wantsAnswer: Bool, isExclusion: Bool = false) {
@@ -43,22 +43,22 @@ extension Identity: WireCodable {
   }
 }
 
-/// What this manager has found out about disks in this life; what must last is Raft's `Admission`.
+/// This process's knowledge of the other managers' disks. The durable part is Raft's `Admission`.
 struct Acquaintances: Sendable {
   /// The disk from which each manager was last heard, if it was taken.
   var disks = Admission()
   /// While this manager's disk is not admitted: who agrees to it, by their disks.
   var consents = Admission()
-  /// Who belongs to a cluster that does not know this disk.
+  /// Admitted managers that do not know this disk.
   var unaware: [NodeID] = []
-  /// Managers heard from disks that are not those by which they are known, and when.
+  /// Managers that were heard from a disk other than their recorded one.
   var unrecognized = SortedMap<NodeID, UnrecognizedManager>()
-  /// Managers that the log does not tell of yet, as they say themselves.
+  /// Managers that have introduced themselves and are not in the local log yet.
   var introduced = SortedMap<NodeID, Introduced>()
-  /// Others that the log does not tell of, and why they are not heard, as it was last told.
+  /// Other unknown managers, with the last logged reason for ignoring them.
   var ignored = SortedMap<NodeID, String>()
   var nextIntroduction = Instant.origin
-  /// Why this manager takes no part any more: it is known by another disk, or was given up.
+  /// Why this manager is quarantined: its disk was replaced, or it was excluded.
   var refusal: String?
   var nextHandshake = Instant.origin
 

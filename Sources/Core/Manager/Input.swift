@@ -6,19 +6,19 @@ extension Manager {
   public enum Input: Sendable {
     /// Time has passed; due at `nextDeadline`, harmless at any other moment.
     case timer
-    /// What the wall clock shows, milliseconds since 1970; for the history's lines only.
+    /// The wall clock in milliseconds since 1970, for the history and for schedules.
     case wallClock(milliseconds: Int64)
     /// Frames from an authenticated manager, in the order they came, and the disk that it runs on.
     case received(from: NodeID, disk: Incarnation, frames: [[UInt8]])
     /// The connection to a manager broke.
     case disconnected(NodeID)
-    /// A manager takes nothing more from this one, because the log says that this one was removed (`Effect.managers`).
+    /// A manager rejects this one, because its log records this one's removal (`Effect.managers`).
     case dismissed(by: NodeID)
     /// Clients' intents. Those that wait together are given together: they share a write.
     case submit([Submission])
-    /// Purges of the zone's door or of clients, given together like intents.
+    /// Purges from the zone endpoint or from clients, batched like intents.
     case purge([PurgeRequest])
-    /// A client wants to read what is certain.
+    /// A client requests a linearizable read.
     case barrier(token: UInt64)
     /// All writes up to and including this one are durable.
     case stored(WriteID)
@@ -74,11 +74,11 @@ extension Manager {
     indirect case perform(ActionID, Action)
     /// To the local drivers, whenever the settings change.
     indirect case configureDrivers(DriverSettings)
-    /// Where workers and the managers that joined after the beginning are found, and who was removed.
+    /// The addresses of workers and joined managers, and the removed identities.
     case managers(joined: [ManagerMember], removed: [NodeID])
     /// The committed state, just confirmed, lets this node serve the database: see `PrimaryFence`.
     case renewLease(database: String)
-    /// The view is another one.
+    /// The view has changed.
     case changed
     /// For the log of the process, and for monitoring.
     indirect case event(ClusterEvent)
@@ -86,17 +86,17 @@ extension Manager {
     case halted(reason: String)
   }
 
-  /// What a client is told.
+  /// The reply to a client.
   public enum Answer: Hashable, Sendable {
-    /// The intent stands in the log and was applied here.
+    /// The intent was committed and applied here.
     case applied(Applied)
-    /// The purges stand in the log.
+    /// The purges were committed.
     case purged
     /// The state holds everything that was acknowledged before the question.
     case current
     /// No majority confirmed it in time. It may yet be applied.
     case noQuorum
-    /// Too much waits; nothing was changed.
+    /// Too many requests are pending; nothing was changed.
     case overloaded
     case stopped(reason: String)
   }

@@ -3,9 +3,9 @@ internal import Control
 public import Raft
 public import WireFormat
 
-/// Who a manager is that joined, in its own words. They are for one that was away when the log said so: only the leader
-/// could send it that part of the log, and the leader may be the very manager that it does not know. A server takes
-/// entries from a leader that is not in its own membership (Raft thesis 4.1).
+/// A joined manager's description of itself, for a manager that missed the entry which added it. Only the
+/// leader could send that entry, and the leader may be the unknown manager. A server accepts entries from a
+/// leader that is not in its own membership (Raft thesis 4.1).
 public struct Introduction: Hashable, Sendable {
   public var member: ManagerMember
   /// The last entry that the sender has applied.
@@ -45,7 +45,7 @@ extension Introduction: WireCodable {
 extension Manager {
   private static let introductionInterval = Duration.seconds(1)
 
-  /// When there is somebody to introduce oneself to.
+  /// When the next introduction to a silent manager is due.
   var nextIntroduction: Instant {
     guard state.managers.joined.has(configuration.id), ownEntry != nil else { return .never }
     var silent = Instant.never
@@ -53,13 +53,13 @@ extension Manager {
     return max(managers.acquaintances.nextIntroduction, silent + configuration.control.nodeLostAfter)
   }
 
-  /// What the log says of this manager, if it joined after the cluster's beginning.
+  /// This manager's record in the log, if it joined an existing cluster.
   private var ownEntry: ManagerMember? {
     let joined = state.managers.joined[configuration.id]
     return raft.isAdmitted && joined?.disk == disk ? joined?.member : nil
   }
 
-  /// Whoever is silent may not hear this manager because it does not know it.
+  /// A silent manager may be ignoring this one because it does not know it.
   mutating func introduceItself(at now: Instant, into effects: inout [Effect]) {
     guard now >= nextIntroduction, let ownEntry else { return }
     managers.acquaintances.nextIntroduction = now + Self.introductionInterval
@@ -71,8 +71,8 @@ extension Manager {
     }
   }
 
-  /// A manager speaks whom neither the configuration nor the log names. What it says is taken once it has introduced
-  /// itself.
+  /// Handles frames from a manager that neither the configuration nor the log names. They are ignored until
+  /// it has introduced itself.
   mutating func receive(
     _ frames: [[UInt8]], fromUnknown peer: NodeID, disk: Incarnation, at now: Instant,
     into effects: inout [Effect]
@@ -109,27 +109,27 @@ extension Manager {
     changes.needsPass = true
   }
 
-  /// Whether this manager began the cluster alone, took others in, and has lost its disk since: with a new one it would
-  /// begin another cluster. What it had decided before, nobody else can know better.
+  /// Whether this manager founded the cluster alone, added others, and has since lost its disk, so that it
+  /// would found a second cluster. Otherwise no peer could be ahead of a sole voter.
   private func isForgottenBy(_ peer: NodeID, whoHasApplied theirs: Position) -> Bool {
     raft.membership.voters == [configuration.id] && raft.admission?.excluded.isEmpty ?? true
       && state.managers.excluded.isEmpty && !state.managers.removed.contains(peer)
       && (theirs.term, theirs.index) > (appliedPosition.term, appliedPosition.index)
   }
 
-  /// Why the log will not say so; nil if it may.
+  /// Why the introduction is rejected; nil if it is plausible.
   private func doubt(_ introduction: Introduction, from peer: NodeID) -> String? {
     let (member, theirs, own) = (introduction.member, introduction.applied, appliedPosition)
     if let diagnostic = member.diagnostic { return diagnostic }
     if member.node != peer { return "it speaks of \(member.node)" }
     if state.managers.removed.contains(peer) { return "it was removed" }
     if !raft.isAdmitted, !configuration.isJoining { return "this manager takes no part yet" }
-    // What is decided, this one decides: whoever joined, it would know. After a lost majority it goes on alone, and its
-    // own first entries are not applied yet when those speak that it went on without (`LostMajority`).
+    // A sole voter knows of every join. After a lost majority it continues alone, and the excluded managers
+    // may contact it before it has applied its own first entries (`LostMajority`).
     if raft.membership.voters == [configuration.id] {
       return "this manager decides alone and knows whom it took in"
     }
-    // One that has applied less cannot be news: it is of another history, which such a recovery ended.
+    // A manager that has applied no more than this one belongs to a history that such a recovery ended.
     if (theirs.term, theirs.index) <= (own.term, own.index) { return "it has applied less than this manager" }
     return nil
   }

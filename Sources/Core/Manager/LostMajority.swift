@@ -2,8 +2,8 @@ public import Cluster
 public import Raft
 import WireFormat
 
-/// What is left when a majority of the managers was lost for good: the log of one that survived. The cluster can go on
-/// with it alone, if an operator says so. Entries that only the others had are lost then, though they were committed.
+/// The log of a surviving manager after a majority was permanently lost. An operator can continue the cluster
+/// from it alone. Committed entries that only the others had are then lost.
 public struct LostMajority: Sendable {
   public let node: NodeID
   private let restored: Restored

@@ -3,10 +3,11 @@ import PlantedBugs
 import Raft
 import WireFormat
 
-// MARK: Whose disk it is
+// MARK: Disk identity
 
 extension Manager {
-  /// How often a manager that is not admitted speaks up, and one that does not know all disks yet.
+  /// The handshake intervals: urgent while this manager is not admitted, idle while it only lacks a peer's
+  /// disk.
   private static let urgentInterval = Duration.milliseconds(200)
   private static let idleInterval = Duration.seconds(5)
 
@@ -20,7 +21,7 @@ extension Manager {
     knownDisk(of: manager).map { $0 == disk } ?? true || planted(.newDiskVotes)
   }
 
-  /// A manager speaks that is known by another disk.
+  /// Handles a manager that connects from a disk other than its recorded one.
   mutating func meet(
     unrecognized disk: Incarnation, of peer: Peer, at now: Instant, into effects: inout [Effect]
   ) {
@@ -55,7 +56,7 @@ extension Manager {
     }
   }
 
-  /// What another manager says of this one's disk, which the cluster does not know yet.
+  /// Handles a peer's handshake while this manager's disk is not admitted.
   private mutating func consider(
     _ identity: Identity, from peer: Peer, disk: Incarnation, at now: Instant, into effects: inout [Effect]
   ) {
@@ -99,7 +100,7 @@ extension Manager {
       + "Bring the old disk itself back, never a copy, or replace the manager: `tercet manager replace \(manager)`"
   }
 
-  /// Why a manager takes no part; nil if nothing is known against it.
+  /// Why a manager does not participate; nil if there is no known problem.
   func diagnostic(about manager: Peer, at now: Instant) -> String? {
     if manager.id == configuration.id { return ownDiagnostic }
     if isExcluded(manager.id) { return Self.exclusionReason(to: manager.name) }
@@ -125,9 +126,9 @@ extension Manager {
       "it waits for \(missing.joined(separator: " and ")): a new cluster begins when all its managers have met"
   }
 
-  // MARK: Speaking up
+  // MARK: Sending handshakes
 
-  /// When there is something to say or to ask.
+  /// When the next handshake is due.
   var nextHandshake: Instant {
     needsHandshake ? managers.acquaintances.nextHandshake : .never
   }
@@ -139,7 +140,7 @@ extension Manager {
 
   mutating func sendHandshakes(at now: Instant, into effects: inout [Effect]) {
     guard now >= managers.acquaintances.nextHandshake, needsHandshake else { return }
-    // One that was given up has to know before it elects a leader with others of its kind.
+    // An excluded manager must be told before it elects a leader with other excluded ones.
     let isUrgent =
       managers.acquaintances.refusal == nil && (!raft.isAdmitted || others.contains { isExcluded($0.id) })
     managers.acquaintances.nextHandshake = now + (isUrgent ? Self.urgentInterval : Self.idleInterval)
@@ -155,7 +156,7 @@ extension Manager {
     effects.append(.send(to: peer, PeerMessage.identity(identity).encoded()))
   }
 
-  /// What a manager still does that is not taken for its old self: it says so.
+  /// The step of a quarantined manager: it refuses requests and only sends handshakes.
   mutating func stepQuarantined(
     _ input: Input, because reason: String, at now: Instant, into effects: inout [Effect]
   ) {

@@ -8,7 +8,7 @@ import WireFormat
 // MARK: The leader
 
 extension Manager {
-  /// Whoever leads for so long can: longer than most conditions have to hold for the controllers to act on it.
+  /// Leadership that lasts this long counts as stable. It is longer than most of the controllers' timers.
   private static let provenAfter = Duration.seconds(60)
   private static let longestTransferWait = Duration.seconds(600)
 
@@ -40,8 +40,8 @@ extension Manager {
   /// Whether one of the leader's own intents is still on its way.
   var isAwaitingDecision: Bool { leading?.decidedThrough ?? 0 != 0 }
 
-  /// Moves leadership to a node that only decides, so that losing a zone with data needs no election; and away
-  /// from a node that is to be emptied.
+  /// Moves leadership to a witness, so that losing a data zone needs no election, and away from a drained
+  /// node.
   private mutating func considerTransfer(at now: Instant, into effects: inout [Effect]) {
     guard let better = betterLeader(at: now) else {
       leading?.preferredSince = .never
@@ -56,8 +56,8 @@ extension Manager {
     }
   }
 
-  /// A better place that soon loses leadership again, such as one with a slow disk, gets it back later each time:
-  /// the controllers forget with every change how long something has held.
+  /// The delay doubles when the preferred leader soon loses leadership again, as with a slow disk: every
+  /// change of leader resets the controllers' timers.
   private var transferAfter: Duration {
     guard let last = leaderBackoff.handOver, let since = leading?.since, since - last.at < Self.provenAfter
     else {
@@ -83,13 +83,13 @@ extension Manager {
     }?.id
   }
 
-  /// The lower, the better a place for the leader.
+  /// A lower rank is preferred as the leader.
   private func rank(_ node: String) -> Int {
     state.nodes[node, { $0.availability == .drained ? 2 : $0.description.isWitness ? 0 : 1 }] ?? 1
   }
 }
 
-// MARK: What operators are shown
+// MARK: The view for operators
 
 extension Manager {
   public func view(at now: Instant) -> ClusterView {

@@ -3,7 +3,7 @@ import Control
 import PlantedBugs
 import Raft
 
-/// What a manager's program understands, and when it said so.
+/// The feature level that a manager supports, and when it last announced it.
 struct UnderstoodLevel: Hashable, Sendable {
   var level: FeatureLevel
   var lastHeard: Instant
@@ -22,13 +22,13 @@ extension Manager {
     decide(.raise(understood), at: now, into: &effects)
   }
 
-  /// Who was not heard lately may have gone back to an older program.
+  /// A manager that was not heard recently may have been downgraded.
   private func understoodByAll(at now: Instant) -> FeatureLevel {
     let levels = raft.membership.members.map { understood(by: $0, at: now) ?? .first }
     return (planted(.levelRaisedEarly) ? levels.max() : levels.min()) ?? .first
   }
 
-  /// Nil if it was not heard lately; a program from before there were levels says nothing of them.
+  /// Nil if it was not heard recently. A program that predates feature levels announces none.
   private func understood(by id: NodeID, at now: Instant) -> FeatureLevel? {
     if id == configuration.id { return configuration.featureLevel }
     guard let name = manager(id)?.name, let last = contact.heard[name],
@@ -64,7 +64,7 @@ extension Manager {
       + "\(newest.rawValue): " + reasons.joined(separator: "; ")
   }
 
-  /// Why an intent may not stand in the log yet; nil when it may.
+  /// Why the feature level does not allow an intent yet; nil if it does.
   func diagnosticForLevel(_ intent: Intent) -> String? {
     guard intent.requiredLevel > state.featureLevel, !planted(.newIntentsEarly) else { return nil }
     return

@@ -9,8 +9,8 @@ import WireFormat
 extension Manager {
   /// How long a read that found no leader waits before it asks again.
   private static let readRetry = Duration.milliseconds(50)
-  /// How long the controllers wait after one of their decisions was refused: the state was another one than they
-  /// saw, or they are wrong, and then they must not fill the log with it.
+  /// The controllers' delay after a refused decision. Either their state was stale or they have a bug, and
+  /// then they must not flood the log.
   private static let refusedDecisionDelay = Duration.milliseconds(500)
 
   /// Steps Raft and carries out what concerns this manager itself; returns why a proposal was refused, if one
@@ -60,7 +60,7 @@ extension Manager {
     return refusal
   }
 
-  /// As the leader that has just committed an entry of purges in a stream: who lacks it. Otherwise nil.
+  /// The managers that lack the entry, if this leader has just committed purges in a stream; otherwise nil.
   private mutating func spareManagers(after entries: [Entry], at now: Instant) -> [NodeID]? {
     let index = state.appliedIndex
     guard raft.isLeader, entries.count == 1, state.purges.last == index,
@@ -92,7 +92,7 @@ extension Manager {
     do {
       proposal = try Proposal(decoding: command)
     } catch {
-      // Going on without it would make this manager's state another one than the others'.
+      // Skipping it would make this manager's state diverge.
       halt("entry \(index) cannot be applied: \(error)", into: &effects)
       return
     }
@@ -118,7 +118,8 @@ extension Manager {
       }
       return
     }
-    // The door is only told that it stands; an operator is told where, and whether it was refused.
+    // The zone endpoint only learns that the purge was committed; an operator also gets the index and the
+    // outcome.
     let isEndpointPurge = request == clients.requests.purgeEntry
     let answer = isEndpointPurge && !applied.outcome.isRefused ? Answer.purged : .applied(applied)
     for token in clients.requests.remove(request) { effects.append(.answer(token, answer)) }
@@ -167,7 +168,7 @@ extension Manager {
     if !leadership.isLeader {
       leading = nil
     } else if leading == nil {
-      // What it remembers of an earlier term may have been otherwise since.
+      // Memory from an earlier term may be stale.
       leading = Leading(since: now, settings: configuration.control)
     }
     if leadership.leader != nil {

@@ -9,7 +9,7 @@ extension Manager {
   /// A manager that joins may vote once it lacks at most so many entries: while they come, commits must not wait.
   private static let closeEnough: Index = 200
 
-  /// What `tercetd.yaml` may say.
+  /// The range that `tercetd.yaml` allows.
   private static let identities: ClosedRange<UInt64> = 1...1_000_000
 
   func manager(_ id: NodeID) -> Peer? { managers.roster.first { $0.id == id } }
@@ -19,8 +19,7 @@ extension Manager {
     return managers.roster.lazy.filter { $0.id != own }
   }
 
-  /// The managers of the configuration, with those that the log says have come or gone since, and those that say
-  /// themselves that they have come.
+  /// Rebuilds the roster from the configuration, the log's joins and removals, and introductions.
   mutating func adoptRoster(into effects: inout [Effect]) {
     let (joined, removed) = (state.managers.joined, state.managers.removed)
     let introduced = managers.acquaintances.introduced
@@ -28,7 +27,7 @@ extension Manager {
     let founders = configuration.managers.filter { !removed.contains($0.id) && joined[$0.id] == nil }
     let members = joined.values.map(\.member) + managers.acquaintances.introduced.values.map(\.member)
     let latest = (founders + members.map(Peer.init)).sorted { $0.id < $1.id }
-    // What the log says of one that introduced itself may differ in its address.
+    // An introduced manager's address may differ from the one in the log.
     guard
       latest != managers.roster || introduced != managers.acquaintances.introduced
         || removed != managers.refused || state.access.workers != managers.workers
@@ -54,7 +53,8 @@ extension Manager {
         "the cluster knows this manager's disk: it has joined"))
   }
 
-  /// Why a change cannot be asked for now; nil if it can. The log takes one at a time and looks at it again.
+  /// Why a change is refused now; nil if it may be proposed. The state accepts one at a time and validates it
+  /// again.
   func refusal(of change: ManagerChange, at now: Instant) -> String? {
     let membership = raft.membership
     if let new = change.adding, configuration.manager(new.node) != nil || membership.isMember(new.node) {
@@ -88,7 +88,7 @@ extension Manager {
   }
 }
 
-// MARK: The leader brings Raft's membership to what the log wants
+// MARK: The leader brings Raft's membership to the desired one
 
 extension Manager {
   /// One step at a time, each of them committed: a later leader goes on where this one was.
@@ -96,7 +96,7 @@ extension Manager {
     guard raft.isCurrent, raft.isMembershipSettled, !raft.isTransferring, !isAwaitingDecision else { return }
     managers.membershipProblem = nil
     let gone = state.managers.removed
-    // Asked after each step of the leader, and hardly ever is there anything to do.
+    // This runs after every step of the leader, and rarely has work to do.
     let membership = raft.membership
     guard gone.contains(where: membership.isMember) || state.managers.change != nil else { return }
     let desired = Membership(
@@ -145,7 +145,7 @@ extension Manager {
     if let new = begun.change.adding {
       return begun.isTakenBack && !membership.voters.contains(new.node)
     }
-    // Who has only just begun to lead, or to listen, does not know yet who is silent.
+    // A leader that has only just begun to lead or to listen cannot tell yet who is silent.
     guard let old = begun.change.removing, membership.voters.contains(old),
       let since = leading?.since, let waitsSince = leading?.membershipWaitsSince,
       now - max(since, contact.listeningSince) >= configuration.control.nodeLostAfter
@@ -154,7 +154,7 @@ extension Manager {
     return hasWaited || refusal(of: begun.change, at: now) != nil
   }
 
-  /// Whether a manager that learns may vote: its disk stands in the log, and it has caught up.
+  /// Whether a learner may become a voter: its disk is recorded in the log, and it has caught up.
   private mutating func isReady(_ new: ManagerMember, at now: Instant, into effects: inout [Effect]) -> Bool {
     guard state.managers.joined[new.node]?.disk != nil else {
       if let disk = managers.acquaintances.disks[new.node] {
@@ -175,8 +175,8 @@ extension Manager {
     return true
   }
 
-  /// A joint membership that the new voters cannot commit leaves the cluster without a leader. Who has the wish for it
-  /// on disk was there after it was asked for; to a new leader everybody seems to have spoken just now.
+  /// A joint membership that the new voters cannot commit leaves the cluster without a leader. So only
+  /// members that have stored the request count as reachable: to a new leader, `lastHeard` is recent for all.
   private mutating func change(to desired: Membership, at now: Instant, into effects: inout [Effect]) {
     let timeout = configuration.raft.electionTimeout.lowerBound
     let wish = state.managers.change?.index ?? 0

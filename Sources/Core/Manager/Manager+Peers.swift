@@ -25,7 +25,7 @@ extension Manager {
     }
     contact.heard[sender.name] = now
     var commands: [[UInt8]] = []
-    // Any of them may make this manager stand aside, or stop it: what follows is not for it any more.
+    // Any frame may quarantine or halt this manager; the rest are then dropped.
     for frame in frames where takesPart {
       do {
         switch try PeerMessage(decoding: frame) {
@@ -41,7 +41,7 @@ extension Manager {
         case .report(let report): take(report, from: sender, at: now)
         case .identity(let identity): take(identity, from: sender, disk: disk, at: now, into: &effects)
         case .understands(let level): contact.levels[peer] = .init(level: level, lastHeard: now)
-        // It is known already: it was not heard for a while.
+        // The sender is already known.
         case .introduction: break
         }
       } catch {
@@ -54,12 +54,12 @@ extension Manager {
     if !commands.isEmpty, takesPart { appendForwarded(commands, from: peer, at: now, into: &effects) }
   }
 
-  /// Commands that another manager brings because it takes this one for the leader. If that is no longer so they
-  /// are dropped: the other one brings them to the next.
+  /// Appends commands that another manager forwarded. If this one no longer leads they are dropped, and the
+  /// sender forwards them to the next leader.
   private mutating func appendForwarded(
     _ commands: [[UInt8]], from peer: NodeID, at now: Instant, into effects: inout [Effect]
   ) {
-    // What is not a proposal of this version must not get into the log: no manager could apply it.
+    // Keep unreadable proposals out of the log: no manager could apply them.
     let proposals = commands.map { command -> Proposal? in
       guard command.count <= configuration.raft.maximumCommandBytes,
         let proposal = try? Proposal(decoding: command),
@@ -82,10 +82,10 @@ extension Manager {
 
   mutating func take(_ report: Report, from sender: Peer, at now: Instant) {
     guard report.description.name == sender.name else { return }
-    // Another process may run another program: it says itself what that understands, behind its first report.
+    // A new process may be another version. It announces its level after its first report.
     if reporting.reports[sender.name, \.process] != report.process { contact.levels[sender.id] = nil }
     if let known = reporting.reports[sender.name] {
-      // A delayed report of the same process is older news; a smaller number after a restart is not.
+      // Ignore a delayed report of the same process. After a restart the sequence starts over.
       let isOlder = report.sequence <= known.sequence && report.process == known.process
       if isOlder, !planted(.oldReportsBelieved) { return }
       if known.saysTheSame(as: report) {
@@ -93,7 +93,7 @@ extension Manager {
         return
       }
       changes.isViewNew = true
-      // How far the caches have come is committed now and then: the controllers look often enough by themselves.
+      // Cache positions need no extra pass: the controllers commit them periodically.
       if !known.saysTheSame(as: report, butForCaches: true) { changes.hasChanges = true }
     } else {
       changes.hasChanges = true
@@ -103,8 +103,8 @@ extension Manager {
 
   // MARK: Reports
 
-  /// Those of the other nodes that were heard lately: what they said is taken to be so still. A node that has gone, and is
-  /// not lost yet, must not be the reason to take away what serves here: the leader goes by the same time.
+  /// The reports of other nodes that were heard recently. A dead node that is not yet marked lost must not
+  /// justify stopping containers here. The leader uses the same limit.
   func freshReports(at now: Instant) -> [Report] {
     let control = configuration.control
     let limit = planted(.deadNodeCounts) ? control.nodeLostAfter : control.nodeHeardWithin
@@ -116,7 +116,7 @@ extension Manager {
     }
   }
 
-  /// What a node said that is gone for good: nobody shall see it any more.
+  /// Drops the last report of a forgotten node, unless the node is still heard.
   mutating func forgetSilent(_ node: String, at now: Instant) {
     guard node != configuration.node.name,
       now - (contact.heard[node] ?? .origin) >= configuration.control.nodeLostAfter
@@ -125,7 +125,7 @@ extension Manager {
     contact.heard[node] = nil
   }
 
-  /// Tells all managers how this node is: at once when that changed, otherwise now and then.
+  /// Sends this node's report to all managers: at once after a change, otherwise periodically.
   mutating func report(at now: Instant, into effects: inout [Effect]) {
     var report = Report(
       description: configuration.node, process: clients.requests.process,
@@ -146,7 +146,8 @@ extension Manager {
     if isChange { changes.needsPass = true }
     var frames = [PeerMessage.report(report).encoded()]
     if configuration.featureLevel > .first, now >= reporting.nextLevelAnnouncement {
-      // More often than reports are due: whoever is silent about it for long counts as an older program.
+      // The interval is shorter than that of reports: a manager that stops announcing its level counts as an
+      // older program.
       reporting.nextLevelAnnouncement = now + Duration(nanoseconds: configuration.reportInterval.nanoseconds / 2)
       frames.append(PeerMessage.understands(configuration.featureLevel).encoded())
     }

@@ -5,16 +5,17 @@ import WireFormat
 
 // MARK: After a majority was lost
 
-/// The cluster went on with one survivor (`LostMajority`). The managers that it went on without may hold what it does
-/// not, and two of them could still elect a leader: they are not heard, and told to stand aside.
+/// The cluster continued with one survivor (`LostMajority`). The excluded managers may hold entries that it
+/// lacks, and two of them could still elect a leader. So their messages are ignored, and they are told to
+/// quarantine themselves.
 extension Manager {
   func isExcluded(_ id: NodeID) -> Bool {
     guard !planted(.givenUpHeard) else { return false }
     return state.managers.excluded.contains(id) || raft.admission?.excluded.contains(id) ?? false
   }
 
-  /// As one that was given up or removed: stands aside, now and after every start. Otherwise two that were removed after
-  /// such a recovery, and come back only then, would still be a majority of what they know.
+  /// Quarantines this excluded or removed manager, also across restarts. Otherwise two that were removed
+  /// after a recovery, and return only then, would still form a majority of their old membership.
   mutating func withdraw(because peer: NodeID, at now: Instant, into effects: inout [Effect]) {
     if var admission = raft.admission {
       admission.isWithdrawn = true
@@ -26,7 +27,7 @@ extension Manager {
       into: &effects)
   }
 
-  /// At a start of one that was given up before.
+  /// Restores the quarantine at startup.
   mutating func quarantineIfWithdrawn(into effects: inout [Effect]) {
     guard raft.admission?.isWithdrawn ?? false else { return }
     quarantine(because: Self.exclusionReason(to: configuration.node.name), into: &effects)

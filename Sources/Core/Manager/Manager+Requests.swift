@@ -43,7 +43,7 @@ extension Manager {
     return refusal(of: ManagerChange(adding: redemption.node, removing: old), at: now)
   }
 
-  /// The log does not know who holds what; the nodes' reports do.
+  /// Only the nodes' reports show which of them hold a copy.
   private func refusal(ofTakingOver name: String, on node: String) -> String? {
     guard let database = state.databases[name] else { return nil }
     let seen = reporting.reports[node, \.databases]?.first { $0.database == name }
@@ -53,7 +53,7 @@ extension Manager {
     return "node \(node) holds no copy of database \(name)"
   }
 
-  /// What is said when too much waits: without a leader it waits for a majority, and that is the reason.
+  /// The answer when a queue is full. Without a leader, the cause is the missing quorum.
   private var fullness: Answer { raft.leader == nil ? .noQuorum : .overloaded }
 
   private mutating func take(
@@ -83,8 +83,7 @@ extension Manager {
 
   mutating func purge(_ requested: [PurgeRequest], at now: Instant, into effects: inout [Effect]) {
     for request in requested {
-      // What would be refused in the log is refused here: in an entry that others share it would take theirs down
-      // with it.
+      // Validate early: an invalid purge would get the whole shared entry refused.
       if let diagnostic = State.diagnostic(of: request.purges) {
         refuse(request.token, diagnostic, into: &effects)
       } else if clients.purges.isFull || clients.requests.isFull {
@@ -110,7 +109,7 @@ extension Manager {
       var proposal = propose(.purge(entry.purges), request: request, origin: entry.origin)
       proposal.isShared = true
       let command = proposal.encoded()
-      // Only one that is alone can be so large: others join it while they stay far below the limit together.
+      // Only a single request can be this large; batches stay far below the limit.
       if let diagnostic = diagnostic(ofBytes: command.count) {
         for waiter in entry.waiters { refuse(waiter.token, diagnostic, into: &effects) }
       } else {
@@ -150,7 +149,7 @@ extension Manager {
     for token in clients.purges.expired(at: now) { effects.append(.answer(token, .noQuorum)) }
   }
 
-  /// Sends what is due to the leader, and asks for what readers need.
+  /// Forwards due requests to the leader, and serves read barriers.
   mutating func serveWaiting(at now: Instant, into effects: inout [Effect]) {
     if let leader = raft.leader {
       let (due, commands) = clients.requests.due(at: now)
@@ -185,7 +184,7 @@ extension Manager {
     _ commands: [[UInt8]], of due: [RequestID], at now: Instant, into effects: inout [Effect]
   ) -> Bool {
     guard stepRaft(.propose(token: 0, commands: commands), at: now, into: &effects) == .overloaded else {
-      // Without leadership they wait for whoever leads next.
+      // Without leadership they wait for the next leader.
       return true
     }
     for request in due {

@@ -8,8 +8,8 @@ import WireFormat
 /// Manager: one manager of the cluster, whole and pure — Raft, the replicated state, the leader's controllers
 /// and the node's reconciler behind one `step`. The program and the simulator run this very value.
 ///
-/// What comes in is an `Input`; what it asks of its surroundings are `Effect`s, to be carried out at once and in
-/// order. It reads no clock: the caller says what time it is and calls again at `nextDeadline` at the latest.
+/// It takes an `Input` and returns `Effect`s, which the caller carries out at once and in order. It reads no
+/// clock: the caller passes the time, and calls again by `nextDeadline`.
 public struct Manager: Sendable {
   public let configuration: Configuration
   /// This manager's disk.
@@ -40,7 +40,7 @@ public struct Manager: Sendable {
     configuration: Configuration, restored: Restored, disk: Incarnation, nonce: UInt64, at now: Instant
   ) {
     var configuration = configuration
-    // As the others read it from a report: a description that differed from its own encoding would be news for ever.
+    // Normalize through the encoding, or the description would always differ from the reported one.
     if let read = try? NodeDescription(decoding: configuration.node.encoded()) { configuration.node = read }
     self.configuration = configuration
     self.disk = disk
@@ -90,10 +90,10 @@ public struct Manager: Sendable {
     case .received(let peer, let disk, let frames):
       receive(frames, from: peer, disk: disk, at: now, into: &effects)
     case .disconnected(let peer):
-      // What was on its way is lost. What is sent now waits for the next connection.
+      // Requests in flight are lost. Those sent now wait for the next connection.
       if peer == raft.leader { clients.requests.sendAgain(at: now) }
       stepRaft(.unreachable(peer), at: now, into: &effects)
-    // One that this cluster went on without may think the same of this manager.
+    // An excluded manager may in turn consider this one removed.
     case .dismissed(let peer): if !isExcluded(peer) { withdraw(because: peer, at: now, into: &effects) }
     case .submit(let submissions): submit(submissions, at: now, into: &effects)
     case .purge(let requested): purge(requested, at: now, into: &effects)
@@ -101,7 +101,7 @@ public struct Manager: Sendable {
     case .stored(let id): stepRaft(.stored(id), at: now, into: &effects)
     case .writeFailed(let id, let reason): stepRaft(.writeFailed(id, reason: reason), at: now, into: &effects)
     case .finished(let action, let result):
-      // What the cache has carried out concerns the cache alone: a busy door must not keep everything else looking.
+      // A finished cache action concerns only the caches: heavy purge traffic must not trigger full passes.
       let ending = reconciler.finish(action, result, at: now)
       if !ending.concernsCachesAlone { changes.needsPass = true }
       if let event = ending.event { effects.append(.event(event)) }
@@ -132,7 +132,7 @@ public struct Manager: Sendable {
 
   public var isLeader: Bool { raft.isLeader }
 
-  /// Neither stopped for good nor standing aside.
+  /// Neither halted nor quarantined.
   var takesPart: Bool { haltReason == nil && managers.acquaintances.refusal == nil }
 
   /// The settings follow from the state and the observations, so they change only together with `needsPass`.
@@ -169,7 +169,7 @@ public struct Manager: Sendable {
       // Until the next deadline it had no reason to wake up.
       reconciler.passOver(now - max(contact.lastStep, min(nextDeadline, now)))
     }
-    // What it believed before a long pause, and the heartbeats that waited, must not reopen a replaced primary.
+    // Stale state and buffered heartbeats from before a long pause must not reopen a replaced primary.
     if now - contact.lastStep >= PrimaryFence.leaseDuration {
       contact.nextLeaseRenewal =
         now + configuration.raft.electionTimeout.upperBound + PrimaryFence.renewalInterval
@@ -177,7 +177,7 @@ public struct Manager: Sendable {
     contact.lastStep = max(contact.lastStep, now)
   }
 
-  /// What follows every input: time-outs, the leader's decisions, the node's own actions, the report.
+  /// Runs after every input: timeouts, the leader's decisions, the node's own actions, the report.
   private mutating func finish(at now: Instant, into effects: inout [Effect]) {
     guard takesPart else { return }
     beAdmittedIfJoined(at: now, into: &effects)
@@ -185,7 +185,7 @@ public struct Manager: Sendable {
     introduceItself(at: now, into: &effects)
     confirm(at: now)
     renewLeases(at: now, into: &effects)
-    // What was committed while this process was stopped comes in a moment after it has woken.
+    // Entries committed during a pause of this process arrive shortly after it resumes.
     if raft.isCurrent, !isAway(at: now), now - contact.listeningSince >= configuration.control.nodeLostAfter {
       reconciler.caches.reckonCaches(with: state.purges, at: now)
     }
@@ -199,8 +199,8 @@ public struct Manager: Sendable {
     } else if reconciler.caches.cachesNeedPass || now >= reconciler.caches.nextCachePass, mayAct {
       for (id, action) in reconciler.reconcileCaches(state, at: now) { effects.append(.perform(id, action)) }
     }
-    // Before the controllers look, so that they see their own node's news too.
-    // The leader's tells what keeps its controllers from going on, too.
+    // Report before the controllers run, so that they see their own node's changes. The leader's report also
+    // includes its controllers' problems.
     if changes.needsPass || (changes.hasChanges && raft.isLeader) || now >= reporting.nextReport {
       report(at: now, into: &effects)
     }
@@ -220,7 +220,8 @@ public struct Manager: Sendable {
       if isAway(at: now) || !contact.hasBeenCurrent { contact.returnedAt = now }
       contact.confirmedAt = now
     }
-    // The entry that made it so may have changed nothing, and what drivers saw before was not looked at.
+    // The entry that made the state current may have changed nothing, and earlier observations are still
+    // unprocessed.
     if !contact.hasBeenCurrent { changes.needsPass = true }
     contact.hasBeenCurrent = true
   }
@@ -238,7 +239,8 @@ public struct Manager: Sendable {
     }
   }
 
-  /// The leader counts from its last word, and this node goes on believing in it for a while after that.
+  /// Half the limit: the leader counts from this node's last message, and the node trusts the leader for a
+  /// while after that.
   private func isAway(at now: Instant) -> Bool {
     (now - contact.confirmedAt) * 2 >= configuration.control.nodeLostAfter
   }
@@ -246,8 +248,8 @@ public struct Manager: Sendable {
   private mutating func reconcile(at now: Instant, into effects: inout [Effect]) {
     guard mayAct else { return }
     let others = freshReports(at: now)
-    // What it has missed may come in a few steps. What it hears of others then may be as old as its absence; by the end of
-    // this time a leader calls lost whoever has fallen silent since.
+    // Missed entries may arrive in several steps, and other nodes' reports may be as old as the absence. By
+    // the end of this period the leader has marked any node that fell silent as lost.
     let hasJustReturned = (now - contact.returnedAt) * 4 < configuration.control.nodeLostAfter * 5
     let wasAway = isAway(at: now) || hasJustReturned
     let isCatchingUp = (wasAway || !raft.isCurrent) && !planted(.leftoversJudgedEarly)

@@ -7,18 +7,18 @@ public enum PeerMessage: Hashable, Sendable {
   case raft(Message)
   /// To the leader: commands to append, as encoded proposals.
   case propose([[UInt8]])
-  /// From the leader: these requests were not taken, for too much waits already.
+  /// From the leader: these requests were refused, because too many are pending.
   case overloaded([RequestID])
   case report(Report)
   case identity(Identity)
   case introduction(Introduction)
-  /// The highest level that the sender's program understands, beside every report. It is no part of that: a program from
-  /// before there were levels could not read it, and would not know how its sender is.
+  /// The sender's highest feature level, sent with its reports. It is separate because a program that
+  /// predates feature levels could not decode a report that contained it.
   case understands(FeatureLevel)
 }
 
 extension PeerMessage {
-  /// What a message is about, by the number of its one field.
+  /// The kind of a message: the number of its only field.
   package enum Kind: UInt8, Sendable {
     case raft = 1
     case propose, overloaded, report, identity, introduction, understands

@@ -4,18 +4,16 @@ import Raft
 
 /// Purges that wait to share an entry, which costs the managers far more than each purge in it.
 ///
-/// While an entry is on its way to the log those that come are gathered. When it has ended the next one waits for a
-/// moment, because whoever was answered asks for the next purge at once, and joins it. A client that is alone, and asks
-/// for one purge after the other, never waits.
+/// Purges are buffered while an entry is in flight. The next entry then waits briefly, because the answered
+/// clients usually send more at once. A single sequential client never waits.
 ///
-/// Identical ones of an entry are folded: they come into force together. One that comes while an identical one is
-/// already on its way is *not* folded into that: another zone may have applied it by now, and have cached the page
-/// again as it was before this request.
+/// Identical purges in one entry are merged. A purge is *not* merged with an identical one in flight: another
+/// zone may have applied that already, and cached the old page again.
 struct PurgeBuffer: Sendable {
   private var waiting: Deque<(request: Manager.PurgeRequest, deadline: Instant)> = []
   private var count = 0
   private var bytes = 0
-  /// Whom they are for.
+  /// The number of waiting clients.
   private var clients = 0
   /// The entry on its way: since when, and for how many clients.
   private var underWay: (since: Instant, clients: Int)?
@@ -43,7 +41,7 @@ struct PurgeBuffer: Sendable {
   var isEmpty: Bool { waiting.isEmpty }
   var isFull: Bool { count >= Self.capacity || bytes >= Self.maximumBytes }
 
-  /// Whether there is more than the newest request on top of what fills it.
+  /// Whether the limits are exceeded even without the newest request.
   var isOverfull: Bool {
     guard let newest = waiting.last?.request else { return count != 0 || bytes != 0 }
     return count - newest.purges.count >= Self.capacity || bytes - newest.byteCount >= Self.maximumBytes
@@ -111,7 +109,7 @@ struct PurgeBuffer: Sendable {
     return isUnderWay ? oldest.deadline : min(oldest.deadline, expected.until)
   }
 
-  /// Whose time is up.
+  /// Removes the timed-out requests and returns their tokens.
   mutating func expired(at now: Instant) -> [UInt64] {
     var tokens: [UInt64] = []
     while let first = waiting.first, first.deadline <= now {

@@ -2,9 +2,9 @@ import Cluster
 import DequeModule
 import Raft
 
-/// The intents on their way to the log, from this manager's clients. Each is sent to whoever leads, again when
-/// the leader changes or nothing has come of it for a while — the request's identity makes that harmless — and
-/// is answered when this manager has applied it, or when its time is up.
+/// The pending intents of this manager's clients. Each is sent to the leader, and again after a change of
+/// leader or a delay; its request ID makes that idempotent. It is answered when this manager has applied it,
+/// or when it times out.
 struct Requests: Sendable {
   /// Who waits for an answer, and is told `noQuorum` when its time is up.
   struct Waiter: Sendable {
@@ -79,7 +79,7 @@ struct Requests: Sendable {
     return all.flatMap { remove($0) }
   }
 
-  /// What is to be sent now, in the order it came; counted as sent.
+  /// The requests to send now, in order of arrival. Marks them as sent.
   mutating func due(at now: Instant) -> (requests: [RequestID], commands: [[UInt8]]) {
     var requests: [RequestID] = []
     var commands: [[UInt8]] = []
@@ -97,7 +97,7 @@ struct Requests: Sendable {
     for request in order { pending[request]?.nextSend = now }
   }
 
-  /// Whose time is up.
+  /// Removes the timed-out waiters and returns their tokens.
   mutating func expired(at now: Instant) -> [UInt64] {
     var tokens: [UInt64] = []
     while let next = nextToExpire, next.deadline <= now { tokens += expireWaiters(next.request, at: now) }
@@ -121,7 +121,7 @@ struct Requests: Sendable {
     return hasLeader ? min(expiry, oldest.nextSend) : expiry
   }
 
-  /// The oldest request, or that of purges: who waits for those may have waited in `PurgeBuffer` before.
+  /// The oldest request, or the purge entry, whose clients may already have waited in `PurgeBuffer`.
   private var nextToExpire: (request: RequestID, deadline: Instant)? {
     let oldest = order.first.flatMap(expiry)
     guard let purges = purgeEntry.flatMap(expiry) else { return oldest }
@@ -133,7 +133,7 @@ struct Requests: Sendable {
   }
 }
 
-/// A reader who waits until the state is certain.
+/// A pending linearizable read.
 struct Barrier: Sendable {
   /// How many may wait at one manager; more are refused.
   static let capacity = 1_000
@@ -142,7 +142,7 @@ struct Barrier: Sendable {
     /// To be asked (again) at this time.
     case idle(until: Instant)
     case asked
-    /// Certain once applied so far.
+    /// Complete once this index is applied.
     case ready(Index)
   }
 

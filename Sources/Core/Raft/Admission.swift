@@ -1,13 +1,13 @@
 public import WireFormat
 
-/// That a disk belongs to the cluster, and the disks by which it knows the other members. It is written before the
-/// disk's first promise, and withdrawn only if the cluster goes on without the disk after a majority was lost.
+/// Records that a disk belongs to the cluster, and the disks of the other members. It is written before the
+/// disk's first vote, and withdrawn only if a recovery from a lost majority excludes the disk.
 ///
-/// A disk that comes new under a member's old name must not vote: it has forgotten votes and entries that the old
-/// one acknowledged (etcd #12483). It is told from the disk of a cluster's first start in one way only: there every
-/// other disk is new as well. So a new disk is admitted when all other members agree to it, and from then on each of
-/// them agrees to no other. No entry of the log could do this: at the first start there is none, and a member that
-/// lags may lack it.
+/// A new disk under a member's old name must not vote: it lacks the votes and entries that the old one
+/// acknowledged (etcd #12483). It differs from a disk at the cluster's first start only in that there all
+/// other disks are new too. So a new disk is admitted when all other members accept it, and they then accept
+/// no other. A log entry could not do this: there is none at the first start, and a lagging member may lack
+/// it.
 public struct Admission: Hashable, Sendable {
   /// The disk of a member.
   public struct Acquaintance: Hashable, Sendable {
@@ -19,7 +19,7 @@ public struct Admission: Hashable, Sendable {
   public private(set) var others: [Acquaintance] = []
   /// The cluster has gone on without this disk: it takes no part any more.
   public var isWithdrawn = false
-  /// Members that this disk's cluster has gone on without, sorted: they must not be heard, even before the log says so.
+  /// The members that a recovery excluded, sorted. They must be ignored even before the log says so.
   public private(set) var excluded: [NodeID] = []
   /// The released name of `excluded`.
   public var givenUp: [NodeID] { excluded }
@@ -37,7 +37,7 @@ public struct Admission: Hashable, Sendable {
     }
   }
 
-  /// Goes on without these members.
+  /// Excludes these members.
   mutating func exclude(_ nodes: [NodeID]) {
     for node in nodes where !excluded.contains(node) { excluded.append(node) }
     excluded.sort()
@@ -49,7 +49,7 @@ extension Raft {
   /// Whether this node votes and may be elected, as far as the membership lets it.
   public var isAdmitted: Bool { admission.map { !$0.isWithdrawn } ?? false }
 
-  /// The next promise is written after this, so it need not wait for the disk.
+  /// Any later vote is written after this, so it need not wait for the disk.
   mutating func admit(_ admission: Admission) {
     guard admission != self.admission else { return }
     let isChange = !isAdmitted

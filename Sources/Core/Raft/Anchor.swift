@@ -1,7 +1,7 @@
-/// A part of a large value that makes the compiler hand the value on by its address.
+/// A member that makes the compiler pass a large value by address.
 ///
-/// A struct of nothing but known parts is copied whole, part by part, for nearly each method that only reads it: ten times
-/// three kilobytes in every step of a manager. One with an existential among its parts stays where it is.
+/// A struct of only concrete members is copied for nearly every method that reads it: ten times three
+/// kilobytes in each step of a manager. A struct with an existential member is not.
 package struct Anchor: Hashable, Sendable {
   private let existential: any Sendable = ()
 

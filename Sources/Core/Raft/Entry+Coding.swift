@@ -1,7 +1,6 @@
 public import WireFormat
 
-// How what stands in the log is encoded, on disk and in messages. Field numbers are never given twice: a
-// field that is dropped leaves its number unused.
+// The encoding of log contents, on disk and in messages. Field numbers are never reused.
 
 extension Position: WireCodable {
   public func encode(into writer: inout WireWriter) {

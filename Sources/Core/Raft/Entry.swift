@@ -1,6 +1,6 @@
 import WireFormat
 
-/// A leader's reign: at most one leader is elected in a term (Raft paper, section 5.1). The first is 1.
+/// A Raft term: at most one leader is elected in each (Raft paper, section 5.1). The first is 1.
 public typealias Term = UInt64
 
 /// A place in the log. The first entry stands at 1; 0 is the empty log.
@@ -44,7 +44,7 @@ public struct Entry: Hashable, Sendable {
   public var term: Term { position.term }
 }
 
-/// What an entry carries.
+/// The content of an entry.
 public enum Payload: Hashable, Sendable {
   /// The entry with which a new leader opens its term (section 8).
   case empty
@@ -76,8 +76,7 @@ public struct Membership: Hashable, Sendable {
   }
 }
 
-/// What must never be forgotten between two messages: one record, so that a vote cannot be separated from
-/// the term it was given in.
+/// The durable term and vote. They are one record, so that a vote cannot be separated from its term.
 public struct HardState: Hashable, Sendable {
   public var term: Term
   public var vote: NodeID?

@@ -12,13 +12,13 @@ struct HeldMessages: Hashable, Sendable {
     messages.append(message)
   }
 
-  /// What waited, in order.
+  /// Removes and returns the held messages, in order.
   mutating func release() -> [Message] {
     var released: [Message] = []
     swap(&released, &messages)
     return released
   }
 
-  /// The term rose: what was said in the old one interests nobody any more.
+  /// Drops the messages of the old term.
   mutating func discard() { messages.removeAll() }
 }

@@ -1,5 +1,5 @@
-/// The identity of one disk: drawn once when a member's store is made. A member that comes back with another
-/// incarnation has lost what it promised on its old disk.
+/// The identity of one disk, generated when a member's store is created. A member that returns with another
+/// incarnation has lost its votes and entries.
 public struct Incarnation: Hashable, Sendable, CustomStringConvertible {
   private let high: UInt64
   private let low: UInt64

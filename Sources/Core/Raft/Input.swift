@@ -36,7 +36,7 @@ public enum Effect: Hashable, Sendable {
   case apply([Entry])
   /// Replaces the state machine's state: a snapshot came from the leader, or was on disk.
   case restore(Snapshot)
-  /// The batch stands in this node's log (not yet committed) at `first` and the following indices, in `term`.
+  /// The batch is in this node's log (not yet committed) from index `first`, in `term`.
   case appended(token: UInt64, first: Index, count: Int, term: Term)
   case refused(token: UInt64, Refusal)
   /// Once the state machine has applied up to `index`, its answer to the read is linearizable.

@@ -107,7 +107,7 @@ package struct Log: Hashable, Sendable {
 }
 
 extension Entry {
-  /// About what the entry takes up in a message or in memory.
+  /// The entry's approximate size in a message or in memory.
   var byteCount: Int { payload.byteCount + 32 }
 }
 

@@ -1,4 +1,4 @@
-/// What one member tells another. Messages may be lost, doubled, delayed and reordered.
+/// A message between members. Messages may be lost, duplicated, delayed and reordered.
 public struct Message: Hashable, Sendable {
   public var from: NodeID
   public var to: NodeID
@@ -21,7 +21,7 @@ public struct Message: Hashable, Sendable {
     /// Vote for me. A transfer asks members that still hear the old leader as well (thesis 4.2.3).
     case voteRequest(last: Position, isTransfer: Bool)
     case voteReply(granted: Bool)
-    /// Entries; without any, a heartbeat, a probe, or the news that the commit index rose.
+    /// Entries; without any, a heartbeat, a probe, or a new commit index.
     case append(Append)
     /// All entries up to `matched` are on the sender's disk and equal to the leader's. `round` is that of the
     /// latest append seen.

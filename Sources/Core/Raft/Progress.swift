@@ -1,4 +1,4 @@
-/// What a leader knows of one other member, and what it has sent there.
+/// A leader's replication state for one other member.
 struct Progress: Hashable, Sendable {
   enum Phase: Hashable, Sendable {
     /// Where the logs agree is being found out, by one append at a time.
@@ -70,7 +70,7 @@ struct Progress: Hashable, Sendable {
     return isChange
   }
 
-  /// Whether a rejection of an append right after `previous` is news rather than a late arrival.
+  /// Whether the rejection of an append after `previous` is current rather than delayed.
   func isRejectionCurrent(previous: Index) -> Bool {
     guard previous > matched else { return false }
     switch phase {
@@ -86,7 +86,7 @@ struct Progress: Hashable, Sendable {
     phase = .probing(isPaused: false)
   }
 
-  /// What was on its way may be lost.
+  /// Messages in flight may have been lost.
   mutating func connectionBroke() {
     switch phase {
     case .probing: phase = .probing(isPaused: false)

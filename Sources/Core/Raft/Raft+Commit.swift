@@ -1,6 +1,6 @@
 import PlantedBugs
 
-/// What is committed, and what follows from it.
+/// Committing and applying entries.
 extension Raft {
   /// Commits what a quorum has on disk; the leader's own log counts as far as it is on its own disk. Only an
   /// entry of the current term is committed by counting (5.4.2).

@@ -7,7 +7,7 @@ extension Raft {
     following.round = max(following.round, append.round)
     toldCommit = max(toldCommit, append.commit)
 
-    // What is compacted away here is committed, so that the leader has it as well.
+    // Compacted entries are committed, so the leader has them too.
     let skipped = log.base.index > append.previous.index ? log.base.index - append.previous.index : 0
     guard skipped <= append.entries.count else {
       acknowledge(always: !append.entries.isEmpty)
@@ -39,7 +39,7 @@ extension Raft {
     case .campaigning:
       follow(sender, term: term)
     case .following, .leading, .halted:
-      // A second leader in one term cannot be; whoever sent this is wrong.
+      // A term cannot have two leaders, so the message is invalid.
       return false
     }
     return true
@@ -95,7 +95,7 @@ extension Raft {
     send(.appendAccepted(matched: matched, round: round), to: leader)
   }
 
-  /// Tells the leader where its log may agree with this one. What is committed here agrees for certain.
+  /// Tells the leader where its log may match this one. Committed entries always match.
   private mutating func reject(_ previous: Position) {
     guard let leader = following.leader else { return }
     let bound = log.lastPosition(termAtMost: previous.term, through: previous.index)

@@ -1,4 +1,4 @@
-/// What every message goes through, whatever it says (5.1).
+/// The term checks and dispatch of every message (5.1).
 extension Raft {
   mutating func receive(_ message: Message) {
     guard message.to == id, message.from != id, message.term < Raft.limit else { return }
@@ -51,8 +51,8 @@ extension Raft {
     }
   }
 
-  /// A question from an earlier term is answered, so that its sender learns of the later one; the rest is
-  /// late news.
+  /// A request from an earlier term is answered, so that its sender learns the current one. Other messages
+  /// are stale.
   private mutating func receiveFromEarlierTerm(_ message: Message) {
     switch message.body {
     case .preVoteRequest:

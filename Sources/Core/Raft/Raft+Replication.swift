@@ -56,8 +56,7 @@ extension Raft {
     for slot in leading.members.indices { replicate(to: slot) }
   }
 
-  /// Sends a member what it lacks, as far as its window allows; if it lacks nothing but the news of a commit,
-  /// that.
+  /// Sends a member its missing entries, as far as its window allows, or else a new commit index.
   mutating func replicate(to slot: Int) {
     while true {
       let member = leading.members[slot]
@@ -105,7 +104,7 @@ extension Raft {
     answerConfirmedReads()
   }
 
-  /// The regular heartbeat. Whatever could keep the leader from being one is looked at here.
+  /// Sends the regular heartbeat, or steps down if the disk is stalled or the majority is silent.
   mutating func heartbeatDue() {
     leading.nextHeartbeat = now + settings.heartbeatInterval
     if diskIsStalled {

@@ -1,9 +1,9 @@
-/// What an exhaustive search needs: nodes that differ only in when things happened must meet as equal values.
+/// Support for exhaustive search: nodes that differ only in timing must compare equal.
 extension Raft {
   /// Replaces every point in time, the numbers of writes and the source of chance by canonical ones.
   ///
-  /// What remains of time: all deadlines are a nanosecond away, and everyone has just been heard from. That a
-  /// follower loses sight of its leader is a choice of its own (`loseSightOfLeader`).
+  /// Afterwards all deadlines are a nanosecond away, and every member has just been heard. A follower's loss
+  /// of contact is a separate choice (`loseSightOfLeader`).
   ///
   /// - Parameter seed: determines the numbers drawn from here on.
   /// - Returns: the number of writes that are durable; those that follow are counted from there.

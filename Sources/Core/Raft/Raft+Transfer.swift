@@ -16,7 +16,7 @@ extension Raft {
     send(.timeoutNow, to: transfer.target)
   }
 
-  /// Repeats the request, which may be lost, and gives a transfer up that takes too long.
+  /// Repeats the request, which may be lost, and abandons a transfer that takes too long.
   mutating func transferHeartbeat() {
     guard let transfer = leading.transfer else { return }
     if now >= transfer.deadline {

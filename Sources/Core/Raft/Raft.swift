@@ -14,7 +14,7 @@ import WireFormat
 /// - `Raft+Replication`, `Raft+Commit`: as a leader it sends its entries, and counts who has them on disk.
 /// - `Raft+Reads`, `Raft+Transfer`, `Raft+Snapshots`, `Raft+MembershipChange`: the rest of a leader's work.
 ///
-/// What must be on disk before others may hear of it is kept by `WriteQueue` and `HeldMessages`.
+/// `WriteQueue` and `HeldMessages` ensure that state is durable before other members learn of it.
 public struct Raft: Hashable, Sendable {
   public let id: NodeID
   public let settings: Settings
@@ -24,8 +24,8 @@ public struct Raft: Hashable, Sendable {
   /// All entries up to this index have been handed out to be applied.
   public internal(set) var appliedIndex: Index
 
-  /// The disks that belong to the cluster; nil while this node's own is not known to. A node without it follows and
-  /// learns, but neither votes nor asks for votes: what it promised on an earlier disk it may have forgotten.
+  /// The disks that belong to the cluster; nil until this node's own is admitted. Until then the node
+  /// replicates, but neither votes nor campaigns: it may have lost the votes of an earlier disk.
   public internal(set) var admission: Admission?
 
   var hardState: HardState
@@ -33,10 +33,10 @@ public struct Raft: Hashable, Sendable {
   var memberships: MembershipHistory
   var latestSnapshot: Snapshot
   var state: RoleState
-  /// When a node that does not lead looks for a new leader.
+  /// When a node that does not lead starts an election.
   var electionDeadline: Instant = .never
-  /// The highest commit index that a leader of the current term has told in this life; its own, if that is
-  /// this node.
+  /// The highest commit index announced by the current term's leader since this process started; its own, if
+  /// it leads.
   var toldCommit: Index = 0
 
   var writes: WriteQueue
@@ -44,18 +44,17 @@ public struct Raft: Hashable, Sendable {
   var random: SplitMix64
   /// The latest input's time; a clock that goes back is not followed.
   var now: Instant
-  /// What the current step has produced so far; empty between steps.
+  /// The effects of the current step so far; empty between steps.
   var output: [Effect] = []
-  /// What was last told of who leads.
+  /// The last leadership that was announced.
   var announced: Leadership
   private let anchor = Anchor()
 
   /// A node as it was on disk. `start` must be called before the first `step`.
   ///
-  /// - Parameters:
-  ///   - restored: What the store gave back. If it contradicts itself, the node halts at its start.
-  ///   - seed: Differs from member to member (equal ones split votes for ever, etcd #15784) and from start to
-  ///     start (a read's answer from before a restart must not fit a new read).
+  /// - Parameters: - restored: The store's contents. If it contradicts itself, the node halts at its start. -
+  ///   seed: Differs from member to member (equal ones split votes for ever, etcd #15784) and from start to
+  ///   start (a read's answer from before a restart must not fit a new read).
   public init(id: NodeID, settings: Settings, restored: Restored, seed: UInt64, at now: Instant) {
     self.id = id
     self.settings = settings
@@ -170,7 +169,7 @@ public struct Raft: Hashable, Sendable {
   }
 }
 
-// MARK: - What the roles share
+// MARK: - Shared by all roles
 
 extension Raft {
   /// Higher than any honest term or index: a message beyond it is malformed, and sums below cannot overflow.
@@ -201,7 +200,7 @@ extension Raft {
     writes.replace(hardState)
   }
 
-  /// Stops for good. What the step wanted to do besides is dropped.
+  /// Stops permanently, and drops the step's other effects.
   mutating func halt(_ reason: String) {
     let reads = waitingTokens
     output.removeAll()

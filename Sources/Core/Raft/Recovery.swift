@@ -1,9 +1,9 @@
-/// Going on after a majority was lost for good: the store of one survivor is rewritten, offline, so that other
-/// voters decide from here on. It is an operator's act and never Raft's own: entries that were committed and that
-/// the survivor does not hold are lost by it.
+/// Recovery from a permanently lost majority: one survivor's store is rewritten, offline, with a new set of
+/// voters. Only an operator does this, never Raft itself, because committed entries that the survivor lacks
+/// are lost.
 ///
-/// Choose the survivor whose log ends last: the highest term, then the highest index. Whoever is not among the new
-/// voters must never start again with its old disk, and joins later, if at all, as a new member.
+/// Choose the survivor whose log ends last: the highest term, then the highest index. A member that is not
+/// among the new voters must never restart with its old disk, and may only rejoin as a new member.
 extension Restored {
   /// How far the term rises in a recovery: above every term that the lost members may have reached meanwhile, so that
   /// one that comes back in spite of everything follows the survivors, not they it.
@@ -19,9 +19,9 @@ extension Restored {
   /// The last entry's position, or that of the snapshot.
   public var last: Position { Log(self).last }
 
-  /// The store after the recovery: all that it held, then an entry with the new membership, then one that records
-  /// the act. They are committed like any others, once the new voters have elected a leader. Members that are not
-  /// among them are given up: the store does not know their disks any more.
+  /// The store after the recovery: its contents, an entry with the new membership, and one that records the
+  /// recovery. Both are committed normally once the new voters have elected a leader. Other members are
+  /// excluded, and their disks forgotten.
   ///
   /// - Parameters:
   ///   - node: whose store this is.
@@ -67,7 +67,7 @@ public enum RecoveryError: Error, Hashable, Sendable, CustomStringConvertible {
   case withoutThisNode(NodeID)
   /// A voter that the log does not know as a member.
   case stranger(NodeID, known: [NodeID])
-  /// Nobody would know later what was done.
+  /// The record of the recovery is empty.
   case withoutRecord
   /// The term stored is close to the highest there can be.
   case termsExhausted(Term)

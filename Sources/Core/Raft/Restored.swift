@@ -1,5 +1,5 @@
 extension Restored {
-  /// What makes this store unusable; nil if nothing does.
+  /// Why this store is unusable; nil if it is usable.
   var defect: String? {
     let limit = Raft.limit
     guard snapshot.position.index < limit, snapshot.position.term < limit, hardState.term < limit else {

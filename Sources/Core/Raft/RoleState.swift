@@ -12,7 +12,7 @@ struct Following: Hashable, Sendable {
   /// The log agrees with this leader's up to here. Nothing after it counts, neither for the commit index nor
   /// in an acknowledgement (rabbitmq/ra #508).
   var verified: Index
-  /// What was last acknowledged.
+  /// The last acknowledged index.
   var reported: Index = 0
   /// The leader's latest round seen, and the latest answered.
   var round: UInt64 = 0
@@ -55,7 +55,7 @@ struct Leading: Hashable, Sendable {
   func progress(of node: NodeID) -> Progress? { members.first { $0.id == node } }
 }
 
-/// Leadership is being handed to `target`; given up at `deadline`.
+/// Leadership is being handed to `target`; abandoned at `deadline`.
 struct Transfer: Hashable, Sendable {
   let target: NodeID
   let deadline: Instant

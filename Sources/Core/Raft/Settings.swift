@@ -12,8 +12,8 @@ public struct Settings: Hashable, Sendable {
   public let maximumInFlightBytes: Int
   /// How many bytes of entries one append carries; a single larger entry is sent alone.
   public let maximumAppendBytes: Int
-  /// How many bytes one command has at most; more are refused with `Refusal.tooLarge`. What the members' link cannot
-  /// carry could never be replicated, and would stand before everything else for ever.
+  /// The size limit of one command; a larger one is refused with `Refusal.tooLarge`. A command that the link
+  /// cannot carry could never be replicated, and would block all later ones.
   public let maximumCommandBytes: Int
   /// How many bytes of proposals may wait for their commit before a leader refuses more with
   /// `Refusal.overloaded`; a single larger batch is taken when nothing else waits.
@@ -93,7 +93,7 @@ public struct Settings: Hashable, Sendable {
 public struct SettingsError: Error, Hashable, Sendable, CustomStringConvertible {
   /// The setting's name.
   public let setting: String
-  /// What it must be.
+  /// The requirement that it violates.
   public let demand: String
 
   public var description: String { "Raft setting \(setting) \(demand)" }

@@ -1,6 +1,6 @@
 import PlantedBugs
 
-/// What a node is at the moment.
+/// A node's current role.
 public enum Role: Hashable, Sendable {
   case follower
   /// Asks whether an election would succeed, before it disturbs anyone (thesis 9.6).
@@ -11,7 +11,7 @@ public enum Role: Hashable, Sendable {
   case halted(reason: String)
 }
 
-/// What a leader knows of another member.
+/// A leader's view of another member.
 public struct MemberStatus: Hashable, Sendable {
   public let id: NodeID
   /// All entries up to this index are on the member's disk.

@@ -38,7 +38,7 @@ public struct Write: Hashable, Sendable {
   }
 }
 
-/// What a store gives back at a start.
+/// The contents of a store at startup.
 public struct Restored: Hashable, Sendable {
   public var hardState: HardState
   public var snapshot: Snapshot

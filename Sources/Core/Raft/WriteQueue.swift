@@ -1,6 +1,6 @@
 import PlantedBugs
 
-/// What is on its way to the disk, and what is known to be on it.
+/// Tracks which writes are in flight and which are durable.
 ///
 /// The changes of one step become one write. Writes are completed in order; a completion counts only for
 /// what the log still holds: if the log was cut back in the meantime, the entries removed are no longer

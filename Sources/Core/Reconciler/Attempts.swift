@@ -1,18 +1,19 @@
 import Cluster
 import Raft
 
-/// What the node's actions are tried for and how that went: at most one at a time for each thing, a few at a time of
-/// each lane, and what failed again after a while.
+/// Tracks the node's actions and their failures: one action at a time for each target, a few at a time under
+/// each concurrency limit, and retries with backoff.
 struct Attempts: Sendable {
-  /// Actions that wait for others of their kind only: a pull may take minutes, and must not hold up what is there already.
+  /// Each kind has its own limit: a pull may take minutes, and must not delay the launch of a local image.
   enum ConcurrencyLimit: Hashable, Sendable {
     case pull, launch
-    /// Pulls ahead of an update, which nobody waits for as for a task that has to start.
+    /// Pulls ahead of an update, which are less urgent than those of a starting task.
     case fetch
 
     /// How many at the same time.
     static let width = 4
-    /// What takes longer holds up no other: a start on a network disk that is gone, or a pull from a registry that is.
+    /// A slower action stops counting towards the limit, such as a start on a dead network disk or a pull
+    /// from a dead registry.
     static let startTime = Duration.seconds(10)
   }
 
@@ -30,17 +31,17 @@ struct Attempts: Sendable {
   private struct Failure: Hashable, Sendable {
     var count: Int
     var retryAt: Instant
-    /// What was done but for a part, which only the same action can still do; nil if nothing was.
+    /// The partly completed action, which only an identical one can finish; nil if it failed entirely.
     var doneInPart: Action?
 
     func holdsBack(_ action: Action) -> Bool { doneInPart.map { $0 == action } ?? true }
   }
 
   private var underWay = SortedMap<ActionID, Started>()
-  /// The newest action under way for each thing.
+  /// The newest action under way for each target.
   private var newest = SortedMap<Action.Target, ActionID>()
   private var failures = SortedMap<Action.RetryKey, Failure>()
-  /// How the last attempt at each thing failed, if it did.
+  /// The error of the last attempt on each target, if it failed.
   private(set) var diagnostics = SortedMap<Action.Target, String>()
   var notices = Notices()
 
@@ -49,7 +50,7 @@ struct Attempts: Sendable {
 
   // MARK: Beginning
 
-  /// Takes an action up under a number; returns false if it has to wait for others.
+  /// Registers an action under a number. Returns false if it has to wait for others.
   mutating func begin(
     _ action: Action, as number: ActionID, in limit: ConcurrencyLimit?, supersedes: (Action, Action) -> Bool,
     at now: Instant
@@ -73,10 +74,10 @@ struct Attempts: Sendable {
   /// Likewise, whatever the action.
   func retryTime(of retryKey: Action.RetryKey) -> Instant? { failures[retryKey]?.retryAt }
 
-  /// How often in a row what the action is for has failed.
+  /// The number of consecutive failures under the action's retry key.
   func failureCount(of action: Action) -> Int { failures[action.retryKey]?.count ?? 0 }
 
-  /// Whether something is being done to it.
+  /// Whether an action on the target is under way.
   func isUnderWay(_ target: Action.Target) -> Bool { newest[target] != nil }
 
   /// The newest action under way on it.
@@ -89,8 +90,8 @@ struct Attempts: Sendable {
 
   // MARK: Ending
 
-  /// An action has ended. Returns it, and what there is to complain of that was not known before; nil if it was not
-  /// under way.
+  /// Records the end of an action. Returns it, with an event if its error is new; nil if it was not under
+  /// way.
   mutating func end(
     _ number: ActionID, _ result: ActionResult, at now: Instant
   ) -> (action: Action, event: ClusterEvent?)? {
@@ -98,7 +99,7 @@ struct Attempts: Sendable {
     underWay[number] = nil
     let target = action.retryKey.target
     if case .replaced(let message) = result { notices.add(message, to: target, at: now) }
-    // Another took its place: how this one ended says nothing of that.
+    // The result of a superseded action says nothing about its successor.
     guard newest[target] == number else { return (action, nil) }
     newest[target] = nil
     let known = diagnostics[target]
@@ -121,7 +122,8 @@ struct Attempts: Sendable {
     of action: Action, _ message: String, isDoneInPart: Bool, at now: Instant
   ) {
     let count = failureCount(of: action) + 1
-    // 100 ms, 200 ms … 6.4 s, and 10 s from then on; a load balancer that may send visitors to what is gone is told soon.
+    // 100 ms, 200 ms … 6.4 s, then 10 s. The load balancer has a lower cap, because it may be routing to
+    // removed containers.
     let doubled = count > 7 ? Duration.seconds(10) : Duration.milliseconds(50 << count)
     let wait = isDoneInPart ? doubled : min(doubled, action.retryKey.longestRetryDelay ?? doubled)
     failures[action.retryKey] = Failure(
@@ -131,7 +133,7 @@ struct Attempts: Sendable {
 
   // MARK: Forgetting
 
-  /// What comes next is not held up by what failed before.
+  /// Clears the target's backoff and error.
   mutating func forgetFailures(of target: Action.Target) {
     failures.removeAll { retryKey, _ in retryKey.target == target }
     diagnostics[target] = nil
@@ -143,14 +145,14 @@ struct Attempts: Sendable {
   }
 }
 
-// MARK: What an action is for
+// MARK: Targets and retry keys
 
 extension Action {
-  /// What an action works on.
+  /// The resource that an action changes.
   typealias Target = ResourceID
 
-  /// What failed holds back only what is tried for the same end: a server whose parameters cannot be changed while it
-  /// runs is to be started at once when it has died.
+  /// A failure delays only actions with the same key. For example, a server whose reconfiguration keeps
+  /// failing is still started at once when it dies.
   struct RetryKey: Hashable, Comparable, Sendable {
     var target: Target
     var word: String

@@ -1,8 +1,7 @@
 import Cluster
 import Raft
 
-/// What was done on the node in another way than it was asked for. It is over, but whoever looks within the hour should
-/// know of it.
+/// Actions that succeeded in another way than requested. Operators see them for an hour.
 struct Notices: Sendable {
   private struct Notice: Hashable, Sendable {
     var message: String
@@ -10,11 +9,11 @@ struct Notices: Sendable {
     var until: Instant
   }
 
-  /// The last of each thing.
+  /// The latest notice for each target.
   private var notices = SortedMap<Action.Target, Notice>()
 
   private static let shownFor = Duration.seconds(3_600)
-  /// Reports are sent all the time, and a message may quote what somebody has sent.
+  /// Reports are frequent, and a message may quote user input.
   private static let longest = 300
 
   /// For operators, a line each.

@@ -7,7 +7,7 @@ struct Outages: Sendable {
 
   mutating func begin(_ service: LocalService, reason: String) { reasons["\(service)"] = reason }
 
-  /// A local service is there; returns whether that is news.
+  /// Marks a local service as available. Returns whether it was unavailable.
   mutating func sees(_ service: String) -> Bool {
     defer { reasons[service] = nil }
     return reasons[service] != nil

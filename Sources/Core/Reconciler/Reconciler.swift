@@ -1,9 +1,9 @@
 package import Cluster
 package import Raft
 
-/// Brings one node to what the log wants of it: compares the state with what the node's drivers observed and
-/// takes the next local action. Level-triggered: an action that failed, was half done, or was done without
-/// anyone noticing is found out by the next observation.
+/// Brings one node to its desired state: compares the state with the drivers' observations and takes the next
+/// local action. Level-triggered: the next observation reveals an action that failed, was half done, or
+/// completed unnoticed.
 ///
 /// Each resource is a `ResourceReconciler` in its own directory. This type holds them and forwards.
 package struct Reconciler: Sendable {
@@ -38,10 +38,9 @@ package struct Reconciler: Sendable {
 
   /// The next actions, with their numbers.
   ///
-  /// - Parameters:
-  ///   - others: what the other nodes say that were heard lately.
-  ///   - wasAway: whether this node had lost touch with the leader before it learned of this state.
-  ///   - isCatchingUp: whether it is not in touch, or again for a moment only, and may not know all that it has missed.
+  /// - Parameters: - others: the reports of other nodes that were heard recently. - wasAway: whether this
+  ///   node had lost touch with the leader before it learned of this state. - isCatchingUp: whether it is not
+  ///   in touch, or again for a moment only, and may not know all that it has missed.
   package mutating func reconcile(
     _ state: State, others: [Report], wasAway: Bool, isCatchingUp: Bool, at now: Instant
   ) -> [(ActionID, Action)] {
@@ -65,11 +64,11 @@ package struct Reconciler: Sendable {
     return batch.actions
   }
 
-  /// What the end of an action calls for.
+  /// The consequences of a finished action.
   package struct Ending {
-    /// Only the caches have to be looked at.
+    /// Only the caches need a pass.
     package var concernsCachesAlone = true
-    /// What failed, if it is not the same as before.
+    /// The failure, unless it repeats the previous one.
     package var event: ClusterEvent?
   }
 
@@ -85,7 +84,7 @@ package struct Reconciler: Sendable {
     return Ending()
   }
 
-  /// Returns whether it is news.
+  /// Returns whether anything changed.
   package mutating func observe(_ observation: Observation, at now: Instant) -> Bool {
     if case .outside(let result) = observation {
       defer { outside = result }
@@ -117,7 +116,7 @@ package struct Reconciler: Sendable {
   /// Whether this process has configured the load balancer, and it answers.
   package var isBalancing: Bool { services.balancing != nil && !services.isUnavailable("balancer") }
 
-  /// The process stood still for so long: time-outs do not count it.
+  /// Excludes a pause of this process from the timeouts.
   package mutating func passOver(_ pause: Duration) { services.passOver(pause) }
 
   /// Returns nil if the drivers have these settings already.

@@ -9,7 +9,7 @@ protocol ResourceReconciler: Sendable {
   /// Problems that neither a failed action nor an outage shows, a line each.
   var problems: [String] { get }
 
-  /// Takes an observation. Returns whether it is news; false if it belongs to another resource.
+  /// Takes an observation. Returns whether anything changed; false if it belongs to another resource.
   mutating func take(_ observation: Observation, at now: Instant) -> Bool
   /// Compares desired with observed state and appends every action that is needed. `attempts` holds back those that are
   /// under way or have just failed.
@@ -20,9 +20,9 @@ protocol ResourceReconciler: Sendable {
 
   // MARK: With defaults
 
-  /// The lane that limits how many such actions run at once; nil for no limit.
+  /// The concurrency limit that applies to the action; nil for none.
   func limit(of action: Action) -> Attempts.ConcurrencyLimit?
-  /// Whether an action need not wait for the one under way on the same thing.
+  /// Whether an action need not wait for the one under way on the same target.
   static func supersedes(_ action: Action, _ underWay: Action) -> Bool
   mutating func didStart(_ action: Action, at now: Instant)
 }

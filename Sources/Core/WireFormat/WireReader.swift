@@ -113,7 +113,7 @@ public struct WireReader: Sendable {
     return values
   }
 
-  /// Passes over a field that this program does not know, where that does no harm: in what is not kept.
+  /// Skips an unknown field. Safe only in data that is not stored.
   public mutating func skip() throws(WireError) {
     switch pending?.type {
     case .varint: _ = try uint()

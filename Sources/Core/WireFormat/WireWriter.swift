@@ -5,13 +5,13 @@
 /// (<https://protobuf.dev/programming-guides/encoding/>): a record is a sequence of fields, each a tag
 /// (`number << 3 | type`) and a value that is a varint or length-delimited. A field that has its default
 /// value (0, false, empty) is not written. So a record grows by new field numbers, any protobuf tool can
-/// look into it, and equal values give equal bytes. Only two wire types are used: 0 (varint) and
-/// 2 (length-delimited).
+/// inspect it, and equal values give equal bytes. Only two wire types are used: 0 (varint) and 2
+/// (length-delimited).
 ///
 /// It is hand-written because the pure core may import nothing but the standard library, and
 /// swift-protobuf imports Foundation.
 public struct WireWriter: Sendable {
-  /// What has been written so far.
+  /// The bytes written so far.
   public private(set) var bytes: [UInt8] = []
 
   public init(reserving capacity: Int = 0) {
@@ -55,7 +55,7 @@ public struct WireWriter: Sendable {
     if !value.isEmpty { present(number, value) }
   }
 
-  /// Bytes; none are not written.
+  /// Bytes; an empty array is not written.
   public mutating func field(_ number: Int, _ value: [UInt8]) {
     guard !value.isEmpty else { return }
     tag(number, .delimited)
@@ -211,8 +211,8 @@ public protocol WireEncodable {
 
 /// A value that reads itself from a record's fields.
 public protocol WireDecodable {
-  /// Reads all fields of `reader`; throws on a field it does not know, so that an old program refuses
-  /// what it cannot understand rather than guess. What is not kept, such as a report, may pass over it (`skip`).
+  /// Reads all fields of `reader`. Throws on an unknown field, so that an old program refuses data rather
+  /// than misread it. Data that is not stored, such as a report, may `skip` the field.
   init(from reader: inout WireReader) throws(WireError)
 }
 

@@ -3,31 +3,31 @@ import PlantedBugs
 import Raft
 
 extension Controllers {
-  /// Commits how far the caches have come, now and then: the queue forgets what all have applied, and a restart repeats
-  /// what is not committed.
+  /// Periodically commits the caches' positions. The queue drops purges that all caches have applied, and a
+  /// restart repeats those that are not committed.
   ///
-  /// A place is committed only when nothing is left to be done a second time before it: a manager that is killed
-  /// forgets what it was about to do, and does all of it again when it is back. Nothing waits for it but the queue, and
-  /// when that is half full the last of them waits for nothing.
+  /// A position is committed only when no second pass is pending before it: a killed manager forgets its
+  /// pending passes, and must replay them. Only the queue waits for this commit, so once it is half full the
+  /// slowest cache's position is committed without waiting.
   mutating func decideCaches(_ input: ControllerInput, _ pass: inout ControllerPass) {
     var moved: [CachePosition] = []
-    // The others' places keep nothing.
+    // Only the slowest cache keeps purges in the queue.
     let last = input.state.caches.values.map(\.position).min()
     for (name, cache) in input.state.caches {
       guard let node = input.reports[cache.node],
         let report = node.caches.first(where: { $0.cache == name })
       else { continue }
       if !report.isReachable { pass.note("cache \(name) does not answer; its pages may be stale") }
-      // A node that lags may still tell of the cache that it had before this one.
+      // A lagging node may still report its previous cache.
       guard report.position > 0, !cache.isNew || report.position >= cache.position else { continue }
-      // Only what is of use: past the newest purge there is nothing to be remembered.
+      // A position past the newest purge is not worth committing.
       let reached = max(cache.position, min(report.position, input.state.purges.last))
       let settled: Index
       let isLast = cache.position == last
       if input.state.purges.isHalfFull && isLast || planted(.placeBeforeSecondPass) {
         settled = reached
       } else if let told = report.settled {
-        // A new cache has forgotten what it held when that has settled, too.
+        // A new cache counts as flushed only once the flush has settled, too.
         guard !cache.isNew || told >= cache.position else { continue }
         settled = max(cache.position, min(told, reached))
       } else {
@@ -46,14 +46,15 @@ extension Controllers {
     }
   }
 
-  /// How far a cache has come with all that had to be done a second time, when its node does not tell: as far as it was
-  /// when its process had as long to live as that can take.
+  /// Estimates the settled position when the node does not report one: the position that the cache had
+  /// `secondPassWithin` ago, if the same process has run ever since.
   private mutating func settledPosition(
     of cache: Cache, at reached: Index, _ report: Report, _ input: ControllerInput,
     _ pass: inout ControllerPass
   ) -> Index {
     var mark = cacheMarks[cache.name]
-    // Another process has forgotten what that one was about to do; and whoever was stopped does not know who worked on.
+    // A new process has lost the pending passes, and a paused leader cannot tell whether the node kept
+    // running.
     if let set = mark, set.process != report.process || set.since < input.listeningSince { mark = nil }
     if mark?.sequence != report.sequence {
       mark?.sequence = report.sequence
@@ -71,14 +72,14 @@ extension Controllers {
   }
 }
 
-/// Where a cache was at a time, and until when its node's process has worked on since.
+/// A cache's position at some time, and how long its node's process is known to have run since.
 struct CacheMark: Hashable, Sendable {
   var position: Index
   var process: UInt64
-  /// Of the process's last report that was seen.
+  /// The sequence number of the process's last report.
   var sequence: UInt64
   var since: Instant
-  /// When that was.
+  /// When that report was first seen.
   var heard: Instant
 
   init(at position: Index, _ report: Report, since now: Instant) {

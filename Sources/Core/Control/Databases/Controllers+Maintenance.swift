@@ -16,7 +16,7 @@ extension Controllers {
     case .upgraded, .rolledBack, .finished, .failed, .checked: decision = nil
     }
     if let decision { pass.propose(.databaseChange(name, .maintenance(decision))) }
-    // A primary that is stopped on purpose is not replaced.
+    // A primary that is stopped deliberately is not replaced.
     if decision != nil || upgrade.phase == .converting { return true }
     // No secondary may join a server that still runs on the replaced data.
     guard upgrade.keepsData, case .solo(let primary) = database.mode,

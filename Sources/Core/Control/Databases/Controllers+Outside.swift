@@ -110,7 +110,7 @@ extension Controllers {
     return outsideDetectionTime(of: primary, input)
   }
 
-  /// Says why a database stays where visitors cannot reach it.
+  /// Reports why a database stays in a zone that visitors cannot reach.
   func noteUnreachablePrimary(_ database: Database, _ input: ControllerInput, _ pass: inout ControllerPass) {
     guard let primary = database.primary, input.outsideReaches(primary) == false else { return }
     if case .sync = database.mode { return }

@@ -5,8 +5,8 @@ import Raft
 extension Controllers {
   /// Moves each database's machine one step, when its nodes report that the last one is done.
   ///
-  /// The rules that no commit is lost by stand in `Database.Mode.maySucceed`, checked at every manager; here
-  /// stands only when it is time.
+  /// `Database.Mode.maySucceed`, which every manager checks, ensures that no commit is lost. This decides
+  /// only the timing.
   mutating func decideDatabases(_ input: ControllerInput, _ pass: inout ControllerPass) {
     flapDampers.removeAll { name, _ in !input.state.databases.has(name) }
     outsideMoves.removeAll { name, _ in !input.state.databases.has(name) }
@@ -72,8 +72,7 @@ extension Controllers {
   private func firstPrimary(
     of name: String, _ database: Database, _ input: ControllerInput, _ pass: inout ControllerPass
   ) -> String? {
-    // The preferred zone first, if it has a node that is there; that its driver has not spoken yet is no reason
-    // to begin elsewhere.
+    // Use the first preferred zone that has a ready node, and wait for that node's driver to report.
     for zone in database.specification.zones {
       guard let node = host(in: zone, input) else { continue }
       return isFree(name, on: node, input) ? node : nil
@@ -117,7 +116,7 @@ extension Controllers {
       pass.note("database \(name): its only server, on \(primary), is not up")
       return nil
     }
-    // Until it waits for nobody, a new epoch would only put off that it is told so.
+    // While the primary still waits for a standby, a new epoch would only delay the step that releases it.
     guard case .primary(_, nil, _)? = input.database(name, on: primary)?.server else { return nil }
     let primaryZone = input.state.nodes[primary, \.zone]
     for zone in database.specification.zones where zone != primaryZone {
@@ -155,7 +154,7 @@ extension Controllers {
     let copying = input.state.nodes[secondary]
     if copying.map({ $0.availability == .drained }) ?? true { return .solo(primary: primary) }
     if copying?.health == .lost {
-      // A copy may take hours: it goes on for as long as the primary's server has not lost it, too.
+      // A copy may take hours, so it continues as long as the primary's server still lists it.
       guard case .primary(_, nil, let standbys)? = input.database(name, on: primary)?.server,
         standbys.contains(where: { $0.name == Database.copyName })
       else { return .solo(primary: primary) }
@@ -200,7 +199,7 @@ extension Controllers {
     if mustReplaceDamaged(secondary, of: database, primary, input, &pass) {
       return .solo(primary: primary)
     }
-    // A drained zone gives the primary away in good order, to one that can take it.
+    // A drained primary switches over, provided that the secondary can take over.
     if input.state.nodes[primary, \.availability] == .drained, secondaryIsThere,
       input.state.nodes[secondary, \.availability] == .active,
       input.database(name, on: secondary)?.allowsSwitchover != false,
@@ -230,8 +229,8 @@ extension Controllers {
     return true
   }
 
-  /// Whether a node's server can be promoted. One that is starting mostly takes connections soon, and never does without
-  /// its primary if that was in a transaction with many savepoints.
+  /// Whether a node's server can be promoted. A starting standby usually accepts connections soon, but never
+  /// does without its primary if that was in a transaction with many savepoints.
   private mutating func canTakeOver(
     _ name: String, on node: String, _ input: ControllerInput, _ pass: inout ControllerPass
   ) -> Bool {
@@ -243,8 +242,8 @@ extension Controllers {
     return timers.hasHeld(.secondaryStarting(database: name), for: settings.databaseStartWithin, &pass)
   }
 
-  /// Whether a node is there beyond doubt. What fell silent together with the primary must not be promoted: that
-  /// cannot be taken back, and a primary that returns alone would have to wait for it.
+  /// Whether a node was heard very recently. A secondary that fell silent together with the primary must not
+  /// be promoted: that cannot be undone, and a primary that returns alone would have to wait for it.
   func isHeard(_ node: String, _ input: ControllerInput, _ pass: inout ControllerPass) -> Bool {
     let silence = input.silence(of: node)
     if silence.nanoseconds < settings.databaseFailoverAfter.nanoseconds / 2 { return true }
@@ -271,7 +270,7 @@ extension Controllers {
         "database \(name): its secondary \(fate), writes wait for it (relax_after: never)\(remedy)")
       return nil
     }
-    // One that is drained was switched off, unless it only lost its connection for a moment.
+    // A drained secondary was probably switched off; allow only for a brief loss of connection.
     let secondary = database.members.last.flatMap { input.state.nodes[$0] }
     let usual = secondary?.availability == .drained ? min(patience, .seconds(1)) : patience
     let wait = max(usual, leastPatience(of: database, input))
@@ -286,7 +285,7 @@ extension Controllers {
     _ name: String, _ database: Database, _ from: String, _ to: String, _ input: ControllerInput,
     _ pass: inout ControllerPass
   ) -> Database.Mode? {
-    // Nobody could take over: to stop the primary would only leave the database without one.
+    // The secondary cannot take over, so stopping the primary would leave the database without one.
     let standby = Database.standbyName(node: to, epoch: database.incarnation)
     if hasFollower(standby, of: name, on: from, input) == false {
       return .sync(primary: from, secondary: to)
@@ -326,17 +325,17 @@ extension Controllers {
     _ name: String, _ database: Database, _ from: String, _ to: String, _ position: LSN,
     _ input: ControllerInput, _ pass: inout ControllerPass
   ) -> Database.Mode? {
-    // The shutdown checkpoint's record ends at `position`: so far, the secondary has all that was ever written.
+    // The shutdown checkpoint ends at `position`. A secondary that has received it has all WAL.
     if case .standby(let received, _, _, _, _)? = input.database(name, on: to)?.server,
       received >= position || planted(.switchoverLosesTail), isHeard(to, input, &pass)
     {
       return .promoting(primary: to, from: from)
     }
     if finishesForOutside(database, from, to, input, &pass) { return .promoting(primary: to, from: from) }
-    // One that is lost takes nothing over.
+    // A lost secondary cannot take over.
     let isOver = timers.hasHeld(.stoppedForSwitchover(database: name), for: settings.switchoverWithin, &pass)
     guard isOver || input.silence(of: to) >= settings.nodeLostAfter else { return nil }
-    // Back to the old primary, unless that is lost: the secondary lacks only what nobody was told of.
+    // Return to the old primary unless it is lost. The secondary lacks only unacknowledged writes.
     let mayGoOnAlone = database.specification.relaxAfter != nil
     if mayGoOnAlone, isHeard(from, input, &pass) { return .solo(primary: from) }
     if !mayGoOnAlone || input.silence(of: from) >= settings.nodeLostAfter, isHeard(to, input, &pass),

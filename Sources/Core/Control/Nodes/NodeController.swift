@@ -7,7 +7,7 @@ extension Controllers {
   mutating func decideNodes(_ input: ControllerInput, _ pass: inout ControllerPass) {
     for (name, report) in input.reports
     where input.state.nodes[name, { $0.description == report.description }] != true {
-      // A report from before a loss says nothing about now, also when this manager has only just begun to listen.
+      // A report from before a loss is stale, even if this manager has only just begun to listen.
       guard input.silence(of: name) < settings.nodeLostAfter, input.hasHeard(name) else { continue }
       if let diagnostic = input.state.diagnostic(of: report.description) {
         pass.note(diagnostic)
@@ -19,9 +19,9 @@ extension Controllers {
       let silence = input.silence(of: name)
       let health: Node.Health = silence < settings.nodeLostAfter ? .ready : .lost
       if health == .ready, !input.reports.has(name) { continue }
-      // A manager that has only just begun to listen takes nobody for lost, and nobody lost for found.
+      // A manager that has just begun to listen must hear a lost node before marking it ready.
       if node.health == .lost, health == .ready, !input.hasHeard(name) { continue }
-      // Since when it takes tasks: a zone that comes and goes gets no tasks moved to it.
+      // Track how long it has been available, so that no tasks are rebalanced to a flapping zone.
       if node.takesTasks, input.reports[name, \.lacksEngine] != true {
         _ = timers.duration(of: .takesTasks(node: name))
       }
@@ -38,8 +38,8 @@ extension Controllers {
     }
   }
 
-  /// What a worker says of itself is recorded twice a second at most: a worker that kept changing would fill the log,
-  /// and hold up the other controllers, which wait for the nodes.
+  /// A worker's changes are recorded at most twice a second. One that kept changing would fill the log and
+  /// block the other controllers, which wait for the node controller.
   mutating func mayRecordChange(of node: String, _ input: ControllerInput, _ pass: inout ControllerPass)
     -> Bool
   {

@@ -1,14 +1,14 @@
 import Cluster
 import PlantedBugs
 
-/// What a task does for its service at the moment, as far as is known.
+/// A task's current contribution to its service, as far as it is known.
 enum Contribution: Int, Comparable {
   case nothing
-  /// Its node is lost; cut off, it may still run.
+  /// Its node is lost. If the node is only partitioned, the task may still run.
   case unreachable
-  /// Not yet, when its node last spoke: it may by now.
+  /// It was starting at the last report, and may serve by now.
   case starting
-  /// Nobody has said yet.
+  /// There is no current report.
   case unknown
   case serves
 
@@ -16,8 +16,9 @@ enum Contribution: Int, Comparable {
 }
 
 extension ServicePlan {
-  /// Finds out what each task does for the service. A manager that has only just started does not know yet what runs
-  /// on its node, nor a new leader what the nodes say: what nobody has said to serve may do so for a while.
+  /// Determines each task's contribution. A restarted manager does not know yet which containers run on its
+  /// node, and a new leader has no reports, so a task that is not reported as serving counts as unknown for a
+  /// while.
   mutating func assess(_ timers: inout Timers, _ pass: inout ControllerPass) {
     for (task, standing) in places.lazy.flatMap(\.tasks) {
       contributions[task.id] =
@@ -25,9 +26,9 @@ extension ServicePlan {
         case (.finished, _): .serves
         case (.lost, _): .unreachable
         case (_, .unhealthy?), (_, .ended?): .nothing
-        // That this manager has heard nothing of its node says nothing of the task, however long that lasts.
+        // Without a report from its node the task is unknown, however long that lasts.
         case (_, nil) where !input.reports.has(task.node): .unknown
-        // Nor does what a silent node has said: it may serve by now, or serve no more.
+        // A silent node's report is stale: the task may have started or stopped serving.
         case _ where isSilent(task.node): .unknown
         case (_, .serving?): .serves
         case (_, .starting?): .starting
@@ -43,7 +44,7 @@ extension ServicePlan {
 
   func contribution(of task: Task) -> Contribution { contributions[task.id] ?? .nothing }
 
-  /// What is left of a place's contribution by what was decided before.
+  /// A place's contribution without the tasks that this pass removes.
   func contribution(of place: Place) -> Contribution {
     place.tasks.filter { !remove.contains($0.task.id) }.map { contribution(of: $0.task) }.max() ?? .nothing
   }

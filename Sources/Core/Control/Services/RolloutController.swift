@@ -3,15 +3,15 @@ import PlantedBugs
 import Raft
 
 extension ServicePlan {
-  /// Replaces tasks of older revisions, a few at a time, and ends or gives up the rollout.
+  /// Replaces tasks of older revisions, a few at a time, and completes or aborts the rollout.
   mutating func advanceRollout(_ timers: inout Timers, _ pass: inout ControllerPass) {
     guard let rollout = service.rollout, rollout.isMoving || hasStragglers else { return }
     if newFailures > 0 {
       report(.failed(count: newFailures))
       if isBeyondTolerance(rollout.failures + newFailures), abortRollout(rollout, because: lastFailure) { return }
     }
-    // What waits for a lost node, or for room, holds up nothing; what is about to start elsewhere does. So does a
-    // takeover from a task that has to leave: room is looked for only when that is settled.
+    // A place that waits for a lost node or for capacity does not block the rollout. One that is about to
+    // start elsewhere does, and so does a takeover from a leaving task: capacity is checked only after that.
     let present = places.filter { place in
       !place.tasks.allSatisfy { $0.standing == .lost || $0.standing == .leaving }
         || add.contains { $0.slot == place.slot }
@@ -38,7 +38,7 @@ extension ServicePlan {
     {
       return
     }
-    // None can be tried.
+    // No place can be updated.
     if present.isEmpty, !places.isEmpty, missing == 0 { return }
     if updated == present.count, isQuiet, places.count >= input.state.desiredTasks(of: service) {
       // Watch the last ones for a while before the update counts as a success.
@@ -58,7 +58,7 @@ extension ServicePlan {
     replaceOutdated(among: present, updated: updated, &timers, &pass)
   }
 
-  /// Whether something stayed behind when the rollout ended: its node was lost then, and there was no room elsewhere.
+  /// Whether outdated tasks remain after the rollout: their node was lost, and no other had capacity.
   private var hasStragglers: Bool {
     switch service.rollout?.phase {
     case .completed?, .rolledBack?: places.contains { $0.tasks.contains { $0.standing == .outdated } }
@@ -66,13 +66,13 @@ extension ServicePlan {
     }
   }
 
-  /// Starts on as many places as may change at the same time.
+  /// Starts replacing as many places as the parallelism allows.
   private mutating func replaceOutdated(
     among places: [Place], updated: Int, _ timers: inout Timers, _ pass: inout ControllerPass
   ) {
     let outdated = places.filter { $0.tasks.count == 1 && $0.tasks[0].standing == .outdated }
-    // What an earlier rollout has only just started serves nobody: it is replaced at once, and counts as missing until
-    // what comes after it serves.
+    // A task that an earlier rollout has just started gets no traffic. It is replaced at once, and counts as
+    // missing until its successor serves.
     let idle = outdated.filter { [.nothing, .starting].contains(contribution(of: $0)) }
     let serving = outdated.filter { contribution(of: $0) == .serves }
     let inProgress = places.count + missing - serving.count - updated
@@ -92,8 +92,8 @@ extension ServicePlan {
       ? input.state.awaitedImage(of: name) : nil
   }
 
-  /// The places whose tasks may stop now, so many at most: there is room for all that comes after them, on nodes that
-  /// have the new image, besides that for `vacant` others, whose tasks may still be ending.
+  /// Up to `limit` places whose tasks may stop now. Their successors must fit on nodes that have the new
+  /// image, after reserving capacity for `vacant` other places, whose tasks may still be stopping.
   private func prepared(
     _ places: [Place], besides vacant: Int, atMost limit: Int, _ pass: inout ControllerPass
   ) -> [Place] {
@@ -101,12 +101,12 @@ extension ServicePlan {
     var chosen: [Place] = []
     var next = scheduler
     for count in 0..<vacant where service.specification.mode != .global {
-      // More than one look starts: those come first.
+      // More places are vacant than one pass can fill; they come first.
       guard count < Self.startsAtOnce else { return [] }
       guard case .success = next.place(name, service) else { break }
     }
     var problem: Unplaceable?
-    // What one task on a node has to wait for, the others there wait for too.
+    // If one task on a node has to wait, so do the others there.
     var waiting: Set<String> = []
     for place in places where chosen.count < limit && !waiting.contains(place.tasks[0].task.node) {
       var trial = next
@@ -124,14 +124,14 @@ extension ServicePlan {
     return chosen
   }
 
-  /// Why a node cannot have the new image that an outdated task's place would go on with.
+  /// The pull error on a node that would run an outdated task's successor.
   ///
-  /// - Parameter mayMove: whether a place leaves its node for one that has the image though there are several. What has
-  ///   only one place always does.
+  /// - Parameter mayMove: whether a place may move to a node that has the image. The place of a service with
+  ///   a single task always may.
   private mutating func missingImage(mayMove: Bool) -> String? {
     guard let image = awaitedImage else { return nil }
     if mayMove || input.state.desiredTasks(of: service) == 1 {
-      // At every look: a task whose predecessor takes long to end would find its place there after all.
+      // Repeated in every pass, or the avoidance could expire while a slow predecessor stops.
       for node in input.reports.keys where report(of: image, on: node)?.failure != nil { avoid(node) }
     }
     var seen: Set<String> = []
@@ -147,14 +147,14 @@ extension ServicePlan {
     return nil
   }
 
-  /// Where what comes after a place's task would run: the same for all places with a task on the same node.
+  /// The node for a place's next task. It is the same for all places on one node.
   private func nextNode(for place: Place, in trial: inout Scheduler) -> Result<String, Unplaceable> {
     if let node = place.node { return .success(node) }
     trial.release(place.tasks[0].task)
     return trial.place(name, service, slot: place.slot)
   }
 
-  /// What a node has said of the new image since it knows of it.
+  /// The node's report on the new image, once the node has applied the revision.
   private func report(of image: String, on node: String) -> ImageReport? {
     guard let applied = input.reports[node, \.appliedIndex], applied >= service.revision else {
       return nil
@@ -162,10 +162,10 @@ extension ServicePlan {
     return input.reports[node, \.images]?.first { $0.image == image }
   }
 
-  /// Lets the new revision into a place; says whether there was room for it.
+  /// Replaces a place's task with the new revision. Returns false if no node has capacity.
   private mutating func replace(_ place: Place, _ pass: inout ControllerPass) -> Bool {
     let task = place.tasks[0].task
-    // Whatever is over already has nobody to wait for.
+    // An ended task need not wait for its successor.
     if case .ended? = input.phase(of: task) {
       drop(task)
     } else if policy.order == .stopFirst {
@@ -181,7 +181,7 @@ extension ServicePlan {
     failures * 1_000 > policy.maximumFailurePermille * max(places.count + missing, 1)
   }
 
-  /// Does what the policy says about a failed rollout; says whether the rollout ends so.
+  /// Applies the policy's failure action. Returns whether that ends the rollout.
   private mutating func abortRollout(_ rollout: Rollout, because reason: String) -> Bool {
     switch (policy.failureAction, rollout.phase) {
     case (.proceed, _): return false
@@ -194,7 +194,7 @@ extension ServicePlan {
       }
     case (.rollBack, _), (.pause, _): report(.paused(reason: reason))
     }
-    // The next look decides anew, under the new phase.
+    // The next pass decides again, under the new phase.
     discardAssignments()
     return true
   }

@@ -1,7 +1,7 @@
 import Cluster
 import Raft
 
-/// Nodes on which a service's tasks have failed again and again, with when they are to be tried as any other.
+/// Nodes on which a service's tasks have failed repeatedly, and until when they are avoided.
 struct Setbacks: Hashable, Sendable {
   private var ends = SortedMap<String, Instant>()
 
@@ -198,7 +198,7 @@ extension Duration {
   fileprivate var half: Duration { Duration(nanoseconds: nanoseconds / 2) }
 }
 
-/// Why a task has no place.
+/// Why no node can run a task.
 struct Unplaceable: Error {
   var service: ServiceName
   var reasons: [String]

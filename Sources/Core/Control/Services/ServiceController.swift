@@ -5,7 +5,7 @@ import Raft
 extension Controllers {
   /// Brings each service's tasks to their number, place, revision and health.
   mutating func decideServices(_ input: ControllerInput, _ pass: inout ControllerPass) {
-    // One for all services: what one of them takes of a node in this look, the next does not have.
+    // Shared by all services, so that capacity is not reserved twice in one pass.
     var scheduler = Scheduler(input, settings: settings, setbacks: setbacks)
     for (name, service) in input.state.services where service.specification.job == nil {
       if input.state.isStoppedForRestore(stack: name.stack), !planted(.restoredUnderTasks) { continue }
@@ -25,7 +25,7 @@ extension Controllers {
   }
 }
 
-/// What one look decides for one service.
+/// The decisions of one pass for one service.
 struct ServicePlan {
   let name: ServiceName
   let service: ServiceState
@@ -38,7 +38,7 @@ struct ServicePlan {
   var remove: [TaskID] = []
   var add: [Assignment] = []
   private(set) var events: [RolloutEvent] = []
-  /// Tasks of the new revision that failed in this look.
+  /// Tasks of the new revision that failed in this pass.
   var newFailures = 0
   var lastFailure = ""
   private let anchor = Anchor()
@@ -65,7 +65,7 @@ struct ServicePlan {
     return intents
   }
 
-  /// Whether this look leaves the service's tasks as they are.
+  /// Whether this pass leaves the service's tasks as they are.
   var isQuiet: Bool { remove.isEmpty && add.isEmpty && events.isEmpty }
 
   mutating func drop(_ task: Task) {
@@ -98,18 +98,19 @@ struct ServicePlan {
 
   mutating func report(_ event: RolloutEvent) { events.append(event) }
 
-  /// Leaves the tasks as they are: what was decided about them is void.
+  /// Discards this pass's additions and removals.
   mutating func discardAssignments() {
     remove = []
     add = []
   }
 }
 
-// MARK: What is done
+// MARK: Finished tasks
 
 extension ServicePlan {
-  /// Has it committed: a report is gone with its node, and a container with the next clean-up. Only when its node is there
-  /// for a while longer: what ends because its machine is shut down may say that it succeeded, too.
+  /// Commits that tasks have finished, because a report is lost with its node, and a container with the next
+  /// clean-up. It waits for `doneAfter`: a container that is stopped by a shutdown may also exit with
+  /// success.
   func recordFinishedTasks(_ timers: inout Timers, _ pass: inout ControllerPass) {
     let done = over(succeeded: true, since: .remembersWork, &timers, &pass)
     if !done.isEmpty { pass.propose(.done(done)) }

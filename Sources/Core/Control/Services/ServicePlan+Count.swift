@@ -22,9 +22,8 @@ extension ServicePlan {
     }
   }
 
-  /// Takes away what contributes least, then what would have to move, then from the zone with the most, then what is
-  /// of an old revision, then the highest slot. What serves, or may by the time that this is committed, goes only
-  /// when enough of the others serve.
+  /// Removes places in this order: lowest contribution, leaving, fullest zone, old revision, highest slot. A
+  /// place that serves, or may by the time of the commit, is removed only when enough others serve.
   private mutating func removeSurplus(beyond desired: Int) {
     let survivor = survivingSlot
     while places.count > desired {
@@ -38,13 +37,13 @@ extension ServicePlan {
         places.insert(place, at: least)
         return
       }
-      // What was decided for its tasks before is void.
+      // Discard this pass's assignments to the slot.
       add.removeAll { $0.slot == place.slot }
       for entry in place.tasks where !remove.contains(entry.task.id) { drop(entry.task) }
     }
   }
 
-  /// The higher, the sooner a place goes.
+  /// Places with a higher rank are removed first.
   private func surplusRank(_ place: Place) -> (Int, Int, Int, Int, Int) {
     func zone(_ place: Place) -> String? {
       place.tasks.last.flatMap { input.state.nodes[$0.task.node, \.zone] }
@@ -56,11 +55,11 @@ extension ServicePlan {
     )
   }
 
-  /// How many missing tasks of a service one look starts at most: it takes a moment, also for hundreds.
+  /// The most tasks of one service that a pass starts. It keeps passes short when hundreds are missing.
   static let startsAtOnce = 50
 
   private mutating func addMissing(_ missing: Int, _ pass: inout ControllerPass) {
-    // Unless nothing is left of what served before.
+    // Use the previous revision only while one of its tasks remains.
     let isKept = places.contains { $0.tasks.contains { $0.task.revision == revisionOfNewPlaces } }
     let revision = isKept ? revisionOfNewPlaces : service.revision
     var slot = 0

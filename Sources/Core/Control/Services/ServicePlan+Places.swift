@@ -10,9 +10,9 @@ extension ServicePlan {
     let survivor = survivingSlot
     for place in places where survivor == nil || place.slot == survivor {
       guard let newest = place.tasks.last else { continue }
-      // A while in which its node was lost counts: a reboot is no failure of a task that had run for months.
+      // Time on a lost node counts as healthy: a reboot is not a failure of a task that had run for months.
       if !newest.standing.isFailed { _ = timers.duration(of: .healthy(newest.task.id)) }
-      // …but not one of a task that had failed by then.
+      // The exception is a task that had failed before the node was lost.
       if newest.standing == .lost, hadFailed(newest.task) {
         _ = timers.duration(of: .failed(newest.task.id))
       }
@@ -26,7 +26,7 @@ extension ServicePlan {
     }
   }
 
-  /// Whether that was the last word of its node.
+  /// Whether the node's last report showed the task as ended or unhealthy.
   private func hadFailed(_ task: Task) -> Bool {
     switch input.phase(of: task) {
     case .ended?, .unhealthy?: true
@@ -40,7 +40,7 @@ extension ServicePlan {
     _ pass: inout ControllerPass
   ) {
     let older = place.tasks.dropLast()
-    // What has done its work meanwhile needs no successor, once that is certain.
+    // A task that has finished meanwhile needs no successor, once that is committed.
     if input.state.featureLevel >= .remembersWork,
       let finished = older.first(where: { $0.standing == .finished })
     {
@@ -48,14 +48,14 @@ extension ServicePlan {
       for other in place.tasks where other.task.id != finished.task.id { drop(other.task) }
       return
     }
-    // What a paused update has left in the middle, and serves nobody, goes: the place may have to move as what it was.
+    // Remove a paused rollout's task if it gets no traffic: the place may have to move with its old revision.
     if service.rollout?.isPaused == true, newest.task.revision == service.revision,
       older.contains(where: { $0.task.revision != service.revision }),
       contribution(of: newest.task) == .nothing
     {
       return drop(newest.task)
     }
-    // While a rollout is paused the old revision keeps its places: what moves one of them takes over as well.
+    // While a rollout is paused the old revision keeps its places, so a task that moves one also takes over.
     let moves =
       newest.standing == .outdated && service.rollout?.isMoving != true
       && !older.contains(where: \.standing.isGood)
@@ -72,7 +72,7 @@ extension ServicePlan {
         for old in older where old.standing != .lost { drop(old.task) }
         break
       }
-      // The place stays with the older one. It may be tried again, but not at once.
+      // The older task keeps the place. A retry is allowed after a delay.
       guard mayMoveAgain(after: newest.task, &timers, &pass) else { break }
       drop(newest.task)
       countFailure(of: newest.task, message)
@@ -83,8 +83,8 @@ extension ServicePlan {
         scheduler.avoids(newest.task.node, for: name)
         && older.contains { $0.standing == .good(serving: true) }
       if isOutdated || isRefused {
-        // It failed as what is no longer wanted, or where it was to be moved to: the place stays with the older one, and is
-        // not moved there again at once.
+        // The failed task is outdated, or failed on the node that it was moving to. The older task keeps the
+        // place, and the move is not retried at once.
         if isRefused || service.rollout?.isMoving != true {
           guard mayMoveAgain(after: newest.task, &timers, &pass) else { break }
           avoid(newest.task.node)
@@ -94,7 +94,7 @@ extension ServicePlan {
         for old in older where old.standing.isFailed { drop(old.task) }
         replaceFailed(newest.task, message, in: place, &timers, &pass)
       }
-    // A global service's place waits for its node, and is gone with its node's fitness.
+    // A global service's place waits for its node, and is removed when the node is no longer eligible.
     case .lost where place.node != nil:
       break
     case .leaving where place.node != nil:
@@ -104,8 +104,8 @@ extension ServicePlan {
     }
   }
 
-  /// What was to take over is itself no longer wanted: the place goes back to an older one, unless that one serves
-  /// nobody and what was to take over does.
+  /// Handles a successor that is itself no longer desired. The place returns to an older task, unless only
+  /// the successor serves.
   private mutating func giveBack(
     _ place: Place, _ newest: Task, to older: ArraySlice<(task: Task, standing: Standing)>,
     _ pass: inout ControllerPass
@@ -134,13 +134,13 @@ extension ServicePlan {
       noteSetback(of: task)
       replaceFailed(task, message, in: place, &timers, &pass)
     case .lost:
-      // A global task waits for its node, to be made anew there if it is of an old revision by then; any other goes
-      // elsewhere, if there is an elsewhere.
+      // A global task waits for its node, and is recreated there if it is outdated by then. Any other task
+      // moves to another node if one fits.
       guard place.node == nil else {
         if task.revision != revision(inPlaceOf: task) { drop(task) }
         return
       }
-      // It may only be out of sight: should its node be back before the other one serves, it goes on until then.
+      // Keep the lost task: if its node returns first, it serves until the replacement does.
       scheduler.release(task)
       guard service.rollout?.isMoving != true || hasRoomBesidesMissing else { return }
       _ = start(slot: task.slot, on: nil, revision: revision(inPlaceOf: task), &pass)
@@ -161,11 +161,12 @@ extension ServicePlan {
     _ task: Task, _ message: String, in place: Place, _ timers: inout Timers, _ pass: inout ControllerPass
   ) {
     if let node = place.node, !takes(node) {
-      // A global task's place is gone with its node's fitness.
+      // The node is no longer eligible for the global service.
       drop(task)
       return
     }
-    // How long it was well before it failed: both are asked at every look, so that neither is forgotten.
+    // Both timers are read in every pass, so that neither is forgotten. Their difference is the task's
+    // healthy lifetime.
     let healthy = timers.duration(of: .healthy(task.id))
     let failing = timers.duration(of: .failed(task.id))
     guard mayRestart(task, &timers, &pass) else { return }
@@ -174,19 +175,21 @@ extension ServicePlan {
     )
     let life = Duration(nanoseconds: healthy.nanoseconds - failing.nanoseconds)
     let ranLongEnough = window > .zero && life >= window
-    // What fails again and again is what the new revision may be to mend: nothing is lost by it. A new leader does not
-    // know for how long it was well.
+    // A task that keeps failing may as well get the new revision, which may fix it. A new leader does not
+    // know how long the task was healthy.
     let wasSeen = input.now - input.leadingSince >= window + failing
-    // The limit is for so many failures within the window, as Swarm counts them: evenly spread they come less often.
+    // As in Swarm, the limit counts failures within the window. Failures this far apart never reach it.
     let isRare = window > .zero && life.nanoseconds >= window.nanoseconds / Int64(max(1, limit))
-    // What may have been given up before it led gets one attempt at once, and one more after the window.
+    // A slot that an earlier leader may have abandoned gets one attempt at once, and one more after the
+    // window.
     let isTried =
       !wasSeen && (task.attempt <= limit || timers.hasHeld(.failed(task.id), for: window, &pass))
     let isAtLimit = limit > 0 && task.attempt >= limit && !isRare && !isTried
     let failsAgain = task.attempt > 0 && window > .zero && !ranLongEnough && wasSeen
     let isHopeless = (failsAgain || isAtLimit) && service.rollout?.isMoving == true
     let revision = isHopeless ? service.revision : revision(inPlaceOf: task)
-    // What fails rarely enough never uses its limit up: a new leader could not tell it from what was given up.
+    // Rare failures must not exhaust the limit, or a new leader could not tell the slot from an abandoned
+    // one.
     let next = isRare && limit > 0 ? min(task.attempt, limit - 1) + 1 : task.attempt + 1
     let attempt = ranLongEnough || revision != task.revision ? 0 : next
     guard !isAtLimit || attempt == 0 else {
@@ -200,7 +203,8 @@ extension ServicePlan {
     }
   }
 
-  /// What fails again and again may do so because of its node, as with a full disk: others are tried first for a while.
+  /// Repeated failures may be the node's fault, such as a full disk, so other nodes are preferred for a
+  /// while.
   private mutating func noteSetback(of task: Task) {
     if task.attempt >= 2 { avoid(task.node) }
   }
@@ -209,15 +213,15 @@ extension ServicePlan {
     scheduler.avoid(node, for: name, until: input.now + settings.rebalanceAfter)
   }
 
-  /// What was to take over failed while an older one holds the place: to try that again at once would never end.
+  /// Delays the retry of a failed takeover, which could otherwise loop without pause.
   private func mayMoveAgain(after task: Task, _ timers: inout Timers, _ pass: inout ControllerPass) -> Bool {
     let pause =
       service.rollout?.isMoving == true ? service.specification.restart.delay : settings.rebalanceAfter
     return timers.hasHeld(.failed(task.id), for: pause, &pass)
   }
 
-  /// A crash or a loss of the old revision while the new one is rolled out, or was found bad, is no reason to hurry
-  /// the new one.
+  /// The revision of a replacement task. During a running or paused rollout, a crashed or lost task keeps its
+  /// revision, so that failures do not speed the rollout up.
   func revision(inPlaceOf task: Task) -> UInt64 {
     switch service.rollout?.phase {
     case .updating?, .paused?: service.template(of: task.revision) == nil ? service.revision : task.revision
@@ -225,10 +229,10 @@ extension ServicePlan {
     }
   }
 
-  /// Whether one more finds room besides what an update has just stopped: that place must not go to one more of the old
-  /// revision.
+  /// Whether one more task fits besides those that the update has just stopped. Their capacity must not go to
+  /// a task of the old revision.
   private var hasRoomBesidesMissing: Bool {
-    // More than a few are missing because the service was scaled, and to try them all takes too long.
+    // If many are missing the service was scaled, and trying them all would take too long.
     guard (1...10).contains(missing) else { return true }
     var trial = scheduler
     return (0...missing).allSatisfy { _ in
@@ -239,7 +243,7 @@ extension ServicePlan {
   /// How many places are to be filled yet.
   var missing: Int { max(0, input.state.desiredTasks(of: service) - places.count) }
 
-  /// Of a place that comes to the others: while a rollout is paused, what served before it.
+  /// The revision for an added place: the previous one while a rollout is paused.
   var revisionOfNewPlaces: UInt64 {
     guard case .paused? = service.rollout?.phase, let previous = service.previousRevision,
       service.template(of: previous) != nil

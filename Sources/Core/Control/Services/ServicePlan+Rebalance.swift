@@ -2,8 +2,8 @@ import Cluster
 import Raft
 
 extension ServicePlan {
-  /// Moves one task at a time, start-first, to a zone that has two fewer, once its node has been well for a while. What
-  /// ends by itself stays: it would have to begin anew.
+  /// Moves one task at a time, start-first, to a zone that has two fewer, once the target node has been
+  /// available for a while. Tasks that run to completion stay, because they would have to start over.
   mutating func rebalance(_ timers: inout Timers, _ pass: inout ControllerPass) {
     guard isQuiet, service.specification.mode != .global, !service.specification.isOver(succeeded: true),
       service.rollout?.isMoving != true
@@ -34,7 +34,7 @@ extension ServicePlan {
       Assignment(service: name, slot: task.slot, node: node, revision: revision(inPlaceOf: task)))
   }
 
-  /// Whether a task serves where it may stay, for all that is known. While a rollout is paused an old revision may.
+  /// Whether a task is known to serve and may stay. An old revision may stay while a rollout is paused.
   private func isSettled(_ entry: (task: Task, standing: Standing)) -> Bool {
     entry.standing == .good(serving: true)
       || (entry.standing == .outdated && contribution(of: entry.task) == .serves)

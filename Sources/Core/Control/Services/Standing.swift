@@ -2,7 +2,7 @@ import Cluster
 import PlantedBugs
 import Raft
 
-/// How a committed task stands against what is wanted now.
+/// A committed task's status relative to the desired state.
 enum Standing: Hashable {
   /// The right revision on the right node; `serving` once it does its work.
   case good(serving: Bool)
@@ -12,7 +12,7 @@ enum Standing: Hashable {
   case abandoned(message: String)
   /// It ended or is unhealthy, and is to be replaced.
   case failed(message: String)
-  /// Its node is lost, or nobody can ask there.
+  /// Its node is lost, or the node's container engine is unreachable.
   case lost
   /// Its node is drained, no longer fits the service's constraints, or does not hold the service's data.
   case leaving
@@ -44,13 +44,13 @@ enum Standing: Hashable {
 
 extension ControllerInput {
   func standing(of task: Task, in service: ServiceState) -> Standing {
-    // Whatever has become of its node since.
+    // A done task does not depend on its node's health.
     if task.isDone, service.specification.isOver(succeeded: !task.hasFailed), !planted(.doneWorkLost) {
       guard task.revision == service.revision else { return .outdated }
       return task.hasFailed ? .abandoned(message: "it failed") : .finished
     }
     guard state.nodes[task.node, \.health] == .ready, !engineless.contains(task.node) else {
-      // A global service has no other place for it to wait for.
+      // A global task cannot move, so on a drained node it is removed rather than awaited.
       let isLeft =
         service.specification.mode == .global && state.nodes[task.node, \.availability] == .drained
       return isLeft ? .leaving : .lost
@@ -107,8 +107,8 @@ extension ControllerInput {
     return places
   }
 
-  /// Whether on some node, or the one named, a container of a slot still runs that is no longer wanted: what runs first
-  /// must have ended before a stop-first service starts the next. That Docker cannot remove it is no hindrance.
+  /// Whether an orphaned container of a slot still runs, on `fixed` or on any node. A stop-first service
+  /// waits for it to exit, but not for Docker to remove it.
   func hasOrphan(of name: ServiceName, slot: Int, on fixed: String? = nil) -> Bool {
     let prefix = "\(name.stack)_\(name.service).\(slot)."
     return index.orphans.contains { node, container in

@@ -5,18 +5,18 @@ import Raft
 struct Contact: Sendable {
   /// When each node was last heard from, whatever it said.
   var heard = SortedMap<String, Instant>()
-  /// What the programs of other managers understand, as they said last.
+  /// The feature level that each other manager last announced.
   var levels = SortedMap<NodeID, UnderstoodLevel>()
   /// Silence counts from here at the earliest: the start, or the end of a pause of this process.
   var listeningSince: Instant
   var lastStep: Instant
-  /// Whether the state was known to be the cluster's at some time since the start. Before that this node leaves
-  /// its containers and servers alone: what it restored may be long out of date.
+  /// Whether the state has been current at some time since the start. Until then this node leaves its
+  /// containers and servers alone, because the restored state may be stale.
   var hasBeenCurrent = false
   /// When the state was last known to be the cluster's: the leader, or the majority that this leader has, was heard.
   var confirmedAt: Instant
-  /// When it was so again after the start, after this node had been away for as long as makes it a lost one, or with
-  /// another leader.
+  /// When contact was last regained: after the start, after an absence long enough to count as lost, or with
+  /// a new leader.
   var returnedAt: Instant
   var nextLeaseRenewal = Instant.origin
   /// Only a leader adds to them, but they are still sent after its term has ended.

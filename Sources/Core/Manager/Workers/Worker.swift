@@ -241,7 +241,7 @@ public struct Worker: Sendable {
       description: configuration.node, process: process, sequence: reporting.reportSequence + 1,
       appliedIndex: state.appliedIndex)
     reconciler.fill(&report, state)
-    // Without the state, a job that has succeeded looks like a leftover that has failed.
+    // Without the state, a succeeded job would be reported as a failed orphan.
     if confirmedAt == nil { report.tasks.removeAll(where: \.phase.hasEnded) }
     guard reporting.sentReport?.saysTheSame(as: report) != true || now >= reporting.nextReport else { return }
     (reporting.reportSequence, reporting.sentReport) = (report.sequence, report)

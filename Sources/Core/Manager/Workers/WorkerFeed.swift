@@ -7,7 +7,7 @@ import WireFormat
 struct WorkerFeed: Sendable {
   let process: UInt64
   private(set) var position: FeedPosition
-  /// What the worker has once the update under way has arrived.
+  /// The worker's state once the update in flight has arrived.
   private var base: State
   private var version: UInt64?
   private var reports = SortedMap<String, Report>()
@@ -74,14 +74,14 @@ struct WorkerFeed: Sendable {
   }
 }
 
-/// What the feeds of all workers share, so that it is computed once for each change.
+/// The data that all workers' feeds share, so that it is computed once for each change.
 struct WorkerSource: Sendable {
   /// Rises with every entry that is not a purge.
   private(set) var version: UInt64 = 0
   /// Of the nodes that were heard lately.
   private(set) var reports = SortedMap<String, Report>()
   private var cached: WorkerProjection?
-  /// What each summary was made from.
+  /// The process, sequence and version from which each summary was made.
   private var origins = SortedMap<String, [UInt64]>()
 
   mutating func stateChanged() { (version, cached) = (version + 1, nil) }
@@ -107,7 +107,7 @@ struct WorkerSource: Sendable {
 }
 
 extension Report {
-  /// What other nodes' reconcilers read of it. It stays the same while the node's tasks do.
+  /// The part that other nodes' reconcilers read. It stays the same while the node's tasks do.
   fileprivate func summary(in state: State) -> Report {
     let hasOrphans = tasks.contains { !state.tasks.has($0.task) }
     var summary = Report(

@@ -30,7 +30,7 @@ public struct FeedPosition: Hashable, Sendable {
   var offset = 0
 }
 
-/// What a worker is told.
+/// One update from the leader to a worker.
 struct WorkerUpdate: Hashable, Sendable {
   var delta: StateDelta
   /// The summaries of other nodes' reports that have changed.

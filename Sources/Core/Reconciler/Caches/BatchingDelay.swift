@@ -1,9 +1,10 @@
 import Raft
 
-/// The least time from one action on a cache to the next. A purge that comes alone is not kept waiting, and thousands a
-/// second are brought to Varnish many at a time, which costs both sides a fraction.
+/// The minimum time between two actions on a cache. A single purge is not delayed, and thousands a second
+/// reach Varnish in batches, which is much cheaper for both sides.
 ///
-/// It grows with each action for as long as purges come fast: slowly, so that those of one edit hardly notice.
+/// The delay grows with each action while purges arrive fast, slowly enough that those of one edit are barely
+/// affected.
 struct BatchingDelay: Hashable, Sendable {
   private static let lengths = Duration.milliseconds(5) ... .milliseconds(25)
   private static let growth = Duration.milliseconds(1)

@@ -42,6 +42,6 @@ extension CacheReconciler: ResourceReconciler {
 }
 
 extension Action {
-  /// One that cannot be purged cannot be flushed either.
+  /// Purges and flushes share a key: if one fails, so would the other.
   static func retryKey(ofCache name: String) -> RetryKey { RetryKey(target: .cache(name), word: "purge") }
 }

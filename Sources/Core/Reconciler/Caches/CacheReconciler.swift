@@ -2,21 +2,21 @@ package import Cluster
 import PlantedBugs
 package import Raft
 
-/// What this process remembers of one cache of the node.
+/// This process's memory of one local cache.
 struct CacheMemory: Hashable, Sendable {
   var observation: CacheObservation?
   /// The instance that was last reached.
   var instance: String?
-  /// How far it has come; nil until the first look at the state.
+  /// The index of the last applied purge; nil until the first pass.
   var position: Index?
-  /// It is to forget everything: nobody knows what it holds, or it began anew and holds next to nothing.
+  /// The cache needs a flush: its contents are unknown, or it has restarted and is nearly empty.
   var mustForget = false
-  /// How far this process has brought it; 0 if it has done nothing.
+  /// The last index that this process applied to it; 0 if none.
   var broughtThrough: Index = 0
   /// As its driver said last.
   var settledThrough: Index?
   var batchingDelay = BatchingDelay()
-  /// When it lacked nothing that the log had by then; nil until that was seen.
+  /// When it was last known to have applied all committed purges; nil if never.
   private(set) var wholeAt: Instant?
   private var goal: Goal?
   /// It is driven through HTTP `PURGE` alone.
@@ -30,7 +30,8 @@ struct CacheMemory: Hashable, Sendable {
     var reason: String
   }
 
-  /// The newest purge at a moment: once the cache has come so far, it was whole then.
+  /// The newest purge at some time. Once the cache reaches it, the cache is known to be fresh as of that
+  /// time.
   private struct Goal: Hashable {
     var index: Index
     var at: Instant
@@ -38,8 +39,8 @@ struct CacheMemory: Hashable, Sendable {
 }
 
 extension CacheMemory {
-  /// Up to where nothing is left to be done a second time; nil if its driver does not tell. What an earlier process had
-  /// not settled was not committed, and has been done again by now.
+  /// The index up to which no second pass is pending; nil if the driver does not report it. Purges that an
+  /// earlier process had not settled were not committed, and have been replayed.
   fileprivate var settled: Index? {
     guard let settledThrough, let position else { return nil }
     return settledThrough >= broughtThrough ? position : min(position, settledThrough)
@@ -64,9 +65,9 @@ extension CacheMemory {
 package struct CacheReconciler: Sendable {
   let node: String
   var cacheMemories = SortedMap<String, CacheMemory>()
-  /// Purges came since the last look.
+  /// Purges came since the last pass.
   package var cachesNeedPass = false
-  /// When a cache has gathered purges for long enough.
+  /// When the next batching delay or retry delay ends.
   package private(set) var nextCachePass = Instant.never
   var attempts = Attempts()
   var outages = Outages()
@@ -77,8 +78,8 @@ package struct CacheReconciler: Sendable {
   /// Purges of one action: enough to keep the connection full, few enough to show progress.
   private static let purgesAtOnce = 1_000
 
-  /// Keeps account of how fresh the node's caches are, by this machine's clock alone. Only in touch with the cluster is
-  /// that known.
+  /// Tracks how fresh the node's caches are, using only the local clock. Valid only while in contact with the
+  /// cluster.
   package mutating func reckonCaches(with queue: PurgeQueue, at now: Instant) {
     cacheMemories.updateAll { $0.reckon(with: queue.last, at: now) }
   }
@@ -96,7 +97,7 @@ package struct CacheReconciler: Sendable {
     nextCachePass = .never
     let caches = state.caches.values.filter { $0.node == node }
     for cache in caches {
-      // What comes meanwhile is gathered.
+      // Purges that arrive meanwhile form the next batch.
       guard !attempts.isUnderWay(.cache(cache.name)) else { continue }
       if let due = attempts.retryTime(of: Action.retryKey(ofCache: cache.name)), due > now {
         nextCachePass = min(nextCachePass, due)
@@ -109,8 +110,8 @@ package struct CacheReconciler: Sendable {
     forgetCaches(besides: caches.map(\.name))
   }
 
-  /// What is not in the log, or no longer, has no position. It may be seen before it is in the log, so what was seen
-  /// is kept for as long as it is there.
+  /// A cache that is not in the log has no position. It may be observed before it is in the log, so its
+  /// observation is kept while it is reachable.
   private mutating func forgetCaches(besides names: [String]) {
     guard cacheMemories.keys.contains(where: { !names.contains($0) }) else { return }
     for name in cacheMemories.keys where !names.contains(name) { attempts.forgetFailures(of: .cache(name)) }
@@ -128,7 +129,8 @@ package struct CacheReconciler: Sendable {
     var memory = cacheMemories[cache.name] ?? CacheMemory()
     defer { cacheMemories[cache.name] = memory }
     memory.usesHTTP = usesHTTP
-    // One that was dropped from the log and taken in anew between two looks is further on there than it is here.
+    // A cache that was removed from the log and added again between two passes has a committed position ahead
+    // of the local one.
     if cache.isNew, (memory.position ?? 0) < cache.position { memory.mustForget = true }
     let position = planted(.purgesGoBack) ? cache.position : max(memory.position ?? 0, cache.position)
     memory.position = position
@@ -193,13 +195,13 @@ package struct CacheReconciler: Sendable {
     }
   }
 
-  /// Returns whether it is news.
+  /// Returns whether anything changed.
   mutating func observe(_ seen: CacheObservation) -> Bool {
     var memory = cacheMemories[seen.cache] ?? CacheMemory()
     let before = memory.observation
     if seen.isReachable {
-      // A Varnish that began anew is empty but for the last moment. To make it forget that too costs nothing, and
-      // spares it the replay of all that it missed.
+      // A restarted Varnish is nearly empty. Flushing it costs nothing, and avoids replaying the purges that
+      // it missed.
       if let instance = memory.instance, instance != seen.instance {
         // A new HTTP driver lacks the repeats of the old one, so it replays from the committed position.
         if memory.usesHTTP {
@@ -236,7 +238,7 @@ package struct CacheReconciler: Sendable {
     }
   }
 
-  /// The caches that run in this node's containers; nil while those cannot be seen: they may well run on.
+  /// The caches in this node's containers; nil while the engine is unreachable, because they may still run.
   func serviceCaches(_ state: State, containers: [ContainerObservation]?) -> [CacheEndpoint]? {
     guard let containers else { return nil }
     return state.caches.values.compactMap { cache in

@@ -2,14 +2,14 @@ import Cluster
 import PlantedBugs
 import Raft
 
-/// What this process knows of a database beyond what can be observed.
+/// This process's memory of a database, beyond its observable state.
 struct DatabaseMemory: Hashable, Sendable {
   /// The epoch this memory belongs to; a new one begins anew.
   var epoch: UInt64 = 0
   /// The standby for which the primary made a slot.
   var admitted: String?
-  /// The standby that commits wait for, once that is certain, and the position the primary had then: what was
-  /// committed before did not wait.
+  /// The synchronous standby, once confirmed. `barrier` is the primary's WAL position at that time: earlier
+  /// commits did not wait.
   var synchronized: String?
   /// The standby that commits were last made to wait for. The majority may count on it already, so that the server
   /// must not be started again without it while the log says `syncing`.
@@ -24,7 +24,7 @@ struct DatabaseMemory: Hashable, Sendable {
   var isDamaged = false
   var failedCopies: FailedCopies?
   var hungSince: Instant?
-  /// What the running server was last brought to, and as what: a new primary is looked at anew.
+  /// The last configuration applied to the running server, with its role: a new primary is configured again.
   var configured: Configured?
   var configuredAt: Instant?
   var verdict: ParameterVerdict?
@@ -54,14 +54,15 @@ struct DatabaseMemory: Hashable, Sendable {
     progress.restart()
   }
 
-  /// Whatever a step is for, it writes the server's files by its specification; one that failed may have done so.
+  /// Every step writes the server's files from its specification, and a failed step may have done so too.
   mutating func forgetConfiguration(unlessOf specification: DatabaseSpecification) {
     guard configured?.specification != specification, !planted(.oldConfigurationTrusted) else { return }
     configured = nil
   }
 }
 
-/// Tells when a standby has stalled, so that its driver should look for the cause. Time alone never leads to a copy.
+/// Tells when a standby has stalled, so that its driver should find the cause. Time alone never leads to a
+/// copy.
 struct StandbyProgress: Hashable, Sendable {
   private static let firstPatience = Duration.seconds(1)
   private static let longestPatience = Duration.seconds(8)
@@ -77,7 +78,7 @@ struct StandbyProgress: Hashable, Sendable {
 
   mutating func restart() { (apart, patience) = (.zero, Self.firstPatience) }
 
-  /// The driver has looked and found nothing wrong with the data.
+  /// The driver has examined the data and found no fault.
   mutating func didExamine() {
     if isStalled { patience = min(patience * 2, Self.longestPatience) }
     apart = .zero
@@ -94,7 +95,7 @@ struct StandbyProgress: Hashable, Sendable {
     if advances || primary?.isFollowed(by: standby) == true {
       restart()
     } else if case .primary? = primary?.server {
-      // Both were looked at a second ago, or what was in between is not known.
+      // Count at most a second: the state during a longer gap between passes is unknown.
       apart = apart + min(now - judgedAt, .seconds(1))
     }
     judgedAt = now

@@ -46,11 +46,11 @@ extension DatabaseReconciler {
     return hasFailed ? nil : .convert(upgrade.id, version: upgrade.to)
   }
 
-  /// Brings the node's directories in line with a conversion that was committed, rolled back or given up.
+  /// Brings the node's directories in line with a conversion that was committed, rolled back or abandoned.
   private func aftermath(_ database: Database, _ seen: DatabaseObservation) -> MaintenanceStep? {
     let hasSuccessor = seen.keeps(database.systemIdentifier)
     if database.upgrade?.keepsData == true, let replaced = database.replacedIdentifier {
-      // A secondary gets a copy. A primary without the successor keeps what it has, for a rollback.
+      // A secondary gets a copy. A primary without the converted data keeps its old data, for a rollback.
       let mustYield = seen.systemIdentifier == replaced && (hasSuccessor || database.primary != node)
       if mustYield || seen.data == .absent && hasSuccessor { return .exchange(aside: replaced) }
     }

@@ -8,7 +8,7 @@ struct DatabaseReconciler: Sendable {
   /// The driver's last observations; empty while it cannot see the servers.
   var databases = SortedMap<String, DatabaseObservation>()
   var databaseMemories = SortedMap<String, DatabaseMemory>()
-  /// What the backup driver was last told.
+  /// The last plan that the backup driver received.
   var backupPlan = BackupPlan()
   var attempts = Attempts()
   var outages = Outages()
@@ -102,7 +102,7 @@ struct DatabaseReconciler: Sendable {
       memory.configured = nil
     }
     if request?.kind == .reinit { memory.needsCopy = true }
-    // A stop that was given up ends when a step of a later epoch comes.
+    // A step of a later epoch cancels an abandoned stop.
     if attempts.isStopping(name, before: database.epoch) { memory.configured = nil }
     let step =
       mustStop
@@ -208,8 +208,8 @@ struct DatabaseReconciler: Sendable {
     case .switching, .stopped, .promoting:
       return seen.server == .stopped || planted(.oldPrimaryGoesOn) ? nil : .stop
     case .initializing, .solo, .syncing, .sync:
-      // No part in it: a server that still takes writes is an old primary. A standby may go on: it has the
-      // data when it is asked for again.
+      // This node has no role, so a server that takes writes is an old primary. A standby may keep running:
+      // its data is useful if it rejoins.
       if case .primary = seen.server, !planted(.oldPrimaryGoesOn) { return .stop }
       return nil
     }
@@ -248,7 +248,7 @@ struct DatabaseReconciler: Sendable {
     switch (seen.data, seen.server) {
     case (_, .primary), (_, .standby), (_, .busy): nil
     case (.absent, .stopped): .initialize
-    // Made by an attempt under this very epoch whose end nobody saw. Anything else is somebody's data.
+    // The data is from an unconfirmed attempt in this epoch. Any other data must be left alone.
     case (.present, .stopped) where seen.epoch == database.epoch: .startPrimary(synchronousStandby: nil)
     case (.present, .stopped): nil
     }
@@ -259,7 +259,7 @@ struct DatabaseReconciler: Sendable {
   ) -> DatabaseAction.Step? {
     switch seen.server {
     case .stopped:
-      // A promotion that was ended in the middle may leave what was promoted before as a standby's.
+      // An interrupted promotion may leave a promoted server's data marked as a standby's.
       if case .present(_, _, standby: true, _) = seen.data, !planted(.halfPromotedStarted) { return .promote }
       return seen.data == .absent ? nil : .startPrimary(synchronousStandby: standby)
     case .primary(_, var synchronous, _):
@@ -296,8 +296,8 @@ struct DatabaseReconciler: Sendable {
     guard let upstream = upstream(primary, database, state) else { return nil }
     if case .primary = seen.server { return .stop }
     guard mayCopy else {
-      // Whoever is the secondary has taken a step as such. What has not is other data, such as that of a disk which was not
-      // mounted meanwhile: it may lack commits, and must not count.
+      // The real secondary's data records a step of this incarnation. Other data, such as that of a disk
+      // which was unmounted meanwhile, may lack commits and must not count.
       return seen.epoch < database.incarnation ? nil : follow(upstream, seen, isStalled: false)
     }
     if case .present(let identifier, _, _, _) = seen.data, identifier == database.systemIdentifier,
@@ -327,8 +327,8 @@ struct DatabaseReconciler: Sendable {
     switch action.step {
     case .admit(let standby): memory.admitted = standby
     case .synchronize(let standby), .startPrimary(let standby):
-      // The driver reported what the step left behind before it ended: what was committed without waiting ends
-      // at the position it saw.
+      // The driver reported its observation before the step ended, so all asynchronous commits precede the
+      // observed position.
       memory.synchronized = standby
       if let standby { memory.committedTo = standby }
       memory.barrier = databases[action.specification.name]?.position(waitingFor: standby)
@@ -394,8 +394,8 @@ struct DatabaseReconciler: Sendable {
     }
   }
 
-  /// What is reported of a database. A standby counts as synchronous only when it also holds everything that was
-  /// committed before commits began to wait for it.
+  /// The observation to report. A standby counts as synchronous only once it also holds every commit from
+  /// before synchronous replication began.
   func report(_ seen: DatabaseObservation, _ state: State) -> DatabaseObservation {
     let memory = databaseMemories[seen.database]
     var reported = seen
@@ -449,7 +449,7 @@ extension DatabaseObservation {
     return standbys.contains { $0.name == standby && $0.isStreaming }
   }
 
-  /// Where the primary's log ends, seen when commits waited for the standby already; nil otherwise.
+  /// The primary's WAL position, if commits already wait for the standby; nil otherwise.
   fileprivate func position(waitingFor standby: String?) -> LSN? {
     if case .primary(let position, standby, _) = server { position } else { nil }
   }

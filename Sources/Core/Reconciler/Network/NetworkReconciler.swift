@@ -1,7 +1,7 @@
 import Cluster
 import Raft
 
-/// What the reconciler remembers of the node's part of the cluster network.
+/// The reconciler's memory of the node's part of the cluster network.
 struct NetworkMemory: Sendable {
   /// The last plan that the driver carried out.
   private(set) var applied: NetworkPlan?
@@ -27,7 +27,7 @@ struct NetworkMemory: Sendable {
 
   mutating func didFail(_ message: String) { (needsRepair, failure) = (true, message) }
 
-  /// Returns whether it is news.
+  /// Returns whether anything changed.
   mutating func observe(_ observation: NetworkObservation) -> Bool {
     switch observation {
     case .drifted:

@@ -45,7 +45,7 @@ extension ServiceReconciler {
     }
   }
 
-  /// The node's own containers of a service that are well, by age; of old revisions too, by the port they have.
+  /// The node's healthy containers of a service, by age. Those of old revisions use their own target port.
   private func servers(
     of name: ServiceName, at published: Port, besides orphans: [ContainerObservation], _ state: State
   ) -> [Balancing.Server] {
@@ -85,7 +85,7 @@ extension Balancing {
 }
 
 extension Attempts {
-  /// What the load balancer is just being told; nil if nothing.
+  /// The configuration being sent to the load balancer; nil if none.
   var balancing: Balancing? {
     guard case .balance(let balancing)? = action(on: .balancer) else { return nil }
     return balancing

@@ -24,7 +24,7 @@ extension ServiceReconciler {
       let condition = containers.firstIndex { $0.task == task.id }.map { containers[$0].condition }
       if condition != nil { images[template.imageKey] = now }
       if holdsBack(job: task, containers, state, at: now) { continue }
-      // A container that ended stays until the leader has decided what takes its place. What is done needs none.
+      // An exited container stays until the leader replaces its task. A done task needs no container.
       guard condition == nil || condition == .created, launchFailures[task.id] == nil,
         !task.isDone, !awaitsNetwork(task.id, state, facts)
       else {
@@ -70,9 +70,9 @@ extension ServiceReconciler {
       containers: tasks.map(\.containerName) + containers.map(\.name))
   }
 
-  /// Whether a container that is to be stopped has to wait for the load balancer. What that does is known once it was
-  /// told, and what it will do while it is being told; one that cannot be told does not keep what nobody wants any more
-  /// for ever.
+  /// Whether a container must wait for the load balancer before it is stopped. It may get traffic under the
+  /// applied configuration, or one that is in flight or failed. The wait is bounded, so that a broken load
+  /// balancer cannot keep an orphan forever.
   private mutating func mayHaveTraffic(_ task: TaskID, at now: Instant) -> Bool {
     let mayHaveBeenAdded = attempts.balancing?.contains(task) == true || perhapsBalanced.contains(task)
     guard balancing.map({ $0.contains(task) }) ?? true || mayHaveBeenAdded else { return false }
@@ -84,15 +84,15 @@ extension ServiceReconciler {
   /// Whether a `stop-first` task has to wait for the container that it replaces. The leader replaces an unhealthy task
   /// in one step, so only the node can keep the two from writing to a volume at once.
   ///
-  /// One of several replicas waits only for its own slot: stranded containers serve until enough successors do, and
-  /// `orphansNeeded` leaves a slot free for those.
+  /// One of several replicas waits only for its own slot: retained orphans serve until enough successors do,
+  /// and `orphansNeeded` leaves a slot free for those.
   private func awaitsPredecessor(of task: Task, _ tasks: [Task], _ state: State) -> Bool {
     guard state.services[task.service, \.replacement.order] == .stopFirst else { return false }
     let isSingle = state.services[task.service, \.specification.isSingle] == true
     return hasOrphan(of: task.service, inSlot: isSingle ? nil : task.slot, tasks)
   }
 
-  /// Whether a container of the service still runs that is no longer wanted.
+  /// Whether an orphaned container of the service still runs.
   private func hasOrphan(of service: ServiceName, inSlot slot: Int? = nil, _ tasks: [Task]) -> Bool {
     let prefix = slot.map { "\(service.stack)_\(service.service).\($0)." } ?? ""
     return (containers ?? []).contains { container in
@@ -119,7 +119,7 @@ extension ServiceReconciler {
     return cluster.range.contains(address)
   }
 
-  /// Until the engine's own word comes, a container that was just started counts as made.
+  /// A container that was just started counts as running until the engine reports it.
   mutating func noteLaunched(_ task: Task) {
     guard containers?.contains(where: { $0.task == task.id && $0.condition != .created }) == false else {
       return
@@ -130,8 +130,8 @@ extension ServiceReconciler {
         task: task.id, name: task.containerName, container: "", condition: .running, health: .starting))
   }
 
-  /// How each container of the node is, wanted or not. While the engine cannot be asked what is wanted counts as it was
-  /// seen last: that the engine is away says nothing of it.
+  /// Reports every container of the node, orphans included. While the engine is unreachable, tasks keep their
+  /// last observed state.
   func taskReports(_ state: State) -> [TaskReport] {
     var reports: [TaskReport] = []
     for task in state.tasks(on: node) {
@@ -141,7 +141,7 @@ extension ServiceReconciler {
         TaskReport(task: task.id, name: task.containerName, phase: phase(of: task, container, state)))
     }
     for container in containers ?? [] where !state.tasks.has(container.task) {
-      // Behind a load balancer that does not answer nobody may count on it.
+      // An orphan behind an unreachable load balancer does not count as serving.
       let serves = servesOn(container, state) && !isUnavailable("balancer")
       let phase: TaskReport.Phase =
         serves ? .serving : container.hasExited ? .ended(succeeded: false, message: "") : .starting
@@ -155,7 +155,7 @@ extension ServiceReconciler {
     if task.isDone, !(container?.hasExited ?? false) || !task.hasFailed {
       return .ended(succeeded: !task.hasFailed, message: "")
     }
-    // The engine may have started it and lost the connection before it could say so: what became of it counts.
+    // The engine may have started it and then lost the connection, so the container's state takes precedence.
     let wasStarted = container.map { $0.condition != .created } ?? false
     if let message = launchFailures[task.id], !wasStarted || planted(.launchFailureBelieved) {
       return .ended(succeeded: false, message: message)
@@ -192,9 +192,10 @@ extension ServiceReconciler {
 }
 
 extension ContainerObservation {
-  /// What an engine says of a container after it was restarted, in the light of what was known before. It begins anew to
-  /// check one that has run on (moby/moby#47051): until it has looked, one that was healthy is. And one that ended with the
-  /// engine has not done its work, though it may say so: rather is a job done twice that ended in that very moment.
+  /// Corrects an observation after an engine restart. The engine restarts the health check of a container
+  /// that kept running (moby/moby#47051), so a healthy one stays healthy until the first result. A container
+  /// that ended with the engine counts as failed even with code 0, at the risk of repeating a job that
+  /// finished at that moment.
   func goingOn(from before: [ContainerObservation], afterAbsence wasAway: Bool) -> ContainerObservation {
     guard let last = before.first(where: { $0.task == task && $0.container == container }) else {
       return self

@@ -2,23 +2,23 @@ import Cluster
 import PlantedBugs
 import Raft
 
-// MARK: Leftovers: containers that the log no longer wants
+// MARK: Orphans: containers without a task in the log
 
-/// What a leader gives up while this node is in touch with it goes at once: the leader has seen that enough others serve.
-/// But a node that was away finds later that the log has gone on without its containers, and what was wanted in their
-/// place may be gone by then. Such containers are stranded: what serves of them goes on until enough of what is wanted
-/// does, here or elsewhere. An update keeps the same number (`UpdatePolicy.replaceable`).
+/// An orphan is removed at once if this node was in contact with the leader, which has checked that enough
+/// other tasks serve. A node that was disconnected learns of the removal later, when the replacements may be
+/// gone too. Its orphans are retained: they keep serving until enough desired tasks do, on any node. The
+/// required number is the same as in an update (`UpdatePolicy.replaceable`).
 extension ServiceReconciler {
   /// By service.
   typealias Orphans = SortedMap<ServiceName, [ContainerObservation]>
 
   private static let balancerPatience = Duration.seconds(2)
 
-  /// How long stranded containers serve on at most: what is wanted in their place may never come to serve.
+  /// The longest that retained orphans serve, because their replacements may never become ready.
   private static let retentionLimit = Duration.seconds(300)
 
-  /// Takes note of the containers that are no longer wanted. Those that became so while the node was away, or while this
-  /// process did not run, are stranded.
+  /// Records new orphans. Those that appeared while the node was disconnected, or this process was not
+  /// running, are retained.
   mutating func noteOrphans(_ state: State, wasAway: Bool, at now: Instant) {
     guard let containers = containers ?? lastContainers else { return }
     let isFirstPass = !hasSeenContainers
@@ -29,7 +29,7 @@ extension ServiceReconciler {
     orphans.removeAll { task, _ in !containers.contains { $0.task == task } }
   }
 
-  /// The process stood still for so long, or its machine was suspended: what waits here has not waited meanwhile.
+  /// Excludes a pause of the process, or a suspension of the machine, from the timeouts.
   mutating func passOver(_ pause: Duration) {
     for task in leavingSince.keys { leavingSince.update(task) { $0 = $0 + pause } }
     for (task, orphan) in orphans {
@@ -37,8 +37,8 @@ extension ServiceReconciler {
     }
   }
 
-  /// Whether stranded containers have to wait until the load balancer tells which of them it has, or that it is away:
-  /// its driver looks at it from the start.
+  /// Whether retained orphans must wait for the load balancer's first observation or outage. Its driver polls
+  /// it from the start.
   func awaitsBalancer(_ state: State, at now: Instant) -> Bool {
     guard state.nodes[node, \.description.runsBalancer] == true, balancing == nil, balancer == nil,
       !isUnavailable("balancer")
@@ -49,9 +49,9 @@ extension ServiceReconciler {
     }
   }
 
-  /// The unwanted containers that have to serve on, by what the other nodes say that were heard lately. While
-  /// the node is away and for a moment after that they all have to: what it has missed comes in step by step, and on the
-  /// way there may have been times when few were wanted.
+  /// The orphans that must keep serving, given the other nodes' recent reports. While the node is
+  /// disconnected or catching up, all must: missed entries arrive in steps, and an intermediate state may
+  /// need fewer tasks.
   mutating func orphansNeeded(
     _ state: State, others: [Report], isCatchingUp: Bool, at now: Instant
   ) -> Orphans {
@@ -69,13 +69,14 @@ extension ServiceReconciler {
       }.filter { $0.service == name }
       let missing = emptyPlaces(of: service, besides: working, state)
       guard missing > 0 || isCatchingUp else { continue }
-      // Of all in the cluster the newest stay: each node comes to the same list, and keeps what is its own. All of them
-      // could leave no slot free for a service that stops first, and so keep each other.
+      // Only the newest orphans in the cluster stay: every node computes the same list and keeps its own.
+      // Keeping all could leave no slot free for a stop-first service, which would then never replace them.
       let candidates = service.specification.mode == .global ? here : here + elsewhere
       let serving = Set(
         candidates.filter { name.named($0.name) }.map(\.task).sorted()
           .suffix(isCatchingUp || planted(.leftoversKeepAll) ? .max : missing))
-      // A load balancer that does not answer may well work on: its containers count for nobody else, and stay.
+      // An unreachable load balancer may still route traffic. Its containers stay, though other nodes do not
+      // count them.
       let staysAll = isUnavailable("balancer")
       needed[name] = containers.filter {
         name.named($0.name) && (serving.contains($0.task) || staysAll) && isRetained($0, at: now)
@@ -85,8 +86,8 @@ extension ServiceReconciler {
     return needed
   }
 
-  /// How many of a service's places nobody fills, beyond those that an update may leave empty. Of a global service each
-  /// node has one, and looks after its own, also while others take it for lost.
+  /// The number of unfilled places beyond those that an update may leave empty. For a global service each
+  /// node counts only its own place, even while it is marked lost.
   private func emptyPlaces(of service: ServiceState, besides working: [Task], _ state: State) -> Int {
     if service.specification.mode == .global {
       guard let own = state.nodes[node], own.availability == .active,
@@ -100,8 +101,8 @@ extension ServiceReconciler {
     return desired - min(desired, service.replacement.replaceable) - filled
   }
 
-  /// What serves on other nodes though it is no longer wanted, as they say who know that it is not: before that they
-  /// spoke of a task, and may give it up.
+  /// The serving orphans of other nodes. A report counts only once its node has applied the removal: before
+  /// that it describes a task, which the node may yet stop.
   private mutating func retainedElsewhere(
     _ state: State, _ others: [Report], isCatchingUp: Bool
   ) -> [TaskReport] {
@@ -116,12 +117,12 @@ extension ServiceReconciler {
         }
       }
     }
-    // What this node does not know yet may be a task.
+    // While this node catches up, an unknown container may belong to a task.
     undesiredElsewhere = isCatchingUp ? SortedMap() : known
     return retained
   }
 
-  /// What a leader gives up too early its node would keep if it could: both have to be wrong.
+  /// The node would mask a leader that removes tasks too early, so those planted bugs also drop orphans.
   private var dropsOrphans: Bool {
     planted(.leftoversDropped) || planted(.stoppedBeforeServing) || planted(.rolloutAllAtOnce)
   }
@@ -131,7 +132,7 @@ extension ServiceReconciler {
     return now - since < Self.retentionLimit
   }
 
-  /// Whether a stranded container still does its work.
+  /// Whether a retained orphan still serves.
   func servesOn(_ container: ContainerObservation, _ state: State) -> Bool {
     guard container.isHealthy, orphans[container.task].map({ $0 != .abandoned }) == true,
       !attempts.isUnderWay(.container(container.name)), drained[container.task] != .awaitingRemoval,
@@ -148,9 +149,9 @@ extension ServiceReconciler {
     return balanced.contains { hasTraffic(container.task, $0) }
   }
 
-  /// Whether the load balancer has a container, or is being told to: one that it has left out may be ending. What it was
-  /// told counts, and before this process told it anything, what it has; after each change it checks all servers anew,
-  /// and shows none for a moment.
+  /// Whether the load balancer has a container, or is being configured with it; one that was left out may be
+  /// stopping. The applied configuration takes precedence over the observed one, because after each change
+  /// the balancer checks all servers again and briefly shows none.
   func hasTraffic(_ task: TaskID, _ port: Port) -> Bool {
     let name = Balancing.serverName(task, port)
     if attempts.balancing?.has(name) == true { return true }
@@ -159,11 +160,11 @@ extension ServiceReconciler {
   }
 }
 
-/// How a container came to be no longer wanted.
+/// How a container became an orphan.
 enum Orphan: Hashable, Sendable {
   /// While its node was in touch with the leader.
   case abandoned
-  /// While its node was away; `since`: when it found out.
+  /// While its node was disconnected; `since` is when the node found out.
   case retained(since: Instant)
 }
 

@@ -6,13 +6,13 @@ struct ServiceReconciler: Sendable {
   let node: String
   let cluster: String
 
-  /// What the drivers saw last; nil before they saw anything, or since they cannot.
+  /// The drivers' last observations; nil before the first, and during an outage.
   var containers: [ContainerObservation]?
   var balancer: BalancerObservation?
   var outages = Outages()
 
   // MARK: Memory of this process
-  /// What was seen before the engine could not be asked any more.
+  /// The last observation before the engine became unreachable.
   var lastContainers: [ContainerObservation]?
   /// Tasks whose container could not be made, with the reason.
   var launchFailures = SortedMap<TaskID, String>()
@@ -21,20 +21,20 @@ struct ServiceReconciler: Sendable {
   var leavingSince = SortedMap<TaskID, Instant>()
   /// Containers whose last requests were waited for.
   var drained = SortedMap<TaskID, Drained>()
-  /// The containers that are no longer wanted.
+  /// The containers without a task.
   var orphans = SortedMap<TaskID, Orphan>()
-  /// Containers of other nodes that are no longer wanted, with the index at which this node found that out.
+  /// Other nodes' orphans, with the index at which this node first saw them as such.
   var undesiredElsewhere = SortedMap<TaskID, Index>()
   var hasSeenContainers = false
   /// Images of the containers that are here or were lately, with when that was: they need not be pulled.
   var images = SortedMap<String, Instant>()
-  /// What came of the images that were fetched in advance.
+  /// The results of prefetching images.
   var fetched = SortedMap<String, ImageReport>()
   /// How long a task's container may take to stop, kept beyond the task itself.
   var gracePeriods = SortedMap<TaskID, Duration>()
-  /// What the load balancer was last told.
+  /// The last configuration that the load balancer accepted.
   var balancing: Balancing?
-  /// Tasks that it may have since, because telling it failed. Looked up only, never iterated.
+  /// Tasks that a failed update may have added to it. Looked up only, never iterated.
   var perhapsBalanced: Set<TaskID> = []
 
   var attempts = Attempts()
@@ -47,7 +47,7 @@ struct ServiceReconciler: Sendable {
 
   func isUnavailable(_ service: String) -> Bool { outages.reasons.has(service) }
 
-  /// Forgets what belongs to tasks that are gone: their actions never come again.
+  /// Drops the memory of removed tasks, whose actions never recur.
   mutating func forgetTasks(where isGone: (TaskID) -> Bool, containers names: @autoclosure () -> [String]) {
     launchFailures.removeAll { task, _ in isGone(task) }
     gracePeriods.removeAll { task, _ in isGone(task) }
@@ -70,7 +70,7 @@ struct ServiceReconciler: Sendable {
 
 /// The state of a container between its drain and its removal.
 enum Drained: Hashable, Sendable {
-  /// It does not serve again, even if a stranded container is needed by now.
+  /// It does not serve again, even if a retained orphan is needed by now.
   case awaitingRemoval
   /// It may serve again if it is needed; it is then drained anew.
   case removalFailed
@@ -81,7 +81,7 @@ extension ServiceReconciler: ResourceReconciler {
     switch observation {
     case .containers(let seen):
       let before = containers ?? lastContainers ?? []
-      // A connection that was lost ends no container; an engine that was may have ended all.
+      // A lost connection stops no container, but an engine restart may have stopped all.
       let wasAway =
         containers == nil
         && !seen.contains { one in
