@@ -25,7 +25,7 @@ public struct BanExpression: Hashable, Sendable {
     public var text: String
     public var reason: String
 
-    public var description: String { "'\(text.prefix(200))' is no ban expression: \(reason)" }
+    public var description: String { "'\(text.prefix(200))' is not a ban expression: \(reason)" }
   }
 
   public var conditions: [Condition]
@@ -107,7 +107,7 @@ extension BanExpression.Condition {
         "'\(field)' is not obj.status, obj.http.NAME, obj.age, obj.ttl, obj.grace or obj.keep"
     }
     if !comparisons.contains(comparison) {
-      return "'\(comparison)' is no comparison for \(field); there are \(comparisons.joined(separator: " "))"
+      return "'\(comparison)' is not a comparison for \(field); use one of \(comparisons.joined(separator: " "))"
     }
     if argument.utf8.contains(where: { $0 <= 0x20 || $0 == 0x7F }) || argument.isEmpty {
       return "'\(argument)' is empty or holds white space or a control character"
@@ -116,7 +116,7 @@ extension BanExpression.Condition {
       do { try RegularExpression.check(argument) } catch { return error.description }
     }
     if field != "obj.status", !field.hasPrefix("obj.http."), !isDuration(argument) {
-      return "'\(argument)' is no length of time such as 90s, 10m or 1h"
+      return "'\(argument)' is not a duration such as 90s, 10m or 1h"
     }
     return nil
   }

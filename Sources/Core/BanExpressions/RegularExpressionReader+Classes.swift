@@ -21,7 +21,7 @@ extension RegularExpressionReader {
   private mutating func readClassItem() throws(Flaw) -> ByteSet {
     let start = place
     if peek == "[", let next = scalars.dropFirst(place + 1).first, ":.=".unicodeScalars.contains(next) {
-      throw flaw("named classes such as [:alpha:] are not taken; write a-zA-Z")
+      throw flaw("named classes such as [:alpha:] are not supported; write a-zA-Z")
     }
     let low = try readClassCharacter()
     guard peek == "-", let end = scalars.dropFirst(place + 1).first, end != "]" else { return low.set }
@@ -63,10 +63,10 @@ extension RegularExpressionReader {
     case "S": return .single(ByteSet.space.inverted, size: 40)
     case "b", "B", "A", "z", "Z": return .assertion()
     case "t": return .single(ByteSet(0x09))
-    case "1"..."9", "g", "k": throw Flaw(place: start + 1, reason: "a back-reference is not taken")
+    case "1"..."9", "g", "k": throw Flaw(place: start + 1, reason: "a back-reference is not supported")
     case _ where scalar.isASCII && !isLetterOrDigit(UInt8(scalar.value)):
       return .single(ByteSet(UInt8(scalar.value)))
-    default: throw Flaw(place: start + 1, reason: "\\\(scalar) is not taken")
+    default: throw Flaw(place: start + 1, reason: "\\\(scalar) is not supported")
     }
   }
 }

@@ -35,7 +35,7 @@ struct RegularExpressionReader {
       alternatives += 1
       if alternatives > Self.maximumAlternatives {
         place -= 1
-        throw flaw("more than \(Self.maximumAlternatives) alternatives are not taken; divide it")
+        throw flaw("more than \(Self.maximumAlternatives) alternatives are not supported; divide it")
       }
       sequences.append(try readSequence())
     }
@@ -75,10 +75,10 @@ struct RegularExpressionReader {
     var item = Item(part: try readPart(), place: start)
     guard try readQuantifier(&item) else { return item }
     if item.part.isAssertion {
-      throw Flaw(place: start + 1, reason: "this takes nothing that could be repeated")
+      throw Flaw(place: start + 1, reason: "an assertion cannot be repeated")
     }
     item.isLazy = skip("?")
-    if peek == "+" { throw flaw("a possessive repeat is not taken") }
+    if peek == "+" { throw flaw("a possessive repeat is not supported") }
     if let next = peek, "*{".unicodeScalars.contains(next) { throw flaw("this repeats a repeat") }
     return item
   }
@@ -108,10 +108,10 @@ struct RegularExpressionReader {
         place: start + 1, reason: "{ begins a number of repeats such as {2} or {1,3}; as itself it is \\{")
     }
     if least > Self.maximumCount || most ?? 0 > Self.maximumCount {
-      throw Flaw(place: start + 1, reason: "more than \(Self.maximumCount) repeats are not taken")
+      throw Flaw(place: start + 1, reason: "more than \(Self.maximumCount) repeats are not supported")
     }
     if most == 0 {
-      throw Flaw(place: start + 1, reason: "what is repeated no time at all says nothing; leave it out")
+      throw Flaw(place: start + 1, reason: "a repeat of zero times has no effect; leave it out")
     }
     if let most, least > most {
       throw Flaw(place: start + 1, reason: "the numbers of repeats are the wrong way round")
@@ -162,13 +162,13 @@ struct RegularExpressionReader {
   private mutating func readGroup() throws(Flaw) -> Part {
     let start = place
     place += 1
-    if peek == "*" { throw flaw("a group that begins with (* is not taken") }
+    if peek == "*" { throw flaw("a group that begins with (* is not supported") }
     var isLookaround = false
     if skip("?") {
       isLookaround = peek == "=" || peek == "!"
       guard isLookaround || peek == ":" else {
         throw Flaw(
-          place: start + 1, reason: "of the groups with (? only (?:, (?=, (?! and (?i) at the start are taken"
+          place: start + 1, reason: "of the groups with (? only (?:, (?=, (?! and (?i) at the start are supported"
         )
       }
       place += 1
@@ -177,7 +177,7 @@ struct RegularExpressionReader {
     }
     depth += 1
     if depth > Self.maximumDepth {
-      throw Flaw(place: start + 1, reason: "groups stand too deep in each other")
+      throw Flaw(place: start + 1, reason: "groups are nested too deeply")
     }
     var part = try readAlternatives()
     depth -= 1

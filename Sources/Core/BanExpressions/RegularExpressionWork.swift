@@ -201,7 +201,7 @@ struct RegularExpressionWork {
     if through.count > 1 || item.part.canBeEmpty {
       throw Flaw(
         place: item.place + 1,
-        reason: "what is repeated can match in several ways; its alternatives should begin differently")
+        reason: "the repeated group can match in several ways; its alternatives should begin differently")
     }
     let times = Double(item.most ?? Int(Self.longest))
     let lengths = times - (item.most == nil ? 0 : Double(item.least)) + 1
@@ -232,16 +232,16 @@ struct RegularExpressionWork {
       return "there are too many ways to match it up to here; use fewer | and ?, or several bans"
     }
     if let open, open != item.place {
-      return "with the repeat at character \(open + 1) matching could take for ever; say what may not stand "
+      return "with the repeat at character \(open + 1) matching could take for ever; restrict the bytes allowed "
         + "there, as in [^/]*/, or join several conditions by &&"
     }
     return isAnchored
-      ? "matching this repeat could take for ever; say what may not stand there, as in [^/]*/"
-      : "with this repeat it has to begin with ^, have in front of it what it cannot take, as in /[^/]+, or be two "
+      ? "matching this repeat could take for ever; restrict the bytes allowed there, as in [^/]*/"
+      : "with this repeat it has to begin with ^, follow a byte that it cannot match, as in /[^/]+, or be two "
         + "conditions joined by &&"
   }
 
   private static func repeatInRepeat(_ place: Int) -> Flaw {
-    Flaw(place: place + 1, reason: "a repeat within what is repeated: matching could take for ever")
+    Flaw(place: place + 1, reason: "a nested repeat: matching could take for ever")
   }
 }

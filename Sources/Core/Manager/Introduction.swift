@@ -96,7 +96,7 @@ extension Manager {
         effects.append(
           .event(
             .unknownManagerIgnored, .manager("\(peer)"),
-            "what the unknown manager \(peer) sends is ignored: \(doubt)"))
+            "messages from unknown manager \(peer) are ignored: \(doubt)"))
       }
       return
     }

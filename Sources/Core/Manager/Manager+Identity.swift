@@ -96,7 +96,7 @@ extension Manager {
   }
 
   static func diagnostic(about manager: String) -> String {
-    "its disk was replaced, and with it what it had promised and stored is gone; it takes no part. "
+    "its disk was replaced, so its votes and log entries are gone; it takes no part. "
       + "Bring the old disk itself back, never a copy, or replace the manager: `tercet manager replace \(manager)`"
   }
 

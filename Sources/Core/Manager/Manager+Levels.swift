@@ -69,7 +69,7 @@ extension Manager {
     guard intent.requiredLevel > state.featureLevel, !planted(.newIntentsEarly) else { return nil }
     return
       "\(intent.summary): not before all managers are heard and understand feature level "
-      + "\(intent.requiredLevel.rawValue); `tercet status` says whom it waits for"
+      + "\(intent.requiredLevel.rawValue); `tercet status` shows which managers it waits for"
   }
 
   /// Why an entry, or a state, is beyond this program; nil when it is not.

@@ -61,12 +61,12 @@ extension Manager {
       return "the identity \(new.id) is in use; a manager that joins has one of its own"
     }
     if let new = change.adding, !Self.identities.contains(new.id) {
-      return "\(new.id) is no identity of a manager; they are from \(Self.identities.lowerBound) to "
+      return "\(new.id) is not a valid manager identity; the range is \(Self.identities.lowerBound) to "
         + "\(Self.identities.upperBound)"
     }
     guard let old = change.removing else { return nil }
     let isKnown = membership.isMember(old) || manager(old) != nil || isExcluded(old)
-    guard isKnown else { return "\(old) is no manager" }
+    guard isKnown else { return "\(old) is not a manager" }
     let rest = membership.voters.filter { $0 != old }
     guard change.adding == nil, membership.voters.contains(old) else { return nil }
     if state.managers.change?.change.adding?.node == old {

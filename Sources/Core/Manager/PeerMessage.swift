@@ -2,7 +2,7 @@ public import Cluster
 public import Raft
 public import WireFormat
 
-/// What one manager tells another: a frame between them holds one.
+/// A message between managers. Each frame holds one.
 public enum PeerMessage: Hashable, Sendable {
   case raft(Message)
   /// To the leader: commands to append, as encoded proposals.

@@ -58,7 +58,7 @@ public enum Payload: Hashable, Sendable {
 public struct Membership: Hashable, Sendable {
   /// A majority of these decides.
   public private(set) var voters: [NodeID]
-  /// During a joint change a majority of these is needed as well; otherwise empty.
+  /// During a joint change a majority of these is needed too; otherwise empty.
   public private(set) var outgoing: [NodeID]
   /// Receive the log and never vote.
   public private(set) var learners: [NodeID]

@@ -18,7 +18,7 @@ public struct Message: Hashable, Sendable {
     case preVoteRequest(last: Position)
     /// `requestTerm` is the term of the request, as the answering member may be in an earlier one.
     case preVoteReply(requestTerm: Term, granted: Bool)
-    /// Vote for me. A transfer asks members that still hear the old leader as well (thesis 4.2.3).
+    /// Vote for me. A transfer asks members that still hear the old leader too (thesis 4.2.3).
     case voteRequest(last: Position, isTransfer: Bool)
     case voteReply(granted: Bool)
     /// Entries; without any, a heartbeat, a probe, or a new commit index.

@@ -2,7 +2,7 @@ import PlantedBugs
 
 /// Changing who votes, by way of a joint membership in which the old and the new majority must both agree
 /// (section 6). The leader does the second step by itself, so that a change once begun is finished by
-/// whoever leads.
+/// any later leader.
 extension Raft {
   mutating func changeMembers(voters: [NodeID], learners: [NodeID], token: UInt64) {
     if let refusal = refusalOfChange(voters: voters, learners: learners) {

@@ -83,7 +83,7 @@ public enum RecoveryError: Error, Hashable, Sendable, CustomStringConvertible {
     case .withoutThisNode(let node):
       "\(node) must be among the voters: its own log is what the cluster goes on with"
     case .stranger(let node, let known):
-      "\(node) is no member; the log knows \(known.map(\.description).joined(separator: ", ")). Recover with "
+      "\(node) is not a member; the log knows \(known.map(\.description).joined(separator: ", ")). Recover with "
         + "members only, and add others once there is a leader"
     case .withoutRecord:
       "a recovery must be recorded: say who does it, and why"

@@ -3,7 +3,7 @@ import PlantedBugs
 /// Tracks which writes are in flight and which are durable.
 ///
 /// The changes of one step become one write. Writes are completed in order; a completion counts only for
-/// what the log still holds: if the log was cut back in the meantime, the entries removed are no longer
+/// entries that the log still holds: if the log was cut back in the meantime, the entries removed are no longer
 /// durable, even if others stand at their indices (the race of etcd-io/raft's `newStorageAppendRespMsg` and
 /// of openraft #1960).
 struct WriteQueue: Hashable, Sendable {

@@ -48,7 +48,7 @@ struct BanExpressionTests {
     let diagnostic = try #require(Purge.ban(expression: "obj.http.x ~ (").diagnostic)
     #expect(
       diagnostic
-        == "'obj.http.x ~ (' is no ban expression: its regular expression, at character 1: this ( is not closed"
+        == "'obj.http.x ~ (' is not a ban expression: its regular expression, at character 1: this ( is not closed"
     )
     #expect(try #require(Purge.ban(expression: hostile).diagnostic).count < 500)
   }

@@ -150,7 +150,7 @@ struct AvailabilityTests {
     #expect(scene.reconcile().removed == [])
   }
 
-  @Test("what was to take over and is no longer wanted keeps the place for as long as it alone serves")
+  @Test("a successor that is no longer desired keeps the place for as long as it alone serves")
   func overtaken() {
     var scene = serving(1)
     let old = scene.task(1)

@@ -65,7 +65,7 @@ struct DatabaseTests {
         received: LSN(received), replayed: LSN(received), streaming: streams, name: name, upstream: "a"))
   }
 
-  /// In sync, both well.
+  /// In sync, both healthy.
   private func synchronous(relaxAfter: Duration? = .seconds(5)) -> Scene {
     var scene = scene(Self.toSync, relaxAfter: relaxAfter)
     scene.databases["a"] = primary()
@@ -108,7 +108,7 @@ struct DatabaseTests {
     scene.databases["a"] = observed(
       .primary(position: LSN(50), synchronousStandby: nil, standbys: []), epoch: 9)
     #expect(scene.reconcile() == [])
-    #expect(scene.controllers.problems.first?.contains("its folder on a holds other data") == true)
+    #expect(scene.controllers.problems.first?.contains("its directory on a holds other data") == true)
   }
 
   @Test("a primary that is up gets a secondary in the other zone, once that node's driver has spoken")
@@ -124,7 +124,7 @@ struct DatabaseTests {
     #expect(scene.controllers.problems == ["database db has no secondary: it runs alone"])
   }
 
-  @Test("a database of one zone stays alone without complaint")
+  @Test("a database of one zone stays alone without a problem")
   func oneZone() {
     var scene = scene([Self.initializing, Self.solo], zones: ["a"])
     scene.databases["a"] = primary(nil)
@@ -155,7 +155,7 @@ struct DatabaseTests {
     }
   }
 
-  @Test("a secondary that is lost or drained while it catches up is given up")
+  @Test("a secondary that is lost or drained while it catches up is dropped")
   func secondaryLeaves() {
     for leave in [Intent.health(node: "b", .lost), .drain(node: "b")] {
       var scene = scene([Self.initializing, Self.solo, Self.syncing])
@@ -555,7 +555,7 @@ struct DatabaseTests {
     #expect(scene.reconcile(after: .milliseconds(1)).modes == [Self.promoting])
   }
 
-  @Test("a switchover whose old primary does not stop within 30 s is given up; all is as before")
+  @Test("a switchover whose old primary does not stop within 30 s is abandoned; all is as before")
   func switchingAborts() {
     var scene = scene(Self.toSync + [Self.switching])
     scene.databases["a"] = primary()

@@ -42,6 +42,6 @@ struct ForecastTests {
     let large = Intent.deploy(.replicated(3)) { $0.template.resources.reservedMemoryBytes = 3 << 30 }
     #expect(
       Self.forecast(large, isRunning: isRunning).shortfalls.map(\.reason)
-        == ["1 of 3 tasks: a1 has not enough memory left, b1 has not enough memory left"])
+        == ["1 of 3 tasks: a1 does not have enough free memory, b1 does not have enough free memory"])
   }
 }

@@ -49,10 +49,10 @@ struct PlacementTests {
         $0.placement.constraints = [Constraint(attribute: .label("disk"), isEqual: false, value: "ssd")]
       }),
     Obstacle(
-      words: "a1 has not enough memory left",
+      words: "a1 does not have enough free memory",
       service: { $0.template.resources.reservedMemoryBytes = 4 << 30 + 1 }),
     Obstacle(
-      words: "a1 has not enough processors left",
+      words: "a1 does not have enough free CPU",
       service: { $0.template.resources.reservedNanoCPUs = 4_000_000_001 }),
     Obstacle(words: "a1 is drained", node: { $0.accept(.drain(node: "a1")) }),
     Obstacle(
@@ -108,10 +108,10 @@ struct PlacementTests {
     #expect(scene.act().added.count == 2)
     scene.serveAll()
     #expect(scene.reconcile() == [])
-    #expect(scene.controllers.problems == ["no node for a task of shop/web: a1 has not enough memory left"])
+    #expect(scene.controllers.problems == ["no node for a task of shop/web: a1 does not have enough free memory"])
   }
 
-  @Test("two services decided in one look do not reserve the same memory")
+  @Test("two services decided in one pass do not reserve the same memory")
   func reservationsOfOnePass() {
     var scene = Scene(nodes: ["a1"])
     let services = ["api", "web"].map { name in

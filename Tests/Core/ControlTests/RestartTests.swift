@@ -48,7 +48,7 @@ struct RestartTests {
     #expect(scene.reconcile().added.count == (isReplaced ? 1 : 0))
   }
 
-  @Test("after its maximum of attempts a slot is given up, and the problem says so with the last reason")
+  @Test("after its maximum of attempts a slot is abandoned, and the problem says so with the last reason")
   func maximumAttempts() {
     var scene = running(RestartPolicy(delay: .zero, maximumAttempts: 2))
     for _ in 0..<2 {
@@ -57,10 +57,10 @@ struct RestartTests {
     }
     scene.phases[scene.task(1).id] = Self.boom
     #expect(scene.reconcile(after: .seconds(60)) == [])
-    #expect(scene.controllers.problems == ["shop/web slot 1 failed 3 times and is given up: exit code 1"])
+    #expect(scene.controllers.problems == ["shop/web slot 1 failed 3 times and is not restarted: exit code 1"])
   }
 
-  @Test("what was given up stays so when its node is lost, and is tried twice at most by a new leader")
+  @Test("an abandoned slot stays so when its node is lost, and is tried twice at most by a new leader")
   func staysAbandoned() {
     var scene = running(RestartPolicy(maximumAttempts: 2))
     func attempts(during seconds: Int) -> Int {
@@ -113,7 +113,7 @@ struct RestartTests {
     #expect(scene.reconcile().added.map(\.node) == ["b1"])
   }
 
-  @Test("what ran well for long is not given up by a new leader, who cannot know")
+  @Test("a new leader does not abandon a long-running task whose age it cannot know")
   func newLeader() {
     var scene = running(RestartPolicy(delay: .zero, maximumAttempts: 1))
     scene.phases[scene.task(1).id] = Self.boom
@@ -145,7 +145,7 @@ struct RestartTests {
     #expect(isReplaced(after: .seconds(60)))
   }
 
-  @Test("a reboot is no failure of what had run well")
+  @Test("a reboot is not a failure of a healthy task")
   func reboots() {
     var scene = running(RestartPolicy(maximumAttempts: 1))
     for _ in 0..<3 {
@@ -163,7 +163,7 @@ struct RestartTests {
     }
   }
 
-  @Test("what was given up is replaced by the revision that may mend it")
+  @Test("an abandoned slot gets the new revision, which may fix it")
   func mended() {
     let restart = RestartPolicy(delay: .zero, maximumAttempts: 1, window: .zero)
     var scene = running(restart)

@@ -452,7 +452,7 @@ struct RolloutTests {
     scene.orphans = before.filter { stopped.contains($0.id) }.map {
       TaskReport(task: $0.id, name: $0.containerName, phase: .serving)
     }
-    #expect(scene.reconcile() == [], "what is still ending wants its room as well")
+    #expect(scene.reconcile() == [], "a stopping task still needs its capacity")
     scene.orphans = []
 
     for _ in 0..<10 {
@@ -471,7 +471,7 @@ struct RolloutTests {
     scene.accept(.raise(.fetchesImages), .deploy(image: "web:3", .replicated(60), update: update))
     for node in ["a1", "b1"] { scene.images[node] = [ImageReport(image: "web:3", failure: nil)] }
 
-    #expect(scene.act().removed == [], "one look starts fifty")
+    #expect(scene.act().removed == [], "one pass starts fifty")
     #expect(scene.tasks.count == 52)
     scene.settle()
     #expect(scene.tasks.count == 60)
@@ -486,6 +486,6 @@ struct RolloutTests {
       .deploy(image: "web:3") { $0.template.resources.reservedMemoryBytes = 64 << 30 })
     #expect(scene.reconcile() == [])
     #expect(scene.controllers.problems.count == 1)
-    #expect(scene.controllers.problems.first?.contains("has not enough memory left") == true)
+    #expect(scene.controllers.problems.first?.contains("does not have enough free memory") == true)
   }
 }

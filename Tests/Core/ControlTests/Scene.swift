@@ -2,23 +2,23 @@ import Cluster
 import Control
 import Raft
 
-/// A committed state with what its nodes report, made by hand, and the controllers that look at it.
+/// A committed state with what its nodes report, made by hand, and the controllers that decide on it.
 struct Scene {
   private(set) var state = State(cluster: "c1")
   private(set) var now = Instant.origin + .seconds(100)
   var controllers = Controllers()
-  /// What the nodes say of the tasks; a task that is missing here has not been spoken of.
+  /// The reported phases; a task that is missing here has not been reported.
   var phases = SortedMap<TaskID, TaskReport.Phase>()
   /// Containers of tasks that are no longer in the state, all on one node.
   var orphans: [TaskReport] = []
-  /// What each node says of the database.
+  /// Each node's observation of the database.
   var databases = SortedMap<String, DatabaseObservation>()
   var caches = SortedMap<String, CacheReport>()
   /// The images that each node has said something of.
   var images = SortedMap<String, [ImageReport]>()
   /// Nodes whose container engine does not answer. Looked up only.
   var engineless: Set<String> = []
-  /// What the wall clock showed at `Instant.origin`, in milliseconds.
+  /// The wall clock at `Instant.origin`, in milliseconds.
   var wallClockOrigin: Int64 = 1_800_000_000_000
   /// Whether each node with a probe reaches the outside.
   var outside = SortedMap<String, Bool>()
@@ -30,7 +30,7 @@ struct Scene {
   var unreported: Set<String> = []
   /// Of those whose process is not their first.
   var processes = SortedMap<String, UInt64>()
-  /// Reports there were; each look sees new ones of all nodes that speak.
+  /// The number of reports so far; each pass sees a new one from every live node.
   private var sequence: UInt64 = 1
   private var lastSequence = SortedMap<String, UInt64>()
 
@@ -68,7 +68,7 @@ struct Scene {
 
   // MARK: What the controllers say
 
-  /// What the controllers propose now.
+  /// The controllers' current proposals.
   mutating func reconcile() -> [Intent] {
     var reports = SortedMap<String, Report>()
     var heard = SortedMap<String, Instant>()
@@ -90,7 +90,7 @@ struct Scene {
     return reconcile()
   }
 
-  /// Looks, and commits what is proposed.
+  /// Runs a pass and commits its proposals.
   @discardableResult
   mutating func act(after duration: Duration = .zero) -> [Intent] {
     let intents = reconcile(after: duration)
@@ -143,7 +143,7 @@ extension ServiceName {
 }
 
 extension Intent {
-  /// The service whose tasks the tests look at, in a stack of its own.
+  /// The service whose tasks the tests examine, in a stack of its own.
   static func deploy(
     image: String = "web:1", _ mode: Service.Mode = .replicated(2), update: UpdatePolicy = UpdatePolicy(),
     _ change: (inout Service) -> Void = { _ in }

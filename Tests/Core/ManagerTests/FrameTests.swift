@@ -21,7 +21,7 @@ struct FrameTests {
     var subject = Subject()
     subject.receive(report(of: "b"), from: 9)
     #expect(
-      subject.notes.last == "what the unknown manager n9 sends is ignored: it has not introduced itself")
+      subject.notes.last == "messages from unknown manager n9 are ignored: it has not introduced itself")
     #expect(!subject.reportedNodes.contains("b"))
     let vote = Message.Body.preVoteRequest(last: Position(index: 9, term: 9))
     subject.forgetSent()
@@ -49,7 +49,7 @@ struct FrameTests {
     #expect(subject.manager.view(at: subject.now).leadership.leader == nil)
   }
 
-  @Test("a delayed report of one process is older news; after a restart the numbers begin anew")
+  @Test("a delayed report of one process is ignored; after a restart the numbers begin anew")
   func olderReports() {
     var subject = Subject()
     func problems() -> [String]? {

@@ -21,7 +21,7 @@ struct HeldAppendTests {
     }
   }
 
-  @Test("the news of a commit goes with the next entry, and alone after 12 ms if there is none")
+  @Test("a commit notice goes with the next entry, and alone after 12 ms if there is none")
   func commitNotice() {
     var subject = Subject.inStream()
     let committed = subject.manager.state.appliedIndex

@@ -6,7 +6,7 @@ import Testing
 
 @Suite("A manager whose disk was replaced is not taken for its old self (etcd #12483)")
 struct IdentityTests {
-  /// What another manager says of this one's disk.
+  /// Another manager's handshake about this one's disk.
   private func word(_ known: UInt64?, isAdmitted: Bool = false, wantsAnswer: Bool = false) -> PeerMessage {
     .identity(
       Identity(isAdmitted: isAdmitted, known: known.map { Subject.disk(1, $0) }, wantsAnswer: wantsAnswer))
@@ -93,7 +93,7 @@ struct IdentityTests {
     #expect(raftTerms(subject) == [9])
   }
 
-  @Test("who learns that it is known by another disk stands aside, answers why, and says it in its view")
+  @Test("a manager that is known by another disk is quarantined, answers why, and says it in its view")
   func quarantined() {
     var subject = Subject(admission: nil)
     subject.submit(.drain(node: "x"), token: 1)

@@ -47,7 +47,7 @@ struct LevelTests {
       problems().first?.hasSuffix(
         "understand \(FeatureLevel.current.rawValue): not heard: b: start, replace or remove it") == true)
     subject.submit(.forget(node: "x"), token: 2)
-    #expect(refusal(subject, 2)?.contains("`tercet status` says whom it waits for") == true)
+    #expect(refusal(subject, 2)?.contains("`tercet status` shows which managers it waits for") == true)
     let report = Report(description: Subject.described("b"), process: 1, sequence: 1, appliedIndex: 0)
     subject.receive(.report(report), from: 2)
     subject.pass(.seconds(1))

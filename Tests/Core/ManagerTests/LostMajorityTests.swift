@@ -43,7 +43,7 @@ struct LostMajorityTests {
     #expect(subject.manager.state.managers.change?.change.removing == NodeID(2), "it may be replaced")
   }
 
-  @Test("one that was given up is not heard from the survivor's first moment on, and is told")
+  @Test("an excluded manager is ignored from the survivor's first moment on, and is told")
   func unheard() throws {
     var subject = try survivor()
     #expect(farewells(subject) == [NodeID(2), NodeID(3)], "they are told without being asked")
@@ -59,7 +59,7 @@ struct LostMajorityTests {
     #expect(farewells(subject).contains(NodeID(3)), "before it could elect a leader with the other")
   }
 
-  @Test("one that is told so stands aside, and still does after a restart")
+  @Test("a manager that is told so is quarantined, also after a restart")
   func quarantined() {
     var subject = Subject()
     let exclusion = Identity(isAdmitted: true, known: nil, wantsAnswer: false, isExclusion: true)
@@ -81,7 +81,7 @@ struct LostMajorityTests {
     #expect(reason.contains("tercet manager replace a"))
   }
 
-  @Test("one that a manager refuses as removed stands aside, unless that manager itself was given up")
+  @Test("a manager that is refused as removed is quarantined, unless the refusing one is excluded")
   func dismissed() throws {
     var subject = Subject()
     subject.step(.dismissed(by: NodeID(2)))

@@ -10,7 +10,7 @@ struct MembershipTests {
     ManagerMember(id: id, name: name, zone: name, address: "10.0.0.9")
   }
 
-  @Test("an identity in use, a stranger and the last manager are refused before the log")
+  @Test("an identity in use, an unknown manager and the last manager are refused before the log")
   func refused() {
     var subject = Subject.leading()
     let changes = [

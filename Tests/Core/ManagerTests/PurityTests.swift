@@ -6,7 +6,7 @@ import Testing
 /// and the simulator, rest on.
 @Suite("Purity")
 struct PurityTests {
-  /// What each pure module may import: what stands below it, and swift-collections.
+  /// The allowed imports of each pure module: lower modules, and swift-collections.
   private static let modules: [(module: String, allowed: [String])] = [
     ("WireFormat", []),
     ("PlantedBugs", []),
@@ -104,7 +104,7 @@ struct PurityTests {
   }
 
   @Test(
-    "the look at the sources finds what it looks for",
+    "the source scan detects violations",
     arguments: [
       "func step() async {", "x.hashValue", "ContinuousClock().now", "Int.random(in: 0..<3)", "a.shuffled()",
     ])

@@ -198,7 +198,7 @@ struct RequestTests {
     for returning: UInt64 in [0, 1, 3] {
       var subject = Subject.leading()
       subject.writesAtOnce = false
-      // Three ask in one turn of the door, five while these are on their way.
+      // Three ask in one batch of the zone endpoint, five while these are on their way.
       subject.step(
         .purge([.init(token: 1, origin: "door/a", purges: [.address(host: nil, path: "/1")], clients: 3)]))
       for token: UInt64 in 2...6 { subject.purge("/\(token)", token: token) }

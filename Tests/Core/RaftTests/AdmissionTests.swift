@@ -33,7 +33,7 @@ struct AdmissionTests {
     #expect(raft.role == .follower)
   }
 
-  @Test("its node gives no vote and promises none")
+  @Test("its node grants neither votes nor pre-votes")
   mutating func votes() {
     #expect(
       hear(.preVoteRequest(last: at(9, 1))).contains(

@@ -23,7 +23,7 @@ struct CommitTests {
     cluster.tell(1, from: 3, term: 4, .appendAccepted(matched: 2, round: 0))
     cluster.sync(1)
     #expect(cluster[1].commitIndex == 0)
-    // (e): with an entry of its own term on a majority, all before it is committed as well.
+    // (e): with an entry of its own term on a majority, all before it is committed too.
     cluster.drop()
     cluster.pass(.milliseconds(200)) { !$0.concerns(5) }
     #expect(cluster[1].commitIndex == 3)

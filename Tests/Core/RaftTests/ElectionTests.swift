@@ -123,7 +123,7 @@ struct ElectionTests {
     #expect(cluster[1].isLeader && cluster[1].term == 1)
   }
 
-  @Test("a leader that only sends is replaced, and one that only receives as well")
+  @Test("a leader that only sends is replaced, and one that only receives too")
   func oneWayLinks() {
     for direction in [true, false] {
       var cluster = RaftCluster(3)

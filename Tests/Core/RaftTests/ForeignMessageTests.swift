@@ -36,7 +36,7 @@ struct ForeignMessageTests {
     #expect(cluster[1] == before)
   }
 
-  @Test("acknowledgements of what was never sent, and from strangers, count for nothing")
+  @Test("acknowledgements of what was never sent, and from non-members, count for nothing")
   func impossibleAcknowledgements() {
     var cluster = RaftCluster(3)
     cluster.elect(1)
@@ -88,7 +88,7 @@ struct ForeignMessageTests {
   }
 
   private static func message(_ random: inout RandomSource, _ raft: Raft) -> Message {
-    // Mostly a believable term, so that the message gets further than the door.
+    // Mostly a believable term, so that the message passes the first checks.
     let term = random.chance(85) ? raft.term &+ UInt64(random.int(0...1)) : random.pick([0, .max, 1 << 62])
     let sender = raft.leader.flatMap { random.chance(70) ? $0 : nil } ?? NodeID(UInt64(random.int(0...4)))
     return Message(from: sender, to: 1, term: term, body: body(&random, raft))

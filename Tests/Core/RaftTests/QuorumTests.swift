@@ -46,7 +46,7 @@ struct QuorumTests {
     }
   }
 
-  @Test("learners and strangers count neither for nor against")
+  @Test("learners and non-members count neither for nor against")
   func othersDoNotCount() {
     let membership = Membership(voters: [1, 2, 3], learners: [4, 5])
     #expect(membership.outcome(granted: [1, 4, 5, 9], refused: []) == .open)

@@ -3,7 +3,7 @@ import Simulation
 import Testing
 
 /// Always the same seeds; `tercet-sim raft` lives through others, and tells what happens in one.
-@Suite("Random worlds")
+@Suite("Random simulations")
 struct RandomSimulationTests {
   #if DEBUG
     static let seeds: UInt64 = 15
@@ -11,7 +11,7 @@ struct RandomSimulationTests {
     static let seeds: UInt64 = 1_000
   #endif
 
-  @Test("no random world breaks an invariant, and every one recovers")
+  @Test("no random simulation breaks an invariant, and every one recovers")
   func manySeeds() {
     var elections = 0
     var truncations = 0
@@ -26,7 +26,7 @@ struct RandomSimulationTests {
       restores += simulation.cluster.restores
       reads += simulation.readsAnswered
     }
-    // Worlds without them prove nothing about them.
+    // Simulations without them prove nothing about them.
     #expect(elections > 0 && truncations > 0 && restores > 0 && reads > 0)
   }
 

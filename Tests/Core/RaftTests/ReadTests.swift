@@ -95,7 +95,7 @@ struct ReadTests {
     #expect(cluster.takeAnswers() == (1...10).map { .readReady(token: $0, index: 2) })
   }
 
-  @Test("a lost question is asked again, and given up after two election timeouts: it takes two round trips")
+  @Test("a lost question is asked again, and abandoned after two election timeouts: it takes two round trips")
   func lostQuestion() {
     var cluster = cluster()
     cluster.step(2, .read(token: 1))

@@ -68,7 +68,7 @@ struct RecoveryTests {
     #expect(cluster.violation == nil)
   }
 
-  @Test("a member given up that starts again in spite of all follows the survivor")
+  @Test("an excluded member that starts again in spite of all follows the survivor")
   func returns() throws {
     var cluster = afterTheFire()
     cluster.start(3)
@@ -86,8 +86,8 @@ struct RecoveryTests {
   @Test("a recovery that cannot be right is refused, and says what to do")
   func refusals() {
     let store = Restored.log([1, 1], voters: [1, 2, 3])
-    var stranger = store
-    stranger.admission = nil
+    var unadmitted = store
+    unadmitted.admission = nil
     var withdrawn = store
     withdrawn.admission?.isWithdrawn = true
     let damaged = Restored.log([2, 1], voters: [1, 2, 3])
@@ -101,14 +101,14 @@ struct RecoveryTests {
     }
     #expect(refusal(store, [1]) == "taken")
     #expect(refusal(store, [2]).contains("n1 must be among the voters"))
-    #expect(refusal(store, [1, 9]).contains("n9 is no member; the log knows n1, n2, n3"))
+    #expect(refusal(store, [1, 9]).contains("n9 is not a member; the log knows n1, n2, n3"))
     #expect(refusal(store, [1], []).contains("recorded"))
     #expect(refusal(damaged, [1]).contains("another survivor"))
-    #expect(refusal(stranger, [1]).contains("never took part"))
+    #expect(refusal(unadmitted, [1]).contains("never took part"))
     #expect(refusal(withdrawn, [1]).contains("earlier recovery"))
   }
 
-  @Test("the disks of those who are given up are known no more, and that they are is written down")
+  @Test("the disks of excluded members are forgotten, and the exclusion is stored")
   func givesUp() throws {
     var store = Restored.log([1, 1], voters: [1, 2, 3])
     for node: NodeID in [2, 3] { store.admission?[node] = Incarnation(high: node.rawValue, low: 1) }

@@ -42,7 +42,7 @@ struct TransferTests {
     #expect(cluster[2].isLeader && cluster[2].commitIndex == 3)
   }
 
-  @Test("a transfer to a member that does not answer is given up after an election timeout")
+  @Test("a transfer to a member that does not answer is abandoned after an election timeout")
   func excluded() {
     var cluster = RaftCluster(3)
     cluster.elect(1)
@@ -66,7 +66,7 @@ struct TransferTests {
     #expect(cluster[2].isLeader)
   }
 
-  @Test("a learner, a stranger and the leader itself are no targets")
+  @Test("a learner, a non-member and the leader itself are not targets")
   func noTarget() {
     var cluster = RaftCluster(3, learners: 1)
     cluster.elect(1)

@@ -87,7 +87,7 @@ struct CacheTests {
     }
   }
 
-  @Test("a cache that was dropped and taken in anew between two looks forgets everything")
+  @Test("a cache that was dropped and taken in anew between two passes forgets everything")
   func takenInAnew() {
     var (with, without) = (Subject.described("a"), Subject.described("a"))
     with.cache = "one"
@@ -98,7 +98,7 @@ struct CacheTests {
     subject.finishActions()
     subject.follow(2, commands: [command(.cachePositions([CachePosition(cache: "one", position: 1)]), 2)])
     subject.forgetActions()
-    // What was purged in between nobody kept for it.
+    // The purges in between were not kept for it.
     subject.follow(
       2,
       commands: [

@@ -50,7 +50,7 @@ struct DatabaseStepTests {
     see(.primary(position: LSN(1), synchronousStandby: nil, standbys: []))
   }
 
-  @Test("parameters that wait for a restart are complained of once, and hold up no other step")
+  @Test("parameters that wait for a restart are reported once, and hold up no other step")
   mutating func restartNeeded() throws {
     bePrimary(of: Self.database)
     for _ in 0..<9 {
@@ -99,7 +99,7 @@ struct DatabaseStepTests {
     steps = databaseSteps()
     #expect(steps.map(\.step) == [.configure(following: nil)])
     subject.finish(try #require(steps.first).id, .failed("not heard of again"))
-    // What failed may have been done: taking the change back is a change too.
+    // A failed step may have taken effect, so reverting the change needs a step too.
     specification.parameters = []
     subject.commit(deployment())
     subject.pass(.seconds(1))
@@ -322,7 +322,7 @@ struct DatabaseStepTests {
     #expect(databaseSteps().map(\.step) == [.promote])
   }
 
-  @Test("a primary whose switchover was given up is told so, while it is still about to stop")
+  @Test("a primary whose switchover was abandoned is told so, while it is still about to stop")
   mutating func stopTakenBack() throws {
     beSecondary()
     subject.commit(

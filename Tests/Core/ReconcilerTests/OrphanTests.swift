@@ -5,7 +5,7 @@ import Raft
 import Testing
 import WireFormat
 
-@Suite("Containers that were given up while their node was away serve on until enough others do")
+@Suite("Containers orphaned while their node was away keep serving until enough others do")
 struct OrphanTests {
   private static let web = ServiceName(stack: "shop", service: "web")
 
@@ -124,7 +124,7 @@ struct OrphanTests {
     #expect(removed.sorted() == old.map(\.id).sorted())
   }
 
-  @Test("until what is wanted elsewhere serves, by what was heard of it lately")
+  @Test("until the desired tasks serve elsewhere, according to recent reports")
   mutating func elsewhere() {
     let old = serve()
     beAway()
@@ -177,7 +177,7 @@ struct OrphanTests {
     hear(first + second, sequence: 2)
     #expect(removed == [old[0].id, old[1].id], "one place is filled, and one may be empty")
     subject.commit(.assign(remove: first.map(\.id), add: []))
-    #expect(removed == [old[0].id, old[1].id], "the newest that is not wanted is the other node's, and goes")
+    #expect(removed == [old[0].id, old[1].id], "the newest orphan is the other node's, and goes")
   }
 
   @Test("and a task that takes over counts with the one whose place it takes")
@@ -323,7 +323,7 @@ struct OrphanTests {
     #expect(removed == old.map(\.id))
   }
 
-  @Test("for as long as the node is not in touch: it cannot know what is wanted")
+  @Test("for as long as the node is not in touch: it cannot know the desired state")
   mutating func cutOff() {
     let old = serve()
     let new = assign(3, to: "b")
@@ -400,7 +400,7 @@ struct OrphanTests {
     #expect(removed == old.map(\.id))
   }
 
-  @Test("but not where they keep a port of the node from what is wanted")
+  @Test("but not where they keep a port of the node from a desired task")
   mutating func hostPorts() {
     let old = serve { $0.template.ports = [Port(target: 80, published: 80, mode: .host)] }
     beAway()
@@ -410,7 +410,7 @@ struct OrphanTests {
   }
 
   @Test(
-    "and no more than are wanted: scaled down, removed, or with a policy that lets some be missing")
+    "and no more than are desired: scaled down, removed, or with a policy that lets some be missing")
   mutating func fewerDesired() {
     var old = serve()
     beAway()

@@ -71,7 +71,7 @@ struct RefusedBanTests {
   func unreadable() async throws {
     let outcome = try await outcome(of: [.ban(expression: "obj.http.x-url ~ [b-a]")]) { _ in false }
     #expect(outcome.taken == [Self.everything])
-    #expect(outcome.reason?.contains("is no ban expression") == true)
+    #expect(outcome.reason?.contains("is not a ban expression") == true)
   }
 
   @Test("a Varnish that does not even take that holds on to its place")

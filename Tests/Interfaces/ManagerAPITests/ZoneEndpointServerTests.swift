@@ -223,7 +223,7 @@ struct ZoneEndpointServerTests {
     arguments: [
       ("", "body"), ("[]", "body"), ("{}", "1 to 10000"), (#"{"url": ["/x"]}"#, "no key 'url'"),
       (#"{"urls": "/x"}"#, "urls"), (#"{"urls": ["x"]}"#, "'x' is neither"),
-      (#"{"urls": ["/ok"], "bans": ["obj.status == 200\nstop"]}"#, "no ban expression"),
+      (#"{"urls": ["/ok"], "bans": ["obj.status == 200\nstop"]}"#, "not a ban expression"),
       (#"{"urls": ["/ok"], "bans": ["obj.http.x-url ~ ("]}"#, "at character 1: this ( is not closed"),
       (#"{"urls": ["/ok"], "bans": ["req.url ~ [b-a]"]}"#, "at character 2: "),
       (#"{"urls": ["/ok"], "bans": ["req.url ~ ^/(a+)+b"]}"#, "at character 4: "),

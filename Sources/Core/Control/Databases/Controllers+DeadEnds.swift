@@ -14,7 +14,7 @@ extension Controllers {
     let name = database.specification.name
     let canResume = canResume(database, on: from, input)
     guard database.isAbandoningPromotion else {
-      // A stopped server looks healthy, whatever made it fail. The promotion may only be replaying a long backlog.
+      // A stopped server is reported healthy, whatever made it fail. The promotion may only be replaying a long backlog.
       let ownFaults: [DatabaseTransition.Reason?] = [
         .primaryDown, .primaryHung, .primaryDamaged, .primaryDiskFull,
       ]

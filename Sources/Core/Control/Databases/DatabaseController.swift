@@ -98,11 +98,11 @@ extension Controllers {
     }
     if input.silence(of: primary) >= settings.nodeLostAfter {
       pass.note(
-        "database \(name) was to be made on \(primary), which is lost; it waits for it, for clients may have written there"
+        "database \(name) was being created on \(primary), which is lost; waiting for that node, because clients may have written there"
       )
     } else if case .present? = seen?.data, seen?.epoch != database.epoch {
       pass.note(
-        "database \(name): its folder on \(primary) holds other data; stop its server and move it away")
+        "database \(name): its directory on \(primary) holds other data; stop its server and move it away")
     }
     return nil
   }

@@ -142,8 +142,8 @@ struct Scheduler {
     let load = placed.load(of: node.name)
     let memory = node.description.memoryBytes &- load.memoryBytes
     let processors = node.description.nanoCPUs &- load.nanoCPUs
-    if desired.reservedMemoryBytes > memory { return "has not enough memory left" }
-    if desired.reservedNanoCPUs > processors { return "has not enough processors left" }
+    if desired.reservedMemoryBytes > memory { return "does not have enough free memory" }
+    if desired.reservedNanoCPUs > processors { return "does not have enough free CPU" }
     return nil
   }
 

@@ -175,7 +175,7 @@ extension ServicePlan {
     )
     let life = Duration(nanoseconds: healthy.nanoseconds - failing.nanoseconds)
     let ranLongEnough = window > .zero && life >= window
-    // A task that keeps failing may as well get the new revision, which may fix it. A new leader does not
+    // A task that keeps failing gets the new revision early, which may fix it. A new leader does not
     // know how long the task was healthy.
     let wasSeen = input.now - input.leadingSince >= window + failing
     // As in Swarm, the limit counts failures within the window. Failures this far apart never reach it.
@@ -193,7 +193,7 @@ extension ServicePlan {
     let next = isRare && limit > 0 ? min(task.attempt, limit - 1) + 1 : task.attempt + 1
     let attempt = ranLongEnough || revision != task.revision ? 0 : next
     guard !isAtLimit || attempt == 0 else {
-      pass.note("\(name) slot \(task.slot) failed \(attempt) times and is given up: \(message)")
+      pass.note("\(name) slot \(task.slot) failed \(attempt) times and is not restarted: \(message)")
       return
     }
     scheduler.release(task)
