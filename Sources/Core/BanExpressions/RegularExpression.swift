@@ -9,14 +9,14 @@
 struct RegularExpression {
   /// An error in an expression, with its position.
   struct Flaw: Error, Hashable, CustomStringConvertible {
-    /// Of the character, from 1.
+    /// The character's position, from 1.
     var place: Int
     var reason: String
 
     var description: String { "its regular expression, at character \(place): \(reason)" }
   }
 
-  /// Bytes that PCRE may need for it; it gives up at 65,536.
+  /// The largest compiled size allowed; PCRE's limit is 65,536 bytes.
   private static let maximumSize = 30_000
   /// PCRE saves every capture at each backtracking point.
   private static let maximumCaptures = 30
@@ -37,9 +37,9 @@ struct RegularExpressionPart {
   /// Its possible first bytes; all bytes if it can match the empty end of a text.
   var first: ByteSet
   var canBeEmpty = false
-  /// Bytes that PCRE needs for it, or more.
+  /// An upper bound on its compiled size in bytes.
   var size: Int
-  /// It is tried at the beginning of a text alone.
+  /// It matches only at the start of a text.
   var isAnchored = false
   /// It is one byte.
   var isSingle = false
@@ -68,7 +68,7 @@ struct RegularExpressionItem {
   var most: Int? = 1
   /// A lazy quantifier, such as `+?`.
   var isLazy = false
-  /// Of what is repeated, from 0.
+  /// The position of the repeated part, from 0.
   var place: Int
 
   var isRepeat: Bool { least != 1 || most != 1 }

@@ -4,7 +4,7 @@ struct RegularExpressionReader {
   var place = 0
   /// The number of capturing groups.
   private(set) var captures = 0
-  /// Signs `|` read so far.
+  /// The number of `|` read so far.
   private var alternatives = 0
   private var depth = 0
   private var ignoresCase = false

@@ -35,7 +35,7 @@ struct RegularExpressionWork {
     case nothing
     /// `$`, and the match is found.
     case end
-    /// It cannot go on with another byte than these.
+    /// The continuation must begin with one of these bytes.
     case bytes(ByteSet)
 
     var first: ByteSet {
@@ -46,7 +46,7 @@ struct RegularExpressionWork {
 
   private let isAnchored: Bool
   private var steps = 0.0
-  /// Where the first repeat stands that multiplies ways.
+  /// The position of the first repeat that multiplies the ways.
   private var open: Int?
 
   private init(isAnchored: Bool) { self.isAnchored = isAnchored }
@@ -93,8 +93,8 @@ struct RegularExpressionWork {
     return .bytes(item.canBeEmpty ? item.part.first.union(next.first) : item.part.first)
   }
 
-  /// Behind alternatives any of their ways may lie. That they begin differently makes them no fewer: what is counted are
-  /// the ways of all starts, and each may go another one.
+  /// The ways of all alternatives add up, even if they begin differently: ways from all start positions are
+  /// counted, and each may take another alternative.
   private static func join(_ ends: [Ways]) -> Ways {
     let count = ends.reduce(0) { $0 + $1.count }
     let known = ends.compactMap(\.behind)
@@ -152,7 +152,7 @@ struct RegularExpressionWork {
     let set = item.part.first
     let most = min(Double(item.most ?? .max), Self.longest)
     let lengths = item.most.map { Double($0 - item.least) + 1 } ?? Self.longest + 1
-    // Each run that ends at a byte began behind the last one before it that the repeat cannot take.
+    // A run that ends at a byte began after the last earlier byte that the repeat cannot match.
     let isApart = ways.behind.map { !$0.intersects(set) } ?? false
     let inAll = isApart ? ways.atOneByte * (Self.longest + 1) : .infinity
     try take(min(ways.count * most, inAll) * Self.compared + ways.count, at: item)

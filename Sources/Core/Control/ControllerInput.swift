@@ -10,8 +10,7 @@ public struct ControllerInput: Sendable {
   public var state: State
   /// The last report of each node, by node.
   public var reports: SortedMap<String, Report>
-  /// When each node was last heard from, by node; a node never heard from counts from when this manager began
-  /// to listen.
+  /// When each node was last heard from. A node that was never heard counts from `listeningSince`.
   public var heard: SortedMap<String, Instant>
   public var listeningSince: Instant
   /// When this manager became the leader. Before that, not every node contacted it often.
@@ -38,7 +37,7 @@ public struct ControllerInput: Sendable {
     self.now = now
   }
 
-  /// For how long nothing has been heard from a node.
+  /// How long a node has been silent.
   public func silence(of node: String) -> Duration {
     now - max(heard[node] ?? listeningSince, listeningSince)
   }
@@ -46,10 +45,11 @@ public struct ControllerInput: Sendable {
   /// The minimum age of a node's last report, including any pause of this manager.
   func age(of node: String) -> Duration { now - (heard[node] ?? listeningSince) }
 
-  /// Whether anything has been heard from a node since this manager listens.
+  /// Whether a node has been heard since `listeningSince`.
   func hasHeard(_ node: String) -> Bool { heard[node].map { $0 >= listeningSince } ?? false }
 
-  /// For how long a node has kept silent towards this leader, who hears every manager several times a second.
+  /// How long a node has been silent during this leadership. A leader hears every manager several times a
+  /// second.
   func silenceAsLeader(of node: String) -> Duration {
     min(silence(of: node), now - leadingSince)
   }
@@ -98,7 +98,7 @@ public struct ControlSettings: Hashable, Sendable {
   public var shutdownCheckpointWithin: Duration = .seconds(2)
   /// A primary whose server is down for so long, though its manager reports, is replaced by its secondary.
   public var databaseRestartWithin: Duration = .seconds(5)
-  /// A secondary that is to take over and has been starting for so long is promoted all the same.
+  /// A secondary that must take over is promoted anyway after it has been starting for this long.
   public var databaseStartWithin: Duration = .seconds(30)
   /// A switchover that has not stopped the old primary by then is abandoned.
   public var switchoverWithin: Duration = .seconds(30)

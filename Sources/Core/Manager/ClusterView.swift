@@ -13,7 +13,7 @@ public struct ClusterView: Sendable {
   public var state: State
   /// The last report of each node that has sent one, with its age; sorted by node.
   public var reports: [ReceivedReport]
-  /// A report that is older says nothing of the present.
+  /// An older report is stale.
   public var maximumReportAge: Duration
   /// Whether the state has caught up with the cluster since the last restart.
   public var isCurrent: Bool

@@ -11,7 +11,7 @@ extension Manager {
     public var node: NodeDescription
     /// All managers in the configuration file, this one included. The log takes precedence.
     public var managers: [Peer]
-    /// Whether this manager joins a cluster that exists: it waits to be taken in, and never begins one.
+    /// Whether this manager joins an existing cluster: it waits to be added, and never founds one.
     public var isJoining = false
     /// The highest feature level that this program supports. Overridden only to simulate an older program.
     public var featureLevel = FeatureLevel.current
@@ -29,8 +29,8 @@ extension Manager {
     /// memory.
     public var restBytes = 256 << 10
     public var restAfter: Duration = .seconds(5)
-    /// For how long purges must have followed each other closely before a leader joins its appends: those of one edit
-    /// are through before that, and reach the caches without a delay.
+    /// How long purges must have streamed before a leader merges its appends. Those of a single edit finish
+    /// sooner, and reach the caches without delay.
     public var streamAfter: Duration = .milliseconds(200)
     /// How long a preferred leader must be available before leadership is transferred.
     public var transferAfter: Duration = .seconds(3)

@@ -23,7 +23,7 @@ struct HeldAppends: Sendable {
   private static let longestWait = patience + streamGap
   /// Entries of so many bytes are worth a sync of their own.
   private static let enoughBytes = 16 << 10
-  /// For so long after it has brought a request a manager is taken to wait for commits.
+  /// A manager is assumed to wait for commits for this long after it forwarded a request.
   private static let interest = Duration.seconds(1)
 
   private struct Held {

@@ -7,7 +7,7 @@ public import WireFormat
 public struct Identity: Hashable, Sendable {
   /// Whether the sender's disk is known to belong to the cluster.
   public var isAdmitted: Bool
-  /// The disk by which the sender knows the receiver, and agrees to no other once it is admitted itself.
+  /// The disk that the sender has recorded for the receiver. Once admitted, the sender accepts no other.
   public var known: Incarnation?
   public var wantsAnswer: Bool
   /// The sender's cluster has excluded the receiver in a recovery from a lost majority.
@@ -45,9 +45,9 @@ extension Identity: WireCodable {
 
 /// This process's knowledge of the other managers' disks. The durable part is Raft's `Admission`.
 struct Acquaintances: Sendable {
-  /// The disk from which each manager was last heard, if it was taken.
+  /// The accepted disk from which each manager was last heard.
   var disks = Admission()
-  /// While this manager's disk is not admitted: who agrees to it, by their disks.
+  /// While this manager's disk is not admitted: the managers that accept it, with their disks.
   var consents = Admission()
   /// Admitted managers that do not know this disk.
   var unaware: [NodeID] = []

@@ -62,7 +62,7 @@ extension Manager {
   /// The number of a local action, unique within the process.
   public typealias ActionID = UInt64
 
-  /// Everything a manager asks of its surroundings.
+  /// The actions that a manager asks its host to carry out.
   public enum Effect: Sendable {
     /// To the log store; answered by `Input.stored` or `.writeFailed`.
     case write(Write)

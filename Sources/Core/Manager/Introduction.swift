@@ -40,7 +40,7 @@ extension Introduction: WireCodable {
   }
 }
 
-// MARK: Managers that the log does not tell of yet
+// MARK: Managers that are not in the local log yet
 
 extension Manager {
   private static let introductionInterval = Duration.seconds(1)

@@ -73,8 +73,8 @@ extension Manager {
     }
   }
 
-  /// A cluster begins when all its managers have met: a majority could not tell its first start from the return of
-  /// one whose disk was replaced.
+  /// A cluster starts only when all its managers have met: a majority could not tell a first start from the
+  /// return of a manager with a replaced disk.
   mutating func beAdmittedIfAllAgree(at now: Instant, into effects: inout [Effect]) {
     guard !raft.isAdmitted, !configuration.isJoining,
       others.allSatisfy({ managers.acquaintances.consents[$0.id] != nil }) || planted(.newDiskVotes)

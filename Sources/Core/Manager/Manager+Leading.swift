@@ -12,7 +12,7 @@ extension Manager {
   private static let provenAfter = Duration.seconds(60)
   private static let longestTransferWait = Duration.seconds(600)
 
-  /// Lets the controllers decide, once everything they decided before is in the state.
+  /// Runs the controllers, once all their earlier decisions are applied.
   mutating func lead(at now: Instant, into effects: inout [Effect]) {
     contact.heard[configuration.node.name] = now
     considerTransfer(at: now, into: &effects)

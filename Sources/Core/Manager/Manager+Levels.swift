@@ -9,7 +9,7 @@ struct UnderstoodLevel: Hashable, Sendable {
   var lastHeard: Instant
 }
 
-// MARK: Programs of two versions side by side
+// MARK: Mixed versions
 
 extension Manager {
   /// The leader raises the cluster's feature level to what all managers understand.
@@ -72,7 +72,7 @@ extension Manager {
       + "\(intent.requiredLevel.rawValue); `tercet status` shows which managers it waits for"
   }
 
-  /// Why an entry, or a state, is beyond this program; nil when it is not.
+  /// Why this program cannot handle an entry or a state of that level; nil if it can.
   func diagnostic(aboutLevel level: FeatureLevel) -> String? {
     guard level > configuration.featureLevel else { return nil }
     return "the cluster is at feature level \(level.rawValue), and this program understands up to "

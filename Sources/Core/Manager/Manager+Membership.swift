@@ -3,10 +3,11 @@ import Control
 import Raft
 import WireFormat
 
-// MARK: Who the managers are
+// MARK: Membership
 
 extension Manager {
-  /// A manager that joins may vote once it lacks at most so many entries: while they come, commits must not wait.
+  /// A joining manager becomes a voter once it lags by at most this many entries, so that commits do not wait
+  /// for it.
   private static let closeEnough: Index = 200
 
   /// The range that `tercetd.yaml` allows.
@@ -138,8 +139,8 @@ extension Manager {
     }
   }
 
-  /// Whether a change ends with the voters as they are: it was taken back, or it removes a manager and those that would
-  /// stay have lost their majority. Once Raft's voters are others it can only be completed.
+  /// Whether a change is abandoned with the voters unchanged: it was cancelled, or it removes a manager and
+  /// the remaining ones have lost their majority. Once Raft's voters have changed it can only be completed.
   private func isOver(_ begun: ManagerRoster.Begun, _ membership: Membership, at now: Instant) -> Bool {
     guard state.featureLevel >= .endsManagerChanges else { return false }
     if let new = begun.change.adding {

@@ -158,7 +158,7 @@ extension Manager {
 }
 
 extension Report {
-  /// Whether two reports differ in nothing that anyone decides by.
+  /// Whether two reports are equal in everything that affects decisions.
   func saysTheSame(as other: Report, butForCaches: Bool = false) -> Bool {
     var same = other
     same.sequence = sequence

@@ -78,7 +78,7 @@ extension Manager {
     effects.append(.answer(token, .applied(refused)))
   }
 
-  /// Commands brought to the leader in one frame.
+  /// The most command bytes that are forwarded to the leader in one frame.
   private static let broughtBytes = 1 << 20
 
   mutating func purge(_ requested: [PurgeRequest], at now: Instant, into effects: inout [Effect]) {

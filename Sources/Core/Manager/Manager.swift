@@ -161,7 +161,7 @@ public struct Manager: Sendable {
     }
   }
 
-  /// A process that was stopped for a while heard nobody; that does not make the others silent.
+  /// A paused process hears nobody, which must not count as the others' silence.
   private mutating func notePause(at now: Instant) {
     let patience = min(configuration.control.nodeLostAfter, configuration.control.databaseFailoverAfter)
     if (now - contact.lastStep) * 2 > patience, !planted(.pauseForgotten) {
@@ -213,7 +213,7 @@ public struct Manager: Sendable {
 
   private var mayAct: Bool { contact.hasBeenCurrent || planted(.actsBeforeCurrent) }
 
-  /// Keeps account of when this node was in touch with the cluster.
+  /// Records when this node was last in contact with the cluster.
   private mutating func confirm(at now: Instant) {
     guard raft.isCurrent else { return }
     if raft.leader != nil {

@@ -67,7 +67,7 @@ struct PurgeBuffer: Sendable {
   mutating func didEnd(at now: Instant) {
     guard let (since, answered) = underWay else { return }
     underWay = nil
-    // It is not worth more time than an entry takes.
+    // Never wait longer than an entry takes.
     expected = (clients + answered, now + min(now - since, Self.longestWait))
   }
 

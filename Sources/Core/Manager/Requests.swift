@@ -36,7 +36,7 @@ struct Requests: Sendable {
   init(nonce: UInt64) { self.nonce = nonce }
 
   var isFull: Bool { bytes >= Self.maximumBytes }
-  /// A number of this process alone.
+  /// The process's unique number.
   var process: UInt64 { nonce }
 
   /// An identity for a request of this manager's own.
@@ -47,7 +47,7 @@ struct Requests: Sendable {
 
   mutating func add(_ request: RequestID, for waiter: Waiter, command: [UInt8], at now: Instant) {
     if let first = pending[request]?.waiters.first {
-      // Its time is not prolonged: the oldest request has to be the first to end.
+      // The deadline is not extended: the oldest request must expire first.
       pending[request]?.waiters.append(Waiter(token: waiter.token, deadline: first.deadline))
     } else {
       add(request, Pending(waiters: [waiter], command: command, nextSend: now))

@@ -26,9 +26,8 @@ public enum Input: Hashable, Sendable {
   case unreachable(NodeID)
 }
 
-/// Everything a Raft node asks of its surroundings. They are carried out at once and in order; a message that
-/// depends on a write is held back in the core until that write is durable, so no order is needed between a
-/// write's completion and later sends.
+/// The actions that a Raft node asks its host to carry out, at once and in order. The core holds back a
+/// message until the write that it depends on is durable, so the host need not order sends after writes.
 public enum Effect: Hashable, Sendable {
   case write(Write)
   case send(Message)

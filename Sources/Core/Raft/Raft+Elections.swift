@@ -53,8 +53,8 @@ extension Raft {
     for voter in otherVoters { send(.voteRequest(last: log.last, isTransfer: isTransfer), to: voter) }
   }
 
-  /// Gives the vote to a candidate whose log lacks nothing (5.4.1), once a term. Who asks need not be a voter
-  /// by this node's membership, nor this node one: the candidate may know a newer one (section 6).
+  /// Grants one vote a term, to a candidate whose log is up to date (5.4.1). Neither node need be a voter in
+  /// this node's membership: the candidate may know a newer one (section 6).
   mutating func answerVote(_ candidate: NodeID, last: Position) {
     let isFree = hardState.vote == nil || hardState.vote == candidate
     let granted = isAdmitted && isFree && log.isAtMost(last)

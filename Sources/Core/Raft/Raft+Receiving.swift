@@ -70,8 +70,8 @@ extension Raft {
     }
   }
 
-  /// Whether a leader was heard so lately that nobody else should be elected. A leader hears itself: it
-  /// steps down on its own when it loses its majority. Its own wish for an election is no attack on it.
+  /// Whether a leader was heard so recently that nobody else should be elected. A leader counts itself, and
+  /// steps down when it loses its majority. A request from the leader itself does not count as a challenge.
   func hearsLeader(otherThan candidate: NodeID) -> Bool {
     switch state {
     case .leading: return true

@@ -32,7 +32,7 @@ extension Raft {
     }
   }
 
-  /// Follows `leader` (nil: whoever will be elected) in the current term or a later one.
+  /// Follows `leader` (nil until one is elected) in the current term or a later one.
   mutating func follow(_ leader: NodeID?, term newTerm: Term) {
     refuseWaitingReads()
     let wasFollowing = if case .following = state { true } else { false }

@@ -102,9 +102,9 @@ extension Raft {
     if case .leading(let leading) = state { leading.transfer != nil } else { false }
   }
 
-  /// Whether the applied state is known not to be that of an earlier life: an entry of the current term is
-  /// applied, and everything that a leader of this term has told to be committed. False after a restart until
-  /// a leader was heard.
+  /// Whether the applied state is known to be current: it includes an entry of the current term, and
+  /// everything that this term's leader has announced as committed. False after a restart until a leader is
+  /// heard.
   public var isCurrent: Bool {
     toldCommit > 0 && appliedIndex >= toldCommit && log.term(at: appliedIndex) == term
   }

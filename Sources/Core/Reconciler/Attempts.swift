@@ -66,7 +66,7 @@ struct Attempts: Sendable {
     return true
   }
 
-  /// When an action may be tried again that failed; nil if nothing holds it back.
+  /// When a failed action may be retried; nil if it has no backoff.
   func retryTime(of action: Action) -> Instant? {
     failures.isEmpty ? nil : failures[action.retryKey].flatMap { $0.holdsBack(action) ? $0.retryAt : nil }
   }

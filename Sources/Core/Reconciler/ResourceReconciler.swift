@@ -42,7 +42,7 @@ extension ResourceReconciler {
     start(desired, at: pass.now, into: &batch)
   }
 
-  /// Takes each action up, unless it has to wait for another one or failed just now.
+  /// Starts each action, unless it must wait for another or is in backoff.
   mutating func start(_ desired: [Action], at now: Instant, into batch: inout ActionBatch) {
     for action in desired {
       if let due = attempts.retryTime(of: action), due > now {

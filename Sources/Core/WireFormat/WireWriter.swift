@@ -222,7 +222,7 @@ extension WireEncodable {
   /// The value as the bytes of one record.
   @inlinable
   public func encoded() -> [UInt8] {
-    // Room for most messages: from nothing it would grow four times on the way there.
+    // Enough for most messages, which would otherwise reallocate four times.
     var writer = WireWriter(reserving: 120)
     encode(into: &writer)
     return writer.bytes

@@ -1,7 +1,8 @@
 import Cluster
 import Raft
 
-// Ways out of states that do not end by themselves: automatic where no commit can be lost, otherwise an operator's.
+// Exits from states that do not end by themselves: automatic where no commit can be lost, otherwise left to
+// an operator.
 
 extension Controllers {
   /// Returns to the old primary when a promotion does not finish. That loses nothing as long as the other server has

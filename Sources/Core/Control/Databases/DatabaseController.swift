@@ -217,8 +217,8 @@ extension Controllers {
     }
   }
 
-  /// Whether a secondary must not take over by itself: the primary may have gone on alone before the recovery, and while
-  /// only its manager is lost, its server takes commits still.
+  /// Whether automatic failover is unsafe after a recovery: the primary may have run alone before it, and its
+  /// server still takes commits if only its manager is lost.
   private func hasDoubts(
     _ name: String, _ database: Database, _ primary: String, _ secondary: String, _ pass: inout ControllerPass
   ) -> Bool {
@@ -299,7 +299,7 @@ extension Controllers {
     if isLost, isHeard(to, input, &pass),
       case .standby? = input.database(name, on: to)?.server
     {
-      // Until its stop every commit waited for the secondary, so that it holds them all.
+      // Until the primary stopped, every commit waited for the secondary, which therefore has them all.
       return .promoting(primary: to, from: from)
     }
     if let seen = input.database(name, on: from), seen.server == .stopped || seen.isStopping {
@@ -351,7 +351,7 @@ extension Controllers {
     return nil
   }
 
-  /// Whether both say that every commit waits for the secondary and reaches it, and the secondary can be promoted.
+  /// Whether both servers report synchronous replication, and the secondary can be promoted.
   private func isInStep(
     _ standby: String, of name: String, _ primary: String, _ secondary: String, _ input: ControllerInput
   ) -> Bool {

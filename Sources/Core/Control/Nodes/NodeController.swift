@@ -2,8 +2,7 @@ import Cluster
 import Raft
 
 extension Controllers {
-  /// Registers nodes that report for the first time or say something new of themselves, and keeps account of
-  /// which are lost.
+  /// Registers new nodes and changed descriptions, and marks nodes as lost or ready.
   mutating func decideNodes(_ input: ControllerInput, _ pass: inout ControllerPass) {
     for (name, report) in input.reports
     where input.state.nodes[name, { $0.description == report.description }] != true {

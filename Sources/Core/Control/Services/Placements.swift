@@ -4,7 +4,7 @@ import Cluster
 struct Placements {
   struct Load {
     var tasks = 0
-    /// Reserved.
+    /// Reserved, not used.
     var memoryBytes: Int64 = 0
     var nanoCPUs: Int64 = 0
   }

@@ -186,7 +186,7 @@ extension ServicePlan {
     switch (policy.failureAction, rollout.phase) {
     case (.proceed, _): return false
     case (.rollBack, .updating):
-      // Two services at one port would keep the load balancers from every change.
+      // Two services on one port would block every update of the load balancers.
       if let holder = input.state.holder(ofPortsOf: rollout.from, of: name) {
         report(.paused(reason: "\(reason); it does not go back, because \(holder)"))
       } else {

@@ -18,9 +18,9 @@ struct Setbacks: Hashable, Sendable {
   mutating func forget(at now: Instant) { ends.removeAll { $1 <= now } }
 }
 
-/// Chooses nodes for tasks: filters, then where they do not keep failing, then the zone with the fewest tasks of the service, then the label values
-/// asked for, then the node with the fewest, then the one with the fewest of all. Ties go to the first name, so
-/// that equal inputs give equal choices.
+/// Chooses nodes for tasks. After filtering, it prefers nodes without repeated failures, then the zone with
+/// the fewest tasks of the service, then the spread labels, then the node with the fewest tasks of the
+/// service, then the fewest overall. Ties go to the first name, so that the choice is deterministic.
 ///
 /// Local volumes add two preferences: single replicas that share a volume go to one node, and among nodes that are
 /// equally good for the spread a slot returns to its previous one.
@@ -120,7 +120,7 @@ struct Scheduler {
     if node.health == .lost || input.silence(of: node.name) >= settings.nodeLostAfter { return "is lost" }
     if node.availability == .drained { return "is drained" }
     if input.reports[node.name, \.lacksEngine] == true { return "has no container engine that answers" }
-    // Not lost yet, but a bad place for something new.
+    // Not lost yet, but too quiet for a new task.
     if input.silence(of: node.name) >= settings.nodeLostAfter.half { return "does not answer" }
     let placement = service.specification.placement
     if let constraint = placement.constraints.first(where: { !node.satisfies([$0]) }) {

@@ -33,7 +33,7 @@ struct ServicePlan {
   let settings: ControlSettings
   var places: [Place]
   var scheduler: Scheduler
-  /// Of each of its tasks.
+  /// By task.
   var contributions = SortedMap<TaskID, Contribution>()
   var remove: [TaskID] = []
   var add: [Assignment] = []
@@ -58,7 +58,7 @@ struct ServicePlan {
   /// The policy by which tasks are replaced at present.
   var policy: UpdatePolicy { service.replacement }
 
-  /// All that is decided, to be proposed together.
+  /// All decisions, to be proposed together.
   var intents: [Intent] {
     var intents = events.map { Intent.rollout(name, revision: service.revision, $0) }
     if !remove.isEmpty || !add.isEmpty { intents.append(.assign(remove: remove, add: add)) }

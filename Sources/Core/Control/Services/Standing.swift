@@ -8,7 +8,7 @@ enum Standing: Hashable {
   case good(serving: Bool)
   /// It ended with a success and is not to run again.
   case finished
-  /// It ended with a failure and is not to run again all the same (`condition: none`).
+  /// It failed and is not restarted (`condition: none`).
   case abandoned(message: String)
   /// It ended or is unhealthy, and is to be replaced.
   case failed(message: String)

@@ -5,9 +5,9 @@ import Raft
 struct KnownManagers: Sendable {
   /// All managers, this one included, sorted by identity.
   var roster: [Manager.Peer]
-  /// Managers that are not let in any more, as it was last told to the link.
+  /// The removed managers, as last passed to the link.
   var refused: [NodeID] = []
-  /// As they were last told to the link.
+  /// The workers, as last passed to the link.
   var workers = SortedMap<NodeID, ManagerMember>()
   var acquaintances = Acquaintances()
   /// Why a change of the managers does not go on; nil if nothing hinders it.

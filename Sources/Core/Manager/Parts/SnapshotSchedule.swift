@@ -14,7 +14,8 @@ struct SnapshotSchedule: Sendable {
     lastApplied = now
   }
 
-  /// At least as many as the last one has: while the state is large, snapshots stay at half of what is written.
+  /// The threshold is at least the last snapshot's size, so that snapshots are at most half of all bytes
+  /// written.
   @inline(__always)
   func isDueByBytes(_ configuration: Manager.Configuration) -> Bool {
     bytesSinceSnapshot + snapshotLead >= max(configuration.snapshotBytes, snapshotSize)

@@ -133,7 +133,7 @@ public struct Worker: Sendable {
         "the cluster is at feature level \(latest.featureLevel.rawValue): upgrade this worker", into: &effects
       )
     }
-    // Indices are given anew after a recovery, so what the reconciler remembers of them is wrong.
+    // A recovery reuses indices, so the reconciler's memory of them is wrong.
     if confirmedAt != nil, latest.recoveryCount > state.recoveryCount {
       return halt("the cluster was recovered from a lost majority: restart this worker", into: &effects)
     }

@@ -14,7 +14,7 @@ struct BatchingDelay: Hashable, Sendable {
   private var since = Instant.origin
   private var length = Duration.zero
 
-  /// Before this time a few purges wait for more to come.
+  /// Until this time a small batch waits for more purges.
   var until: Instant { since + length }
 
   /// An action with so many purges has begun.

@@ -84,14 +84,14 @@ package struct CacheReconciler: Sendable {
     cacheMemories.updateAll { $0.reckon(with: queue.last, at: now) }
   }
 
-  /// How long ago each cache was known to lack no purge.
+  /// How long ago each cache was known to have applied all purges.
   package func ages(at now: Instant) -> SortedMap<String, Duration> {
     var ages = SortedMap<String, Duration>()
     for (name, memory) in cacheMemories { ages[name] = memory.wholeAt.map { now - $0 } }
     return ages
   }
 
-  /// Brings every cache of the node further, each at its own pace: one that does not answer holds up no other.
+  /// Advances each cache of the node independently, so that an unreachable one blocks no other.
   mutating func purge(_ state: State, at now: Instant, _ desired: inout [Action]) {
     cachesNeedPass = false
     nextCachePass = .never
@@ -264,7 +264,7 @@ extension State {
 }
 
 extension [Purge] {
-  /// Each once, in the order of their first places: within one action the order does not matter.
+  /// Without duplicates, in order of first occurrence. Within one action the order does not matter.
   fileprivate var folded: [Purge] {
     guard count > 1 else { return self }
     var known = Set<Purge>(minimumCapacity: count)

@@ -11,8 +11,8 @@ struct DatabaseMemory: Hashable, Sendable {
   /// The synchronous standby, once confirmed. `barrier` is the primary's WAL position at that time: earlier
   /// commits did not wait.
   var synchronized: String?
-  /// The standby that commits were last made to wait for. The majority may count on it already, so that the server
-  /// must not be started again without it while the log says `syncing`.
+  /// The standby that was last made synchronous. The majority may already rely on it, so the server must not
+  /// restart without it while the log says `syncing`.
   var committedTo: String?
   var barrier: LSN?
   /// Whether the standby has reached a barrier since the server was last seen stopped.

@@ -283,7 +283,7 @@ struct DatabaseReconciler: Sendable {
     if memory.admitted != standby || seen.hasLostSlot { return .admit(standby: standby) }
     if synchronous == standby, memory.synchronized == standby { return nil }
     guard let follower = standbys.first(where: { $0.name == standby && $0.isStreaming }) else { return nil }
-    // Commits wait from here on: not before the standby is nearly there.
+    // Commits wait for the standby from here on, so it must have nearly caught up.
     let missing = position.rawValue - min(position.rawValue, follower.flushed.rawValue)
     guard missing < Self.nearlyThereBytes else { return nil }
     return .synchronize(standby: standby)

@@ -5,7 +5,7 @@ import Raft
 // MARK: Containers
 
 extension ServiceReconciler {
-  /// How long the load balancer may take to leave a container out.
+  /// How long the load balancer may take to remove a container.
   private static let balancerPatience = Duration.seconds(30)
   /// An image that no container has had for so long may have been pruned.
   private static let imagesStayFor = Duration.seconds(600)

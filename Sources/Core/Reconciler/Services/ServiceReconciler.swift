@@ -158,7 +158,7 @@ extension ServiceReconciler: ResourceReconciler {
   private mutating func didFail(_ action: Action, _ message: String) {
     switch action {
     case .runTask(let launch): launchFailures[launch.task.id] = message
-    // A load balancer that cannot be asked must not keep a container for ever.
+    // An unreachable load balancer must not keep a container forever.
     case .drainTask(let task, _, _): drained[task] = .awaitingRemoval
     case .removeTask(let task, _, _): drained.update(task) { $0 = .removalFailed }
     case .fetchImage(let image): fetched[image.key] = ImageReport(image: image.key, failure: message)
