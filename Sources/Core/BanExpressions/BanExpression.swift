@@ -107,7 +107,8 @@ extension BanExpression.Condition {
         "'\(field)' is not obj.status, obj.http.NAME, obj.age, obj.ttl, obj.grace or obj.keep"
     }
     if !comparisons.contains(comparison) {
-      return "'\(comparison)' is not a comparison for \(field); use one of \(comparisons.joined(separator: " "))"
+      return
+        "'\(comparison)' is not a comparison for \(field); use one of \(comparisons.joined(separator: " "))"
     }
     if argument.utf8.contains(where: { $0 <= 0x20 || $0 == 0x7F }) || argument.isEmpty {
       return "'\(argument)' is empty or holds white space or a control character"

@@ -26,7 +26,8 @@ struct RegularExpression {
     let whole = try reader.readWhole()
     if whole.size > maximumSize { throw Flaw(place: 1, reason: "it is too large with all that it repeats") }
     if reader.captures > maximumCaptures {
-      throw Flaw(place: 1, reason: "more than \(maximumCaptures) groups are not supported; (?: ) does not count")
+      throw Flaw(
+        place: 1, reason: "more than \(maximumCaptures) groups are not supported; (?: ) does not count")
     }
     try RegularExpressionWork.check(whole)
   }

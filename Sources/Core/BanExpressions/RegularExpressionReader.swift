@@ -168,7 +168,8 @@ struct RegularExpressionReader {
       isLookaround = peek == "=" || peek == "!"
       guard isLookaround || peek == ":" else {
         throw Flaw(
-          place: start + 1, reason: "of the groups with (? only (?:, (?=, (?! and (?i) at the start are supported"
+          place: start + 1,
+          reason: "of the groups with (? only (?:, (?=, (?! and (?i) at the start are supported"
         )
       }
       place += 1

@@ -232,7 +232,8 @@ struct RegularExpressionWork {
       return "there are too many ways to match it up to here; use fewer | and ?, or several bans"
     }
     if let open, open != item.place {
-      return "with the repeat at character \(open + 1) matching could take for ever; restrict the bytes allowed "
+      return
+        "with the repeat at character \(open + 1) matching could take for ever; restrict the bytes allowed "
         + "there, as in [^/]*/, or join several conditions by &&"
     }
     return isAnchored

@@ -148,7 +148,8 @@ extension Manager {
     if configuration.featureLevel > .first, now >= reporting.nextLevelAnnouncement {
       // The interval is shorter than that of reports: a manager that stops announcing its level counts as an
       // older program.
-      reporting.nextLevelAnnouncement = now + Duration(nanoseconds: configuration.reportInterval.nanoseconds / 2)
+      reporting.nextLevelAnnouncement =
+        now + Duration(nanoseconds: configuration.reportInterval.nanoseconds / 2)
       frames.append(PeerMessage.understands(configuration.featureLevel).encoded())
     }
     for peer in others {

@@ -108,7 +108,8 @@ struct PlacementTests {
     #expect(scene.act().added.count == 2)
     scene.serveAll()
     #expect(scene.reconcile() == [])
-    #expect(scene.controllers.problems == ["no node for a task of shop/web: a1 does not have enough free memory"])
+    #expect(
+      scene.controllers.problems == ["no node for a task of shop/web: a1 does not have enough free memory"])
   }
 
   @Test("two services decided in one pass do not reserve the same memory")

@@ -55,7 +55,8 @@ struct IntroductionTests {
     #expect(introduced(subject) == [], "it was removed")
   }
 
-  @Test("one that has applied less is of a history that was abandoned after a lost majority, and is not heard")
+  @Test(
+    "one that has applied less is of a history that was abandoned after a lost majority, and is not heard")
   func lostHistory() {
     var subject = Subject()
     let intents = (1...3).map { Proposal.of(.drain(node: "x"), token: $0).encoded() }

@@ -8,7 +8,9 @@ extension ServicePlan {
     guard let rollout = service.rollout, rollout.isMoving || hasStragglers else { return }
     if newFailures > 0 {
       report(.failed(count: newFailures))
-      if isBeyondTolerance(rollout.failures + newFailures), abortRollout(rollout, because: lastFailure) { return }
+      if isBeyondTolerance(rollout.failures + newFailures), abortRollout(rollout, because: lastFailure) {
+        return
+      }
     }
     // A place that waits for a lost node or for capacity does not block the rollout. One that is about to
     // start elsewhere does, and so does a takeover from a leaving task: capacity is checked only after that.
@@ -27,7 +29,8 @@ extension ServicePlan {
     }
     let abandoned = places.flatMap(\.tasks).filter { $0.standing.isAbandoned && !remove.contains($0.task.id) }
     if case .abandoned(let message)? = abandoned.last?.standing,
-      isBeyondTolerance(rollout.failures + newFailures + abandoned.count), abortRollout(rollout, because: message)
+      isBeyondTolerance(rollout.failures + newFailures + abandoned.count),
+      abortRollout(rollout, because: message)
     {
       return
     }
