@@ -2,8 +2,9 @@
 
 /// Which objects to ban: conditions that all hold (`man vcl`, "Ban expressions").
 ///
-/// It is read before it is taken into the log, so that no expression can smuggle a second command, a here
-/// document (`<<`) or an open quote into Varnish's command line, and so that whoever sends a malformed one is told.
+/// It is parsed before it enters the log, so that no expression can inject a second command, a here document
+/// (`<<`) or an open quote into Varnish's command line, and so that the sender of a malformed one gets an
+/// error.
 public struct BanExpression: Hashable, Sendable {
   public struct Condition: Hashable, Sendable {
     /// Such as `obj.http.x-url` or `obj.status`.
@@ -19,12 +20,12 @@ public struct BanExpression: Hashable, Sendable {
     }
   }
 
-  /// Why a text is no ban expression.
+  /// Why a text is not a ban expression.
   public struct Malformed: Error, Hashable, Sendable, CustomStringConvertible {
     public var text: String
     public var reason: String
 
-    public var description: String { "'\(text.prefix(200))' is no ban expression: \(reason)" }
+    public var description: String { "'\(text.prefix(200))' is not a ban expression: \(reason)" }
   }
 
   public var conditions: [Condition]
@@ -64,7 +65,7 @@ public struct BanExpression: Hashable, Sendable {
     }
   }
 
-  /// What objects keep of the request that fetched them.
+  /// The request fields that are stored on each object.
   private static let kept = ["req.url": "obj.http.x-url", "req.http.host": "obj.http.x-host"]
 
   /// Splits at white space outside of quotes; a backslash in quotes keeps a quote or backslash. Nil when a quote
@@ -99,14 +100,15 @@ public struct BanExpression: Hashable, Sendable {
 }
 
 extension BanExpression.Condition {
-  /// Why Varnish would not take it, or never be done with it; nil when it makes sense.
+  /// Why Varnish would refuse the condition, or take too long on it; nil if it is valid.
   fileprivate var diagnostic: String? {
     guard let comparisons else {
       return
         "'\(field)' is not obj.status, obj.http.NAME, obj.age, obj.ttl, obj.grace or obj.keep"
     }
     if !comparisons.contains(comparison) {
-      return "'\(comparison)' is no comparison for \(field); there are \(comparisons.joined(separator: " "))"
+      return
+        "'\(comparison)' is not a comparison for \(field); use one of \(comparisons.joined(separator: " "))"
     }
     if argument.utf8.contains(where: { $0 <= 0x20 || $0 == 0x7F }) || argument.isEmpty {
       return "'\(argument)' is empty or holds white space or a control character"
@@ -115,12 +117,12 @@ extension BanExpression.Condition {
       do { try RegularExpression.check(argument) } catch { return error.description }
     }
     if field != "obj.status", !field.hasPrefix("obj.http."), !isDuration(argument) {
-      return "'\(argument)' is no length of time such as 90s, 10m or 1h"
+      return "'\(argument)' is not a duration such as 90s, 10m or 1h"
     }
     return nil
   }
 
-  /// What the field can be compared by; nil for a field that cannot be banned on.
+  /// The field's comparison operators; nil if bans cannot use the field.
   private var comparisons: [String]? {
     switch field {
     case "obj.status": ["==", "!="]

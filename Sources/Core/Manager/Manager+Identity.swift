@@ -3,10 +3,11 @@ import PlantedBugs
 import Raft
 import WireFormat
 
-// MARK: Whose disk it is
+// MARK: Disk identity
 
 extension Manager {
-  /// How often a manager that is not admitted speaks up, and one that does not know all disks yet.
+  /// The handshake intervals: urgent while this manager is not admitted, idle while it only lacks a peer's
+  /// disk.
   private static let urgentInterval = Duration.milliseconds(200)
   private static let idleInterval = Duration.seconds(5)
 
@@ -20,27 +21,27 @@ extension Manager {
     knownDisk(of: manager).map { $0 == disk } ?? true || planted(.newDiskVotes)
   }
 
-  /// A manager speaks that is known by another disk.
+  /// Handles a manager that connects from a disk other than its recorded one.
   mutating func meet(
-    stranger disk: Incarnation, of peer: Peer, at now: Instant, into effects: inout [Effect]
+    unrecognized disk: Incarnation, of peer: Peer, at now: Instant, into effects: inout [Effect]
   ) {
-    if managers.acquaintances.strangers[peer.id]?.disk != disk {
+    if managers.acquaintances.unrecognized[peer.id]?.disk != disk {
       effects.append(.event(.diskReplaced, .manager(peer.name), Self.diagnostic(about: peer.name)))
       changes.needsPass = true
     }
-    managers.acquaintances.strangers[peer.id] = .init(disk: disk, lastHeard: now)
+    managers.acquaintances.unrecognized[peer.id] = .init(disk: disk, lastHeard: now)
     introduce(to: peer.id, wantsAnswer: false, into: &effects)
   }
 
   mutating func take(
     _ identity: Identity, from peer: Peer, disk: Incarnation, at now: Instant, into effects: inout [Effect]
   ) {
-    if identity.isFarewell {
+    if identity.isExclusion {
       withdraw(because: peer.id, at: now, into: &effects)
       return
     }
     managers.acquaintances.disks[peer.id] = disk
-    managers.acquaintances.strangers[peer.id] = nil
+    managers.acquaintances.unrecognized[peer.id] = nil
     if var admission = raft.admission {
       if identity.isAdmitted, admission[peer.id] == nil {
         admission[peer.id] = disk
@@ -55,7 +56,7 @@ extension Manager {
     }
   }
 
-  /// What another manager says of this one's disk, which the cluster does not know yet.
+  /// Handles a peer's handshake while this manager's disk is not admitted.
   private mutating func consider(
     _ identity: Identity, from peer: Peer, disk: Incarnation, at now: Instant, into effects: inout [Effect]
   ) {
@@ -72,8 +73,8 @@ extension Manager {
     }
   }
 
-  /// A cluster begins when all its managers have met: a majority could not tell its first start from the return of
-  /// one whose disk was replaced.
+  /// A cluster starts only when all its managers have met: a majority could not tell a first start from the
+  /// return of a manager with a replaced disk.
   mutating func beAdmittedIfAllAgree(at now: Instant, into effects: inout [Effect]) {
     guard !raft.isAdmitted, !configuration.isJoining,
       others.allSatisfy({ managers.acquaintances.consents[$0.id] != nil }) || planted(.newDiskVotes)
@@ -95,16 +96,16 @@ extension Manager {
   }
 
   static func diagnostic(about manager: String) -> String {
-    "its disk was replaced, and with it what it had promised and stored is gone; it takes no part. "
+    "its disk was replaced, so its votes and log entries are gone; it takes no part. "
       + "Bring the old disk itself back, never a copy, or replace the manager: `tercet manager replace \(manager)`"
   }
 
-  /// Why a manager takes no part; nil if nothing is known against it.
+  /// Why a manager does not participate; nil if there is no known problem.
   func diagnostic(about manager: Peer, at now: Instant) -> String? {
     if manager.id == configuration.id { return ownDiagnostic }
-    if isExcluded(manager.id) { return Self.farewell(to: manager.name) }
-    guard let stranger = managers.acquaintances.strangers[manager.id],
-      now - stranger.lastHeard < Self.idleInterval * 2
+    if isExcluded(manager.id) { return Self.exclusionReason(to: manager.name) }
+    guard let unrecognized = managers.acquaintances.unrecognized[manager.id],
+      now - unrecognized.lastHeard < Self.idleInterval * 2
     else { return nil }
     return Self.diagnostic(about: manager.name)
   }
@@ -125,24 +126,24 @@ extension Manager {
       "it waits for \(missing.joined(separator: " and ")): a new cluster begins when all its managers have met"
   }
 
-  // MARK: Speaking up
+  // MARK: Sending handshakes
 
-  /// When there is something to say or to ask.
-  var nextWord: Instant {
-    lacksWords ? managers.acquaintances.nextWord : .never
+  /// When the next handshake is due.
+  var nextHandshake: Instant {
+    needsHandshake ? managers.acquaintances.nextHandshake : .never
   }
 
-  private var lacksWords: Bool {
+  private var needsHandshake: Bool {
     guard let admission = raft.admission else { return !others.isEmpty }
     return others.contains { admission[$0.id] == nil || isExcluded($0.id) }
   }
 
-  mutating func speakUp(at now: Instant, into effects: inout [Effect]) {
-    guard now >= managers.acquaintances.nextWord, lacksWords else { return }
-    // One that was given up has to know before it elects a leader with others of its kind.
+  mutating func sendHandshakes(at now: Instant, into effects: inout [Effect]) {
+    guard now >= managers.acquaintances.nextHandshake, needsHandshake else { return }
+    // An excluded manager must be told before it elects a leader with other excluded ones.
     let isUrgent =
       managers.acquaintances.refusal == nil && (!raft.isAdmitted || others.contains { isExcluded($0.id) })
-    managers.acquaintances.nextWord = now + (isUrgent ? Self.urgentInterval : Self.idleInterval)
+    managers.acquaintances.nextHandshake = now + (isUrgent ? Self.urgentInterval : Self.idleInterval)
     for peer in others where raft.admission?[peer.id] == nil || isExcluded(peer.id) {
       introduce(to: peer.id, wantsAnswer: true, into: &effects)
     }
@@ -151,15 +152,15 @@ extension Manager {
   func introduce(to peer: NodeID, wantsAnswer: Bool, into effects: inout [Effect]) {
     let known = raft.isAdmitted ? knownDisk(of: peer) : managers.acquaintances.disks[peer]
     let identity = Identity(
-      isAdmitted: raft.isAdmitted, known: known, wantsAnswer: wantsAnswer, isFarewell: isExcluded(peer))
+      isAdmitted: raft.isAdmitted, known: known, wantsAnswer: wantsAnswer, isExclusion: isExcluded(peer))
     effects.append(.send(to: peer, PeerMessage.identity(identity).encoded()))
   }
 
-  /// What a manager still does that is not taken for its old self: it says so.
-  mutating func stepAside(
+  /// The step of a quarantined manager: it refuses requests and only sends handshakes.
+  mutating func stepQuarantined(
     _ input: Input, because reason: String, at now: Instant, into effects: inout [Effect]
   ) {
     refuse(input, because: reason, into: &effects)
-    speakUp(at: now, into: &effects)
+    sendHandshakes(at: now, into: &effects)
   }
 }

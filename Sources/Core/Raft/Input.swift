@@ -26,9 +26,8 @@ public enum Input: Hashable, Sendable {
   case unreachable(NodeID)
 }
 
-/// Everything a Raft node asks of its surroundings. They are carried out at once and in order; a message that
-/// depends on a write is held back in the core until that write is durable, so no order is needed between a
-/// write's completion and later sends.
+/// The actions that a Raft node asks its host to carry out, at once and in order. The core holds back a
+/// message until the write that it depends on is durable, so the host need not order sends after writes.
 public enum Effect: Hashable, Sendable {
   case write(Write)
   case send(Message)
@@ -36,7 +35,7 @@ public enum Effect: Hashable, Sendable {
   case apply([Entry])
   /// Replaces the state machine's state: a snapshot came from the leader, or was on disk.
   case restore(Snapshot)
-  /// The batch stands in this node's log (not yet committed) at `first` and the following indices, in `term`.
+  /// The batch is in this node's log (not yet committed) from index `first`, in `term`.
   case appended(token: UInt64, first: Index, count: Int, term: Term)
   case refused(token: UInt64, Refusal)
   /// Once the state machine has applied up to `index`, its answer to the read is linearizable.

@@ -1,4 +1,4 @@
-/// What every message goes through, whatever it says (5.1).
+/// The term checks and dispatch of every message (5.1).
 extension Raft {
   mutating func receive(_ message: Message) {
     guard message.to == id, message.from != id, message.term < Raft.limit else { return }
@@ -51,8 +51,8 @@ extension Raft {
     }
   }
 
-  /// A question from an earlier term is answered, so that its sender learns of the later one; the rest is
-  /// late news.
+  /// A request from an earlier term is answered, so that its sender learns the current one. Other messages
+  /// are stale.
   private mutating func receiveFromEarlierTerm(_ message: Message) {
     switch message.body {
     case .preVoteRequest:
@@ -70,8 +70,8 @@ extension Raft {
     }
   }
 
-  /// Whether a leader was heard so lately that nobody else should be elected. A leader hears itself: it
-  /// steps down on its own when it loses its majority. Its own wish for an election is no attack on it.
+  /// Whether a leader was heard so recently that nobody else should be elected. A leader counts itself, and
+  /// steps down when it loses its majority. A request from the leader itself does not count as a challenge.
   func hearsLeader(otherThan candidate: NodeID) -> Bool {
     switch state {
     case .leading: return true

@@ -1,9 +1,9 @@
-/// Going on after a majority was lost for good: the store of one survivor is rewritten, offline, so that other
-/// voters decide from here on. It is an operator's act and never Raft's own: entries that were committed and that
-/// the survivor does not hold are lost by it.
+/// Recovery from a permanently lost majority: one survivor's store is rewritten, offline, with a new set of
+/// voters. Only an operator does this, never Raft itself, because committed entries that the survivor lacks
+/// are lost.
 ///
-/// Choose the survivor whose log ends last: the highest term, then the highest index. Whoever is not among the new
-/// voters must never start again with its old disk, and joins later, if at all, as a new member.
+/// Choose the survivor whose log ends last: the highest term, then the highest index. A member that is not
+/// among the new voters must never restart with its old disk, and may only rejoin as a new member.
 extension Restored {
   /// How far the term rises in a recovery: above every term that the lost members may have reached meanwhile, so that
   /// one that comes back in spite of everything follows the survivors, not they it.
@@ -19,9 +19,9 @@ extension Restored {
   /// The last entry's position, or that of the snapshot.
   public var last: Position { Log(self).last }
 
-  /// The store after the recovery: all that it held, then an entry with the new membership, then one that records
-  /// the act. They are committed like any others, once the new voters have elected a leader. Members that are not
-  /// among them are given up: the store does not know their disks any more.
+  /// The store after the recovery: its contents, an entry with the new membership, and one that records the
+  /// recovery. Both are committed normally once the new voters have elected a leader. Other members are
+  /// excluded, and their disks forgotten.
   ///
   /// - Parameters:
   ///   - node: whose store this is.
@@ -36,7 +36,7 @@ extension Restored {
     guard !admission.isWithdrawn else { throw .withdrawn(node) }
     let known = membership.members
     guard voters.contains(node) else { throw .withoutThisNode(node) }
-    if let stranger = voters.first(where: { !known.contains($0) }) { throw .stranger(stranger, known: known) }
+    if let unknown = voters.first(where: { !known.contains($0) }) { throw .stranger(unknown, known: known) }
     guard !record.isEmpty else { throw .withoutRecord }
 
     let last = last
@@ -45,7 +45,7 @@ extension Restored {
     func entry(_ offset: Index, _ payload: Payload) -> Entry {
       Entry(position: Position(index: last.index + offset, term: term), payload: payload)
     }
-    admission.giveUp(known.filter { !voters.contains($0) })
+    admission.exclude(known.filter { !voters.contains($0) })
     var recovered = self
     recovered.admission = admission
     recovered.hardState = HardState(term: term)
@@ -67,7 +67,7 @@ public enum RecoveryError: Error, Hashable, Sendable, CustomStringConvertible {
   case withoutThisNode(NodeID)
   /// A voter that the log does not know as a member.
   case stranger(NodeID, known: [NodeID])
-  /// Nobody would know later what was done.
+  /// The record of the recovery is empty.
   case withoutRecord
   /// The term stored is close to the highest there can be.
   case termsExhausted(Term)
@@ -83,7 +83,7 @@ public enum RecoveryError: Error, Hashable, Sendable, CustomStringConvertible {
     case .withoutThisNode(let node):
       "\(node) must be among the voters: its own log is what the cluster goes on with"
     case .stranger(let node, let known):
-      "\(node) is no member; the log knows \(known.map(\.description).joined(separator: ", ")). Recover with "
+      "\(node) is not a member; the log knows \(known.map(\.description).joined(separator: ", ")). Recover with "
         + "members only, and add others once there is a leader"
     case .withoutRecord:
       "a recovery must be recorded: say who does it, and why"

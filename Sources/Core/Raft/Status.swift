@@ -1,6 +1,6 @@
 import PlantedBugs
 
-/// What a node is at the moment.
+/// A node's current role.
 public enum Role: Hashable, Sendable {
   case follower
   /// Asks whether an election would succeed, before it disturbs anyone (thesis 9.6).
@@ -11,7 +11,7 @@ public enum Role: Hashable, Sendable {
   case halted(reason: String)
 }
 
-/// What a leader knows of another member.
+/// A leader's view of another member.
 public struct MemberStatus: Hashable, Sendable {
   public let id: NodeID
   /// All entries up to this index are on the member's disk.
@@ -102,9 +102,9 @@ extension Raft {
     if case .leading(let leading) = state { leading.transfer != nil } else { false }
   }
 
-  /// Whether the applied state is known not to be that of an earlier life: an entry of the current term is
-  /// applied, and everything that a leader of this term has told to be committed. False after a restart until
-  /// a leader was heard.
+  /// Whether the applied state is known to be current: it includes an entry of the current term, and
+  /// everything that this term's leader has announced as committed. False after a restart until a leader is
+  /// heard.
   public var isCurrent: Bool {
     toldCommit > 0 && appliedIndex >= toldCommit && log.term(at: appliedIndex) == term
   }

@@ -9,7 +9,7 @@ protocol ResourceReconciler: Sendable {
   /// Problems that neither a failed action nor an outage shows, a line each.
   var problems: [String] { get }
 
-  /// Takes an observation. Returns whether it is news; false if it belongs to another resource.
+  /// Takes an observation. Returns whether anything changed; false if it belongs to another resource.
   mutating func take(_ observation: Observation, at now: Instant) -> Bool
   /// Compares desired with observed state and appends every action that is needed. `attempts` holds back those that are
   /// under way or have just failed.
@@ -20,9 +20,9 @@ protocol ResourceReconciler: Sendable {
 
   // MARK: With defaults
 
-  /// The lane that limits how many such actions run at once; nil for no limit.
+  /// The concurrency limit that applies to the action; nil for none.
   func limit(of action: Action) -> Attempts.ConcurrencyLimit?
-  /// Whether an action need not wait for the one under way on the same thing.
+  /// Whether an action need not wait for the one under way on the same target.
   static func supersedes(_ action: Action, _ underWay: Action) -> Bool
   mutating func didStart(_ action: Action, at now: Instant)
 }
@@ -42,7 +42,7 @@ extension ResourceReconciler {
     start(desired, at: pass.now, into: &batch)
   }
 
-  /// Takes each action up, unless it has to wait for another one or failed just now.
+  /// Starts each action, unless it must wait for another or is in backoff.
   mutating func start(_ desired: [Action], at now: Instant, into batch: inout ActionBatch) {
     for action in desired {
       if let due = attempts.retryTime(of: action), due > now {
@@ -61,9 +61,9 @@ extension ResourceReconciler {
 
   /// Returns nil if the action is not under way in this resource.
   mutating func finish(_ id: ActionID, _ result: ActionResult, at now: Instant) -> Reconciler.Ending? {
-    guard let (action, news) = attempts.end(id, result, at: now) else { return nil }
+    guard let (action, event) = attempts.end(id, result, at: now) else { return nil }
     didEnd(action, result, at: now)
-    return Reconciler.Ending(concernsCachesAlone: false, news: news)
+    return Reconciler.Ending(concernsCachesAlone: false, event: event)
   }
 
   func contribute(to report: inout Report, _ all: inout Problems, _ state: State, _ facts: LocalFacts) {

@@ -1,7 +1,8 @@
 import Cluster
 import Raft
 
-// Ways out of states that do not end by themselves: automatic where no commit can be lost, otherwise an operator's.
+// Exits from states that do not end by themselves: automatic where no commit can be lost, otherwise left to
+// an operator.
 
 extension Controllers {
   /// Returns to the old primary when a promotion does not finish. That loses nothing as long as the other server has
@@ -14,7 +15,7 @@ extension Controllers {
     let name = database.specification.name
     let canResume = canResume(database, on: from, input)
     guard database.isAbandoningPromotion else {
-      // A stopped server looks healthy, whatever made it fail. The promotion may only be replaying a long backlog.
+      // A stopped server is reported healthy, whatever made it fail. The promotion may only be replaying a long backlog.
       let ownFaults: [DatabaseTransition.Reason?] = [
         .primaryDown, .primaryHung, .primaryDamaged, .primaryDiskFull,
       ]
