@@ -1,6 +1,6 @@
 import Simulation
 
-/// Bytes of a store's files that are no longer what was written.
+/// Corruption of a store's files.
 package struct Damage: CustomStringConvertible {
   package enum Kind: String, CaseIterable {
     case flip = "flipped bits"
@@ -12,7 +12,7 @@ package struct Damage: CustomStringConvertible {
 
   let kind: Kind
   let file: String
-  /// The bytes that are not what they were.
+  /// The damaged bytes.
   let range: Range<Int>
   /// All files, with the damage.
   let image: [String: [UInt8]]
@@ -21,7 +21,7 @@ package struct Damage: CustomStringConvertible {
     "damage (\(kind.rawValue), \(file), bytes \(range.lowerBound) to \(range.upperBound))"
   }
 
-  /// Nil if what was drawn changes nothing.
+  /// Nil if the drawn damage changes nothing.
   static func drawn(
     _ random: inout RandomSource, _ image: [String: [UInt8]], older: [[String: [UInt8]]]
   ) -> Damage? {
@@ -55,12 +55,12 @@ package struct Damage: CustomStringConvertible {
 
   /// The number of the transaction that the store must still hold, or be refused.
   ///
-  /// Damage in the write-ahead log can look like a torn tail. What lies beyond the last transaction is then told by
-  /// `raft.acknowledged` alone, and after a power cut that may be old: the exception in `LogStore`'s header.
+  /// Damage in the WAL can resemble a torn tail. Only `raft.acknowledged` then shows that later transactions
+  /// existed, and after a power cut it may be stale: the exception documented in `LogStore`.
   func lowestNumber(of last: Int, acknowledged: Int, in image: [String: [UInt8]]) -> Int {
     switch (kind, file) {
     case (_, SimulatedDisk.acknowledged): return last
-    // Shorter, or as it was once: it looks like a store that has not come further.
+    // A truncated or older file is indistinguishable from a store that has written less.
     case (.cut, SimulatedDisk.writeAheadLog), (.missing, SimulatedDisk.writeAheadLog), (.older, _):
       return acknowledged
     case (_, SimulatedDisk.writeAheadLog):
@@ -71,7 +71,7 @@ package struct Damage: CustomStringConvertible {
   }
 }
 
-/// What `raft.acknowledged` tells, read without the store's own code.
+/// The number in `raft.acknowledged`, read without the store's own code.
 struct AcknowledgedNumber {
   let value: UInt64?
 

@@ -1,9 +1,9 @@
-/// What a program asks of a disk, as far as it can go wrong.
+/// A disk call that can fail.
 enum DiskCall: Sendable {
   case open, read, write, truncate, sync, delete
 }
 
-/// What happens at a call.
+/// A fault to inject at a call.
 package struct DiskFault: Sendable {
   package enum Kind: String, CaseIterable, Sendable {
     case kill = "kills"
@@ -17,7 +17,7 @@ package struct DiskFault: Sendable {
   }
 
   var kind: Kind
-  /// How many more of the calls that it may befall go well.
+  /// The number of eligible calls that succeed before the fault.
   var callsLeft: Int
   /// Whether the call has its effect, or a part of it, though the caller never hears of it, or hears of a failure.
   var hasEffect: Bool

@@ -1,19 +1,19 @@
 import Simulation
 
-/// A file's bytes as a program reads them, and as the platter has them.
+/// A file's bytes as a program reads them, and as they are on the disk.
 ///
-/// A disk writes sectors of 512 bytes, each whole, in any order. So after a power cut each sector has what it held at
-/// some moment since the last sync, each in its own time, and the file's length is that of some moment, too.
+/// A disk writes sectors of 512 bytes atomically, in any order. After a power cut, each sector and the file's
+/// length independently have a value from some moment since the last sync.
 struct FileContent {
-  /// What is read.
+  /// The bytes that a read returns.
   private(set) var written: [UInt8] = []
-  /// What is on the platter for certain.
+  /// The bytes that are certainly durable.
   private(set) var synced: [UInt8] = []
-  /// What was done since the last sync, in order.
+  /// The changes since the last sync, in order.
   private var changes: [Change] = []
 
   static let sector = 512
-  /// What the system's cache holds, or does not, as one.
+  /// The unit of the page cache.
   private static let page = 4096
 
   private enum Change {
@@ -23,7 +23,7 @@ struct FileContent {
 
   init() {}
 
-  /// A file that is on the platter.
+  /// A fully durable file.
   init(_ bytes: [UInt8]) {
     written = bytes
     synced = bytes
@@ -42,7 +42,8 @@ struct FileContent {
     changes.append(.resize(size))
   }
 
-  /// What was written since the last sync is on the platter. What an earlier sync has lost is not (see `failSync`).
+  /// Makes the changes since the last sync durable, but not those that a failed sync dropped (see
+  /// `failSync`).
   mutating func sync() {
     for case .resize(let size) in changes where size < synced.count { FileContent.resize(&synced, to: size) }
     FileContent.resize(&synced, to: written.count)
@@ -56,14 +57,14 @@ struct FileContent {
     changes = []
   }
 
-  /// A sync has failed: some of it is on the platter, and the system takes the rest for written, so that no later sync
-  /// brings it there (<https://lwn.net/Articles/752063>).
+  /// A sync has failed: some changes are durable, and the kernel marks the rest clean, so that no later sync
+  /// writes them (<https://lwn.net/Articles/752063>).
   mutating func failSync(_ random: inout RandomSource) {
     synced = survivors(&random)
     changes = []
   }
 
-  /// The system needs memory: of pages that it takes for written any may be read from the platter again.
+  /// Memory pressure: any clean page may be evicted and read from the disk again.
   mutating func evict(_ random: inout RandomSource) {
     guard changes.isEmpty, written != synced else { return }
     let share = random.pick([50, 100])
@@ -89,7 +90,7 @@ struct FileContent {
 }
 
 extension FileContent {
-  /// The synced bytes, and of the changes since then those that have reached the platter, sector by sector.
+  /// The synced bytes plus the later changes that reached the disk, sector by sector.
   private func survivors(_ random: inout RandomSource) -> [UInt8] {
     guard !changes.isEmpty else { return synced }
     let lot = Lot.allCases[random.int(0...Lot.allCases.count - 1)]

@@ -22,14 +22,15 @@ struct FrameList {
     }
   }
 
-  /// How many transactions damage there may take with it unnoticed, when no other witness knows of them: the last one;
-  /// and the one before, if the header between them is hit: that of the frame in which it ends, or of the one after.
+  /// How many transactions this damage may lose undetected if nothing else records them: the last one, and
+  /// also the one before if the damage hits the header of that transaction's commit frame or of the next
+  /// frame.
   func transactionsLost(by range: Range<Int>) -> Int {
     guard let last = commits.last else { return 0 }
     guard commits.count > 1 else { return hits(0...last, range) ? 1 : 0 }
     let end = commits[commits.count - 2]
     if hitsHeader(end, range) || hitsHeader(end + 1, range) { return 2 }
-    // A sector ends before the salts of this header: it does not count as one that tells a transaction's end.
+    // A sector boundary lies before this header's salts, so it is not evidence of a commit.
     if FrameList.isDivided(end), hits(end...end, range) || hitsHeader(end - 1, range) { return 2 }
     return hits(end + 1...last, range) ? 1 : 0
   }
@@ -46,7 +47,8 @@ struct FrameList {
 
   private static func start(_ frame: Int) -> Int { headerSize + frame * frameSize }
 
-  /// SQLite writes its sums in the order of the machine that made the log, and numbers with the highest byte first.
+  /// SQLite computes checksums in the byte order of the machine that created the WAL, and stores numbers
+  /// big-endian.
   private static func add(_ bytes: [UInt8], _ start: Int, _ count: Int, _ sums: inout (UInt32, UInt32)) {
     let isBigEndian = bytes[3] & 1 == 1
     func word(_ place: Int) -> UInt32 {

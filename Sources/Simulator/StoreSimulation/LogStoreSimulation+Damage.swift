@@ -2,9 +2,9 @@ import LogStore
 import Raft
 import Simulation
 
-/// Damage between two processes, and the stranger at the door.
+/// Damage between two processes, and attempts to open another manager's store.
 extension LogStoreSimulation {
-  /// Damages the store, sees what an opening makes of it, and undoes it.
+  /// Damages the store, checks the result of opening it, and undoes the damage.
   mutating func damage() throws {
     let image = disk.image
     try settleHistory(image)
@@ -16,7 +16,7 @@ extension LogStoreSimulation {
     case .success(let opened): try judge(opened, damage, image)
     case .failure(let error):
       try checkRefusal(error, "\(damage)")
-      // But for the file that carries the lock: that one is made, empty, before anything is looked at.
+      // A refusal changes nothing, except that the empty lock file is created before anything is read.
       let after = disk.image
       let isChanged = after.contains { name, bytes in damage.image[name] ?? [] != bytes }
       if isChanged || damage.image.contains(where: { name, _ in after[name] == nil }) {
@@ -30,7 +30,7 @@ extension LogStoreSimulation {
     disk.image = image
   }
 
-  /// Opens the store as it is: what was under way when its process ended is there or not. All is then put back.
+  /// Opens the undamaged store to learn whether the pending transaction survived, then restores the files.
   private mutating func settleHistory(_ image: [String: [UInt8]]) throws {
     let numbers = (recorded, recordedForCertain)
     defer { (recorded, recordedForCertain) = numbers }
@@ -66,7 +66,7 @@ extension LogStoreSimulation {
 
   /// A damaged store was opened: with all that it held, or, in the one documented case, with a little less.
   private mutating func judge(_ opened: OpenedLog, _ damage: Damage, _ image: [String: [UInt8]]) throws {
-    // While nothing else was acknowledged since, that is a write that took long.
+    // If nothing was acknowledged since, this is equivalent to a slow write.
     let isFinishedLate = damage.kind == .older && unfinished.contains(opened.restored)
     if opened.restored == states[states.count - 1].restored || isFinishedLate {
       counts.whole += 1

@@ -2,9 +2,9 @@ import LogStore
 import Raft
 import Simulation
 
-/// The life of a process that has the store.
+/// The lifecycle of a process that uses the store.
 extension LogStoreSimulation {
-  /// Opens the store; what goes wrong meanwhile ends the process, and another one tries again.
+  /// Opens the store. A fault during the attempt ends the process, and a new one tries again.
   mutating func open() throws -> LogFile {
     for attempt in 0... {
       // To make a store takes about seventy calls, to open one half as many.
@@ -40,7 +40,7 @@ extension LogStoreSimulation {
     return nil
   }
 
-  /// A process takes what it finds for acknowledged, since it goes on from there.
+  /// Checks an opened store. Its contents count as acknowledged, since the process continues from them.
   mutating func check(_ opened: OpenedLog) throws {
     if states.isEmpty {
       states = [StoreModel(founding: Self.founders)]
@@ -72,7 +72,7 @@ extension LogStoreSimulation {
     trace(UInt64(states.count))
   }
 
-  /// Writes until it is enough, or something befalls the disk. Returns whether the process goes on.
+  /// Writes a random number of transactions, or until a disk fault. Returns whether the process continues.
   mutating func write(to log: LogFile) throws -> Bool {
     if random.chance(70) { disk.fault = drawnFault(calls: random.pick([12, 45, 200])) }
     for _ in 0..<random.pick([0, 0, 2, 10, 25]) {
@@ -99,7 +99,7 @@ extension LogStoreSimulation {
     return true
   }
 
-  /// Closes the store, or does not come to it.
+  /// Ends the process: by closing the store, by a kill or by a power cut.
   mutating func end(_ log: inout LogFile?, goesOn: Bool) throws {
     if goesOn {
       switch random.int(1...10) {
@@ -140,7 +140,7 @@ extension LogStoreSimulation {
   }
 
   private mutating func drawnFault(calls: Int) -> DiskFault {
-    // Those after which the most can be wrong come more often.
+    // The most dangerous faults are drawn more often.
     let kinds: [DiskFault.Kind] = [
       .kill, .powerCut, .powerCut, .inputOutput, .full, .failedSync, .failedSync,
     ]
@@ -149,8 +149,8 @@ extension LogStoreSimulation {
       lasts: random.chance(50))
   }
 
-  /// An error is right if something has befallen the disk, and says so: to take a bad moment of the disk for damage
-  /// would cost a manager its log.
+  /// An error is correct only if a fault was injected and the error names it: mistaking a transient fault for
+  /// damage would cost a manager its log.
   private func expect(_ error: LogStoreError, while doing: String) throws {
     guard let kind = disk.befallen else {
       throw Broken(text: "\(doing) failed though nothing had befallen the disk: \(error)")
@@ -162,7 +162,7 @@ extension LogStoreSimulation {
     }
   }
 
-  /// In what a content differs from the last state.
+  /// Describes how the contents differ from the last state.
   func difference(_ found: Restored) -> String {
     if let older = states.lastIndex(where: { $0.restored == found }) {
       return "the store is at transaction \(older + 1), and \(states.count) were acknowledged"
@@ -176,7 +176,7 @@ extension LogStoreSimulation {
 }
 
 extension Restored {
-  /// For a story.
+  /// For messages.
   private var span: String {
     entries.isEmpty ? "none" : "\(entries[0].index) to \(entries[entries.count - 1].index)"
   }
@@ -191,7 +191,7 @@ extension Restored {
 }
 
 extension StoreModel {
-  /// For a story.
+  /// For messages.
   var summary: String {
     let vote = restored.hardState.vote.map { "\($0)" } ?? "nobody"
     return "term \(restored.hardState.term), vote for \(vote), entries \(base + 1) to \(last), "

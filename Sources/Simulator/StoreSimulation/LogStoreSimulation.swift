@@ -5,21 +5,21 @@ import Simulation
 
 /// StoreSimulation: the shipped log store on a disk in memory, over power cuts, faults and damage.
 ///
-/// A world is drawn from one seed. A process opens the store, writes as a Raft core does, and ends in some way; the
-/// next one opens it again, and so on. After each opening the content is that of a moment that includes everything
-/// acknowledged. What is damaged is refused, or opened with exactly what it held.
+/// A simulation is drawn from one seed. A process opens the store, writes as a Raft core does, and ends in
+/// some way; the next one opens it again, and so on. Each opening must find a state that includes every
+/// acknowledged transaction. A damaged store must be refused, or opened with exactly its former contents.
 ///
-/// SQLite has one source of random numbers in a process, so worlds are lived one after the other.
+/// SQLite has one random number generator per process, so simulations must run one at a time.
 public struct LogStoreSimulation {
-  /// How a world ended.
+  /// The result of a simulation.
   public struct Outcome: Sendable {
     public let seed: UInt64
-    /// The promise that was broken, and where; nil if all were kept.
+    /// The violated invariant and its context; nil if there is none.
     public let failure: String?
     public let counts: StoreCounts
-    /// Over all that was written and found: equal worlds have equal ones.
+    /// A hash of everything written and found: equal in two runs of one seed.
     public let traceHash: UInt64
-    /// What happened, step by step, if it was to be told.
+    /// A description of each step, if `tellsStory` was set.
     public let story: [String]
   }
 
@@ -32,19 +32,19 @@ public struct LogStoreSimulation {
   let checkpointFrames: Int
   /// The state after each acknowledged transaction, the first of which made the store.
   var states: [StoreModel] = [] { didSet { unfinished = [] } }
-  /// What transactions would have made of the last state that an opening did not find.
+  /// The states that lost transactions would have produced from the last state.
   var unfinished: [Restored] = []
-  /// The state that a transaction would have brought whose end is not known.
+  /// The state after the transaction whose outcome is unknown.
   var pending: StoreModel?
   var incarnation: Incarnation?
-  /// The state that `raft.acknowledged` tells at least, and the one that it tells whatever happens: it is written with
-  /// each transaction, and synced at openings and ends only.
+  /// The lowest state that `raft.acknowledged` records, and the lowest that it records durably: it is written
+  /// with each transaction, but synced only on opening and closing.
   var recorded = 0
   var recordedForCertain = 0
-  /// By how much the store's numbers were ahead of those of `states` at the last opening: a process takes two before it
-  /// writes.
+  /// How far the store's numbers were ahead of those of `states` at the last opening: a process takes two
+  /// before it writes.
   var numbersTaken = 0
-  /// What the directory held at the ends of earlier processes.
+  /// The directory's contents at the end of each earlier process.
   var olderImages: [[String: [UInt8]]] = []
   var counts = StoreCounts()
   private var traceHash: UInt64 = 0xcbf2_9ce4_8422_2325
@@ -53,7 +53,7 @@ public struct LogStoreSimulation {
   static let identity = StoreIdentity(cluster: "c-7f3a", node: NodeID(1))
   static let founders = Membership(voters: [NodeID(1), NodeID(2), NodeID(3)])
 
-  /// A promise was not kept.
+  /// An invariant was violated.
   struct Broken: Error {
     let text: String
   }
@@ -73,7 +73,7 @@ public struct LogStoreSimulation {
     if tellsCalls, let story { disk.listener = { story.lines.append($0) } }
   }
 
-  /// Lives through the world.
+  /// Runs the simulation.
   public mutating func run() -> Outcome {
     var failure: String?
     do {
@@ -102,7 +102,7 @@ public struct LogStoreSimulation {
     try leave(&log)
   }
 
-  // MARK: What is told and kept
+  // MARK: Tracing
 
   private final class Story {
     var lines: [String] = []
@@ -125,7 +125,7 @@ public struct LogStoreSimulation {
     }
   }
 
-  /// A process begins: its SQLite draws other random numbers than the last one's.
+  /// Reseeds SQLite's random numbers for a new process.
   mutating func seedSQLite() {
     _ = tercet_sqlite_seed(CInt(random.int(1...Int(CInt.max))))
   }

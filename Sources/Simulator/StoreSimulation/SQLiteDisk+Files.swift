@@ -2,7 +2,7 @@ import CSQLite
 import Glibc
 
 extension SQLiteDisk {
-  /// What SQLite calls on an open file. Of the first version: one without shared memory, which a store does not use.
+  /// SQLite's methods for an open file. Version 1 has no shared memory, which a store does not use.
   nonisolated(unsafe) static let fileCalls: UnsafeMutablePointer<sqlite3_io_methods> = {
     let calls = UnsafeMutablePointer<sqlite3_io_methods>.allocate(capacity: 1)
     calls.initialize(to: sqlite3_io_methods())
@@ -16,7 +16,7 @@ extension SQLiteDisk {
       return SQLITE_OK
     }
     calls.pointee.xFileControl = { _, _, _ in SQLITE_NOTFOUND }
-    // What SQLite says of a Unix file system.
+    // The values that SQLite reports for a Unix file system.
     calls.pointee.xSectorSize = { _ in 4096 }
     calls.pointee.xDeviceCharacteristics = { _ in SQLITE_IOCAP_POWERSAFE_OVERWRITE }
     return calls
@@ -64,7 +64,7 @@ extension SQLiteDisk {
       let open = SQLiteDisk.openFile(file)
       guard code == SQLITE_OK, open.pointee.syncsDirectory else { return code }
       open.pointee.syncsDirectory = false
-      // Whether this succeeds, SQLite's own does not look either.
+      // SQLite's Unix VFS ignores this result too.
       try? open.pointee.disk.takeUnretainedValue().syncDirectory()
       return SQLITE_OK
     }

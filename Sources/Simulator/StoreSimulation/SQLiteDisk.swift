@@ -2,7 +2,8 @@ import CSQLite
 import Glibc
 import Simulation
 
-/// SQLite's way to a simulated disk (<https://sqlite.org/vfs.html>): what its own for Unix does, in the same order.
+/// An SQLite VFS for a simulated disk (<https://sqlite.org/vfs.html>). It makes the same calls as the Unix
+/// VFS, in the same order.
 ///
 /// The pointers that SQLite hands to these calls are never null, but for the name of a file that has none.
 package final class SQLiteDisk {
@@ -31,7 +32,7 @@ package final class SQLiteDisk {
     vfs.deallocate()
   }
 
-  /// What SQLite knows of an open file. It reads the first field only.
+  /// SQLite's handle of an open file. SQLite reads only the first field.
   struct OpenFile {
     var base: sqlite3_file
     var disk: Unmanaged<SimulatedDisk>

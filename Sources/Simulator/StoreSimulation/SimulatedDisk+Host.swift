@@ -51,7 +51,7 @@ package struct SimulatedHost: StoreHost {
 
   package func randomBits() -> UInt64 { disk.bits.next() }
 
-  /// The second at which all store worlds begin.
+  /// The fixed time of all store simulations.
   package func secondsSince1970() -> UInt64 { 1_700_000_000 }
 
   private func result<Number: SignedInteger>(_ call: () throws(DiskFailure) -> Number) -> Number {

@@ -1,6 +1,6 @@
 import Simulation
 
-/// What befalls the machine.
+/// Faults of the process and the machine.
 extension SimulatedDisk {
   /// In an order that is the same in every process.
   private var files: [(name: String, node: Inode)] {
@@ -37,12 +37,12 @@ extension SimulatedDisk {
     syncedNames = names
   }
 
-  /// The system has needed memory.
+  /// Evicts pages, as under memory pressure.
   func evict() {
     for (_, node) in files { node.content.evict(&random) }
   }
 
-  /// The files and their bytes, as a program reads them; put there, they are on the platter.
+  /// The files and their bytes, as a program reads them. Setting it makes them durable.
   package var image: [String: [UInt8]] {
     get { names.mapValues { $0.content.written } }
     set {

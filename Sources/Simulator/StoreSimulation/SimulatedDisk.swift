@@ -1,11 +1,12 @@
 import Glibc
 import Simulation
 
-/// A disk with one directory, in memory: what is not synced a power cut may lose, and a fault befalls a call.
+/// An in-memory disk with one directory. A power cut may lose unsynced changes, and a fault can be injected
+/// at any call.
 ///
 /// Used by one thread at a time.
 package final class SimulatedDisk: @unchecked Sendable {
-  /// What a name stands for.
+  /// The file behind a name.
   final class Inode {
     let name: String
     var content = FileContent()
@@ -18,19 +19,19 @@ package final class SimulatedDisk: @unchecked Sendable {
   package static let writeAheadLog = directory + "/raft.sqlite-wal"
   package static let acknowledged = directory + "/raft.acknowledged"
 
-  /// Draws what survives.
+  /// Draws the changes that survive.
   var random: RandomSource
-  /// Draws what the program takes for unguessable.
+  /// The program's source of random bits.
   var bits: RandomSource
   var names: [String: Inode] = [:]
-  /// The directory as the platter has it.
+  /// The durable directory entries.
   var syncedNames: [String: Inode] = [:]
   var descriptors: [Inode?] = []
   private let directoryNode = Inode("folder")
 
-  /// What will happen.
+  /// The next fault to inject.
   package var fault: DiskFault?
-  /// What has happened to the process that runs.
+  /// The fault that hit the current process.
   var befallen: DiskFault.Kind?
   var befallenCall: DiskCall?
   /// The process is gone: nothing that it still asks for has any effect.
@@ -40,7 +41,7 @@ package final class SimulatedDisk: @unchecked Sendable {
   var failing: DiskCall?
   /// The latest reason of a failure, as SQLite asks for it.
   private(set) var lastError: CInt = 0
-  /// Hears of each call that has an effect, and of what befalls it; for stories.
+  /// Receives each call that has an effect, and each fault, for the trace.
   var listener: ((String) -> Void)?
 
   package init(seed: UInt64) {
@@ -142,7 +143,7 @@ package final class SimulatedDisk: @unchecked Sendable {
     return node
   }
 
-  /// What befalls the call; nil if it goes well.
+  /// The fault that hits the call; nil if it succeeds.
   private func meets(
     _ call: DiskCall, _ name: String, growing: Bool = false, detail: @autoclosure () -> String = ""
   ) throws(DiskFailure) -> DiskFault? {

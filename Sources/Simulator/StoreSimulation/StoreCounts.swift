@@ -1,4 +1,4 @@
-/// What worlds came to.
+/// Statistics of store simulations.
 public struct StoreCounts: Hashable, Sendable {
   /// Openings of a store, those that were refused included.
   public internal(set) var openings = 0
@@ -8,7 +8,7 @@ public struct StoreCounts: Hashable, Sendable {
   public internal(set) var survived = 0
   /// Transfers of the write-ahead log into the main file, those at openings and ends not counted.
   public internal(set) var checkpoints = 0
-  /// What befell the disk and its files, by its name.
+  /// Injected faults and damage, by name.
   public internal(set) var faults: [String: Int] = [:]
   /// Damaged stores that were refused.
   public internal(set) var refused = 0
@@ -21,7 +21,7 @@ public struct StoreCounts: Hashable, Sendable {
 
   mutating func count(_ fault: String) { faults[fault, default: 0] += 1 }
 
-  /// Adds up two worlds, or many.
+  /// Adds the counts of two simulations.
   public static func + (one: StoreCounts, other: StoreCounts) -> StoreCounts {
     var sum = one
     sum.openings += other.openings

@@ -1,6 +1,6 @@
 import Raft
 
-/// What a store should hold, in its simplest form.
+/// A minimal model of a store's expected contents.
 struct StoreModel: Equatable {
   private(set) var restored: Restored
   private(set) var base: Index = 0

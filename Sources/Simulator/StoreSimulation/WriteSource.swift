@@ -1,11 +1,11 @@
 import Raft
 import Simulation
 
-/// Draws writes as a Raft core makes them: what is committed never conflicts, and terms never fall.
+/// Draws writes as a Raft core makes them: committed entries never conflict, and terms never decrease.
 struct WriteSource {
   private var random: RandomSource
   private var id: WriteID = 0
-  /// The longest payload; some worlds write pages of them, others less than one.
+  /// The longest payload: several pages for some seeds, less than one for others.
   private let longest: Int
   private let mostEntries: Int
 
@@ -89,7 +89,7 @@ struct WriteSource {
       state: text("state after \(index), write \(id) "))
   }
 
-  /// Tells its place, so that nothing can be taken for something else.
+  /// A payload that names its position, so that no two can be confused.
   private mutating func text(_ place: String) -> [UInt8] {
     let bytes = Array(place.utf8)
     let filler = UInt8(truncatingIfNeeded: id)

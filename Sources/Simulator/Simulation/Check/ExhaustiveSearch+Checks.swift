@@ -1,6 +1,6 @@
 import Raft
 
-/// The promises that nodes keep or break together; the same as in `RaftInvariants`.
+/// The invariants that involve several nodes; the same as in `RaftInvariants`.
 extension ExhaustiveSearch {
   mutating func check(
     _ outcome: LocalOutcome, at slot: Int, _ before: LocalFacts, _ after: LocalFacts, isCrash: Bool,
@@ -72,7 +72,7 @@ extension ExhaustiveSearch {
     }
   }
 
-  /// A leader has all that was committed in earlier terms.
+  /// A leader has every entry that was committed in earlier terms.
   private mutating func checkCompleteness(at slot: Int, _ facts: LocalFacts, in state: SearchState) {
     for index in 1...15 where state.committed[index] != 0 && state.commitTerms[index] < facts.term {
       guard facts.terms[index] != state.committed[index] else { continue }

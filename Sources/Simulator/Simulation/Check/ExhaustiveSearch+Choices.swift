@@ -1,6 +1,6 @@
 import Raft
 
-/// What can happen in a state, and what comes of it.
+/// The actions possible in a state, and their results.
 extension ExhaustiveSearch {
   func choices(in state: SearchState) -> [SearchAction] {
     var choices: [SearchAction] = []
@@ -46,8 +46,8 @@ extension ExhaustiveSearch {
     return choices
   }
 
-  /// The state after the choice; nil if it changes nothing, leads beyond the bounds, or breaks a promise, which then
-  /// stands in `violation`.
+  /// The state after the action. Nil if the action changes nothing, exceeds the bounds, or violates an
+  /// invariant (which sets `violation`).
   mutating func apply(_ action: SearchAction, to state: SearchState) -> SearchState? {
     var next = state
     let slot = action.node
@@ -60,7 +60,7 @@ extension ExhaustiveSearch {
       next.budget.spend(.heartbeats)
       input = .heartbeat
     case .propose:
-      // Each command is another one.
+      // Each command is distinct.
       input = .propose(command: UInt8(next.budget.left(.entries)))
       next.budget.spend(.entries)
     case .read:
@@ -105,7 +105,7 @@ extension ExhaustiveSearch {
       violation = broken
       return nil
     }
-    // A message that does nothing now may as well stay on its way: the state without it can do no more.
+    // A message without effect can stay in flight: dropping it enables no new behaviour.
     if outcome.isIdle { return nil }
     if isLate {
       guard outcome.wrote else { return nil }

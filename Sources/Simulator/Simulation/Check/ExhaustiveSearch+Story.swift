@@ -1,6 +1,6 @@
 import Raft
 
-/// A way to a broken promise in words.
+/// Describes the steps of a counterexample.
 extension ExhaustiveSearch {
   mutating func describe(_ action: SearchAction, from state: SearchState, to next: SearchState?) -> String {
     let node = "n\(action.node + 1)"

@@ -1,23 +1,23 @@
 import Raft
 
-/// Exhaustive search: every order in which a bounded number of things can happen to a small cluster of the shipped
-/// `Raft` values, breadth first, each state once. It tells the shortest way to a broken promise, or that within the
-/// bounds there is none.
+/// A model checker: explores every order of a bounded number of events in a small cluster of the production
+/// `Raft` type, breadth first, visiting each state once. It finds the shortest path to an invariant
+/// violation, or shows that there is none within the bounds.
 ///
-/// Time is a choice: any timer may fire at any moment, early or late. Messages arrive in any order, or not at all
-/// (one that never arrives is lost). A disk is done at once or leaves a write waiting for as long as it likes.
+/// Any timer may fire at any moment, early or late. Messages arrive in any order, or are lost. A disk
+/// completes a write at once or delays it indefinitely.
 public struct ExhaustiveSearch: Sendable {
-  /// The shortest way to a broken promise.
+  /// The shortest path to an invariant violation.
   public struct Counterexample: Sendable {
     public let violation: String
-    /// What happened, a line each.
+    /// One line for each step.
     public let steps: [String]
   }
 
   public let bounds: SearchBounds
-  /// States produced, the same ones counted each time.
+  /// States generated, including duplicates.
   public private(set) var generated = 0
-  /// Steps from the start to the states that are being looked at.
+  /// The number of steps from the start to the states being expanded.
   public private(set) var depth = 0
   public private(set) var counterexample: Counterexample?
 
@@ -29,14 +29,14 @@ public struct ExhaustiveSearch: Sendable {
   private var place = 0
   private var nextLevel: [SearchState] = []
   private var nextNumbers: [UInt32] = []
-  /// For each distinct state the one it was first reached from, and how.
+  /// For each distinct state, the state and action from which it was first reached.
   private var parents: [UInt32] = []
   private var actions: [SearchAction] = []
   private var start: SearchState
-  /// What the step being taken breaks.
+  /// The violation caused by the current step.
   var violation: String?
 
-  /// - Parameter bounds: must be without complaint.
+  /// - Parameter bounds: must be valid (`diagnostic` is nil).
   public init(_ bounds: SearchBounds) {
     precondition(bounds.diagnostic == nil, "the bounds of a search are checked before")
     self.bounds = bounds
@@ -52,16 +52,16 @@ public struct ExhaustiveSearch: Sendable {
     nextNumbers = []
   }
 
-  /// Different states met so far.
+  /// Distinct states visited so far.
   public var distinct: Int { met.count }
-  /// Different single nodes among them, and different messages.
+  /// Distinct node states and messages within them.
   public var distinctNodes: Int { local.nodes.count }
   public var distinctMessages: Int { local.messages.count }
   /// Whether nothing more can happen within the bounds.
   public var isComplete: Bool { counterexample == nil && place == level.count && nextLevel.isEmpty }
 
-  /// Looks at up to `limit` more states, no deeper than `maximumDepth` steps. False when there is nothing left to
-  /// look at, or a promise was broken.
+  /// Expands up to `limit` more states, no deeper than `maximumDepth` steps. Returns false when no state is
+  /// left or an invariant was violated.
   public mutating func advance(_ limit: Int, maximumDepth: Int = .max) -> Bool {
     guard counterexample == nil else { return false }
     for _ in 0..<limit {
@@ -108,7 +108,7 @@ public struct ExhaustiveSearch: Sendable {
     return true
   }
 
-  /// Elects the first node and lets everything settle. A promise may be broken already.
+  /// Elects the first node and delivers all messages. This may already violate an invariant.
   private mutating func electFirst() {
     var action = SearchAction(.electionTimer, node: 0)
     var steps: [String] = []
@@ -126,7 +126,7 @@ public struct ExhaustiveSearch: Sendable {
     }
   }
 
-  // MARK: Telling
+  // MARK: Counterexamples
 
   private mutating func story(to number: UInt32, then last: SearchAction) -> [String] {
     var path = [last]

@@ -1,4 +1,4 @@
-/// Two independent 64-bit hashes of a state: among a hundred million states the chance that any two meet is
+/// Two independent 64-bit hashes of a state: among a hundred million states the probability of a collision is
 /// below 10⁻²².
 struct Fingerprint: Hashable, Sendable {
   var high: UInt64 = 0x9e37_79b9_7f4a_7c15
@@ -15,7 +15,7 @@ struct Fingerprint: Hashable, Sendable {
   }
 }
 
-/// The states already met: a table with open addressing, sixteen bytes a place.
+/// The visited states: a hash table with open addressing, sixteen bytes a slot.
 struct FingerprintTable: Sendable {
   private static let empty = Fingerprint(high: 0, low: 0)
   private var places: [Fingerprint]
@@ -33,7 +33,7 @@ struct FingerprintTable: Sendable {
     return true
   }
 
-  /// Where the fingerprint stands, or would.
+  /// The slot that holds the fingerprint, or the free slot for it.
   private func place(of fingerprint: Fingerprint) -> Int {
     let mask = places.count - 1
     var place = Int(truncatingIfNeeded: fingerprint.low) & mask

@@ -1,8 +1,8 @@
 import Raft
 
-/// The promises that a node breaks or keeps by itself; the same as in `RaftInvariants`.
+/// The invariants that involve only one node; the same as in `RaftInvariants`.
 extension LocalNode {
-  /// What the message says that is not on disk yet.
+  /// A violation if the message depends on state that is not durable yet.
   func prematurity(of message: Message) -> String? {
     let name = Invariant.durableBeforeSent.rawValue
     if durable.hardState.term < message.term {
@@ -22,7 +22,7 @@ extension LocalNode {
     return "\(name): \(message.from) votes for \(vote) before that is on disk"
   }
 
-  /// What does not fit together in this node, or does not follow from what it was.
+  /// A violation if the node's state is inconsistent, or cannot follow from its previous state.
   func contradiction(since before: LocalNode) -> String? {
     let (id, old) = (raft.id, before.raft)
     if case .halted = raft.role { return nil }
@@ -61,7 +61,7 @@ extension Restored {
   /// The index of the last entry.
   var last: Index { entries.last?.index ?? snapshot.position.index }
 
-  /// What of this is missing in a node that was just started from it.
+  /// A violation if a node that was just started from this store has lost part of it.
   func lostIn(_ raft: Raft) -> String? {
     guard raft.term != hardState.term || raft.lastPosition.index != last else { return nil }
     return "\(Invariant.nothingGoesBack.rawValue): \(raft.id) forgets what was durable at its start"

@@ -1,13 +1,13 @@
 import Raft
 
-/// One node with its disk in an exhaustive search, without its past: equal ones behave alike.
+/// One node and its disk in an exhaustive search, without history: equal values behave identically.
 struct LocalNode: Hashable, Sendable {
   var raft: Raft
   var durable: Restored
   /// Writes that the disk has not made durable yet.
   var waiting: [Write] = []
-  /// Questions for reads that left. Each has a number that no other has, in no life of the node: what is drawn
-  /// depends on nothing else.
+  /// Read requests sent. Seeds the node's randomness, so that each request has a number that is unique across
+  /// restarts and depends on nothing else.
   var questions: UInt64 = 0
 
   /// Makes the oldest writes durable; returns the number of the last.
@@ -18,7 +18,7 @@ struct LocalNode: Hashable, Sendable {
     return synced.last?.id
   }
 
-  /// Forgets times and numbers that say nothing about what the node will do.
+  /// Resets times and write numbers that do not affect the node's future behaviour.
   mutating func normalize() {
     let base = raft.forgetTime(seed: questions)
     for place in waiting.indices { waiting[place].id -= base }
@@ -37,7 +37,7 @@ extension Restored {
   }
 }
 
-/// What a search wants to know of a node at every state, drawn out once.
+/// The properties of a node that the search needs in every state, computed once.
 struct LocalFacts: Sendable {
   let term: Term
   let isLeader: Bool

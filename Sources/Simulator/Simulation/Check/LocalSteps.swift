@@ -1,17 +1,17 @@
 import Raft
 
-/// What can happen to one node.
+/// An event at one node.
 enum LocalInput: Hashable, Sendable {
   /// The election timer of a node that does not lead.
   case electionTimer
   /// The leader's heartbeat is due.
   case heartbeat
-  /// The leader hears nobody until its next timer, which comes late: it was cut off or paused.
+  /// The leader receives nothing until its next timer, which fires late: it was partitioned or paused.
   case solitude
   case propose(command: UInt8)
   case read(token: UInt64)
   case sync
-  /// The power fails, and the node starts again; so many of its waiting writes were on disk.
+  /// The power fails and the node restarts; `surviving` of its pending writes had reached the disk.
   case crash(surviving: Int)
   case deliver(UInt32)
   /// The same, when the follower has not heard its leader for a while.
@@ -20,47 +20,47 @@ enum LocalInput: Hashable, Sendable {
   case unreachable(NodeID)
 }
 
-/// What an input makes of a node.
+/// The result of one input at one node.
 struct LocalOutcome: Sendable {
   var next: UInt32 = 0
-  /// Numbers of the messages that left.
+  /// The numbers of the messages sent.
   var sent: [UInt32] = []
   /// Reads that were answered.
   var answers: [(token: UInt64, index: Index)] = []
-  /// Whether anything was written, so that it makes a difference when the disk is done.
+  /// Whether the step wrote anything, so that the disk's timing matters.
   var wrote = false
-  /// Whether it changes nothing and nobody hears of it.
+  /// Whether the step changes nothing and has no output.
   var isIdle = false
-  /// What is wrong with the node by itself.
+  /// A violation of a single-node invariant.
   var violation: String?
 }
 
-/// What is known of a message.
+/// The properties of a message that the search needs.
 struct MessageFacts: Sendable {
   let from: Int
   let to: Int
   let term: Term
   let kind: Kind
-  /// The term in which a promise of a vote was asked for.
+  /// For a pre-vote reply, the term of the request.
   let requestTerm: Term
   /// The vote that it gives.
   let vote: NodeID?
 
   enum Kind: Sendable {
-    /// Asks for a vote, or for the promise of one.
+    /// A vote or pre-vote request.
     case candidacy
     case promise, vote
-    /// Whatever a leader says.
+    /// Any message from a leader.
     case leader
     /// An answer to a leader.
     case answer
   }
 
-  /// Whether the receiver will ignore it from now on, whatever happens: its arrival is no choice.
+  /// Whether the receiver will ignore it in every future state, so that its delivery need not be explored.
   func isUseless(to receiver: LocalFacts) -> Bool {
     guard term <= receiver.term else { return false }
     switch kind {
-    // Old ones are still answered, with the news of the later term.
+    // A stale request still gets a reply, which carries the later term.
     case .candidacy: return false
     case .promise: return requestTerm != receiver.term
     // Nobody is a candidate, or the leader, of the same term twice.
@@ -71,8 +71,8 @@ struct MessageFacts: Sendable {
   }
 }
 
-/// Steps of single nodes. `Raft.step` is a function of a value and an input, and a search meets the same pair in
-/// thousands of states that differ elsewhere: each is stepped once and remembered.
+/// Memoized steps of single nodes. `Raft.step` is a function of a value and an input, and a search meets the
+/// same pair in thousands of states that differ elsewhere.
 struct LocalSteps: Sendable {
   private struct Step: Hashable, Sendable {
     let node: UInt32
@@ -126,7 +126,7 @@ struct LocalSteps: Sendable {
     return number
   }
 
-  /// What the input makes of the node. If `isLate`, its disk leaves what is written waiting.
+  /// Steps the node with the input. If `isLate`, its disk leaves the resulting writes pending.
   mutating func outcome(of node: UInt32, _ input: LocalInput, isLate: Bool) -> UInt32 {
     let step = Step(node: node, input: input, isLate: isLate)
     if let known = known[step] { return known }

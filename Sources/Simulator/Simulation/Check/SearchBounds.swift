@@ -8,7 +8,7 @@ public struct SearchBounds: Hashable, Sendable {
   public var entries = 2
   /// Crashes of one node, each with the loss of what was not synced.
   public var crashes = 1
-  /// Connections between two nodes that break, each with the loss of all that is on its way between them.
+  /// Broken connections between two nodes; each loses all messages in flight between them.
   public var losses = 1
   /// Messages delivered twice.
   public var duplicates = 1
@@ -23,7 +23,7 @@ public struct SearchBounds: Hashable, Sendable {
 
   public init() {}
 
-  /// What is out of range; nil if nothing is.
+  /// Describes a bound that is out of range; nil if all are valid.
   public var diagnostic: String? {
     if !(1...4).contains(nodes) { return "nodes must be from 1 to 4" }
     if !(1...5).contains(terms) { return "terms must be from 1 to 5" }
@@ -38,7 +38,7 @@ public struct SearchBounds: Hashable, Sendable {
   }
 }
 
-/// What of the bounds is left in a state: four bits each.
+/// The remaining event counts in a state: four bits each.
 struct SearchBudget: Hashable, Sendable {
   enum Kind: Int {
     case entries, crashes, losses, duplicates, lateWrites, heartbeats, reads
@@ -62,9 +62,10 @@ struct SearchBudget: Hashable, Sendable {
   }
 }
 
-/// Searches that together reach what one alone would be too wide for: each allows little, and so comes deep.
+/// One of several narrow searches that together cover what would be too large for one: each allows few kinds
+/// of event, so it can go deep.
 public struct SearchSlice: Sendable {
-  /// What it is about, in a few words.
+  /// A short description.
   public let name: String
   public let bounds: SearchBounds
 
@@ -116,7 +117,7 @@ public struct SearchSlice: Sendable {
 }
 
 extension SearchBounds {
-  /// A change of the leader and an entry, and no trouble but late messages.
+  /// One leader change and one entry, with no faults except delayed messages.
   fileprivate static var calm: SearchBounds {
     var bounds = SearchBounds()
     bounds.terms = 2

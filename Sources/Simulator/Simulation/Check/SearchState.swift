@@ -1,20 +1,20 @@
 import Raft
 
-/// A whole cluster at a moment of a search: which nodes and messages there are, by their numbers in `LocalSteps`,
-/// and what history must not be forgotten. Small, as millions of them wait at the same time.
+/// One state of the whole cluster: its nodes and messages, by their numbers in `LocalSteps`, and the history
+/// that the invariants need. It is small because millions are queued at once.
 struct SearchState: Sendable {
   /// The nodes' numbers, then those of the messages on their way, ascending. A message that is sent again while it
   /// is on its way counts once.
   var numbers: [UInt32]
   var budget: SearchBudget
-  /// Who led in each term: the slot and one.
+  /// The leader of each term, as its slot plus one.
   var leaders = Nibbles()
-  /// Whom each node voted for in each term: the slot and one, first all of term 1.
+  /// Each node's vote in each term, as the candidate's slot plus one, ordered by term.
   var votes = Nibbles()
   /// The term of each committed entry, and the term in which it was committed, by index.
   var committed = Nibbles()
   var commitTerms = Nibbles()
-  /// What was committed when each read was asked for, by token; the tokens in use.
+  /// The commit index when each read was requested, by token, and the number of tokens used.
   var reads = Nibbles()
   var readsAsked = 0
 
@@ -36,7 +36,7 @@ struct SearchState: Sendable {
     return fingerprint
   }
 
-  /// The end of what is committed.
+  /// The highest committed index.
   var committedIndex: Int {
     var index = 0
     while index < 15, committed[index + 1] != 0 { index += 1 }
@@ -56,7 +56,7 @@ struct SearchState: Sendable {
   }
 }
 
-/// One choice of a search, packed: millions of them are kept to tell the way to a broken promise.
+/// One action of a search, packed: millions are kept to reconstruct a counterexample.
 struct SearchAction: Hashable, Sendable {
   enum Kind: UInt32 {
     case electionTimer, heartbeat, solitude, propose, read, sync, crash
@@ -77,6 +77,6 @@ struct SearchAction: Hashable, Sendable {
   var node: Int { Int(bits >> 5 & 7) }
   /// The message that is delivered, the writes that survive, or the other end of the link.
   var argument: UInt32 { bits >> 8 }
-  /// Whether the disk leaves what the step writes waiting.
+  /// Whether the disk leaves the step's writes pending.
   var isLate: Bool { bits & 1 == 1 }
 }

@@ -15,10 +15,10 @@ package struct CronRule: Sendable {
 
   package init() {}
 
-  /// A recovery has lost entries, with the records in them. What has started stays started.
+  /// Called when a recovery has lost entries and the records in them. Started tasks are still remembered.
   mutating func forgetRecords() { (records, origin, last) = (SortedMap(), nil, nil) }
 
-  /// An engine creates a container of the job; returns what is wrong with that.
+  /// Records that an engine creates a container of the job; returns a violation, if any.
   package mutating func start(_ task: TaskID) -> String? {
     guard let due = dueTimes[task] else { return "task \(task) starts without a committed run" }
     guard let earlier = started.updateValue(task, forKey: due) else { return nil }
@@ -28,7 +28,7 @@ package struct CronRule: Sendable {
   /// Checks that every due time up to the cursor is in exactly one record; returns the first that is not.
   package mutating func observe(_ job: JobState) -> String? {
     guard job != last, job.cursor > 0 else { return nil }
-    // A missed record goes when a clock that was set back has reached all of its due times.
+    // A `missed` record is removed when a clock that was set back has reached all of its due times.
     for run in last?.runs ?? [] where run.phase == .missed && job.runs.count < JobState.runsKept - 1 {
       if !job.runs.contains(where: { $0.number == run.number }) { records[run.number] = nil }
     }

@@ -1,19 +1,19 @@
 import Raft
 
-/// What every entry ever written is, by index and term: the same at all nodes, and so is the one before it.
-/// By induction, logs that agree on an entry agree on all before it (Log Matching, 5.3).
+/// Every entry ever written, by index and term. Its payload and its predecessor's term must be the same on
+/// all nodes. By induction, logs that agree on an entry agree on all before it (Log Matching, 5.3).
 struct EntryOrigins: Sendable {
   private struct Origin: Equatable, Sendable {
     let term: Term
     let previousTerm: Term
     let payload: Payload
   }
-  /// The latest for each index; that of index 1 stands at 0.
+  /// The latest entry for each index; index 1 is at position 0.
   private var latest: [Origin?] = []
-  /// Those of other terms.
+  /// Entries of other terms.
   private var others: [Position: Origin] = [:]
 
-  /// Whether the entry is the one that was written at its place in its term before, if one was.
+  /// Returns false if a different entry was written earlier with the same index and term.
   mutating func add(_ entry: Entry, after previousTerm: Term) -> Bool {
     while Index(latest.count) < entry.index { latest.append(nil) }
     let slot = Int(entry.index) - 1

@@ -11,17 +11,18 @@ public enum Invariant: String, Hashable, CaseIterable, Sendable {
   case leaderAppendOnly = "leader-append-only"
   /// An entry committed in one term is in the log of every leader of a later one (5.4).
   case leaderCompleteness = "leader-completeness"
-  /// What is committed stays, and is the same everywhere (5.4.3).
+  /// Committed entries never change, and are the same on all nodes (5.4.3).
   case committedImmutable = "committed-immutable"
-  /// What is committed is on the disks of a quorum.
+  /// Committed entries are on the disks of a quorum.
   case durableQuorum = "durable-quorum"
   /// A leader commits by counting only in its own term (5.4.2).
   case ownTermCommit = "own-term-commit"
-  /// Term, commit and applied index never go back in a life, and what is durable survives a restart.
+  /// Term, commit index and applied index never decrease while a process runs, and durable state survives a
+  /// restart.
   case nothingGoesBack = "nothing-goes-back"
   /// compacted ≤ snapshot ≤ applied ≤ committed ≤ last.
   case indicesInOrder = "indices-in-order"
-  /// No message leaves before what it speaks of is durable.
+  /// No message is sent before the state that it depends on is durable.
   case durableBeforeSent = "durable-before-sent"
   /// At most one membership is uncommitted, consecutive quorums overlap, and the latest one counts (6).
   case membershipSteps = "membership-steps"
@@ -29,17 +30,17 @@ public enum Invariant: String, Hashable, CaseIterable, Sendable {
   case queueBounds = "queue-bounds"
   /// Equal logs give equal states.
   case equalStates = "equal-states"
-  /// What a node writes is what it holds in memory.
+  /// A node's writes match its log in memory.
   case writesTellTheLog = "writes-tell-the-log"
-  /// Nothing that happens between correct nodes makes one stop for good.
+  /// No interaction between correct nodes makes one halt.
   case noHalt = "no-halt"
 
   // MARK: The product
-  /// A request is answered once, and stands at one index of the log.
+  /// A request is answered once, and is applied at one log index.
   case appliedOnce = "applied-once"
-  /// What a client was told to be in force was committed between its question and the answer.
+  /// An acknowledged request was committed between the client's call and the response.
   case acknowledgedIsCommitted = "acknowledged-is-committed"
-  /// What a manager knows of another's node never gets older.
+  /// A manager never replaces a node's report with an older one.
   case reportsInOrder = "reports-in-order"
   /// A server is promoted only with every row that was acknowledged.
   case noLostRow = "no-lost-row"
@@ -61,14 +62,13 @@ public enum Invariant: String, Hashable, CaseIterable, Sendable {
   case backupBeforeJob = "backup-before-job"
   /// No server is given a parameter that Postgres rejects.
   case validParameters = "valid-parameters"
-  /// The outside moves a primary only from a zone that had lost it to one that had it.
+  /// An outside probe moves a primary only from a zone that lost the internet to one that had it.
   case movesTowardVisitors = "moves-toward-visitors"
   /// Upgraded data has every acknowledged row, and the old data stays until an operator finishes the upgrade.
   case upgradeKeepsData = "upgrade-keeps-data"
-  /// A cache is told to forget in the log's order: never again what is older than what it was told before, but when
-  /// nobody knows whether that was carried out.
+  /// A cache receives purges in log order. An older purge is repeated only if its outcome is unknown.
   case purgesInOrder = "purges-in-order"
-  /// No cache serves a page whose purge was acknowledged, once it has come so far.
+  /// Once a cache has caught up, it serves no page whose purge was acknowledged.
   case noStalePage = "no-stale-page"
   /// No container that serves is removed when too few others do.
   case rolloutKeepsMinimum = "rollout-keeps-minimum"
@@ -90,8 +90,8 @@ public enum Invariant: String, Hashable, CaseIterable, Sendable {
   case addressHeldWhileUsed = "address-held-while-used"
   /// A container starts only after its node's network knows the task.
   case networkBeforeStart = "network-before-start"
-  /// The clients' history is one of a cluster that does one thing after the other (Herlihy and Wing, 1990).
+  /// The clients' history is equivalent to a sequential one (Herlihy and Wing, 1990).
   case linearizable = "linearizable"
-  /// Once faults have ended, everything comes right in bounded time.
+  /// Once faults have ended, the cluster converges in bounded time.
   case convergence = "convergence"
 }

@@ -1,8 +1,8 @@
 import Raft
 
-/// What is committed.
+/// Checks of the commit index.
 extension RaftInvariants {
-  /// A node knows more to be committed than before. Its log must hold it.
+  /// A node's commit index has changed. Its log must hold the newly committed entries.
   mutating func commitMoved(to new: Index, at slot: Int) {
     let (node, old) = (known[slot].id, known[slot].commit)
     known[slot].commit = new
@@ -53,15 +53,15 @@ extension RaftInvariants {
 }
 
 extension [RaftInvariants.Known] {
-  /// Those that have the entry on disk.
+  /// The nodes that have the entry on disk.
   fileprivate func holders(of entry: Position) -> [NodeID] {
     indices.compactMap { self[$0].durable.holds(entry) ? self[$0].id : nil }
   }
 }
 
 extension RaftInvariants.Known {
-  /// Those in force during the step that has ended: what was committed at its beginning by one may have let the
-  /// leader begin the next.
+  /// The memberships in force during the last step: a commit under one membership may let the leader begin
+  /// the next in the same step.
   fileprivate var membershipsOfStep: [Membership] {
     guard let first = newMemberships.first else { return [submitted.membership] }
     let before = submitted.memberships.last { $0.index < first }

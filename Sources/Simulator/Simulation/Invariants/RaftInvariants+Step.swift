@@ -1,8 +1,8 @@
 public import Raft
 
-/// What a node is after a step.
+/// Checks of a node's state after a step.
 extension RaftInvariants {
-  /// A step of a node has ended; its writes and messages were told already.
+  /// A node has finished a step; its writes and messages must have been reported already.
   public mutating func stepped(_ raft: Raft) {
     guard let slot = slot(raft.id) else { return }
     if case .halted = raft.role { return }
@@ -53,8 +53,8 @@ extension RaftInvariants {
     checkCompleteness(at: slot, term: raft.term)
   }
 
-  /// A leader has all that was committed in earlier terms. One of an old term may be elected late: what later
-  /// terms committed it need not have.
+  /// A leader has every entry committed in earlier terms. A leader of an old term may be elected late, and
+  /// need not have the entries committed in later terms.
   mutating func checkCompleteness(at slot: Int, term: Term) {
     guard let stretch = commitTerms.last(where: { $0.term < term }) else { return }
     let entry = Position(index: stretch.index, term: committed[Int(stretch.index) - 1])
@@ -101,8 +101,8 @@ extension RaftInvariants {
 }
 
 extension Membership {
-  /// Whether each quorum of this meets each of the one before: the voters are the same, or the old ones have
-  /// their say beside the new ones.
+  /// Whether each quorum of this membership intersects each quorum of the previous one: the voters are the
+  /// same, or the old voters are part of a joint configuration.
   func mayFollow(_ before: Membership) -> Bool {
     (voters == before.voters && outgoing.isEmpty) || (outgoing == before.voters && !before.isJoint)
   }

@@ -1,6 +1,6 @@
 public import Raft
 
-/// What a node writes and sends.
+/// Checks of a node's writes and messages.
 extension RaftInvariants {
   /// A step asked for a write.
   public mutating func wrote(_ write: Write, by node: NodeID) {
@@ -60,7 +60,7 @@ extension RaftInvariants {
     let (node, old) = (known[slot].id, known[slot].submitted.snapshot)
     known[slot].membershipsChanged = true
     if known[slot].submitted.term(at: position.index) == position.term {
-      // Its own: the entries before are about to go, and what of them is news must be seen first.
+      // The node's own snapshot: check newly committed entries before they are compacted away.
       if commit != known[slot].commit { commitMoved(to: commit, at: slot) }
     } else {
       restores += 1
@@ -102,7 +102,7 @@ extension RaftInvariants {
     }
   }
 
-  // MARK: What leaves a node
+  // MARK: Messages
 
   /// A message leaves its sender.
   public mutating func sent(_ message: Message) {

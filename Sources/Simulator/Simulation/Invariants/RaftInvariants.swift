@@ -1,27 +1,26 @@
 public import Raft
 
-/// RaftInvariants: the history of a whole cluster, over all restarts, and the promises of Raft that it must
-/// keep (`Invariant`). What an event changed is checked, not everything again: an event costs a few
-/// comparisons, whatever the length of the log.
+/// Records the history of a whole cluster, across restarts, and checks Raft's invariants (`Invariant`).
+/// Checks are incremental: an event costs a few comparisons, whatever the length of the log.
 ///
-/// The world that runs the nodes tells it each event, in the order in which they happen: what a step of a node
-/// wrote and sent (`wrote`, `sent`), then what the node is after it (`stepped`), what its disk made durable
-/// (`stored`), and its ends and starts (`crashed`, `wiped`, `started`).
+/// The simulation reports each event in order: a step's writes and messages (`wrote`, `sent`), the node's
+/// state after it (`stepped`), completed writes (`stored`), and crashes and starts (`crashed`, `wiped`,
+/// `started`).
 ///
-/// It draws nothing from a node's own book-keeping where it can know better: what is durable it computes from
-/// the writes that the disk completed.
+/// The checker avoids relying on a node's own bookkeeping: it computes the durable state from the writes that
+/// the disk completed.
 public struct RaftInvariants: Sendable {
   struct Ballot: Hashable {
     let node: NodeID
     let term: Term
   }
 
-  /// What is known of a node. It lives on through restarts.
+  /// The checker's record of a node. It survives restarts.
   struct Known: Sendable {
     let id: NodeID
-    /// What its writes of this life make of its store.
+    /// The store as it will be when all submitted writes are complete.
     var submitted: StoreImage
-    /// What its disk has completed.
+    /// The store with only the completed writes.
     var durable: StoreImage
     /// Writes not completed yet, oldest first.
     var waiting: [Write] = []
@@ -44,36 +43,36 @@ public struct RaftInvariants: Sendable {
     }
   }
 
-  /// The first promise that was broken; nil while all are kept.
+  /// The first violation, if any.
   public private(set) var violation: Violation?
   /// How often a node became leader.
   public internal(set) var elections = 0
   /// How often a follower removed entries that the leader did not have.
   public internal(set) var truncations = 0
-  /// How often a node took over another one's snapshot.
+  /// How often a node installed another node's snapshot.
   public internal(set) var restores = 0
 
   var known: [Known] = []
-  /// What was on disks that are lost. What they acknowledged counts: their members never vote again.
+  /// The contents of lost disks. Their acknowledgements still count, because their members never vote again.
   var lost: [Known] = []
   var leaders: [Term: NodeID] = [:]
   var votes: [Ballot: NodeID] = [:]
   var origins = EntryOrigins()
-  /// The terms of all committed entries; that of index 1 stands at 0.
+  /// The terms of all committed entries; index 1 is at position 0.
   var committed: [Term] = []
-  /// In which term each stretch of `committed` was: ascending, each up to its last index.
+  /// For each range of `committed`, its last index and the term in which it was committed, ascending.
   var commitTerms: [Position] = []
   private var digests: [UInt64?] = []
 
   public init() {}
 
-  /// The end of what any node has known to be committed.
+  /// The highest commit index that any node has reached.
   public var committedIndex: Index { Index(committed.count) }
 
-  // MARK: Lives
+  // MARK: Starts and crashes
 
-  /// A node exists, with this on its disk; it does not run yet. Founding members must be told before the first
-  /// of them starts.
+  /// Registers a node that does not run yet, with its disk's contents. All founding members must be
+  /// registered before the first one starts.
   public mutating func exists(_ node: NodeID, store restored: Restored) {
     known.append(Known(id: node, store: StoreImage(restored)))
     guard var previous = restored.entries.first else { return }
@@ -85,7 +84,7 @@ public struct RaftInvariants: Sendable {
     }
   }
 
-  /// A node begins a new life, after `Raft.start`: it must have lost nothing that was durable.
+  /// Called after `Raft.start`: the node must have lost no durable state.
   public mutating func started(_ raft: Raft, from restored: Restored) {
     if case .halted(let reason) = raft.role {
       halted(raft.id, reason: reason)
@@ -106,7 +105,7 @@ public struct RaftInvariants: Sendable {
     stepped(raft)
   }
 
-  /// A node's process or machine ends. Of its writes on their way the first few may have become durable.
+  /// A node's process or machine stops. The first `count` of its pending writes became durable.
   public mutating func crashed(_ node: NodeID, survivingWrites count: Int = 0) {
     guard let slot = slot(node) else { return }
     for write in known[slot].waiting.prefix(count) { known[slot].durable.apply(write) }
@@ -114,14 +113,15 @@ public struct RaftInvariants: Sendable {
     known[slot].isLeader = false
   }
 
-  /// A node lost its disk, and with it everything that it promised: it may not come back under its identity.
+  /// A node lost its disk, including its votes and acknowledgements: it may not return under the same
+  /// identity.
   public mutating func wiped(_ node: NodeID) {
     lost += known.filter { $0.id == node }
     known.removeAll { $0.id == node }
   }
 
-  /// An operator rewrote a node's store because a majority is lost for good. What was committed and is not in it is
-  /// lost by that act, and no promise is broken if it never comes back.
+  /// An operator rewrote a node's store because a majority is permanently lost. Committed entries that are
+  /// not in that store are lost, which is not a violation.
   public mutating func recovered(_ node: NodeID, store restored: Restored) {
     let image = StoreImage(restored)
     let lost = committed.indices.first { place in
@@ -137,7 +137,7 @@ public struct RaftInvariants: Sendable {
     known.append(Known(id: node, store: image))
   }
 
-  // MARK: What the surroundings see
+  // MARK: Events outside Raft
 
   /// A machine's state machine has this digest after the entry at `index`.
   public mutating func applied(_ index: Index, digest: UInt64, at node: NodeID) {
@@ -150,12 +150,12 @@ public struct RaftInvariants: Sendable {
     digests[slot] = digest
   }
 
-  /// A node stopped for good. In a world whose disks tell the truth none ever should.
+  /// A node halted. This must never happen while disks are reliable.
   public mutating func halted(_ node: NodeID, reason: String) {
     fail(.noHalt, "\(node) halted: \(reason)", [node])
   }
 
-  /// Notes a broken promise; the first one stands.
+  /// Records a violation; only the first is kept.
   mutating func fail(
     _ invariant: Invariant, _ text: String, _ nodes: [NodeID],
     _ index: Index? = nil, term: Term? = nil

@@ -1,6 +1,6 @@
 import Raft
 
-/// A node's store as its writes tell it: the terms of its log, and what stands beside the log.
+/// A node's store, reconstructed from its writes: the terms of its log, and its metadata.
 struct StoreImage: Sendable {
   struct MembershipRecord: Equatable, Sendable {
     var index: Index
@@ -88,7 +88,7 @@ struct StoreImage: Sendable {
 
   private mutating func compact(through index: Index) {
     guard index > base.index else { return }
-    // A snapshot that was taken over may stand where another entry stood.
+    // An installed snapshot may replace an entry of another term.
     let new = index == snapshot.index ? snapshot : Position(index: index, term: term(at: index) ?? 0)
     terms.removeFirst(min(terms.count, Int(index - base.index)))
     base = new

@@ -1,9 +1,9 @@
 public import Raft
 
-/// A broken rule: which one, where, and what was seen.
+/// An invariant violation: which invariant, where, and what was observed.
 public struct Violation: Hashable, Sendable, CustomStringConvertible {
   public let invariant: Invariant
-  /// What was seen, as one sentence.
+  /// One sentence that describes it.
   public let text: String
   /// The node at which it was seen, and the other one if there is one.
   public let nodes: [NodeID]

@@ -1,8 +1,8 @@
 import Cluster
 import Raft
 
-/// The store's containers leave a node at most once for each release from it. The rule looks at what the engines
-/// start and at what operators ask, not at the pins in the state.
+/// The store's containers leave a node at most once for each release from it. The rule uses the engines'
+/// starts and the operators' requests, not the pins in the state.
 struct VolumeRule: Sendable {
   /// By task, not by time: a paused node may start a task after its successor.
   private var nodes = SortedMap<TaskID, String>()
@@ -19,7 +19,7 @@ struct VolumeRule: Sendable {
 
   mutating func allowMove(from node: String) { releases.append(node) }
 
-  /// Returns what is wrong with the start of a task's container; nil if nothing is.
+  /// Records the start of a task's container; returns a violation, if any.
   mutating func started(_ task: Task) -> String? {
     guard task.id.placedAt > exemptThrough else { return nil }
     nodes[task.id] = task.node

@@ -1,4 +1,4 @@
-/// A large value kept apart from the one that holds it: a copy of that one shares it until either changes.
+/// A copy-on-write box for a large value, so that copying its owner is cheap.
 @propertyWrapper
 public struct Boxed<Value: Sendable>: Sendable {
   /// Changed only while a single box holds it.

@@ -1,12 +1,12 @@
 import Raft
 
-/// A machine's monotonic clock: it may run faster or slower than the world's time, and jump ahead.
+/// A machine's monotonic clock: it may run faster or slower than simulated time, and jump ahead.
 struct Clock: Hashable, Sendable {
   private var simulation = Instant.origin
   private var local: Instant
   /// Parts per million; from -100,000 to 100,000.
   private(set) var drift: Int64 = 0
-  /// What the wall clock shows beyond the truth.
+  /// The wall clock's error.
   var wallOffset = Duration.zero
 
   /// - Parameter offset: where the clock begins; each machine's has an origin of its own.

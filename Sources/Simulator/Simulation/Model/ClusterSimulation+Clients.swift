@@ -5,7 +5,7 @@ import Raft
 // MARK: Clients
 
 extension ClusterSimulation {
-  /// Sends an intent to a machine's manager; the answer will stand in the call under the token.
+  /// Sends an intent to a machine's manager. The answer is recorded in `calls` under the returned token.
   @discardableResult
   public mutating func submit(_ intent: Intent, to index: Int, request: RequestID? = nil) -> UInt64 {
     let token = drawToken(at: index)
@@ -19,13 +19,13 @@ extension ClusterSimulation {
     return token
   }
 
-  /// Sends a request once more: it must count as the one that it is.
+  /// Resends a request with its original ID, so it must be deduplicated.
   mutating func submitAgain(_ token: UInt64, to index: Int) {
     guard let intent = calls[token]?.intent else { return }
     submit(intent, to: index, request: RequestID(high: 1, low: token))
   }
 
-  /// A purge at a machine's door.
+  /// Sends a purge to a machine's zone endpoint.
   @discardableResult
   public mutating func purge(_ purges: [Purge], at index: Int) -> UInt64 {
     let token = drawToken(at: index)
@@ -41,7 +41,7 @@ extension ClusterSimulation {
     return token
   }
 
-  /// What a client asks arrives, unless its connection is cut.
+  /// Delivers a client's request, unless its connection is cut.
   private mutating func hear(_ input: Manager.Input, at index: Int) {
     if !machines[index].isUnheard { step(index, input) }
   }
@@ -65,14 +65,14 @@ extension ClusterSimulation {
     }
   }
 
-  /// Whether the client sees the answer or not.
+  /// Runs whether or not the client receives the answer.
   private mutating func checkIndex(of answer: Manager.Answer, for token: UInt64, at index: Int) {
     guard case .applied(let applied) = answer, !applied.outcome.isRefused else { return }
     if applied.index > (machines[index].process?.manager.state.appliedIndex ?? 0) {
       violate(
         .acknowledgedIsCommitted, "\(machines[index].name) answered for index \(applied.index) before it")
     }
-    // What had been applied before it was asked for cannot stand behind it in the log.
+    // A new request cannot have an index that was applied before it was submitted.
     if let before = calls[token]?.appliedBefore, applied.index <= before {
       violate(
         .appliedOnce,
@@ -80,12 +80,12 @@ extension ClusterSimulation {
     }
   }
 
-  /// What a client was told, if it was.
+  /// The answer that a client received, if any.
   public func answer(to token: UInt64) -> Manager.Answer? { calls[token]?.answer }
 }
 
 extension Intent {
-  /// What it sets.
+  /// The register that it writes, and the value.
   fileprivate var write: (register: ClusterSimulation.Register, value: Int)? {
     switch self {
     case .scale(ExampleStack.web, let count): return (.replicas, count)
@@ -101,7 +101,7 @@ extension Intent {
 }
 
 extension Manager {
-  /// In place, as `live` is: what a reader sees.
+  /// The values that a read returns. Mutating only to avoid a copy of the manager, like `live`.
   fileprivate mutating func registers() -> [ClusterSimulation.Register: Int] {
     var values: [ClusterSimulation.Register: Int] = [:]
     if case .replicated(let count)? = state.services[ExampleStack.web]?.specification.mode {

@@ -2,11 +2,11 @@ import Cluster
 import Manager
 import Raft
 
-// MARK: What befalls the cluster
+// MARK: Fault injection
 
 extension ClusterSimulation {
-  /// Lets something befall; returns false if nothing was there to be befallen: what does not run cannot be killed. Only
-  /// what was befallen counts.
+  /// Injects an incident. Returns false, and does not count it, if it had nothing to act on, such as a kill
+  /// of a manager that does not run.
   @discardableResult
   public mutating func befall(_ incident: Incident) -> Bool {
     trace?.note(now, nil, .befell(incident))
@@ -114,7 +114,7 @@ extension ClusterSimulation {
     }
   }
 
-  /// Ends all that lasts on a machine.
+  /// Ends all lasting faults on a machine.
   private mutating func restore(_ index: Int) {
     _ = healAll([index])
     releaseDisk(index)
@@ -215,7 +215,7 @@ extension ClusterSimulation {
 
   // MARK: Machines
 
-  /// Those that are meant and that can be befallen.
+  /// The target's machines that satisfy the condition.
   private func able(_ target: Target, _ canBefall: (Machine) -> Bool) -> [Int] {
     machines(target).filter { canBefall(machines[$0]) }
   }
@@ -229,7 +229,7 @@ extension ClusterSimulation {
     return !able.isEmpty
   }
 
-  /// Likewise, and they are the last ones that were.
+  /// Like `each`, and records the machines for `@last-killed`.
   private mutating func bringDown(_ able: [Int], _ body: (inout ClusterSimulation, Int) -> Void) -> Bool {
     if !able.isEmpty { lastKilled = able }
     return each(able, body)
@@ -349,7 +349,7 @@ extension ClusterSimulation {
     case .failing: machines[index].balancer.isFailing = true
     case .halfDone: machines[index].balancer.isHalfDone = true
     case .healthy:
-      // What it has not answered yet keeps what comes next waiting.
+      // Unanswered actions still delay the following ones.
       if machines[index].balancer.isSlow { disturbedAt = now + BalancerModel.slowness }
       machines[index].balancer.isSlow = false
       machines[index].balancer.isFailing = false
@@ -360,7 +360,7 @@ extension ClusterSimulation {
 
   // MARK: Operators
 
-  /// Asks for something; returns the tokens of the requests, none if no machine could be asked.
+  /// Submits an operation; returns the requests' tokens, or none if no manager runs to take it.
   mutating func operate(_ operation: Operation, via target: Target?) -> [UInt64] {
     let candidates = machines(target ?? .all).filter { machines[$0].process != nil }
     guard let index = candidates.first else { return [] }
@@ -411,7 +411,7 @@ extension ClusterSimulation {
     return Array(zones.prefix(2))
   }
 
-  /// A page is cached everywhere, then edited, and its purge is asked for at a machine's door.
+  /// Caches a page everywhere, edits it, and requests its purge at a machine's zone endpoint.
   @discardableResult
   mutating func edit(_ path: String, at index: Int) -> UInt64 {
     let edition = editions[path, default: 0]
@@ -424,10 +424,10 @@ extension ClusterSimulation {
 }
 
 extension Machine {
-  /// Its manager has stopped for good, and its process with it.
+  /// Whether its manager has halted, which ends the process.
   var hasHalted: Bool { process?.manager.haltReason != nil }
 
-  /// Whether something on its disk would change, or its manager end.
+  /// Whether the fault would change the disk or end the manager.
   fileprivate func canBefallDisk(_ fault: DiskFault) -> Bool {
     switch fault {
     case .stall: !disk.isStalled

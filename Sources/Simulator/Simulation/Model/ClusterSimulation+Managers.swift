@@ -39,8 +39,8 @@ extension ClusterSimulation {
     changed(index)
   }
 
-  /// Ends a manager without warning; its services run on. Of the writes under way the first `kept` had reached the
-  /// disk, whatever the manager knew of it.
+  /// Kills a manager; its services keep running. The first `kept` of its pending writes reached the disk,
+  /// whether or not the manager knew.
   public mutating func kill(_ index: Int, keeping kept: Int? = nil) {
     guard machines[index].process != nil else { return }
     let waiting = machines[index].disk.waiting.count
@@ -58,8 +58,8 @@ extension ClusterSimulation {
     if machines[index].isOn { breakConnections(of: index) }
   }
 
-  /// The kernel ends a dead process's connections, which the others learn at once; those of a machine without power, or
-  /// behind a cut, stay silent.
+  /// The kernel closes a dead process's connections, and the peers notice at once. They notice nothing if the
+  /// machine has no power or the link is cut.
   private mutating func breakConnections(of index: Int) {
     for other in machines.indices where other != index && network.connects(index, other) {
       schedule(
@@ -123,7 +123,7 @@ extension ClusterSimulation {
       case .answer(let token, let answer): take(answer, for: token, at: index)
       case .perform(let id, let action): begin(action, id, on: index, life: life)
       case .event(let event):
-        // The chronicle has each failed action already.
+        // The trace already has each failed action.
         if event.kind != .actionFailed { trace?.note(now, index, .said(event.description)) }
       case .halted(let reason):
         counters[.halts] += 1
@@ -154,8 +154,8 @@ extension ClusterSimulation {
     }
   }
 
-  /// A frame on its way. Managers know each other by their certificates: what one of them sends does not come to
-  /// another one that has taken the machine over, nor from it (`Peers`).
+  /// A frame in flight. Managers identify each other by certificate, so a frame is never delivered to, or
+  /// attributed to, another manager that has since taken over the machine (`Peers`).
   struct Delivery: Sendable {
     var from: Int
     var sender: NodeID
@@ -174,7 +174,7 @@ extension ClusterSimulation {
     step(delivery.to, .received(from: delivery.sender, disk: delivery.disk, frames: [delivery.frame]))
   }
 
-  /// The link lets nobody in who was removed, and says so.
+  /// The link rejects a removed manager and tells it so.
   private mutating func dismiss(_ delivery: Delivery) {
     guard network.connects(delivery.to, delivery.from) else { return }
     schedule(
@@ -182,7 +182,7 @@ extension ClusterSimulation {
       after: network.delay(from: delivery.to, to: delivery.from))
   }
 
-  /// Wakes the manager when it wants to be woken.
+  /// The manager's next deadline, in simulated time.
   func wakeTime(_ index: Int) -> Instant {
     guard machines[index].process != nil else { return .never }
     return machines[index].clock.simulation(of: machines[index].glance.nextDeadline, at: now)
@@ -192,7 +192,7 @@ extension ClusterSimulation {
     guard !machines[index].isPaused else { return }
     let due = wakeTime(index)
     guard due != machines[index].wake, due != .never else { return }
-    // A deadline that moved on is looked at when the earlier one comes: fewer events.
+    // A postponed deadline is rescheduled when the earlier one fires, which saves events.
     guard due < machines[index].wake else { return }
     machines[index].wake = due
     machines[index].wakeNumber += 1
@@ -204,7 +204,7 @@ extension ClusterSimulation {
 
   private mutating func begin(_ write: Write, on index: Int) {
     if let snapshot = write.snapshot {
-      // One that replaces the log removes all that would follow it.
+      // An installed snapshot removes all entries after its index.
       let isInstalled = write.removeFrom == snapshot.position.index + 1
       counters[isInstalled ? .installations : .snapshots] += 1
     }
@@ -223,7 +223,7 @@ extension ClusterSimulation {
     schedule(.stored(machine: index, life: machines[index].life), after: due - now)
   }
 
-  /// Whether a machine's manager is still in the life that was meant.
+  /// Whether a machine's manager still runs in the given process generation.
   func isAlive(_ index: Int, _ life: Int) -> Bool {
     machines[index].life == life && machines[index].process != nil
   }
@@ -286,10 +286,10 @@ extension ClusterSimulation {
 }
 
 extension Manager {
-  /// In place, as `live` is.
+  /// Mutating only to avoid a copy of the manager, like `live`.
   fileprivate mutating func currentState() -> State { state }
 
-  /// One step and what the world makes of it, without a copy of the manager: that would cost more than the step.
+  /// Steps the manager and checks the invariants in place: copying the manager would cost more than the step.
   fileprivate mutating func live(
     _ input: Input, at local: Instant, _ effects: inout [Effect], on machine: Int,
     _ invariants: inout Invariants, _ now: Instant

@@ -3,7 +3,7 @@ import Manager
 import Raft
 
 extension ClusterSimulation {
-  /// How every machine is at the moment, a few lines each.
+  /// A description of each machine's current state, a few lines each.
   public var portrait: [String] {
     machines.indices.flatMap { index in
       [headline(of: index), "    " + services(of: index)]

@@ -5,8 +5,8 @@ import Raft
 // MARK: After a majority was lost
 
 extension ClusterSimulation {
-  /// An operator lets the cluster go on with one manager alone, whose log is rewritten while it is stopped. Returns
-  /// false if there is no log to go on with, or another manager runs.
+  /// An operator recovers the cluster from one stopped manager by rewriting its log. Returns false if it has
+  /// no readable log, or if any manager runs.
   mutating func recover(_ index: Int) -> Bool {
     guard machines.allSatisfy({ $0.process == nil }), let restored = machines[index].disk.open()
     else { return false }
@@ -24,15 +24,17 @@ extension ClusterSimulation {
     for other in machines.indices where lost.others.contains(machines[other].id) {
       machines[other].disk.giveUp()
       guard isDrawn else { continue }
-      // The old directories are moved away: two of them could agree where they do not reach the survivor.
+      // The old directories are moved away: two old managers could form a quorum while they cannot reach the
+      // survivor.
       invariants.wiped(machines[other].id)
       machines[other].wipe()
     }
     return true
   }
 
-  /// Requests, purges, rollouts and the database's moves were acknowledged that only the lost managers knew of. All must come
-  /// right again, but nobody can keep those promises; and what serves may be unknown to the log.
+  /// Only the lost managers knew of some acknowledged requests, purges, rollouts and database moves, and the
+  /// log may not know some running containers. The cluster must still converge, but these invariants cannot
+  /// hold.
   private mutating func excuseLosses() {
     let excused: [Invariant] = [
       .linearizable, .noStalePage, .noLostRow, .oneWriter, .promoteOnce, .rolloutKeepsMinimum,

@@ -2,11 +2,11 @@ import Cluster
 import Manager
 import Raft
 
-// MARK: Managers in the place of others
+// MARK: Manager replacement
 
 extension ClusterSimulation {
-  /// A new manager is set up on a machine, with a disk of its own, and asked to be taken in: in the old one's place if
-  /// that was not removed.
+  /// Sets up a new manager with an empty disk on a machine and requests its admission. It replaces the old
+  /// manager unless that was removed already.
   mutating func setUpManager(of index: Int, via asked: Int? = nil) -> UInt64? {
     guard let other = other(than: index, preferring: asked) else { return nil }
     let old = machines[index].id
@@ -27,7 +27,7 @@ extension ClusterSimulation {
     return submit(.managers(ManagerChange(adding: member, removing: old)), to: other)
   }
 
-  /// The manager of a machine is to vote no longer. It runs on, and finds out that nobody counts on it.
+  /// Removes a machine's manager from the voters. It keeps running until it learns of its removal.
   mutating func removeManager(of index: Int, via asked: Int) -> UInt64? {
     guard let other = other(than: index, preferring: asked) else { return nil }
     return submit(.managers(ManagerChange(removing: machines[index].id)), to: other)
@@ -42,7 +42,7 @@ extension ClusterSimulation {
     taken.filter { $0 != index && machines[$0].process != nil }
   }
 
-  /// What an operator does in the end with managers that lost their disks, and goes on asking until it is so.
+  /// Replaces the managers that lost their disks, as an operator would, and retries until they have joined.
   mutating func replaceUnrecognizedManagers() {
     for index in machines.indices where machines[index].disk.isLost { _ = setUpManager(of: index) }
     for index in machines.indices where machines[index].predecessor != nil && taken.contains(index) {
@@ -54,7 +54,7 @@ extension ClusterSimulation {
     }
   }
 
-  /// Whether a node is drained, by what the newest log says.
+  /// Whether any node is drained in the newest state.
   var hasDrained: Bool { newestState?.nodes.values.contains { $0.availability == .drained } == true }
 
   private func hasJoined(_ index: Int) -> Bool {

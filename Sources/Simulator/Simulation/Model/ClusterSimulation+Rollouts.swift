@@ -2,21 +2,21 @@ import Cluster
 import Manager
 import Raft
 
-// MARK: The rule of rollouts
+// MARK: The rollout invariant
 
 extension ClusterSimulation {
-  /// How long after something befell containers or machines fewer may run than wanted.
+  /// For this long after a container or machine fault, fewer containers than desired may run.
   private static let recovery = Duration.seconds(2)
 
-  /// What serves of the replicated service is taken away: enough others must serve and stay. A container is taken away when its load balancer
-  /// leaves it out, or when it is removed and the load balancer has it still. One that the log no longer wants
-  /// counts for as long as its load balancer has it. What began to serve just now was missed by nobody: it may have been
-  /// given up before its leader could hear of it. While something that befell the containers has not been made good, there
-  /// may be fewer than wanted whatever anyone does.
+  /// Checks that enough containers of the replicated service keep serving when an action takes some out of
+  /// service, by dropping them from the load balancer or by removing them while it still has them. A
+  /// container that the log no longer desires counts while its load balancer has it. One that has only just
+  /// begun to serve is ignored: the leader may have abandoned it before hearing of it. The check is skipped
+  /// shortly after a fault, when a shortfall is unavoidable.
   mutating func checkMinimum(_ action: Action, on index: Int) {
     guard action.mayTakeTraffic, now - disturbedAt > Self.recovery, let state = newestState else { return }
     let machine = machines[index]
-    // An order waits for the one before it.
+    // A load balancer action waits for the previous one.
     let delay = Self.recovery + (machine.balancer.isSlow ? BalancerModel.slowness : .zero)
     let recently = now + Duration(nanoseconds: -delay.nanoseconds)
     let taken = machine.containers.running.filter { container in
@@ -34,7 +34,7 @@ extension ClusterSimulation {
     }
     guard !taken.isEmpty else { return }
     var left = 0
-    // The newest that is wanted, by slot.
+    // The newest desired task, by slot.
     var successors: [Substring: TaskID] = [:]
     for (place, machine) in machines.enumerated() {
       let balancing = machine.balancer.balancing
@@ -49,7 +49,7 @@ extension ClusterSimulation {
         }
       }
     }
-    // Whose slot another has taken over is missed by nobody, however few there are of the others.
+    // A task whose slot has a serving successor may always be removed, however few others there are.
     guard !taken.allSatisfy({ $0.task < successors[$0.slotName] ?? $0.task }) else { return }
     // A removal may have been decided when fewer were required.
     let required = invariants.fewestRequired(since: recently)

@@ -1,10 +1,10 @@
 public import Cluster
 import Manager
 
-// MARK: Which machines are meant
+// MARK: Resolving targets
 
 extension ClusterSimulation {
-  /// The places of the machines that are meant; empty if there is none at the moment.
+  /// The indices of the machines that the target currently selects; may be empty.
   func machines(_ target: Target) -> [Int] {
     switch target {
     case .all: Array(machines.indices)

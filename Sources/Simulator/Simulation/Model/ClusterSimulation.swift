@@ -4,34 +4,33 @@ import HeapModule
 public import Manager
 public import Raft
 
-/// Simulation: the world in which `Manager` runs under test. One seed draws everything, time is simulated, and
-/// everything around the manager — network, disks, clocks, Docker, Postgres, Varnish, HAProxy — is modelled; the
-/// manager itself is the one that ships.
+/// Simulation: runs the production `Manager` deterministically from one seed, in simulated time. Everything
+/// around the manager is modelled: network, disks, clocks, Docker, Postgres, Varnish and HAProxy.
 ///
-/// Nothing happens between two events: a quiet world costs nothing.
+/// Time jumps from one event to the next, so an idle simulation costs nothing.
 public struct ClusterSimulation: Sendable {
   public internal(set) var now = Instant(nanoseconds: 1_000_000_000)
   public var machines: [Machine]
   public internal(set) var counters = Counters()
-  /// How often each kind of fault befell the cluster.
+  /// How often each kind of fault was injected.
   public internal(set) var faults: [String: Int] = [:]
   /// Answers to clients, by token.
   public internal(set) var calls: [UInt64: Call] = [:]
-  /// The first rule that was broken.
+  /// The first invariant violation.
   public private(set) var violation: Violation?
-  /// Asked after every event; `violation == nil` would copy it.
+  /// Read after every event; `violation == nil` would copy the violation.
   var isSound: Bool { if case .none = violation { true } else { false } }
-  /// A number over everything that happened, in order: equal in two runs of one seed.
+  /// A hash of all events in order: equal in two runs of one seed.
   public private(set) var traceHash: UInt64 = 0
   /// Events so far.
   public private(set) var events: UInt64 = 0
-  /// The rules that count; all if empty. Not to come right counts always.
+  /// The invariants to check; all if empty. Convergence is always checked.
   public var watched: [Invariant] = []
   /// Whether the example stack has a global service too.
   var hasAgents = false
-  /// Whether those are caches: in half of the worlds.
+  /// Whether the agents are caches: true for half of the seeds.
   var agentsAreCaches: Bool { chance.below(2, .setting) == 0 }
-  /// How many tasks of it end by themselves.
+  /// The number of run-to-completion tasks in the example stack.
   var jobs = 0
   /// Whether it has a service with a local volume.
   var hasStore = false
@@ -43,14 +42,15 @@ public struct ClusterSimulation: Sendable {
   var checkedMove: UInt64 = 0
   /// Whether the scenario upgrades its database.
   var hasUpgrades = false
-  /// When the world is to stand still, for whoever wants to look at it.
+  /// The time at which the simulation stops, so that its state can be inspected.
   public var standsStillAt = Instant.never
-  /// What happened, for people; recorded only when asked for.
+  /// A readable record of events; nil unless requested.
   public var trace: Trace?
   /// Recorded only for a comparison with real zones.
   var availability: Availability?
 
-  /// Whether nobody wrote the scenario: what an operator's recovery loses is excused. In a file nothing is lost by it.
+  /// Whether the scenario was generated. If so, commits lost by an operator's recovery are excused; in a
+  /// scenario file they are not.
   var isDrawn = false
   let chance: Chance
   var network: Network
@@ -62,7 +62,7 @@ public struct ClusterSimulation: Sendable {
   private(set) var sequence: UInt64 = 0
   private var nextToken: UInt64 = 1
 
-  // MARK: What is true of the world, whatever the managers think
+  // MARK: Ground truth, independent of the managers' state
   /// By database.
   var acknowledgedRows: [String: Acknowledged] = [:]
   var promotions: [String: UInt64] = [:]
@@ -83,7 +83,8 @@ public struct ClusterSimulation: Sendable {
   var finishedWork: Set<TaskID> = []
   /// Tasks that an engine started after the manager that asked for it had ended: its successor could not know.
   var orphanedStarts: Set<TaskID> = []
-  /// When something last befell containers, engines or machines: they may be fewer than wanted for a while.
+  /// The time of the last container, engine or machine fault: fewer containers than desired may run for a
+  /// while after it.
   var disturbedAt = Instant.origin
   /// Pages as their origin has them, by path.
   var editions: [String: UInt64] = [:]
@@ -92,9 +93,9 @@ public struct ClusterSimulation: Sendable {
   var lastKilled: [Int] = []
   /// The highest identity that a manager ever had.
   var lastIdentity: UInt64
-  /// By the number of the event with which each began. Gone through in their order only.
+  /// Keyed by the sequence number at which each began. Iterate only in key order, for determinism.
   var flapping: [UInt64: Flapping] = [:]
-  /// What `heal` makes of links again.
+  /// The link qualities that `heal` restores.
   var usualQualities: [LinkQuality]
 
   /// A page that was changed, and the purge that was asked for.
@@ -115,7 +116,7 @@ public struct ClusterSimulation: Sendable {
     func isOf(_ one: Int, _ other: Int) -> Bool { from.contains(one) && to.contains(other) }
   }
 
-  /// A part of the state that requests set and readers see, apart from all others.
+  /// An independent part of the state that requests write and readers observe.
   enum Register: Hashable, Sendable {
     /// How many tasks the example's service should have.
     case replicas
@@ -123,17 +124,17 @@ public struct ClusterSimulation: Sendable {
     case drained(node: String)
   }
 
-  /// A request of a client and what came of it.
+  /// A client's request and its result.
   public struct Call: Sendable {
     public var machine: Int
     public var called: Instant
     public var returned: Instant?
     public var answer: Manager.Answer?
-    /// What a reader found in each register.
+    /// The value that a read found in each register.
     var reads: [Register: Int] = [:]
-    /// What the request sets, if it is one that does.
+    /// The register that the request writes, if any, and the value.
     var write: (register: Register, value: Int)?
-    /// What was asked for, to be sent again; nil for a purge at the door and a read.
+    /// The intent, kept for resending; nil for a read and for a purge at the zone endpoint.
     var intent: Intent?
     /// The highest index that any manager had applied when it was first asked for; nil if it was asked again.
     var appliedBefore: Index?
@@ -160,12 +161,12 @@ public struct ClusterSimulation: Sendable {
       node.cache = hasData ? "varnish-\(peer.name)" : nil
       var configuration = Manager.Configuration(
         cluster: "simulated", id: peer.id, node: node, managers: peers)
-      // The queue of purges should be seen to get shorter in a world that lasts a minute.
+      // Short enough that the purge queue shrinks within a one-minute simulation.
       configuration.control.secondPassWithin = .seconds(1)
-      // Appends should be held and joined under a light load, too.
+      // Exercises the batching of appends under a light load too.
       configuration.streamAfter = .zero
       control(&configuration)
-      // Each clock begins elsewhere: nothing may compare the clocks of two machines.
+      // Each clock has a different origin, to expose any comparison of two machines' clocks.
       let offset = Duration.seconds(Int(chance.below(100_000, .wallClock, UInt64(place))))
       return Machine(configuration, place: place, clock: Clock(offset: offset))
     }
@@ -222,14 +223,14 @@ public struct ClusterSimulation: Sendable {
     queue.insert(Event(time: now + delay, sequence: sequence, kind: kind))
   }
 
-  /// Lets time pass; stops early when a rule is broken.
+  /// Advances time; stops early on a violation.
   public mutating func run(for duration: Duration) {
     let end = now + duration
     while isGoingOn, let next = queue.min, next.time <= end { advance() }
     now = isGoingOn ? max(now, end) : now
   }
 
-  /// Lets time pass until something is so; says whether it came to be within the limit.
+  /// Advances time until the condition holds; returns whether it did within the limit.
   @discardableResult
   public mutating func run(within limit: Duration, until condition: (ClusterSimulation) -> Bool) -> Bool {
     let end = now + limit
@@ -243,7 +244,7 @@ public struct ClusterSimulation: Sendable {
     return true
   }
 
-  /// Whether time may pass: no rule is broken, and nobody wants the world to stand still.
+  /// Whether time may advance: there is no violation, and `standsStillAt` has not been reached.
   var isGoingOn: Bool { isSound && now < standsStillAt }
 
   /// The next event.
@@ -309,7 +310,7 @@ public struct ClusterSimulation: Sendable {
     }
   }
 
-  /// The trace: the time and kind of each event, and the size and end of each frame.
+  /// Adds an event to the trace hash: its time and kind, and a frame's size and last bytes.
   private mutating func note(_ event: Event) {
     var bits = UInt64(bitPattern: event.time.nanoseconds) &* 31 &+ event.kind.tag
     if case .deliver(let delivery) = event.kind {
@@ -319,7 +320,7 @@ public struct ClusterSimulation: Sendable {
     traceHash = Chance.mix(traceHash ^ bits)
   }
 
-  /// A rule is broken: the world stands still from here on.
+  /// Records a violation, which stops the simulation.
   mutating func violate(_ invariant: Invariant, _ text: String) {
     violate(Violation(invariant: invariant, text: text, nodes: [], index: nil, term: nil))
   }

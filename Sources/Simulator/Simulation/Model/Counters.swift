@@ -1,4 +1,4 @@
-/// What a run has counted so far.
+/// A run's event counts.
 public struct Counters: Hashable, Sendable {
   private var values = [UInt64](repeating: 0, count: Scenario.Measure.Counter.allCases.count)
 

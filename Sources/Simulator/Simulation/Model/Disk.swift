@@ -1,17 +1,17 @@
 import Manager
 import Raft
 
-/// A manager's log store: what is durable, and the writes under way. It keeps the promises of `LogStore`: a write is
-/// there whole or not at all, in order, and damage is found when the log is opened.
+/// A manager's log store: the durable state and the pending writes. It gives the guarantees of `LogStore`:
+/// writes are atomic and ordered, and damage is detected when the log is opened.
 struct Disk: Sendable {
   private(set) var durable: Restored
-  /// Writes that have not ended, oldest first.
+  /// Pending writes, oldest first.
   private(set) var waiting: [Write] = []
   var isStalled = false
   var isSlow = false
   var isFull = false
   private(set) var isDamaged = false
-  /// Another one when the directory is lost.
+  /// Changes when the directory is lost.
   private(set) var incarnation: Incarnation
   /// Whether an earlier disk of this machine belonged to the cluster, and this one does not, or not any more.
   private(set) var isUnrecognized = false
@@ -22,13 +22,13 @@ struct Disk: Sendable {
   private(set) var begun: UInt64 = 0
   private(set) var truncations = 0
 
-  /// A new disk of the machine at this place.
+  /// A new disk for the machine with this index.
   init(_ founding: Membership, machine: Int) {
     durable = .fresh(founding, admission: nil)
     incarnation = Incarnation(high: UInt64(machine + 1), low: 1)
   }
 
-  /// Writes under way that hold a vote.
+  /// Pending writes that hold a vote.
   var waitingVotes: Int { waiting.count { $0.hardState?.vote != nil && $0.hardState != durable.hardState } }
 
   mutating func begin(_ write: Write) {
@@ -44,7 +44,7 @@ struct Disk: Sendable {
     return write
   }
 
-  /// The manager has ended. Of its writes under way the first `kept` had reached the disk.
+  /// The manager has ended. The first `kept` of its pending writes reached the disk.
   mutating func end(keeping kept: Int) {
     for write in waiting.prefix(kept) { apply(write) }
     waiting = []
@@ -67,10 +67,10 @@ struct Disk: Sendable {
   /// An operator rewrites the log.
   mutating func rewrite(_ log: Restored) { durable = log }
 
-  /// The cluster has gone on without this disk.
+  /// The cluster was recovered without this disk.
   mutating func giveUp() { isUnrecognized = true }
 
-  /// What opening the log gives; nil if damage is found.
+  /// The log's contents; nil if it is damaged.
   func open() -> Restored? { isDamaged ? nil : durable }
 
   mutating func corrupt() {
@@ -97,7 +97,7 @@ struct Disk: Sendable {
 }
 
 extension Incarnation {
-  /// That of the next disk in the same machine.
+  /// The incarnation of the next disk in the same machine.
   fileprivate var next: Incarnation {
     let parts = [bytes.prefix(8), bytes.suffix(8)].map { $0.reduce(UInt64(0)) { $0 << 8 | UInt64($1) } }
     return Incarnation(high: parts[0], low: parts[1] + 1)

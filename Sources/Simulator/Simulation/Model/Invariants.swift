@@ -16,8 +16,8 @@ struct Invariants: Sendable {
   /// The highest index that any manager ever applied.
   private(set) var appliedAnywhere: Index = 0
 
-  /// At how many indices' distance states are compared: at each in one of eight worlds, in the others at every
-  /// sixteenth, because hashing one costs more than a step. In a scenario file's always at each.
+  /// States are compared at every index for one seed in eight and for scenario files, otherwise at every
+  /// sixteenth, because hashing a state costs more than a step.
   var comparisonInterval: Index
 
   init(machines: [Machine], chance: Chance) {
@@ -40,7 +40,8 @@ struct Invariants: Sendable {
 
   mutating func wiped(_ node: NodeID) { raft.wiped(node) }
 
-  /// Says whether something is lost that was committed. Its indices are given anew then, and its requests may come again.
+  /// Returns whether committed entries were lost. Their indices are then reused, and their requests may be
+  /// applied again.
   mutating func recovered(_ node: NodeID, log: Restored) -> Bool {
     let before = raft.committedIndex
     raft.recovered(node, store: log)
@@ -129,7 +130,7 @@ struct Invariants: Sendable {
 }
 
 extension ServiceState {
-  /// How many of its tasks a rollout may stop before what replaces them serves.
+  /// How many of its tasks a rollout may stop before their replacements serve.
   fileprivate var replaceable: Int {
     let isRollingBack = if case .rollingBack? = rollout?.phase { true } else { false }
     let policy = isRollingBack ? specification.rollback : specification.update

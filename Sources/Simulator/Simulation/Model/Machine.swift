@@ -5,42 +5,42 @@ import Raft
 /// A machine: its manager, if it runs, its disk and clock, and its local services, which live on without a manager.
 public struct Machine: Sendable {
   @Boxed public private(set) var configuration: Manager.Configuration
-  /// Beside the configuration, for whoever asks often: reading them copies no machine.
+  /// Duplicated from the configuration, so that frequent reads do not copy the machine.
   private(set) var id: NodeID
   public let name: String
   public let zone: String
-  /// The manager that was here before this one, which has to be taken in; nil for the manager of the beginning.
+  /// The manager that this one replaces; nil for a founding manager.
   private(set) var predecessor: NodeID?
   /// Nil while no manager runs.
   var process: Process?
-  /// Rises with each start of the manager: what was meant for an earlier life reaches nobody.
+  /// The process generation. It rises with each start of the manager; events for an earlier one are dropped.
   var life = 0
   /// Whether it has power.
   var isOn = true
-  /// The manager's process is frozen; what comes waits in the mailbox.
+  /// The manager's process is frozen; its inputs wait in the mailbox.
   var isPaused = false
   var mailbox: [Manager.Input] = []
-  /// How the manager was after its last step; says nothing while there is none.
+  /// The manager's status after its last step; meaningless while none runs.
   var glance = Glance()
-  /// The managers that its link lets in no more.
+  /// The removed managers that its link rejects.
   var refused: [NodeID] = []
-  /// What its drivers have told the manager.
+  /// The observations that its drivers last reported.
   var told = Told()
-  /// When the world will next wake the manager, and the number of that event: an earlier one has lost its meaning.
+  /// The manager's next wake-up, and the number of that event: events with an earlier number are obsolete.
   var wake = Instant.never
   var wakeNumber: UInt64 = 0
   var disk: Disk
   var clock: Clock
-  /// Something its drivers see has changed, and they will tell.
+  /// A local service has changed, and the drivers will report it.
   var isObservationDue = false
-  /// How often that was so.
+  /// The number of such changes.
   var observations: UInt64 = 0
-  /// What clients ask does not arrive, or what they are answered does not.
+  /// Whether clients' requests, or the responses to them, are dropped.
   var isUnheard = false
   var isUnanswered = false
   public var containers = ContainerModel()
   public var cache = CacheModel()
-  /// Those in containers, by their names. The faults of the node's own are theirs too.
+  /// Caches in containers, by name. They share the faults of the node's own cache.
   var contained: [String: CacheModel] = [:]
   public var databases: [String: DatabaseModel] = [:]
   public var balancer = BalancerModel()
@@ -105,7 +105,8 @@ struct Process: Sendable {
   var drivers = DriverSettings()
 }
 
-/// What the world asks of a manager after each of its steps: kept, because a manager is large, and asking it copies it.
+/// The properties of a manager that the simulation reads after each step. They are cached because reading
+/// them from the large `Manager` value copies it.
 struct Glance: Sendable {
   var isLeader = false
   var term: Term = 0
@@ -123,11 +124,11 @@ struct Glance: Sendable {
   }
 }
 
-/// What a machine's drivers told its manager last: like the real ones they report only what is news.
+/// The last observations of a machine's drivers. Like the real drivers, they report only changes.
 struct Told: Sendable {
   private var last: [String: Observation] = [:]
 
-  /// Whether it is news; it counts as told then.
+  /// Returns whether the observation differs from the last one, and records it.
   mutating func isChange(_ observation: Observation, of service: String) -> Bool {
     guard last[service] != observation else { return false }
     last[service] = observation

@@ -1,14 +1,14 @@
 import Raft
 
-/// The links between machines: what becomes of a message is drawn from its link and its number.
+/// The links between machines. A message's delay, loss or duplication is drawn from its link and its number.
 struct Network: Sendable {
   private struct Link: Sendable {
     var quality = LinkQuality.usual
     var cuts = 0
-    /// What is sent before this time waits until then.
+    /// Messages sent before this time are held until then.
     var cloggedUntil = Instant.origin
     var sent: UInt64 = 0
-    /// Rises when the link is cut: what is on its way then is lost.
+    /// Rises when the link is cut, which loses the messages in flight.
     var epoch: UInt64 = 0
     var cutSince = Instant.never
   }
@@ -35,7 +35,7 @@ struct Network: Sendable {
     var epoch: UInt64
   }
 
-  /// What becomes of the next message: no flight if it gets lost, two if it is duplicated.
+  /// Sends the next message: returns no flight if it is lost, two if it is duplicated.
   mutating func send(from: Int, to: Int, at now: Instant) -> [Flight] {
     let number = number(from, to)
     links[number].sent += 1

@@ -2,8 +2,8 @@ import Cluster
 import Raft
 import WireFormat
 
-/// The rule that a request counts once: wherever it comes into the log again, the state answers with the index at which
-/// it stood first.
+/// Checks that a request is applied once: if it appears in the log again, the state answers with its first
+/// index.
 struct RequestRule: Sendable {
   /// The requests of entries that were written anywhere; those without one are nil. Looked up, never iterated.
   private var requests: [Position: RequestID?] = [:]
@@ -22,10 +22,10 @@ struct RequestRule: Sendable {
     return proposal.request
   }
 
-  /// What was applied behind an index is lost.
+  /// Forgets the requests applied after an index, whose entries are lost.
   mutating func forget(after index: Index) { firstIndices = firstIndices.filter { $0.value <= index } }
 
-  /// The entry at a position was applied for the first time anywhere, and came to this state.
+  /// The entry at a position was applied for the first time on any node, giving this state.
   mutating func applied(_ position: Position, _ state: State) -> String? {
     guard let request = requests[position] ?? nil else { return nil }
     let first = firstIndices[request] ?? position.index

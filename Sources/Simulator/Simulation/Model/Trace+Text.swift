@@ -53,7 +53,7 @@ extension Outcome {
 }
 
 extension Action {
-  /// What is done, in a few words.
+  /// A short description.
   fileprivate var words: String {
     switch self {
     case .runTask(let launch): "run \(launch.task.containerName) (\(launch.template.image))"

@@ -2,11 +2,11 @@ public import Cluster
 import Manager
 public import Raft
 
-/// What happened in a world, for people: the timeline's and the replay's material.
+/// A readable record of a simulation's events, used by the timeline and the replay.
 public struct Trace: Sendable {
   public struct Line: Sendable {
     public var time: Instant
-    /// The machine's place; nil for what concerns the whole world.
+    /// The machine's index; nil for an event of the whole simulation.
     public var machine: Int?
     public var kind: Kind
 
@@ -27,21 +27,21 @@ public struct Trace: Sendable {
     case asked(String)
     case acts(Action)
     case acted(Action, ActionResult)
-    /// A fault, the end of one, or what the scenario asks for.
+    /// A fault, the end of one, or a scenario's request.
     case befell(Incident)
     /// The index up to which it has applied its log.
     case applied(Index)
-    /// What the log says, told by the first machine that applies it.
+    /// A log entry, recorded by the first machine that applies it.
     case learned(HistoryRecord)
     case paused
     case resumed
-    /// What it sends to another machine gets lost from now on, or arrives again.
+    /// Its messages to another machine are lost from now on, or arrive again.
     case cut(to: Int)
     case mended(to: Int)
     case violation(String)
   }
 
-  /// A message on its way, as far as it can be told from outside.
+  /// A message as seen on the network.
   public struct Message: Sendable {
     public var time: Instant
     public var from: Int
@@ -54,7 +54,7 @@ public struct Trace: Sendable {
   public private(set) var lines: [Line] = []
   public private(set) var messages: [Message] = []
   private let keepsMessages: Bool
-  /// The last entry of the log that was told.
+  /// The last log entry that was recorded.
   private(set) var lastLearned: Index = 0
 
   public init(keepsMessages: Bool) { self.keepsMessages = keepsMessages }

@@ -1,6 +1,6 @@
 package import Raft
 
-/// A state machine whose state tells everything that was ever applied: a chain of hashes.
+/// A state machine whose state is a hash chain of every entry applied.
 package struct ChainMachine: Equatable, Sendable {
   package var index: Index = 0
   package var digest: UInt64 = 0

@@ -1,6 +1,6 @@
 import Raft
 
-/// What is to happen, by time, and in the order of arrival at equal times: a binary heap.
+/// Pending events, ordered by time and then by insertion: a binary heap.
 struct EventQueue<Event: Sendable>: Sendable {
   private struct Slot {
     let time: Instant

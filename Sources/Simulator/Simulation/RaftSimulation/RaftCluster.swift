@@ -1,7 +1,7 @@
 package import Raft
 
-/// A few nodes on one table: their messages and their disks move only when a test says so. The invariants of
-/// `RaftInvariants` are checked after every step.
+/// A few nodes whose messages and disks advance only when a test says so. The invariants of `RaftInvariants`
+/// are checked after every step.
 package struct RaftCluster: Sendable {
   package struct Node: Sendable {
     package let id: NodeID
@@ -19,14 +19,14 @@ package struct RaftCluster: Sendable {
   package private(set) var nodes: [Node]
   /// Messages on their way.
   package var network: [Message] = []
-  /// What the nodes told their callers.
+  /// The nodes' results for their callers.
   package var answers: [(node: NodeID, effect: Effect)] = []
   private var invariants = RaftInvariants()
-  /// The first thing that a test or a disk found wrong.
+  /// The first error that a test or a disk found.
   private var diagnostic: String?
   private var effects: [Effect] = []
 
-  /// Members with the ids 1, 2 and so on: voters, then learners, then strangers that belong to no membership.
+  /// Nodes with the ids 1, 2 and so on: voters, then learners, then nodes outside the membership.
   package init(
     _ count: Int, learners: Int = 0, strangers: Int = 0, settings: Settings = .standard, seed: UInt64 = 1
   ) {
@@ -46,7 +46,7 @@ package struct RaftCluster: Sendable {
     for node in nodes { start(node.id) }
   }
 
-  // MARK: Looking
+  // MARK: Inspection
 
   package func slot(_ id: NodeID) -> Int {
     guard let slot = nodes.firstIndex(where: { $0.id == id }) else {
@@ -63,12 +63,12 @@ package struct RaftCluster: Sendable {
 
   package mutating func fail(_ text: String) { diagnostic = diagnostic ?? text }
 
-  /// The first promise that was broken.
+  /// The first violation.
   package var violation: String? { diagnostic ?? invariants.violation?.description }
 
   package func disk(_ id: NodeID) -> RaftDisk { nodes[slot(id)].disk }
 
-  /// The end of what is committed.
+  /// The highest committed index.
   package var committedIndex: Index { invariants.committedIndex }
   package var elections: Int { invariants.elections }
   package var truncations: Int { invariants.truncations }
@@ -83,7 +83,7 @@ package struct RaftCluster: Sendable {
     nodes.compactMap(\.raft).filter(\.isLeader).max { $0.term < $1.term }?.id
   }
 
-  // MARK: Lives
+  // MARK: Starts and crashes
 
   package mutating func start(_ id: NodeID) {
     let slot = slot(id)
@@ -174,7 +174,7 @@ package struct RaftCluster: Sendable {
   }
 }
 
-// MARK: - Moving things by hand
+// MARK: - Manual control
 
 extension RaftCluster {
   /// Delivers the messages that are on their way now and satisfy the condition.
@@ -190,8 +190,8 @@ extension RaftCluster {
     network.removeAll(where: condition)
   }
 
-  /// Delivers and syncs until nothing moves any more, or a promise is broken. Messages that do not satisfy the condition are lost, and
-  /// the disk of `hanging` does nothing.
+  /// Delivers and syncs until the cluster is idle or an invariant is violated. Messages that do not satisfy
+  /// the condition are lost, and the disk of `hanging` does nothing.
   package mutating func settle(hanging: NodeID? = nil, where condition: (Message) -> Bool = { _ in true }) {
     func isBusy(_ node: Node) -> Bool {
       node.raft != nil && node.id != hanging && !node.disk.waiting.isEmpty

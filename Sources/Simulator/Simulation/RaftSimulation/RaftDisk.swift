@@ -1,15 +1,15 @@
 import PlantedBugs
 package import Raft
 
-/// A disk that keeps what was synced and loses the rest in a crash. It also checks that every write fits what
-/// the store promises its caller.
+/// A disk that keeps synced writes and loses the rest in a crash. It also checks that every write satisfies
+/// the store's contract.
 package struct RaftDisk: Sendable {
-  /// What survives a crash.
+  /// The state that survives a crash.
   package private(set) var durable: Restored
   package private(set) var compactedThrough: Index = 0
   /// Writes not synced yet, in order.
   package private(set) var waiting: [Write] = []
-  /// The first thing that was wrong with a write.
+  /// The first invalid write.
   package private(set) var diagnostic: String?
   private var lastID: WriteID = 0
   /// The last write that the node was told to be durable.

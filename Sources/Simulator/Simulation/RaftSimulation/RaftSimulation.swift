@@ -1,8 +1,8 @@
 import Raft
 
-/// A cluster in a world where everything goes wrong, as one seed decides: messages are lost, doubled, late
-/// and out of order, links break one way or both, nodes crash, pause and restart, disks hang and lose what
-/// was not synced. Then the faults end, and the cluster must recover.
+/// A Raft cluster under random faults drawn from one seed: messages are lost, duplicated, delayed and
+/// reordered, links break one way or both, nodes crash, pause and restart, disks hang and lose unsynced
+/// writes. Then the faults end, and the cluster must recover.
 package struct RaftSimulation: Sendable {
   private enum Event: Sendable {
     case deliver(Message)
@@ -20,7 +20,7 @@ package struct RaftSimulation: Sendable {
   private struct PendingRead {
     let token: UInt64
     let node: NodeID
-    /// What was committed when the read began: its answer may not be older.
+    /// The commit index when the read began: its answer may not be older.
     let committed: Index
   }
 
@@ -30,7 +30,7 @@ package struct RaftSimulation: Sendable {
   /// A fingerprint of all that happened.
   package private(set) var digest: UInt64 = 0
   package private(set) var readsAnswered = 0
-  /// What happened, in words, if wanted.
+  /// A description of each event, if `keepsTrace` is set.
   package private(set) var trace: [String] = []
 
   private let keepsTrace: Bool
@@ -48,7 +48,7 @@ package struct RaftSimulation: Sendable {
   private var tokens: UInt64 = 0
   private var ids: [NodeID]
   private var hasClients = true
-  // What this world is like.
+  // Parameters drawn from the seed.
   private var lossPercent: Int
   private var doublePercent: Int
   private var delay: ClosedRange<Int>
@@ -60,7 +60,7 @@ package struct RaftSimulation: Sendable {
     var random = RandomSource(seed: seed)
     let voters = random.pick([3, 3, 3, 3, 5, 2, 1])
     let learners = random.chance(25) ? 1 : 0
-    // All of these fit each other.
+    // Every combination of these values is valid.
     let settings = try! Settings(
       maximumInFlightMessages: random.pick([1, 2, 4, 64]),
       maximumInFlightBytes: random.pick([100, 1_000, 1 << 20]),
@@ -89,7 +89,7 @@ package struct RaftSimulation: Sendable {
     events.add(.fault, at: now + .milliseconds(random.int(0...1_000)))
   }
 
-  /// The first broken promise; nil if all were kept.
+  /// Returns the first violation, if any.
   package mutating func run() -> String? {
     run(until: faultsEnd)
     healEverything()
@@ -250,7 +250,7 @@ extension RaftSimulation {
     let node = random.pick(ids)
     guard cluster.isUp(node) else { return }
     guard pausedUntil[cluster.slot(node)] <= now else {
-      // A sleeper's first work when it wakes, before its timers: a deposed leader must not answer.
+      // A paused node handles this read before its timers when it resumes: a deposed leader must not answer.
       events.add(.read(node), at: pausedUntil[cluster.slot(node)])
       return
     }

@@ -1,8 +1,7 @@
 import Raft
 
-/// Short stories of one kind of trouble each, told by hand and always the same. Where random worlds see only
-/// that nothing breaks, a story also sees that something happens in time: a leader that cannot lead is replaced,
-/// one that can is left alone.
+/// Short, fixed scenarios with one kind of fault each. Random simulations check only safety; these also check
+/// timing: a leader that cannot lead is replaced, and one that can is left alone.
 package enum RaftStory: String, CaseIterable, Sendable {
   case leaderThatOnlySends = "a leader that can only send is replaced within three seconds"
   case memberThatReturns = "a member that was cut off for a while does not disturb the leader"
@@ -13,7 +12,7 @@ package enum RaftStory: String, CaseIterable, Sendable {
   case deposedReader = "a leader that was deposed without knowing it answers no read"
   case lostChunk = "a snapshot of which a chunk was lost arrives all the same"
 
-  /// What went wrong; nil if nothing did.
+  /// Returns the failure, if any.
   package func run() -> String? {
     let failure =
       switch self {
@@ -98,7 +97,7 @@ package enum RaftStory: String, CaseIterable, Sendable {
   }
 
   private static func chunkIsLost() -> String? {
-    // The state has 16 bytes. All of these fit each other.
+    // The state has 16 bytes. These settings are valid.
     let settings = try! Settings(snapshotChunkBytes: 4, entriesKeptAfterSnapshot: 0)
     var cluster = RaftCluster(3, settings: settings)
     cluster.elect(n1)

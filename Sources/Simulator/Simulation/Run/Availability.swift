@@ -2,7 +2,7 @@ import Cluster
 import Manager
 package import Raft
 
-/// What one run looked like from outside, recorded alike in the simulator and on real zones.
+/// A run's externally visible availability, recorded alike in the simulator and on real zones.
 package struct Availability: Sendable {
   package struct Sample: Sendable {
     package var time: Instant

@@ -5,7 +5,7 @@ import Raft
 // MARK: Goals
 
 extension ClusterSimulation {
-  /// Whether a goal is met now; those that need a fresh request are met by `ScenarioRun`'s.
+  /// Whether a goal is met now. `ScenarioRun` checks the goals that need a fresh request.
   func meets(_ goal: Scenario.Goal) -> Bool {
     switch goal {
     case .allApplied: hasAllApplied
@@ -42,13 +42,13 @@ extension ClusterSimulation {
     guard let databases = newestState?.databases.values else { return false }
     return databases.allSatisfy { database in
       let name = database.specification.name
-      // The one that the log means: another one would be on nobody's watch.
+      // It must be the primary that the log names: nothing would supervise another one.
       return isReplicated(database) && database.primary != nil
         && machines.allSatisfy { ($0.databases[name]?.server == .primary) == ($0.name == database.primary) }
     }
   }
 
-  /// In the log and in fact: the leader takes a while to give up a secondary that cannot follow.
+  /// Both in the log and in fact: the leader takes a while to drop a secondary that cannot follow.
   private func isReplicated(_ database: Database) -> Bool {
     guard case .sync(_, let secondary) = database.mode else { return database.specification.zones.count < 2 }
     return machines.indices.contains {
@@ -62,7 +62,7 @@ extension ClusterSimulation {
     guard let state = newestState else { return false }
     let servers = state.services.filter { name, _ in name != ExampleStack.work }
     let desired = servers.reduce(0) { $0 + state.desiredTasks(of: $1.1) }
-    // Of the work those are left that somebody wants, whether it is done or not.
+    // Ignore job containers that the state still has, finished or not.
     let containers = machines.map { machine in
       machine.containers.running.filter { !$0.isOfWork && !$0.isOfCron || state.tasks[$0.task] == nil }
     }
@@ -78,7 +78,8 @@ extension ClusterSimulation {
       && isSpread(containers.map { $0.count { !$0.isOfStore } })
   }
 
-  /// A machine whose server, as the primary, is not as its database's specification says; nil if there is none.
+  /// A machine whose server is configured differently from its database's specification; nil if there is
+  /// none.
   private var misconfigured: String? {
     for (name, database) in newestState?.databases ?? SortedMap() {
       let machine = machines.first { machine in
@@ -119,13 +120,13 @@ extension ClusterSimulation {
     return nil
   }
 
-  /// What the leader reports not to work.
+  /// The problems that the leader reports.
   var problems: [String] {
     guard let leader, let manager = machines[leader].manager else { return [] }
     return manager.view(at: machines[leader].clock.local(at: now)).reports.flatMap(\.report.problems)
   }
 
-  /// Why a goal is not met, for people.
+  /// Describes why a goal is not met.
   func shortfall(of goal: Scenario.Goal) -> String {
     switch goal {
     case .allApplied:

@@ -36,7 +36,7 @@ extension ClusterSimulation {
     }
   }
 
-  /// What a link is like in this scenario when nothing befalls it.
+  /// Sets a link's quality in the absence of faults.
   mutating func setUsual(_ rule: Scenario.LinkRule) {
     for from in machines(rule.from) {
       for to in machines(rule.to) where from != to {

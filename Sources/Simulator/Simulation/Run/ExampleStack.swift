@@ -1,10 +1,10 @@
 public import Cluster
 public import Raft
 
-/// The stack that simulated clusters run: a web service that publishes a port and has a health check, and a database
-/// with a copy in each zone that carries data. If a scenario wants it, there is also an agent: a global service, which
-/// publishes a port too and may be a Varnish in a container, and work for each release: tasks that end by themselves,
-/// and are done when they did so with a success. The store is a single replica with a local volume.
+/// The stack that simulated clusters run: a web service that publishes a port and has a health check, and a
+/// database with a copy in each zone that carries data. A scenario may add `agent`, a global service that
+/// publishes a port and may be a Varnish in a container; `work`, tasks that run to successful completion once
+/// for each release; and `store`, a single replica with a local volume.
 public enum ExampleStack {
   public static let web = ServiceName(stack: "example", service: "web")
   public static let agent = ServiceName(stack: "example", service: "agent")
@@ -24,7 +24,7 @@ public enum ExampleStack {
     let update = UpdatePolicy(monitor: .seconds(2), failureAction: .rollBack, order: order)
     let service = Service(
       name: "web", template: template, mode: .replicated(replicas), update: update, rollback: update)
-    // What is deployed changes the database too.
+    // Each deployment changes the database too.
     var specification = DatabaseSpecification(
       name: database, zones: zones, owner: "shop", parameters: [Setting("shop.release", image)],
       relaxAfter: relaxAfter)

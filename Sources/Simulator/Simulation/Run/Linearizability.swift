@@ -1,8 +1,8 @@
 public import Raft
 
-/// Whether a history of reads and writes of one register could have come from a cluster that does one thing after the
-/// other: the search of Wing and Gong (1993) with Lowe's memory (2017). Histories of several services are checked one
-/// service at a time, which is as strong (Herlihy and Wing 1990, locality).
+/// Checks whether a history of reads and writes of one register is linearizable: the search of Wing and Gong
+/// (1993) with Lowe's memoization (2017). Histories of several services are checked one service at a time,
+/// which is equivalent (Herlihy and Wing 1990, locality).
 public struct RegisterHistory: Sendable {
   public enum Kind: Hashable, Sendable {
     case write(Int)
@@ -38,7 +38,7 @@ public struct RegisterHistory: Sendable {
     self.operations = operations.sorted { ($0.called, $0.returned) < ($1.called, $1.returned) }
   }
 
-  /// What has been put in order, and what the register holds then.
+  /// A search state: the operations linearized so far, and the register's value after them.
   private struct Place: Hashable {
     var done: [UInt64]
     /// All operations before it are done.
@@ -54,7 +54,7 @@ public struct RegisterHistory: Sendable {
     }
   }
 
-  /// - Parameter limit: how many places the search may look at.
+  /// - Parameter limit: the most states that the search may visit.
   public func verdict(limit: Int = 500_000) -> Verdict {
     let words = operations.count / 64 + 1
     var seen: Set<Place> = []
@@ -76,9 +76,9 @@ public struct RegisterHistory: Sendable {
     return .impossible(after: furthest)
   }
 
-  /// The writes that may come next, the most urgent first. Of those with one value only the one that returned first: an
-  /// order that begins with another one is as good with the two exchanged. One that never returned can wait until a read
-  /// needs it.
+  /// The writes that may come next, earliest return first. Of writes with the same value, only the one that
+  /// returned first is tried: swapping them in any valid order gives another valid order. A write that never
+  /// returned can wait until a read needs it.
   private func writesToTry(_ place: Place, before bound: Instant) -> [Int] {
     let open = candidates(place, before: bound).sorted { operations[$0].returned < operations[$1].returned }
     var values: Set<Int> = []
@@ -90,7 +90,7 @@ public struct RegisterHistory: Sendable {
     }
   }
 
-  /// A read that finds what is there may come now: it changes nothing for the others.
+  /// A read that matches the current value can be linearized now: it does not affect other operations.
   private func takeMatchingReads(_ place: inout Place) {
     var found = true
     while found {
@@ -104,7 +104,7 @@ public struct RegisterHistory: Sendable {
     }
   }
 
-  /// When the first of the operations that are not done had returned: what was called later comes later.
+  /// The earliest return of a remaining operation. Operations called after it must be ordered after it.
   private func earliestReturn(_ place: Place) -> Instant {
     var earliest = Instant.never
     for operation in place.first..<operations.count where !place.isDone(operation) {

@@ -2,7 +2,7 @@ import Cluster
 import Manager
 import Raft
 
-/// The scenario's clients: each asks, waits for its answer, and asks again.
+/// The scenario's clients: each sends a request, waits for the answer, and sends the next.
 struct LoadGenerator: Sendable {
   private let load: Scenario.Load
   private let chance: Chance
@@ -18,7 +18,7 @@ struct LoadGenerator: Sendable {
     var waitsFor: UInt64?
   }
 
-  /// A client that has no answer after so long gives up waiting.
+  /// A client's timeout.
   private static let patience = Duration.seconds(6)
 
   init(_ load: Scenario.Load, chance: Chance) {
@@ -44,7 +44,7 @@ struct LoadGenerator: Sendable {
     return Duration(nanoseconds: Int64(mean / 2 + chance.below(mean + 1, .client, UInt64(client), drawn)))
   }
 
-  /// Requests made otherwise than by the load.
+  /// Records requests that the load did not make.
   mutating func note(_ tokens: [UInt64]) { self.tokens += tokens }
 
   mutating func request(_ simulation: inout ClusterSimulation) {
@@ -105,7 +105,7 @@ struct LoadGenerator: Sendable {
   private func repeatOne(_ simulation: inout ClusterSimulation, at index: Int) {
     guard chance.below(16, .client, 4 << 32, drawn) == 0, !tokens.isEmpty else { return }
     let token = tokens[Int(chance.below(UInt64(tokens.count), .client, 5 << 32, drawn))]
-    // What else is asked for may be out of season by now: a drain after its end.
+    // Only these are safe to repeat: a repeated drain could arrive after the node was activated.
     if simulation.calls[token]?.write?.register == .replicas { simulation.submitAgain(token, to: index) }
   }
 
@@ -120,12 +120,12 @@ struct LoadGenerator: Sendable {
 
   // MARK: The history
 
-  /// The reads and writes of each register. A request that was not answered counts only if it stands in the log.
+  /// The reads and writes of each register. An unanswered request counts only if it is in the log.
   func histories(
     of simulation: ClusterSimulation, initial: Int
   ) -> [(register: ClusterSimulation.Register, history: RegisterHistory)] {
     let calls = tokens.compactMap { token in simulation.calls[token].map { (token: token, call: $0) } }
-    // A node that was forgotten comes back as a new one, whenever it speaks up.
+    // A forgotten node registers as a new one whenever it next reports.
     let forgotten = calls.compactMap { entry -> String? in
       if case .forget(let node)? = entry.call.intent { node } else { nil }
     }
@@ -143,7 +143,7 @@ struct LoadGenerator: Sendable {
     }
   }
 
-  /// What a call was to a register; nil if nothing.
+  /// The call as an operation on the register; nil if it does not involve it.
   private static func operation(
     _ call: ClusterSimulation.Call, on register: ClusterSimulation.Register, isInLog: () -> Bool
   ) -> RegisterHistory.Operation? {

@@ -3,7 +3,7 @@ import Control
 import Manager
 public import Raft
 
-/// Lives through a scenario with one seed.
+/// Runs a scenario with one seed.
 public struct ScenarioRun: Sendable {
   public let scenario: Scenario
   public let seed: UInt64
@@ -15,7 +15,7 @@ public struct ScenarioRun: Sendable {
   private var lastStep = Instant.origin
   private var isMeasured = false
 
-  /// - Parameter chronicle: what to record of the run; nothing if nil.
+  /// - Parameter trace: records the run's events, unless nil.
   public init(_ scenario: Scenario, seed: UInt64, trace: Trace? = nil) {
     self.scenario = scenario
     self.seed = seed
@@ -35,14 +35,14 @@ public struct ScenarioRun: Sendable {
     load = LoadGenerator(scenario.load, chance: Chance(seed))
   }
 
-  /// What came of a run.
+  /// The result of a run.
   public struct Outcome: Sendable {
     public var scenario: String
     public var seed: UInt64
-    /// What was broken or not reached; nil if all is well.
+    /// The violated invariant or missed goal; nil if the run passed.
     public var failure: Violation?
     public var counters: Counters
-    /// How often each kind of fault befell the cluster.
+    /// How often each kind of fault was injected.
     public var faults: [String: Int]
     /// Simulated.
     public var time: Duration
@@ -51,7 +51,7 @@ public struct ScenarioRun: Sendable {
     public var traceHash: UInt64
   }
 
-  /// Lives through it all, or until a time of the world.
+  /// Runs the whole scenario, or until a simulated time.
   public mutating func run(until end: Instant = .never) -> Outcome {
     simulation.standsStillAt = end
     let failure = live()
@@ -113,7 +113,7 @@ public struct ScenarioRun: Sendable {
     let goals: [Scenario.Goal] = [.oneLeader, .onePrimary, .desiredIsActual]
     for _ in 0..<600 where simulation.isGoingOn {
       if simulation.newestState?.services.isEmpty == false, goals.allSatisfy({ simulation.meets($0) }) {
-        // Work is not waited for: it is what is to be disturbed.
+        // Do not wait for the jobs: the faults are meant to hit them while they run.
         if simulation.jobs > 0 { deploy(jobs: simulation.jobs) }
         if let skips = simulation.cronSkipsRunning {
           load.note([simulation.submit(.deploy(ExampleStack.cronStack(skipsRunning: skips)), to: 0)])
@@ -218,7 +218,8 @@ public struct ScenarioRun: Sendable {
     }
   }
 
-  /// One that goes from leader to leader is well now and then, too. Once leadership may be handed on, to a better place.
+  /// Checks that the cluster stays converged, since a flapping one also meets the goals at times. One
+  /// election is allowed, for a leadership transfer to a better zone.
   private mutating func stayHealthy() {
     let first = simulation.counters
     let rest = simulation.isDrawn ? origin + Scenario.drawnLength - simulation.now : .zero
@@ -233,9 +234,9 @@ public struct ScenarioRun: Sendable {
     }
   }
 
-  /// Ends the drains, as an operator does that does not give up.
+  /// Ends all drains, retrying as an operator would.
   private mutating func activateAll() {
-    // What was asked for during the faults may come into the log until its time is up.
+    // A request made during the faults may still enter the log until it times out.
     simulation.run(for: .seconds(6))
     for machine in simulation.machines {
       for attempt in 0..<10 {
@@ -352,7 +353,7 @@ extension Scenario {
 
 extension Manager.Configuration {
   mutating func adopt(_ settings: [Scenario.ScenarioSetting]) {
-    // What a test need not wait for.
+    // Shortened for tests.
     control.rebalanceAfter = .seconds(5)
     var (kept, chunk, uncommitted, inFlight) = (2_000, 256 << 10, 32 << 20, 64)
     for setting in settings {

@@ -1,12 +1,12 @@
-/// Which faults of a scenario last, and which of them are never ended: found out without a run, as far as targets
-/// are known before it.
+/// Finds a scenario's lasting faults that are never ended. It does not run the scenario, so it is limited to
+/// targets that are known beforehand.
 public struct FaultLedger: Sendable {
   public struct Place: Hashable, Sendable {
     public var step: Int
     public var incident: Int
   }
 
-  /// What lasts until something else ends it.
+  /// A fault that lasts until another incident ends it.
   private enum Fault: Hashable {
     case link, manager, frozen, diskStalled, diskFull, drift
     case engineDown, engineOdd, serverFrozen, serverOdd, cacheUnreachable, cacheOdd
@@ -19,18 +19,18 @@ public struct FaultLedger: Sendable {
     var target: Target
     /// The other end, of a link.
     var other: Target?
-    /// Of the target, those that are not well again; nil while only a run can tell which they are.
+    /// The target's machines that still have the fault; nil if only a run can tell.
     var machines: [Int]?
     var place: Place
   }
 
   private let nodes: [Scenario.Participant]
   private var open: [Lasting] = []
-  /// What the latest kill, stop, power-off or pause befell.
+  /// The target of the latest kill, stop, power-off or pause.
   private var lastKilled: Target?
   /// Machines whose log is damaged: their managers do not start.
   private var damaged: [Target] = []
-  /// Directories of managers that run are wiped or rewritten.
+  /// Incidents that wipe or rewrite the directory of a running manager.
   public private(set) var offlineActsOnRunningManagers: [Place] = []
 
   public init(_ scenario: Scenario) {
@@ -141,7 +141,7 @@ public struct FaultLedger: Sendable {
     }
   }
 
-  /// The directory of a manager that is known to run.
+  /// Records a wipe or recovery, unless the manager is known to be down.
   private mutating func recordOfflineAct(on target: Target, at place: Place) {
     let isDown = open.contains { lasting in
       guard lasting.fault == .manager else { return false }
@@ -183,7 +183,7 @@ public struct FaultLedger: Sendable {
     }
   }
 
-  /// Of which one end or the other lies within the target.
+  /// Ends the faults of links that have an end within the target.
   private mutating func endLinks(of target: Target) {
     open = open.filter { lasting in
       lasting.fault != .link || ![lasting.target, lasting.other ?? .all].contains { covers(target, $0) }

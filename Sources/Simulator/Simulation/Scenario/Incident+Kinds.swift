@@ -1,5 +1,5 @@
 extension Incident {
-  /// Whether it makes things worse; what ends something or asks for something does not.
+  /// False for requests and for incidents that end a fault.
   public var isFault: Bool {
     switch self {
     case .healLink, .heal, .start, .resume, .recover, .restore, .operate: false
@@ -13,7 +13,7 @@ extension Incident {
     }
   }
 
-  /// What it is, without where: such as `cut` or `disk stall`.
+  /// The incident without its target, such as `cut` or `disk stall`.
   public var kind: String {
     switch self {
     case .install(_, let program): "install \(program.rawValue)"

@@ -1,4 +1,5 @@
-/// Where an incident can be brought about. What a world cannot do is refused there, never passed over.
+/// The runners that can inject an incident. A runner refuses an incident that it does not support; it never
+/// skips one.
 public struct Runners: OptionSet, Hashable, Sendable {
   public let rawValue: UInt8
 

@@ -1,10 +1,10 @@
 public import Cluster
 public import Raft
 
-/// What can befall a cluster: faults, their ends, and what operators ask.
+/// An event in a scenario: a fault, the end of one, or an operator's request.
 public enum Incident: Hashable, Sendable {
   // MARK: Network
-  /// `cut a->b`, `cut a<->b`: what is sent gets lost, what is on its way too.
+  /// `cut a->b`, `cut a<->b`: messages are lost, including those in flight.
   case cut(Target, Target, Direction)
   /// `isolate a`: cut off from all others, both ways.
   case isolate(Target)
@@ -27,7 +27,7 @@ public enum Incident: Hashable, Sendable {
   case stop(Target)
   /// `start m1`
   case start(Target)
-  /// `pause m1`, `resume m1`: the manager's process is frozen; what comes meanwhile waits.
+  /// `pause m1`, `resume m1`: the manager's process is frozen; its inputs are queued.
   case pause(Target)
   case resume(Target)
   /// `reboot m1 down 5s`: power is lost: unsynced writes are gone, containers and servers have ended, Varnish is empty.
@@ -37,8 +37,8 @@ public enum Incident: Hashable, Sendable {
   case powerOff(Target)
   /// `wipe m1`: the manager's data directory is lost. The manager must be stopped.
   case wipe(Target)
-  /// `recover m1`: an operator lets the cluster go on with this manager alone, because a majority was lost. It must be
-  /// stopped. The others are given up: they stand aside until they are replaced.
+  /// `recover m1`: an operator recovers the cluster from this manager after a majority was lost. It must be
+  /// stopped. The others are excluded, and quarantined until they are replaced.
   case recover(Target)
   /// `install m1 newer`: the manager's program is another version from now on; if it runs it is restarted.
   case install(Target, Program)
@@ -57,7 +57,7 @@ public enum Incident: Hashable, Sendable {
   case docker(Target, EngineFault)
   /// `container @leader crash`: the first running container on the machine.
   case container(Target, ContainerFault)
-  /// `image shop:2 broken`: what containers of an image do, on all machines.
+  /// `image shop:2 broken`: the behaviour of an image's containers, on all machines.
   case image(String, ImageNature)
   case postgres(Target, ServerFault)
   case varnish(Target, CacheFault)
@@ -65,19 +65,19 @@ public enum Incident: Hashable, Sendable {
   case firewall(Target, FirewallFault)
 
   // MARK: Clients
-  /// `clients @leader unheard`: what operators and Plone ask of the manager does not arrive, or its answers do not.
-  /// The links between managers are as they were.
+  /// `clients @leader unheard`: drops the requests of operators and Plone to the manager, or its responses.
+  /// The links between managers are unaffected.
   case clients(Target, ClientFault)
 
   // MARK: Healing
-  /// `restore all`, `restore zone a`: ends all that lasts on the machines: their links are as in a local network or
-  /// as the scenario's `link` lines have them, managers run, disks and services are well, clients are heard, clocks
-  /// drift no more. On `all` every image is well again, too. Damage done once (corrupted entries, wiped directories,
-  /// jumped clocks) stays.
+  /// `restore all`, `restore zone a`: ends all lasting faults on the machines. Links return to a local
+  /// network's quality or to the scenario's `link` lines, managers run, disks and services are healthy,
+  /// clients are connected, and clocks stop drifting. `all` also makes every image healthy. Permanent damage
+  /// (corrupted entries, wiped directories, clock jumps) remains.
   case restore(Target)
 
   // MARK: Operators
-  /// Asked of the machine given; the answer is part of the history. Without one, of any that runs.
+  /// Sent to the given machine, or to any running one if nil. The answer is part of the history.
   case operate(Operation, via: Target?)
 }
 
@@ -100,20 +100,20 @@ public enum InternetFault: String, Hashable, Sendable, CaseIterable {
 }
 
 public enum DiskFault: String, Hashable, Sendable, CaseIterable {
-  /// Writes no longer end.
+  /// Writes no longer complete.
   case stall
   /// One write in a hundred takes 0.7 s: longer than a leader may wait for its disk.
   case slow
-  /// Ends both: waiting writes end, one after another.
+  /// Ends both: pending writes complete in order.
   case release
   /// The next write fails for lack of room.
   case fill
   case free
-  /// One byte of a stored entry is another one; found when the log is opened again.
+  /// One byte of a stored entry changes; detected when the log is next opened.
   case corrupt
   /// The manager is killed, and none of its writes under way reaches the disk.
   case loseUnsynced = "lose-unsynced"
-  /// The manager is killed, and of its writes under way a part is there.
+  /// The manager is killed, and some of its pending writes reach the disk.
   case tearTail = "torn-tail"
 }
 
@@ -153,7 +153,7 @@ public enum ImageNature: String, Hashable, Sendable, CaseIterable {
 }
 
 public enum ServerFault: String, Hashable, Sendable, CaseIterable {
-  /// The server's processes end without a checkpoint, and of what they had not flushed a part is lost.
+  /// The server's processes end without a checkpoint, and some unflushed WAL is lost.
   case crash
   /// The server does not answer, and acknowledges nothing.
   case freeze
@@ -201,12 +201,12 @@ public enum CacheFault: String, Hashable, Sendable, CaseIterable {
 }
 
 public enum BalancerFault: String, Hashable, Sendable, CaseIterable {
-  /// It has ended, and starts with what its file says then.
+  /// It has exited, and will restart from its configuration file.
   case down
   case up
   /// Each change takes 3 s longer.
   case slow
-  /// Each change is refused, and it goes on with what it had.
+  /// Each change is refused, and the previous configuration stays.
   case failing
   /// Each change is made, and reported as failed.
   case halfDone = "half-done"
@@ -251,9 +251,9 @@ public enum NetworkRequest: String, Hashable, Sendable, CaseIterable {
 }
 
 public enum ClientFault: String, Hashable, Sendable, CaseIterable {
-  /// What clients ask does not arrive.
+  /// Requests are dropped.
   case unheard
-  /// What they are answered does not.
+  /// Responses are dropped.
   case unanswered
   case healthy = "well"
 }
@@ -278,16 +278,16 @@ public enum Operation: Hashable, Sendable {
   case release
   /// `network enable`, `network join`
   case network(NetworkRequest)
-  /// `replace m1`: a manager with a new disk and a new identity is set up on the machine, and asked to be taken in the
-  /// old one's place. It is asked of another machine.
+  /// `replace m1`: sets up a manager with a new disk and identity on the machine, and asks another machine to
+  /// admit it in place of the old one.
   case replace(Target)
-  /// `add m4`: likewise, in nobody's place.
+  /// `add m4`: the same, without replacing a manager.
   case add(Target)
-  /// `remove m4`: the manager is to vote no longer. It is asked of another machine.
+  /// `remove m4`: asks another machine to remove the manager from the voters.
   case remove(Target)
 }
 
-/// What a link does to messages.
+/// A link's delay, loss, duplication and reordering.
 public struct LinkQuality: Hashable, Sendable {
   /// Every message takes this long and up to `jitter` longer.
   public var delay: Duration

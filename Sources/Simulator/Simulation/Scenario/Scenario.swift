@@ -1,10 +1,10 @@
 public import Cluster
 public import Raft
 
-/// A story about a cluster: who takes part, what befalls them and when, and what must hold.
+/// A test of a cluster: its nodes, a schedule of incidents, and the properties that must hold.
 ///
-/// It is what a file under `simulations/` says, what exploring draws from a seed, and what shrinking makes smaller:
-/// one value, one way to run it (`ScenarioRun`).
+/// It is read from a file under `simulations/`, drawn from a seed, or produced by shrinking. `ScenarioRun`
+/// runs all of them.
 public struct Scenario: Hashable, Sendable {
   public var name: String
   /// The managers' machines, in the order of their identities, which begin with 1.
@@ -15,20 +15,20 @@ public struct Scenario: Hashable, Sendable {
   /// How links differ from a local network; later rules win.
   public var links: [LinkRule]
   public var load: Load
-  /// `misses allowed`: a step that finds nothing to befall, or whose condition does not come to be in time, is passed
-  /// over instead of failing the run: for scenarios that are drawn or made smaller, not written.
+  /// `misses allowed`: a step that has nothing to act on, or whose condition times out, is skipped instead of
+  /// failing the run. Meant for drawn and shrunk scenarios.
   public var allowsMisses = false
-  /// In the order in which they befall, one after the other: the times of `at` never go back.
+  /// In execution order: the times of `at` never decrease.
   public var steps: [Step]
   /// Invariants that are checked after every step; empty means all.
   public var always: [Invariant]
-  /// What must come to be once the faults have ended.
+  /// The goals to reach once the faults have ended.
   public var eventually: Eventually?
-  /// What the run must have exercised to count.
+  /// The coverage that the run must reach to count.
   public var reach: [Bound]
   public var expect: [Expectation]
 
-  /// A cluster of the usual shape, settled, without load: zones a and b carry data, zone c decides.
+  /// A cluster of the usual shape, settled, without load: zones a and b carry data, zone c is the witness.
   public init(name: String) {
     self.name = name
     nodes = [
@@ -48,7 +48,7 @@ public struct Scenario: Hashable, Sendable {
 }
 
 extension Scenario {
-  /// `m1@a`: a machine with a manager. The machines of the last zone decide only; all others carry data.
+  /// `m1@a`: a machine with a manager. The machines of the last zone are witnesses; all others carry data.
   public struct Participant: Hashable, Sendable {
     public var name: String
     public var zone: String
@@ -59,7 +59,7 @@ extension Scenario {
     }
   }
 
-  /// How the world is when the scenario's time begins.
+  /// The cluster's state at the scenario's time zero.
   public enum Start: String, Hashable, Sendable, CaseIterable {
     /// The machines have just been switched on for the first time.
     case cold
@@ -138,7 +138,7 @@ extension Scenario {
     public init() {}
   }
 
-  /// When something befalls, and what. Steps are equal when they say the same, wherever they stand in a file.
+  /// A trigger and its incidents. Equality ignores the line number.
   public struct Step: Hashable, Sendable {
     public var trigger: Trigger
     public var incidents: [Incident]
@@ -164,8 +164,8 @@ extension Scenario {
   public enum Trigger: Hashable, Sendable {
     /// `at 10s`: since the scenario's time began.
     case at(Duration)
-    /// `when applied(m2)>=40 within 30s`: as soon as it is so, after the step before; if it does not come to be in
-    /// time, the run fails.
+    /// `when applied(m2)>=40 within 30s`: as soon as the condition holds after the previous step. A timeout
+    /// fails the run.
     case when(Condition, within: Duration)
     /// `then +200ms`: after the step before.
     case then(Duration)
@@ -230,11 +230,11 @@ extension Scenario {
   public enum Measure: Hashable, Sendable {
     /// The applied index of one machine's manager, while it runs; otherwise 0.
     case applied(Target)
-    /// The writes that machines' managers have under way to their disks, the most of any of them.
+    /// The largest number of pending disk writes at any of the machines' managers.
     case unsynced(Target)
-    /// Likewise, of those that hold a vote.
+    /// The same, counting only writes that hold a vote.
     case unsyncedVotes(Target)
-    /// The records of a server's log that are not flushed, the most of any machine.
+    /// The largest number of unflushed WAL records on any of the machines.
     case unflushed(Target)
     /// The containers of ours that run on machines, together.
     case tasks(Target)
@@ -255,7 +255,7 @@ extension Scenario {
       /// Requests that were refused because too much waited.
       case overloads
       case lostWrites = "lost-writes"
-      /// Of servers' logs, that a crash took because they were not flushed.
+      /// Unflushed WAL records that were lost in crashes.
       case lostRecords = "lost-records"
       case lostMessages = "lost-messages"
       /// Upgrades of the database that were committed, and those that were rolled back.
@@ -285,8 +285,8 @@ extension Scenario {
   }
 
   public enum Goal: String, Hashable, Sendable, CaseIterable {
-    /// Every manager runs and has applied the same index; of managers, here and below, those do not count whose disk
-    /// was replaced and that stand aside.
+    /// Every manager runs and has applied the same index. Here and below, managers that are quarantined
+    /// because their disk was replaced do not count.
     case allApplied = "all-applied"
     /// One leader, which all others follow.
     case oneLeader = "one-leader"
@@ -294,8 +294,8 @@ extension Scenario {
     case onePrimary = "one-primary"
     /// The primary takes writes, in a zone that visitors can reach.
     case primaryReachable = "primary-reachable"
-    /// Every service has as many healthy tasks that receive traffic as wanted, spread over the zones, and no other
-    /// container of ours runs.
+    /// Every service has the desired number of healthy tasks that receive traffic, spread over the zones, and
+    /// no other Tercet container runs.
     case desiredIsActual = "desired=actual"
     /// Every cache has applied every purge.
     case allPurged = "all-purged"
@@ -310,13 +310,13 @@ extension Scenario {
     case freshRow = "fresh-row"
   }
 
-  /// What is checked over the whole history when the run has ended.
+  /// A check of the whole history at the end of the run.
   public enum Expectation: String, Hashable, Sendable, CaseIterable {
     /// The clients' intents and reads are linearizable (Herlihy and Wing 1990), service by service.
     case linearizable = "linearizable(intents)"
     /// No container was restarted or replaced after the scenario's time began.
     case noRestart = "no-container-restarted"
-    /// Every manager was running all the time it was not made to end.
+    /// No manager stopped unless the scenario stopped it.
     case noHalt = "no-halt"
   }
 }

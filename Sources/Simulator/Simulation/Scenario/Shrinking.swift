@@ -1,8 +1,8 @@
 import Raft
 
-/// Makes a failing scenario small: what it can do without is left out, what remains is made simple, as long as the
-/// scenario still fails (delta debugging; Zeller and Hildebrandt, "Simplifying and Isolating Failure-Inducing Input",
-/// 2002). Randomness by identity keeps the rest of the world as it was when a part is left out.
+/// Minimizes a failing scenario by removing and simplifying parts as long as it still fails (delta debugging;
+/// Zeller and Hildebrandt, "Simplifying and Isolating Failure-Inducing Input", 2002). Keyed randomness
+/// (`Chance`) keeps the rest of the simulation unchanged when a part is removed.
 public struct Shrinking {
   /// The smallest scenario so far that fails.
   public private(set) var smallest: Scenario
@@ -53,9 +53,9 @@ public struct Shrinking {
     return true
   }
 
-  // MARK: What is left out
+  // MARK: Removal
 
-  /// What failed earlier than at the end needs no end, and no healing before it.
+  /// A scenario that fails before its end needs no final checks, and no healing before them.
   private mutating func dropChecks() {
     attempt { $0.eventually = nil }
     attempt { $0.expect = [] }
@@ -73,7 +73,7 @@ public struct Shrinking {
       var start = 0
       while start < places.count {
         let dropped = places[start..<min(start + size, places.count)]
-        // What follows has moved up, if this could go.
+        // After a successful removal, the following incidents have moved up to `start`.
         if !attempt({ $0.removeIncidents(at: dropped) }) { start += size }
       }
       guard size > 1 else { return }
@@ -81,7 +81,7 @@ public struct Shrinking {
     }
   }
 
-  /// Where incidents stand: step and number within it.
+  /// The position of each incident: its step and its number within it.
   private var places: [FaultLedger.Place] {
     smallest.steps.indices.flatMap { step in
       smallest.steps[step].incidents.indices.map { FaultLedger.Place(step: step, incident: $0) }
@@ -106,7 +106,7 @@ public struct Shrinking {
     for place in smallest.load.mix.indices { attempt { $0.load.mix[place].weight = 1 } }
   }
 
-  // MARK: What is made simple
+  // MARK: Simplification
 
   private mutating func simplifyTimes() {
     for place in smallest.steps.indices {
@@ -128,14 +128,14 @@ public struct Shrinking {
 }
 
 extension Scenario {
-  /// Whether a file can say it, with all that is demanded of files.
+  /// Whether it is valid as a scenario file and parses back unchanged.
   fileprivate var isWritable: Bool { (try? Scenario(parsing: text, file: name)) == self }
 
   fileprivate mutating func removeIncidents(at places: ArraySlice<FaultLedger.Place>) {
     for place in places.reversed() { steps[place.step].incidents.remove(at: place.incident) }
   }
 
-  /// Steps without incidents are gone; the first one does not follow another.
+  /// Removes steps without incidents, and turns a leading `then` into `at`.
   fileprivate mutating func tidy() {
     steps.removeAll { $0.incidents.isEmpty }
     if case .then(let delay)? = steps.first?.trigger { steps[0].trigger = .at(delay) }

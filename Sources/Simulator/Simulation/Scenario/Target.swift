@@ -1,4 +1,4 @@
-/// Machines, by name or by what they are at the moment something befalls them.
+/// Machines, selected by name or by their role at the time of an incident.
 public enum Target: Hashable, Sendable {
   case all
   /// `m1`, or a zone's name: a node's name wins.
@@ -12,9 +12,9 @@ public enum Target: Hashable, Sendable {
   /// `@primary`, `@secondary`: as the newest state of any manager has them, of the first database.
   case primary
   case secondary
-  /// `@last-killed`: what the latest kill, stop, reboot or pause befell.
+  /// `@last-killed`: the machines of the latest kill, stop, reboot or pause.
   case lastKilled
-  /// `@decider`: the machines that carry no data.
+  /// `@witness` or `@decider`: the machines that carry no data.
   case witness
   /// `@lost`: the first machine, in their order, whose manager has to be replaced.
   case lost

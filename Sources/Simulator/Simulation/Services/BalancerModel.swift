@@ -5,18 +5,19 @@ import Raft
 public struct BalancerModel: Sendable {
   private(set) var isDown = false
   var isSlow = false
-  /// How late a slow one answers.
+  /// The response delay of a slow load balancer.
   static let slowness = Duration.seconds(3)
   var isFailing = false
   var isHalfDone = false
-  /// What it starts with.
+  /// The configuration that it starts with.
   private var file = Balancing()
-  /// What it does.
+  /// The configuration in force.
   public private(set) var balancing = Balancing()
-  /// Since when it has each server that it has.
+  /// When each current server was added.
   private var since: [String: Instant] = [:]
 
-  /// What its driver makes of an order. One that finds nobody leaves it in the file (`LoadBalancer.carryOut`).
+  /// Applies a configuration as the driver does. If HAProxy is down, only the file changes
+  /// (`LoadBalancer.carryOut`).
   mutating func take(_ desired: Balancing, at now: Instant) -> ActionResult {
     if isFailing { return .failed("the reload failed") }
     file = desired

@@ -1,7 +1,7 @@
 import Cluster
 import Raft
 
-/// Varnish on one machine: the pages it holds, and what it was told to forget.
+/// Varnish on one machine: its cached pages and the purges it has received.
 public struct CacheModel: Sendable {
   public var isReachable = true
   var isSlow = false
@@ -11,15 +11,16 @@ public struct CacheModel: Sendable {
   private(set) var instance = 1
   /// Pages that are held, in the version fetched last. Looked up, never iterated.
   private var pages: [String: UInt64] = [:]
-  /// How far the purges go that were carried out since the memory was lost.
+  /// The highest purge index applied since the memory was lost.
   private(set) var through: Index = 0
   public private(set) var purges = 0
   public private(set) var flushes = 0
-  /// How far its newest order went, which life of the manager gave it, and whether that one knows how it ended.
+  /// The newest action's index, the manager's process generation that sent it, and whether that manager knows
+  /// its outcome.
   private var newest: (through: Index, life: Int, isKnown: Bool)?
 
-  /// How far its driver has carried out orders, in one life of the manager, and behind which places there are some that
-  /// it is to carry out a second time.
+  /// The driver's state in one process generation: the highest index applied, and the start index of each
+  /// action that still needs its second pass.
   private var driver: (life: Int, carried: Index, unsettled: [Index]) = (0, 0, [])
 
   mutating func fetch(_ path: String, version: UInt64) { pages[path] = max(pages[path] ?? 0, version) }
@@ -27,15 +28,16 @@ public struct CacheModel: Sendable {
   /// The version a visitor is served without asking the origin; nil for a miss.
   public func version(of path: String) -> UInt64? { pages[path] }
 
-  /// Notes an order; says what is wrong when it goes back in the log though the one who gives it knows that what came
-  /// later was carried out. After a restart, and after an end that it does not know, a manager has to repeat.
+  /// Records an action. Returns a violation if it goes back in the log although the manager knows that a
+  /// later one succeeded. A manager must repeat actions after a restart or an unknown outcome.
   mutating func take(_ step: CacheAction.Step, life: Int, isKnown: Bool) -> String? {
     let (through, isAhead) =
       switch step {
       case .purge(_, let through): (through, through > newest?.through ?? 0)
       case .flush(let through): (through, through >= newest?.through ?? 0)
       }
-    // What another life ordered is no measure: its last order may even be carried out when this one lives already.
+    // Ignore actions of other process generations: a dead manager's last action may take effect after its
+    // successor has started.
     let isSameLife = newest?.life == life
     defer { newest = (max(through, isSameLife ? newest?.through ?? 0 : 0), life, isKnown) }
     guard let newest, newest.life == life, newest.isKnown, !isAhead else { return nil }
@@ -43,7 +45,7 @@ public struct CacheModel: Sendable {
   }
 
   mutating func carryOut(_ action: CacheAction) {
-    // What was carried out and not recorded is carried out again: that goes back, and does no harm.
+    // An action that succeeded but was not recorded is repeated. That goes back in the log, and is harmless.
     forget(action.step)
     switch action.step {
     case .purge(let purged, let through):
@@ -65,15 +67,15 @@ public struct CacheModel: Sendable {
     }
   }
 
-  // MARK: What was being fetched during a purge
+  // MARK: Fetches in flight during a purge
 
-  /// A page comes in as it was when its fetch began. The fetch has ended with the worker that it was of.
+  /// Stores a page as it was when its fetch began, unless the cache has restarted since.
   mutating func endFetch(_ path: String, edition: UInt64, instance: Int) {
     if instance == self.instance { pages[path] = edition }
   }
 
-  /// The driver of one life of the manager has carried out an order, and will do so a second time. Returns the place
-  /// behind which the order begins.
+  /// Records that the driver has applied an action and will repeat it. Returns the index after which the
+  /// action begins.
   mutating func beginSecondPass(of step: CacheAction.Step, life: Int) -> Index {
     if driver.life != life { driver = (life, 0, []) }
     let previous: Index
@@ -94,7 +96,7 @@ public struct CacheModel: Sendable {
     if let place = driver.unsettled.firstIndex(of: previous) { driver.unsettled.remove(at: place) }
   }
 
-  /// As the driver tells: up to where nothing is left to be done a second time.
+  /// The index up to which no second pass is pending, as the driver reports it.
   func settledThrough(life: Int) -> Index {
     driver.life == life ? driver.unsettled.min() ?? driver.carried : 0
   }

@@ -7,7 +7,7 @@ import Raft
 struct BackupModel: Sendable {
   struct Run: Sendable {
     var token: String
-    /// The life of the manager whose driver runs it.
+    /// The process generation of the manager whose driver runs it.
     var life: Int
     var endsAt: Instant
     var outcome: BackupOutcome

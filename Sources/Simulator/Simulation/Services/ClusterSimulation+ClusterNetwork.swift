@@ -10,7 +10,7 @@ extension ClusterSimulation {
 
   var hasActiveNetwork: Bool { newestState?.network?.isActive == true }
 
-  /// What the machine's network driver tells its manager; it repeats itself with every probe.
+  /// Reports the network driver's observation to the manager; it is repeated with every probe.
   mutating func observeNetwork(on index: Int) {
     let own = machines[index].network
     guard let settings = own.plan?.topology.settings, !machines[index].isPaused else { return }
@@ -59,7 +59,7 @@ extension ClusterSimulation {
     calls.values.contains { $0.intent == .forget(node: node) }
   }
 
-  /// What the cluster network still lacks; nil if nothing, or if it is not enabled.
+  /// Describes why the cluster network is not ready; nil if it is ready or not enabled.
   package var networkShortfall: String? {
     guard let state = newestState, let network = state.network else { return nil }
     guard network.isActive else { return "the cluster network is not active" }

@@ -63,7 +63,7 @@ extension ContainerObservation {
   var isOfCron: Bool { name.hasPrefix("cron_tick.") }
 }
 
-/// What the cron job does when it is due while it runs.
+/// The cron job's policy when it is due while a run is active.
 public enum CronOverlap: String, Hashable, Sendable, CaseIterable {
   case replace
   case skipRunning = "skip-running"

@@ -13,7 +13,7 @@ extension ClusterSimulation {
     machines[index].databases[database]?.renewLease(at: now)
   }
 
-  /// The real guard looks ten times a second. The model does so only while a lease is running out.
+  /// The real guard checks ten times a second. The model does so only while a lease is running out.
   mutating func wakeGuards(on index: Int) {
     let name = ExampleStack.database
     guard let model = machines[index].databases[name], model.server == .primary, !model.isGuardAwake else {

@@ -2,7 +2,7 @@ import Cluster
 import Manager
 import Raft
 
-// MARK: What the driver's probes find, and what operators ask of a database
+// MARK: Database probes and operations
 
 extension ClusterSimulation {
   private static let hungAfter = Duration.seconds(10)

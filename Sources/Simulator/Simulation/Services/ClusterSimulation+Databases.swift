@@ -38,7 +38,7 @@ extension ClusterSimulation {
     return seen
   }
 
-  /// After so long without a word a server takes its connection for broken (`wal_sender_timeout`).
+  /// After this much silence a server considers its connection broken (`wal_sender_timeout`).
   private static let replicationTimeout = Duration.seconds(1)
 
   /// The machine from whose server a standby receives; nil if it cannot.
@@ -52,7 +52,8 @@ extension ClusterSimulation {
     return source
   }
 
-  /// A standby whose log has a tail that its primary's has not connects and is sent away, again and again.
+  /// A standby whose WAL has diverged from its primary's connects and is rejected repeatedly, so it sometimes
+  /// appears to stream.
   private func seemsToStream(_ database: String, standby index: Int) -> Bool {
     guard source(of: database, standby: index) == nil else { return true }
     guard let model = machines[index].databases[database],
@@ -163,7 +164,7 @@ extension ClusterSimulation {
     case .synchronize(let standby):
       model.synchronousStandby = standby
       machines[index].databases[name] = model
-      // Nobody is waited for any more (`synchronous_standby_names = ''`).
+      // Commits no longer wait for a standby (`synchronous_standby_names = ''`).
       if standby == nil { acknowledge(through: model.flushed, of: name, at: index) }
       model = machines[index].databases[name] ?? model
     case .retire:
@@ -228,7 +229,7 @@ extension ClusterSimulation {
     model.isMarkedStandby = false
     model.synchronousStandby = nil
     model.upstream = ""
-    // The end-of-recovery record: from here on the logs differ.
+    // The end-of-recovery record: from here on the WALs differ.
     model.promote(endOfRecovery: Chance.mix(model.timeline ^ UInt64(index) << 32))
   }
 
@@ -241,7 +242,7 @@ extension ClusterSimulation {
 }
 
 extension DatabaseAction.Step {
-  /// Whether it sets whom commits wait for, and proves that they do.
+  /// Whether it sets the synchronous standby, and proves that commits wait for it.
   var setsStandby: Bool {
     switch self {
     case .startPrimary, .synchronize: true

@@ -15,7 +15,7 @@ struct UplinkModel: Sendable {
   func was(up: Bool, since: Instant) -> Bool { isUp == up || changedAt >= since }
 }
 
-// MARK: The outside
+// MARK: Outside probes
 
 extension ClusterSimulation {
   mutating func setInternet(_ fault: InternetFault, on index: Int) {
@@ -43,7 +43,7 @@ extension ClusterSimulation {
     }
   }
 
-  /// Compares a move that the log blames on the outside with the uplinks' true states.
+  /// Compares a move that the log attributes to an outside probe with the uplinks' true states.
   mutating func checkMoves(in state: State) {
     guard let move = state.databases[ExampleStack.database]?.transitions.last, move.epoch > checkedMove,
       move.reason == .outsideUnreachable

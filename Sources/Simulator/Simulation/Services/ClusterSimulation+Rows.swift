@@ -3,7 +3,7 @@ import Manager
 import PlantedBugs
 import Raft
 
-// MARK: Rows and the logs they stand in
+// MARK: Rows and the WAL
 
 extension ClusterSimulation {
   /// A client's insert at a machine's server. When it is acknowledged it is the last of `acknowledgedRows`. Returns
@@ -33,14 +33,14 @@ extension ClusterSimulation {
     else { return }
     let draw = chance.draw(.walFlush, UInt64(index) ^ Dice.hash(database), model.flushes)
     var time = Duration.microseconds(200 + Int(draw % 1_800))
-    // One of many stands behind a checkpoint.
+    // An occasional flush waits for a checkpoint.
     if draw >> 32 % 64 == 0 { time = time + .milliseconds(Int(draw >> 40 % 200)) }
     if model.isSlow { time = time + .milliseconds(500) }
     schedule(.walFlushed(database, on: index, life: model.life), after: time)
   }
 
-  /// What a primary has flushed is sent, and acknowledged if nobody else is waited for; what a standby has flushed it
-  /// reports, and replays.
+  /// A primary sends the flushed records, and acknowledges them if it has no synchronous standby. A standby
+  /// reports and replays them.
   mutating func walFlushed(_ database: String, on index: Int, life: UInt64) {
     guard machines[index].databases[database]?.endFlush(life: life) == true,
       let model = machines[index].databases[database]
@@ -73,8 +73,8 @@ extension ClusterSimulation {
     beginReplay(of: database, on: index)
   }
 
-  /// The server's processes end without a checkpoint. Of the records that were not flushed the first `kept` are on
-  /// disk all the same: drawn for those that the operating system may have written, none when the power is lost.
+  /// The server's processes end without a checkpoint. The first `kept` unflushed records reach the disk
+  /// anyway: a random number if only the server crashes, none if the power is lost.
   mutating func crashServer(_ database: String, on index: Int, keeping kept: Int? = nil) {
     guard let model = machines[index].databases[database] else { return }
     let drawn = chance.below(
@@ -86,8 +86,8 @@ extension ClusterSimulation {
 
   // MARK: Streaming
 
-  /// Sends what a primary has flushed to its standbys. What is not flushed is not sent (`GetFlushRecPtr`): a standby
-  /// is never ahead of what its primary has after a crash.
+  /// Sends a primary's flushed WAL to its standbys. Unflushed WAL is not sent (`GetFlushRecPtr`), so a
+  /// standby is never ahead of its primary after a crash.
   private mutating func sendLog(of database: String, from index: Int) {
     guard let count = machines[index].databases[database]?.flushed else { return }
     for standby in machines.indices where standby != index && source(of: database, standby: standby) == index
@@ -133,7 +133,7 @@ extension ClusterSimulation {
     acknowledge(through: min(count, primary.flushed), of: database, at: index)
   }
 
-  /// What was committed and not sent, because there was no connection, is sent when there is one again.
+  /// Sends the WAL that was committed while there was no connection.
   mutating func resumeStreaming(of database: String, standby: Int) {
     guard let index = source(of: database, standby: standby), network.connects(index, standby),
       let primary = machines[index].databases[database], let model = machines[standby].databases[database]
@@ -149,7 +149,7 @@ extension ClusterSimulation {
 
   // MARK: Acknowledgements
 
-  /// The clients of all rows that the log's first `count` records hold are told.
+  /// Acknowledges the rows in the first `count` WAL records to their clients.
   mutating func acknowledge(through count: Int, of database: String, at index: Int) {
     guard let model = machines[index].databases[database] else { return }
     let done = model.waiting.prefix { $0.count <= count }
@@ -177,7 +177,7 @@ extension ClusterSimulation {
     }
   }
 
-  /// The longest log of a database with an acknowledged row at its end, and whose server acknowledged it.
+  /// The WAL up to a database's last acknowledged row, and the machine that acknowledged it.
   struct Acknowledged: Sendable {
     var mark: WriteAheadLog.Mark
     var machine: Int

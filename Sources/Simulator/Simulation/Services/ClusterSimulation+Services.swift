@@ -5,7 +5,7 @@ import Raft
 // MARK: Local services
 
 extension ClusterSimulation {
-  /// How long an action takes in this world.
+  /// The simulated duration of an action.
   private func duration(of action: Action, on index: Int, _ id: Manager.ActionID) -> Duration {
     let machine = machines[index]
     let usual: Duration =
@@ -54,8 +54,8 @@ extension ClusterSimulation {
 
   /// The action takes effect; its manager, if it still lives, learns of it.
   mutating func finish(_ action: Action, _ id: Manager.ActionID, on index: Int, life: Int) {
-    // A driver is part of its manager's process: what it had not begun with the service ends with it. Whether it had,
-    // the simulation decides for each action.
+    // A driver is part of its manager's process, so an action that has not reached the service dies with it.
+    // The simulation draws for each action whether it had.
     let isAlive = isAlive(index, life)
     guard machines[index].isOn,
       isAlive || chance.below(2, .action, UInt64(index), id ^ UInt64(life) << 32) == 0
@@ -140,7 +140,7 @@ extension ClusterSimulation {
 
   private mutating func overtake(_ action: DatabaseAction, on index: Int) -> ActionResult {
     let name = action.specification.name
-    // What is to be promoted is started as a standby, also when it was promoted before.
+    // A server to be promoted is started as a standby, even if it was promoted before.
     if action.step == .promote, machines[index].databases[name]?.server == .stopped {
       machines[index].databases[name]?.isMarkedStandby = true
     }
@@ -193,13 +193,14 @@ extension ClusterSimulation {
     return isHalfDone ? .failed("the connection broke") : .done
   }
 
-  /// What is being fetched during a purge has come in by then.
+  /// Fetches in flight during a purge have completed by then.
   private static let secondPassAfter = Duration.milliseconds(500)
 
-  /// Some of the pages are just being fetched, as they were before the edit: they come in after their purge.
+  /// Models fetches that began before the edit and store their stale page after its purge.
   ///
-  /// Not before the managers' reports say how far nothing is left to be done: until then a second pass that is held up
-  /// for longer than a cache's place is held back (65 s; here 1 s) is lost with its manager. That is how it was.
+  /// Only at feature levels whose reports have `settledThrough`. Below those there is a known gap: a second
+  /// pass that is delayed for longer than a cache's position is held back (65 s; here 1 s) is lost with its
+  /// manager.
   private mutating func overtakeFetches(_ action: CacheAction, of cache: CacheModel, on index: Int) {
     guard machines[index].process?.manager.tellsWhatIsSettled() == true else { return }
     let (paths, through) = forgotten(by: action.step)
@@ -214,7 +215,8 @@ extension ClusterSimulation {
     }
   }
 
-  /// The pages that a step is about, and how far it goes: of all of them those that were edited last are enough.
+  /// The pages that a step purges, and its index. For a purge of all pages, the most recently edited ones
+  /// suffice.
   private func forgotten(by step: CacheAction.Step) -> (paths: [String], through: Index) {
     let newest = edits.suffix(8).map(\.path)
     switch step {
@@ -227,7 +229,8 @@ extension ClusterSimulation {
     }
   }
 
-  /// What a purge has missed is removed. The driver is a part of its manager's process, and ends with it.
+  /// The second pass removes pages that the purge missed. The driver is part of its manager's process, and
+  /// ends with it.
   mutating func passAgain(_ action: CacheAction, behind previous: Index, on index: Int, life: Int) {
     // A container takes its cache with it.
     let isThere = action.cache == machines[index].node.cache || machines[index].contained[action.cache] != nil
@@ -240,7 +243,7 @@ extension ClusterSimulation {
     machines[index].updateCache(action.cache) { $0.endSecondPass(of: action.step, behind: previous) }
   }
 
-  // MARK: What the drivers see
+  // MARK: Observations
 
   /// Something changed on a machine: its drivers notice soon.
   mutating func changed(_ index: Int) {
@@ -252,7 +255,7 @@ extension ClusterSimulation {
     schedule(.notice(machine: index), after: latency)
   }
 
-  /// What the machine's drivers tell its manager.
+  /// Reports the drivers' observations to the machine's manager.
   mutating func observe(_ index: Int) {
     guard machines[index].isOn else { return }
     let databases = machines[index].process?.drivers.databases ?? []
@@ -321,7 +324,7 @@ extension ClusterSimulation {
 }
 
 extension Manager {
-  /// In place, as `Manager.live` is.
+  /// Mutating only to avoid a copy of the manager, like `Manager.live`.
   fileprivate mutating func tellsWhatIsSettled() -> Bool {
     state.featureLevel >= .passesOverUnknownFields
   }

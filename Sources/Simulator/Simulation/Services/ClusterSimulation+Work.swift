@@ -5,7 +5,8 @@ import Raft
 // MARK: Tasks that end by themselves
 
 extension ClusterSimulation {
-  /// A manager has decided to start a task. It may be one whose work another has done, as long as it does not know.
+  /// A manager has decided to start a task. Repeating finished work is allowed only if the manager does not
+  /// know that it is finished.
   mutating func checkWork(_ task: Task, on index: Int) {
     // Each run of the cron job uses the same slot again; `CronRule` checks those.
     guard task.service != ExampleStack.cron else { return }
@@ -28,8 +29,8 @@ extension ClusterSimulation {
     changed(index)
   }
 
-  /// Whether each task of the work has come to its end. Below that feature level the log does not tell: there the
-  /// containers count that have ended.
+  /// Whether every task of the work has finished. Below `remembersWork` the log does not record that, so
+  /// exited containers count instead.
   func hasDoneWork(_ state: State) -> Bool {
     guard let work = state.services[ExampleStack.work] else { return true }
     let tasks = state.tasks(of: ExampleStack.work)
@@ -43,7 +44,7 @@ extension ContainerObservation {
 }
 
 extension Manager {
-  /// In place, as `live` is: whether the work of a task is done.
+  /// Whether the task's work is done. Mutating only to avoid a copy of the manager, like `live`.
   fileprivate mutating func hasDone(_ task: Task) -> Bool {
     state.tasks(of: task.service).contains {
       $0.isDone && $0.slot == task.slot && $0.revision == task.revision

@@ -18,10 +18,10 @@ public struct ContainerModel: Sendable {
   /// Running containers that still use a node-local network.
   var unjoined: Int { running.count { $0.condition == .running && !joined.contains($0.task) } }
 
-  /// Containers that run and are as well as their health check says.
+  /// Running containers that pass their health check or have none.
   public var healthy: Int { running.count { $0.isHealthy } }
 
-  /// What came of starting a task: when its health check will say something, and what.
+  /// The result of a started task's health check, and its delay.
   struct Started {
     var healthAfter: Duration
     var health: ContainerObservation.Health
@@ -76,7 +76,7 @@ public struct ContainerModel: Sendable {
     return true
   }
 
-  /// Befalls the first container that runs; says whether there was one.
+  /// Applies the fault to the first running container; returns whether there was one.
   mutating func befall(_ fault: ContainerFault) -> Bool {
     guard let place = running.firstIndex(where: { $0.condition == .running }) else { return false }
     switch fault {
@@ -88,7 +88,7 @@ public struct ContainerModel: Sendable {
     return true
   }
 
-  /// The machine lost its power: nothing runs any more, and Docker remembers all.
+  /// The machine lost its power: all containers have exited, and Docker still lists them.
   mutating func losePower() {
     for place in running.indices where running[place].condition == .running {
       running[place].condition = .exited(code: 137, outOfMemory: false, message: "")

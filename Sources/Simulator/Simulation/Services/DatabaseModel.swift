@@ -49,22 +49,22 @@ public struct DatabaseModel: Sendable {
   /// Names the restore that the data descends from; 0 if none.
   var history: UInt64 = 0
   var timeline: UInt64 = 1
-  /// What was written here, or received from a primary. Its end is only in memory until it is flushed.
+  /// Records written here or received from a primary. The tail is only in memory until it is flushed.
   private(set) var wal = WriteAheadLog()
-  /// So many of its records no crash can take any more.
+  /// The number of records that survive a crash.
   private(set) var flushed = 0
-  /// Of a standby: so many records queries see; never one that is not flushed.
+  /// On a standby, the number of records visible to queries; never more than `flushed`.
   private(set) var replayed = 0
-  /// How far this run of a standby has flushed what it received; 0 until it has. After a restart it counts anew, and
-  /// what was received before shows by being replayed.
+  /// The number of received records that this run of a standby has flushed; 0 until the first flush. It
+  /// resets on restart, after which earlier records show only in `replayed`.
   private(set) var received = 0
-  /// Up to where the flush goes that is under way; nil if there is none.
+  /// The end of the flush in progress; nil if there is none.
   private(set) var flushing: Int?
   /// Flushes begun so far.
   private(set) var flushes: UInt64 = 0
-  /// Rises whenever the server is started or ends: what it had begun before, does not come to be.
+  /// Rises whenever the server starts or stops, which cancels its pending flushes and replays.
   private(set) var life: UInt64 = 0
-  /// Where the log ended at a clean shutdown as a primary.
+  /// The end of the WAL at a clean shutdown as a primary.
   var shutdown: LSN?
   /// The directory is marked to start as a standby.
   var isMarkedStandby = false
@@ -74,14 +74,14 @@ public struct DatabaseModel: Sendable {
   var standbyName = ""
   var upstream = ""
   var epoch: UInt64 = 0
-  /// What it was last configured for; nil before that.
+  /// The specification that it was last configured with, if any.
   var configuration: DatabaseSpecification?
-  /// In which life of the machine's manager.
+  /// The process generation of the manager that configured it.
   var configuredInLife = 0
   /// Rows committed here whose clients wait for the flush or the standby, oldest first.
   var waiting: [Commit] = []
 
-  /// A row, and how long the log was with it.
+  /// A row, and the WAL's length including it.
   struct Commit: Hashable, Sendable {
     var row: UInt64
     var count: Int
@@ -100,8 +100,7 @@ public struct DatabaseModel: Sendable {
 
   // MARK: Start and end
 
-  /// Whatever a crash has left in the log is there for good: recovery flushes it before it reads it
-  /// (`SyncDataDirectory`).
+  /// WAL that survived a crash is durable: recovery flushes it before reading it (`SyncDataDirectory`).
   mutating func startPrimary() {
     guard server != .primary else { return }
     (limits.running, limits.required) = (limits.configured, limits.configured)
@@ -129,7 +128,7 @@ public struct DatabaseModel: Sendable {
     enter(.primary)
   }
 
-  /// In good order: all is flushed, of a primary its shutdown checkpoint too.
+  /// A clean shutdown: flushes all WAL, including a primary's shutdown checkpoint.
   mutating func stop(shutdownCheckpoint record: UInt64) {
     if server == .primary { wal.append(record) }
     flushAll()
@@ -180,11 +179,11 @@ public struct DatabaseModel: Sendable {
     flushing = nil
   }
 
-  // MARK: The log
+  // MARK: WAL
 
   mutating func write(_ record: UInt64) { wal.append(record) }
 
-  /// What another server's log has beyond this one, up to so many records, is received and not flushed.
+  /// Receives another server's WAL up to `count` records, without flushing it.
   mutating func receive(_ other: WriteAheadLog, upTo count: Int) { wal.follow(other, upTo: count) }
 
   /// A primary that stops waits until its connected standbys have flushed all that it wrote (`WalSndDone`).
@@ -194,8 +193,8 @@ public struct DatabaseModel: Sendable {
     received = flushed
   }
 
-  /// Takes up all that is written so far; what comes later waits for the next flush. Returns false if there is nothing
-  /// to flush or nobody to do it.
+  /// Begins to flush everything written so far; later records wait for the next flush. Returns false if there
+  /// is nothing to flush or the server cannot flush now.
   mutating func beginFlush() -> Bool {
     guard server != .stopped, !isFrozen, flushing == nil, unflushed > 0 else { return false }
     flushing = wal.count
@@ -203,7 +202,7 @@ public struct DatabaseModel: Sendable {
     return true
   }
 
-  /// Says whether the flush that was begun in this life of the server has come to its end.
+  /// Returns whether the flush completed; false if the server has restarted or is frozen.
   mutating func endFlush(life: UInt64) -> Bool {
     guard life == self.life, let count = flushing else { return false }
     flushing = nil

@@ -8,7 +8,8 @@ struct NodeNetworkModel: Sendable {
   /// A firewall reload has removed a part of the plan.
   private(set) var hasDrifted = false
   private(set) var fault = FirewallFault.healthy
-  /// The life of the manager that applied the plan: the step of an ended one does not overtake its successor's.
+  /// The process generation of the manager that applied the plan: a dead manager's action cannot override its
+  /// successor's.
   private var life = 0
 
   var extraTime: Duration { fault == .slow ? .seconds(3) : .zero }

@@ -18,7 +18,7 @@ struct WriteAheadLog: Hashable, Sendable {
     hashes.append(Chance.mix(hashes[count] ^ Chance.mix(record)))
   }
 
-  /// The first `count` records, and no other log's.
+  /// Identifies the first `count` records.
   func mark(at count: Int) -> Mark { Mark(count: count, hash: hashes[count]) }
   var mark: Mark { mark(at: count) }
 
@@ -31,7 +31,7 @@ struct WriteAheadLog: Hashable, Sendable {
     if end > self.count { hashes += other.hashes[self.count + 1...end] }
   }
 
-  /// What lies behind the first `count` records is lost.
+  /// Drops all records after the first `count`.
   mutating func truncate(to count: Int) { hashes.removeLast(self.count - count) }
 
   struct Mark: Hashable, Sendable {

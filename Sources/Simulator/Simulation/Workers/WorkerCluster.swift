@@ -43,7 +43,7 @@ struct WorkerCluster: Sendable {
   /// Looked up only.
   private let places: [NodeID: Int]
 
-  /// Stands in everything that no worker may be sent.
+  /// A marker in all data that no worker may be sent.
   static let confidential = "confidential"
   private static let confidentialBytes = Array(confidential.utf8)
 

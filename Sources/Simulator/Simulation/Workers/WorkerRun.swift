@@ -76,7 +76,8 @@ public struct WorkerRun: Sendable {
 
   // MARK: Faults
 
-  /// Cuts, restarts, shutdowns, deploys, purges and a removal on an unreliable network; then checks that all comes right.
+  /// Cuts, restarts, shutdowns, deploys, purges and a removal on an unreliable network; then checks
+  /// convergence.
   public mutating func runFaults(steps: Int = 30) {
     var purges: [(token: UInt64, path: String)] = []
     cluster.isUnreliable = true

@@ -1,7 +1,7 @@
 import Cluster
 import Raft
 
-/// Draws one thing that befalls the cluster, with its end: one to six steps.
+/// Draws one fault and its end: one to six steps.
 struct EpisodeDrawing: Sendable {
   let beginning: Duration
   private let nodes: [Scenario.Participant]
@@ -102,7 +102,7 @@ struct EpisodeDrawing: Sendable {
   private var zone: Target { .named(dice.pick(["a", "b", "c"], "zone")) }
   private var direction: Direction { dice.isOne(in: 2, "direction") ? .oneWay : .bothWays }
 
-  /// One that is worth hitting.
+  /// A target, weighted towards machines with a role.
   private var victim: Target {
     switch dice.weighted([40, 20, 20, 10, 10], "victim") {
     case 0: machine()
@@ -281,7 +281,7 @@ struct EpisodeDrawing: Sendable {
 
   // MARK: In the middle of operations
 
-  /// What breaks in the middle, and its end some time later.
+  /// A fault that interrupts an operation, and the incidents that end it.
   private func interruption() -> (fault: Incident, end: [Incident]) {
     switch dice.below(8, "interruption") {
     case 0, 1: (.kill(.leader), [.start(.all)])
@@ -323,7 +323,7 @@ struct EpisodeDrawing: Sendable {
     return interruptedIn([.promoting, .solo, .syncing], of: fault, then: [end])
   }
 
-  /// A server, or the power, goes while records are only in memory.
+  /// A server crashes, or the power fails, while WAL records are unflushed.
   private func interruptedFlush() -> [Scenario.Step] {
     let server = dice.pick([Target.primary, .secondary], "flushing")
     let unflushed = Scenario.Bound(.unflushed(server), .atLeast, UInt64(1 + dice.below(6, "unflushed")))
@@ -341,7 +341,7 @@ struct EpisodeDrawing: Sendable {
     ]
   }
 
-  /// The leader, or the network, stops while leadership is on its way to another: managers hand it on to the zone
+  /// The leader or the network fails during a leadership transfer; managers transfer leadership to the zone
   /// without data.
   private func interruptedTransfer() -> [Scenario.Step] {
     let fault: Incident =

@@ -1,17 +1,16 @@
 import Raft
 
 extension Scenario {
-  /// The least that a drawn world lasts: one that has come right before has to stay so until then.
+  /// The minimum length of a drawn scenario: a cluster that converges earlier must stay converged until then.
   static let drawnLength = Duration.seconds(120)
 
-  /// A random scenario: who takes part, how links are, what is asked for, what befalls whom for about a minute, and
-  /// then a time without faults in which everything must come right. The seed draws all of it, equally on every
-  /// machine.
+  /// A random scenario: nodes, links, load, about a minute of faults, and then a fault-free period in which
+  /// the cluster must converge. The seed determines all of it, identically on every machine.
   ///
-  /// Every part is drawn by what it is, not in its turn: two versions of this program that differ in how they draw
-  /// one kind of fault draw all others alike. What befalls stays within what the design promises to survive: at most
-  /// one machine loses its disk or its manager for long, for two of three are no majority; or all but one do, and an
-  /// operator lets the cluster go on with that one.
+  /// Each part is drawn by name, not in sequence, so a change to how one kind of fault is drawn leaves the
+  /// others unchanged. Faults stay within what the design tolerates: at most one machine loses its disk or
+  /// its manager for long, since losing two of three leaves no majority; or all but one do, and an operator
+  /// recovers the cluster from that one.
   ///
   /// - Parameter hasExtras: whether it may have a local volume and the cluster network. All else is drawn alike.
   public static func drawn(seed: UInt64, hasExtras: Bool = true) -> Scenario {
@@ -35,7 +34,7 @@ struct ScenarioDrawing: Sendable {
   let dice: Dice
   let hasExtras: Bool
 
-  /// For so long faults begin.
+  /// Faults begin within this time.
   static let faultTime = Duration.seconds(60)
 
   init(seed: UInt64, hasExtras: Bool) {
@@ -52,7 +51,7 @@ struct ScenarioDrawing: Sendable {
   ].map { $0.map { Scenario.Participant(name: $0.0, zone: $0.1) } }
   private static let clusterWeights: [UInt64] = [85, 10, 5]
 
-  // MARK: The world
+  // MARK: Setup
 
   func settings() -> [Scenario.ScenarioSetting] {
     var settings: [Scenario.ScenarioSetting] = []
@@ -121,7 +120,7 @@ struct ScenarioDrawing: Sendable {
     (.forget, [0, 0, 0, 1]),
   ]
 
-  // MARK: What befalls
+  // MARK: Faults
 
   /// In order of time; the last ones end all faults and take drained machines into service again.
   func steps() -> [Scenario.Step] {
@@ -150,7 +149,7 @@ struct ScenarioDrawing: Sendable {
 
   private var upgrades: [[Scenario.Step]] {
     guard beginsOlder else { return [] }
-    // Before any of them a condition may have held things up until then.
+    // Catches any upgrade that a waiting condition has delayed.
     let last = [Scenario.Step(.at(Self.faultTime + .seconds(24)), [.install(.all, .newer)])]
     return [last]
       + nodes.enumerated().map { place, node in
@@ -192,9 +191,10 @@ struct ScenarioDrawing: Sendable {
     ]
   }
 
-  /// All managers but one are lost for good, in some worlds after that one was cut off: what only the others had is lost
-  /// with them. It goes on alone, and they are replaced. A database that never goes on without its secondary could wait
-  /// for one whose log has parted from its own.
+  /// All managers but one are permanently lost. For some seeds the survivor was partitioned first, so entries
+  /// that only the others had are lost too. The cluster is recovered from the survivor, and the others are
+  /// replaced. Skipped if the database never relaxes synchronous replication: it could wait for a secondary
+  /// whose WAL has diverged.
   private var recovery: [Scenario.Step] {
     guard !losesDisk, !beginsOlder, managerChange.isEmpty, !settings().contains(.relaxAfter(nil)),
       dice.isOne(in: 8, "recovery")
@@ -248,11 +248,11 @@ struct ScenarioDrawing: Sendable {
   }
 }
 
-/// Draws by identity: what is drawn is named, and the name is part of the question.
+/// Keyed randomness with a name as the key.
 struct Dice: Sendable {
   let chance: Chance
   let purpose: Chance.Purpose
-  /// Tells those apart that ask the same.
+  /// Distinguishes dice that use the same names.
   var salt: UInt64 = 0
 
   func below(_ bound: Int, _ name: String, _ number: UInt64 = 0) -> Int {
@@ -265,7 +265,7 @@ struct Dice: Sendable {
     elements[below(elements.count, name, number)]
   }
 
-  /// A place in the weights, as likely as its weight says.
+  /// An index into the weights, with a probability proportional to its weight.
   func weighted(_ weights: [UInt64], _ name: String, _ number: UInt64 = 0) -> Int {
     var ticket = UInt64(below(Int(weights.reduce(0, +)), name, number))
     for (place, weight) in weights.enumerated() {

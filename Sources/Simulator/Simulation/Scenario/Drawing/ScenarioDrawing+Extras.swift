@@ -1,7 +1,7 @@
 import Cluster
 import Raft
 
-// MARK: Volumes, the cluster network and the outside
+// MARK: Volumes, the cluster network and outside probes
 
 extension ScenarioDrawing {
   private enum NetworkUse { case none, fromTheStart, enabledLater }

@@ -1,4 +1,4 @@
-/// Finds what a misspelled word was meant to be.
+/// Suggests a correction for a misspelled word.
 enum NearMiss {
   /// The nearest word that differs by at most a third of its letters.
   static func nearest(to word: String, among words: [String]) -> String? {

@@ -54,7 +54,7 @@ enum Quantity {
     return UInt64(text)
   }
 
-  /// A decimal number times `scale`; nil when that is no whole number or does not fit.
+  /// A decimal number times `scale`; nil if that is not a whole number or overflows.
   private static func scaled(_ text: some StringProtocol, by scale: Int64) -> Int64? {
     let parts = text.split(separator: ".", omittingEmptySubsequences: false)
     guard parts.count <= 2, let whole = parts.first.flatMap({ count($0) }) else { return nil }

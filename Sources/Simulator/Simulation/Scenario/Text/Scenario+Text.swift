@@ -1,9 +1,9 @@
 import Raft
 
 extension Scenario {
-  /// The scenario as a file says it: reading it again gives the same scenario.
+  /// The scenario in file syntax; parsing it gives the same scenario.
   ///
-  /// Names, images and paths are written as they are; they must be such as a file can say.
+  /// Names, images and paths are not escaped; they must be valid in a file.
   public var text: String {
     var lines = ["scenario \(name) v1", field("nodes", nodes.map { "\($0.name)@\($0.zone)" })]
     lines.append(field("begin", [start.rawValue]))
@@ -20,7 +20,7 @@ extension Scenario {
       .joined(separator: "\n\n") + "\n"
   }
 
-  /// The incidents of all steps stand in one column, unless a trigger is very long.
+  /// Aligns the incidents of all steps in one column, unless a trigger is very long.
   private var stepLines: [String] {
     let width = steps.map(\.trigger.text.count).filter { $0 <= 44 }.max() ?? 0
     return steps.map { step in

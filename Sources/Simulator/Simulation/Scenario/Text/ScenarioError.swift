@@ -1,4 +1,4 @@
-/// A scenario file says something that has no meaning: where, what was expected there and what was found.
+/// An error in a scenario file: its position, what was expected and what was found.
 public struct ScenarioError: Error, Hashable, Sendable, CustomStringConvertible {
   public var file: String
   /// From 1.
@@ -7,7 +7,7 @@ public struct ScenarioError: Error, Hashable, Sendable, CustomStringConvertible 
   public var column: Int
   /// Such as ``expected a fault or a request, found `kil` ``.
   public var message: String
-  /// What to do about it, where there is something to say.
+  /// A suggested fix, if there is one.
   public var remedy: String?
 
   public init(file: String, line: Int, column: Int, message: String, remedy: String? = nil) {

@@ -1,5 +1,5 @@
 extension ScenarioLine {
-  /// The targets that are found out when something befalls them.
+  /// The targets that are resolved at the time of an incident.
   private static let roles: [(name: String, target: Target)] = [
     ("@leader", .leader), ("@follower", .follower), ("@primary", .primary), ("@secondary", .secondary),
     ("@last-killed", .lastKilled), ("@decider", .witness), ("@lost", .lost),

@@ -2,7 +2,7 @@ import Raft
 
 /// A line of a scenario file, read from left to right.
 struct ScenarioLine: Sendable {
-  /// Who can be named: the machines and zones of the file.
+  /// The machines and zones that the file declares.
   struct Names: Sendable {
     var nodes: [String] = []
     var zones: [String] = []
@@ -17,7 +17,7 @@ struct ScenarioLine: Sendable {
   let number: Int
   let names: Names
   private var tokens: ArraySlice<Token>
-  /// Where the line ends: what is missing is missing there.
+  /// The column of the line's end, where a missing token is reported.
   private let end: Int
 
   init(_ text: some StringProtocol, file: String, number: Int, names: Names) {
@@ -36,7 +36,7 @@ struct ScenarioLine: Sendable {
   }
 
   var isAtEnd: Bool { tokens.isEmpty }
-  /// Where the next piece stands.
+  /// The column of the next token.
   var column: Int { tokens.first?.column ?? end }
 
   // MARK: Errors
@@ -51,12 +51,12 @@ struct ScenarioLine: Sendable {
     ScenarioError(file: file, line: number, column: column, message: message, remedy: remedy)
   }
 
-  /// The next piece is not what belongs there.
+  /// The error for an unexpected next token.
   func unexpected(_ expected: String) -> ScenarioError {
     error(at: column, expected: expected, found: tokens.first.map { "`\($0.text)`" } ?? "the end of the line")
   }
 
-  /// A word is none of those known.
+  /// The error for an unknown word, with a suggestion.
   func unknown(_ word: Word, expected: String, among known: [String]) -> ScenarioError {
     let near = NearMiss.nearest(to: word.text, among: known)
     return error(
@@ -64,7 +64,7 @@ struct ScenarioLine: Sendable {
       remedy: near.map { "did you mean `\($0)`?" } ?? "known here: " + known.joined(separator: ", "))
   }
 
-  // MARK: Pieces
+  // MARK: Tokens
 
   var isAtArrow: Bool {
     if case .arrow? = tokens.first?.kind { true } else { false }
@@ -199,7 +199,7 @@ struct ScenarioLine: Sendable {
 
   // MARK: Parts of words
 
-  /// Reads what stands inside a word as a line of its own.
+  /// Parses part of a word as a line of its own.
   func inside(_ text: Substring, at column: Int) -> ScenarioLine {
     ScenarioLine(
       Token.all(in: text, from: column), end: column + text.count, file: file, number: number, names: names)

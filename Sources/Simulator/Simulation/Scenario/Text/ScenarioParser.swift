@@ -1,12 +1,12 @@
 import Raft
 
 extension Scenario {
-  /// The databases of the example stack, which every scenario plays with.
+  /// The databases of the example stack, which every scenario uses.
   public static let databases = ["shop"]
 
-  /// Reads a scenario file; `simulations/README.md` tells its format.
+  /// Parses a scenario file; `simulations/README.md` describes the format.
   ///
-  /// Nothing is passed over: what has no meaning, or none in this place, is refused.
+  /// Nothing is ignored: unknown or misplaced text is an error.
   /// - Parameter file: For messages only.
   /// - Throws: The first mistake, with its line and column.
   public init(parsing text: String, file: String) throws(ScenarioError) {
@@ -27,7 +27,7 @@ struct ScenarioParser {
     case at, when, then
     case always, eventually, reach, expect
 
-    /// Statements stand in three parts: the world, what befalls it, what must hold.
+    /// A file has three parts, in order: setup, steps and checks.
     var part: Int {
       switch self {
       case .scenario, .nodes, .begin, .misses, .set, .link, .load: 0
@@ -49,7 +49,7 @@ struct ScenarioParser {
   private var scenario: Scenario?
   private var names = ScenarioLine.Names()
   private var seen: [(statement: Statement, line: Int)] = []
-  /// Where each step's incidents stand.
+  /// The columns of each step's incidents.
   private var columns: [[Int]] = []
   private var latestTime = Duration.zero
 
@@ -156,7 +156,7 @@ struct ScenarioParser {
     columns.append(incidents.map(\.column))
   }
 
-  /// The whole, when it makes sense as such.
+  /// Validates the scenario as a whole and returns it.
   func finish(lines: Int) throws(ScenarioError) -> Scenario {
     let expected: String
     switch scenario {

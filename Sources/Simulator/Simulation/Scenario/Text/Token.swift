@@ -1,4 +1,4 @@
-/// A piece of a scenario file's line.
+/// A token of a scenario file's line.
 struct Token: Hashable, Sendable {
   enum Kind: Hashable, Sendable {
     case word(String)
@@ -21,8 +21,8 @@ struct Token: Hashable, Sendable {
     }
   }
 
-  /// Cuts a line into its pieces. A comment begins with `#` at the beginning of a word. What stands between
-  /// parentheses belongs to one word, spaces too: `applied(zone a)>=40`.
+  /// Splits a line into tokens. A comment begins with `#` at the beginning of a word. Text in parentheses,
+  /// including spaces, belongs to one word: `applied(zone a)>=40`.
   static func all(in text: some StringProtocol, from column: Int = 1) -> [Token] {
     var tokens: [Token] = []
     var word = ""
