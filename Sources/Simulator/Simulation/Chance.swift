@@ -11,7 +11,7 @@ public struct Chance: Hashable, Sendable {
   public init(_ seed: UInt64) { self.seed = seed }
 
   /// The first part of a key. The raw values are part of every seed's meaning: append, never reorder.
-  public enum Purpose: UInt64, Sendable {
+  public enum Domain: UInt64, Sendable {
     case nonce = 1
     case delay, loss, duplication, reordering
     case write, tear
@@ -26,21 +26,21 @@ public struct Chance: Hashable, Sendable {
   }
 
   /// 64 random bits for a key.
-  public func draw(_ purpose: Purpose, _ first: UInt64 = 0, _ second: UInt64 = 0) -> UInt64 {
-    var bits = Chance.mix(seed &+ purpose.rawValue &* 0x9e37_79b9_7f4a_7c15)
+  public func draw(_ domain: Domain, _ first: UInt64 = 0, _ second: UInt64 = 0) -> UInt64 {
+    var bits = Chance.mix(seed &+ domain.rawValue &* 0x9e37_79b9_7f4a_7c15)
     bits = Chance.mix(bits ^ (first &* 0xd6e8_feb8_6659_fd93))
     return Chance.mix(bits &+ second &* 0xa076_1d64_78bd_642f)
   }
 
   /// A number in `0..<bound`.
-  public func below(_ bound: UInt64, _ purpose: Purpose, _ first: UInt64 = 0, _ second: UInt64 = 0) -> UInt64
+  public func below(_ bound: UInt64, _ domain: Domain, _ first: UInt64 = 0, _ second: UInt64 = 0) -> UInt64
   {
-    draw(purpose, first, second).multipliedFullWidth(by: bound).high
+    draw(domain, first, second).multipliedFullWidth(by: bound).high
   }
 
   /// True for `perMillion` of a million keys.
-  func befalls(_ perMillion: UInt64, _ purpose: Purpose, _ first: UInt64, _ second: UInt64) -> Bool {
-    perMillion > 0 && below(1_000_000, purpose, first, second) < perMillion
+  func occurs(_ perMillion: UInt64, _ domain: Domain, _ first: UInt64, _ second: UInt64) -> Bool {
+    perMillion > 0 && below(1_000_000, domain, first, second) < perMillion
   }
 
   static func mix(_ value: UInt64) -> UInt64 { SplitMix64.mix(value) }

@@ -31,7 +31,7 @@ package struct DiskFault: Sendable {
     self.lasts = lasts
   }
 
-  func mayBefall(_ call: DiskCall, growing: Bool) -> Bool {
+  func applies(to call: DiskCall, growing: Bool) -> Bool {
     switch kind {
     case .kill, .powerCut: call != .read
     case .inputOutput: true

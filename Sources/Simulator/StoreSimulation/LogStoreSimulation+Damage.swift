@@ -42,8 +42,8 @@ extension LogStoreSimulation {
     disk.image = image
     guard random.chance(10) else { return }
     counts.count("strangers")
-    let stranger = StoreIdentity(cluster: "c-7f3a", node: NodeID(2))
-    guard case .failure(.foreignNode) = openDamaged(stranger) else {
+    let foreign = StoreIdentity(cluster: "c-7f3a", node: NodeID(2))
+    guard case .failure(.foreignNode) = openDamaged(foreign) else {
       throw Broken(text: "another manager's store was opened")
     }
     guard disk.image == image else { throw Broken(text: "another manager's store was changed") }

@@ -122,11 +122,11 @@ extension LogStoreSimulation {
   mutating func leave(_ log: inout LogFile?) throws {
     log = nil
     guard disk.isLeft else { throw Broken(text: "a file is still open after the store was closed") }
-    if let kind = disk.befallen {
+    if let kind = disk.injected {
       counts.count(kind.rawValue)
-      tell("\(kind.rawValue)\(disk.befallenCall.map { " at a call to \($0)" } ?? "")")
+      tell("\(kind.rawValue)\(disk.injectedCall.map { " at a call to \($0)" } ?? "")")
     }
-    if disk.befallen != .kill, disk.befallen != nil { recorded = recordedForCertain }
+    if disk.injected != .kill, disk.injected != nil { recorded = recordedForCertain }
     disk.endProcess()
     if random.chance(20) {
       disk.cutPower()
@@ -152,7 +152,7 @@ extension LogStoreSimulation {
   /// An error is correct only if a fault was injected and the error names it: mistaking a transient fault for
   /// damage would cost a manager its log.
   private func expect(_ error: LogStoreError, while doing: String) throws {
-    guard let kind = disk.befallen else {
+    guard let kind = disk.injected else {
       throw Broken(text: "\(doing) failed though nothing had befallen the disk: \(error)")
     }
     if kind.endsProcess { return }

@@ -12,18 +12,18 @@ extension SimulatedDisk {
 
   /// The process is killed, or the power cut, between two calls.
   package func stop(_ kind: DiskFault.Kind) {
-    befallen = kind
+    injected = kind
     isDead = true
   }
 
   /// The process has ended, in whatever way; after a power cut the machine has started again.
   package func endProcess() {
-    if befallen == .powerCut { cutPower() }
+    if injected == .powerCut { cutPower() }
     isDead = false
     failing = nil
     isFull = false
-    befallen = nil
-    befallenCall = nil
+    injected = nil
+    injectedCall = nil
     fault = nil
     descriptors = []
   }

@@ -27,13 +27,13 @@ package final class SimulatedDisk: @unchecked Sendable {
   /// The durable directory entries.
   var syncedNames: [String: Inode] = [:]
   var descriptors: [Inode?] = []
-  private let directoryNode = Inode("folder")
+  private let directoryNode = Inode("directory")
 
   /// The next fault to inject.
   package var fault: DiskFault?
   /// The fault that hit the current process.
-  var befallen: DiskFault.Kind?
-  var befallenCall: DiskCall?
+  var injected: DiskFault.Kind?
+  var injectedCall: DiskCall?
   /// The process is gone: nothing that it still asks for has any effect.
   var isDead = false
   var isFull = false
@@ -151,15 +151,15 @@ package final class SimulatedDisk: @unchecked Sendable {
     if call != .read { listener?("  \(call) \(name) \(detail())") }
     if isFull, growing { throw failure(ENOSPC) }
     if failing == call { throw failure(EIO) }
-    guard var fault, fault.mayBefall(call, growing: growing) else { return nil }
+    guard var fault, fault.applies(to: call, growing: growing) else { return nil }
     guard fault.callsLeft == 0 else {
       fault.callsLeft -= 1
       self.fault = fault
       return nil
     }
     self.fault = nil
-    befallen = fault.kind
-    befallenCall = call
+    injected = fault.kind
+    injectedCall = call
     listener?("  \(fault.kind.rawValue) at \(call) \(name)")
     isDead = fault.kind.endsProcess
     isFull = fault.kind == .full

@@ -6,7 +6,7 @@ import Testing
 struct MembershipTests {
   @Test("a change goes through a joint membership, and ends in the new one without anyone's help")
   func change() {
-    var cluster = RaftCluster(3, strangers: 2)
+    var cluster = RaftCluster(3, nonMembers: 2)
     cluster.elect(1)
     _ = cluster.takeAnswers()
     cluster.step(1, .changeMembers(token: 5, voters: [1, 4, 5], learners: [2]))
@@ -21,7 +21,7 @@ struct MembershipTests {
 
   @Test("in a joint membership neither majority alone commits")
   func jointCommit() {
-    var cluster = RaftCluster(3, strangers: 2)
+    var cluster = RaftCluster(3, nonMembers: 2)
     cluster.elect(1)
     cluster.step(1, .changeMembers(token: 5, voters: [1, 4, 5], learners: []))
     // The old majority has it, the new one does not.
@@ -46,7 +46,7 @@ struct MembershipTests {
 
   @Test("a membership survives a restart, from the log and from a snapshot")
   func restart() {
-    var cluster = RaftCluster(1, strangers: 1)
+    var cluster = RaftCluster(1, nonMembers: 1)
     cluster.elect(1)
     cluster.step(1, .changeMembers(token: 5, voters: [1], learners: [2]))
     cluster.settle()

@@ -10,7 +10,7 @@ struct RecoveryTests {
 
   /// Three members with three entries; two of them are gone for good.
   private func afterTheFire() -> RaftCluster {
-    var cluster = RaftCluster(3, strangers: 2)
+    var cluster = RaftCluster(3, nonMembers: 2)
     cluster.elect(1)
     for command: UInt8 in 1...3 { cluster.propose(command, at: 1) }
     cluster.settle()

@@ -55,7 +55,7 @@ extension ClusterSimulation {
   }
 
   /// Cuts a machine off from all others, both ways.
-  mutating func cut(_ machine: Int) { befall(.isolate(.named(machines[machine].name))) }
+  mutating func cut(_ machine: Int) { inject(.isolate(.named(machines[machine].name))) }
 
-  mutating func heal() { befall(.heal(.all)) }
+  mutating func heal() { inject(.heal(.all)) }
 }

@@ -121,7 +121,7 @@ struct ManagerStories {
     _ = simulation.submit(.deploy(Shop.stack(replicas: 4)), to: 0)
     #expect(simulation.run(within: .seconds(5)) { $0.serves(2, at: 0) && $0.serves(2, at: 1) })
     let victim = simulation.machines[0].containers.running[0].task
-    simulation.befall(.container(.named("a"), .crash))
+    simulation.inject(.container(.named("a"), .crash))
     #expect(
       simulation.run(within: .seconds(3)) { simulation in
         simulation.serves(2, at: 0)
@@ -156,7 +156,7 @@ struct ManagerStories {
     }
     #expect(simulation.run(within: .seconds(20)) { phase($0) == .completed })
     #expect(simulation.run(within: .seconds(3)) { $0.serves(1, at: 0) && $0.serves(1, at: 1) })
-    simulation.befall(.image("example/shop:3", .broken))
+    simulation.inject(.image("example/shop:3", .broken))
     _ = simulation.submit(.deploy(Shop.stack(image: "example/shop:3", replicas: 2, update: update)), to: 0)
     var least = 2
     #expect(
@@ -200,7 +200,7 @@ struct PurgeStories {
       simulation.run(within: .seconds(1)) {
         $0.machines[0].cache.purges == 1 && $0.machines[1].cache.purges == 1
       })
-    simulation.befall(.varnish(.named("b"), .unreachable))
+    simulation.inject(.varnish(.named("b"), .unreachable))
     simulation.run(for: .seconds(1))
     for number in 2...50 {
       _ = simulation.purge([.address(host: nil, path: "/\(number)")], at: number % 3)
@@ -209,7 +209,7 @@ struct PurgeStories {
     simulation.run(for: .seconds(1))
     #expect(simulation.machines[0].cache.purges == 50)
     #expect(simulation.machines[1].cache.purges == 1)
-    simulation.befall(.varnish(.named("b"), .reachable))
+    simulation.inject(.varnish(.named("b"), .reachable))
     #expect(simulation.run(within: .seconds(3)) { $0.machines[1].cache.purges == 50 })
   }
 }

@@ -65,7 +65,7 @@ struct PlacementCheckerTests {
 
   @Test("an address that is released under a running container is found")
   mutating func earlyRelease() {
-    simulation.befall(.docker(.all, .slow(.seconds(5))))
+    simulation.inject(.docker(.all, .slow(.seconds(5))))
     simulation.submit(.scale(ExampleStack.web, replicas: 0), to: 2)
     simulation.run(for: .seconds(1))
     #expect(simulation.violation == nil)
@@ -82,8 +82,8 @@ struct PlacementCheckerTests {
       (.haproxy(.all, .failing), .promote, "does not lead to the primary"),
     ] as [(Incident, Simulation.Operation, String)])
   mutating func convergence(fault: Incident, operation: Simulation.Operation, shortfall: String) {
-    simulation.befall(fault)
-    simulation.befall(.operate(operation, via: nil))
+    simulation.inject(fault)
+    simulation.inject(.operate(operation, via: nil))
     simulation.run(for: .seconds(4))
     #expect(simulation.networkShortfall?.hasSuffix(shortfall) == true)
   }

@@ -75,7 +75,7 @@ struct ScenarioDrawnTests {
 
   @Test("at most one machine loses its disk, and none while another one has no manager")
   func losesOneDisk() {
-    var worlds = 0
+    var losses = 0
     for scenario in Self.scenarios {
       let missing = scenario.steps.flatMap(\.incidents).count { incident in
         switch incident {
@@ -84,8 +84,8 @@ struct ScenarioDrawnTests {
         }
       }
       #expect(missing <= 1, "two of three are no majority")
-      worlds += missing
+      losses += missing
     }
-    #expect(worlds > 0)
+    #expect(losses > 0)
   }
 }

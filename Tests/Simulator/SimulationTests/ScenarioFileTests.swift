@@ -67,10 +67,10 @@ struct RunnersTests {
       // The first of a row is whole; what follows it may be short, such as `release` after `disk m1 stall`.
       let line = "at 1s kill m1; \(row.incidents[0])"
       let scenario = try Scenario(parsing: "scenario x v1\nnodes m1@a m2@b m3@c\n\(line)", file: "README.md")
-      let worlds = scenario.steps[0].incidents[1].runners
+      let runners = scenario.steps[0].incidents[1].runners
       seen += 1
-      #expect(worlds.contains(.simulated), "\(line)")
-      #expect(worlds.contains(.real) == !row.inRealZones.isEmpty, "\(line)")
+      #expect(runners.contains(.simulated), "\(line)")
+      #expect(runners.contains(.real) == !row.inRealZones.isEmpty, "\(line)")
     }
     #expect(seen >= 25)
   }

@@ -49,7 +49,7 @@ struct MessageFacts: Sendable {
   enum Kind: Sendable {
     /// A vote or pre-vote request.
     case candidacy
-    case promise, vote
+    case preVote, vote
     /// Any message from a leader.
     case leader
     /// An answer to a leader.
@@ -62,7 +62,7 @@ struct MessageFacts: Sendable {
     switch kind {
     // A stale request still gets a reply, which carries the later term.
     case .candidacy: return false
-    case .promise: return requestTerm != receiver.term
+    case .preVote: return requestTerm != receiver.term
     // Nobody is a candidate, or the leader, of the same term twice.
     case .vote: return term < receiver.term || !receiver.isCandidate
     case .answer: return term < receiver.term || !receiver.isLeader
@@ -216,7 +216,7 @@ extension MessageFacts {
     term = message.term
     switch message.body {
     case .preVoteRequest, .voteRequest: kind = .candidacy
-    case .preVoteReply: kind = .promise
+    case .preVoteReply: kind = .preVote
     case .voteReply: kind = .vote
     case .append, .snapshotChunk, .timeoutNow, .readReply: kind = .leader
     case .appendAccepted, .appendRejected, .snapshotReceived, .readRequest: kind = .answer

@@ -2,7 +2,7 @@ import Raft
 
 /// A machine's monotonic clock: it may run faster or slower than simulated time, and jump ahead.
 struct Clock: Hashable, Sendable {
-  private var simulation = Instant.origin
+  private var simulated = Instant.origin
   private var local: Instant
   /// Parts per million; from -100,000 to 100,000.
   private(set) var drift: Int64 = 0
@@ -13,12 +13,12 @@ struct Clock: Hashable, Sendable {
   init(offset: Duration) { local = .origin + offset }
 
   func local(at instant: Instant) -> Instant {
-    let elapsed = instant - simulation
+    let elapsed = instant - simulated
     return local + elapsed + Duration(nanoseconds: elapsed.nanoseconds / 1_000_000 * drift)
   }
 
   /// When the clock will show the given time, not before `now`.
-  func simulation(of local: Instant, at now: Instant) -> Instant {
+  func simulatedTime(of local: Instant, at now: Instant) -> Instant {
     guard local != .never else { return .never }
     let wait = local - self.local(at: now)
     guard wait > .zero else { return now }
@@ -28,12 +28,12 @@ struct Clock: Hashable, Sendable {
 
   mutating func set(drift: Int, at now: Instant) {
     local = local(at: now)
-    simulation = now
+    simulated = now
     self.drift = Int64(drift)
   }
 
   mutating func jump(_ ahead: Duration, at now: Instant) {
     local = local(at: now) + ahead
-    simulation = now
+    simulated = now
   }
 }

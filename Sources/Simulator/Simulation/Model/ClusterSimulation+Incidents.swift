@@ -8,7 +8,7 @@ extension ClusterSimulation {
   /// Injects an incident. Returns false, and does not count it, if it had nothing to act on, such as a kill
   /// of a manager that does not run.
   @discardableResult
-  public mutating func befall(_ incident: Incident) -> Bool {
+  public mutating func inject(_ incident: Incident) -> Bool {
     trace?.note(now, nil, .befell(incident))
     guard carryOut(incident) else { return false }
     if incident.isFault {
@@ -37,42 +37,42 @@ extension ClusterSimulation {
     case .flap(let from, let to, let period, let duration):
       return flap(from, to, every: period, for: duration)
     case .internet(let target, let fault):
-      return each(able(target) { $0.uplink.isUp == (fault == .down) }) { $0.setInternet(fault, on: $1) }
+      return each(eligible(target) { $0.uplink.isUp == (fault == .down) }) { $0.setInternet(fault, on: $1) }
     case .kill(let target), .stop(let target):
-      return bringDown(able(target) { $0.process != nil }) { $0.kill($1) }
+      return bringDown(eligible(target) { $0.process != nil }) { $0.kill($1) }
     case .start(let target):
-      return each(able(target) { $0.process == nil || $0.hasHalted }) { simulation, index in
+      return each(eligible(target) { $0.process == nil || $0.hasHalted }) { simulation, index in
         if simulation.machines[index].hasHalted { simulation.kill(index, keeping: 0) }
         simulation.switchOn(index)
       }
     case .pause(let target):
-      return bringDown(able(target) { $0.process != nil && !$0.isPaused }) { simulation, index in
+      return bringDown(eligible(target) { $0.process != nil && !$0.isPaused }) { simulation, index in
         simulation.machines[index].isPaused = true
         simulation.trace?.note(simulation.now, index, .paused)
       }
-    case .resume(let target): return each(able(target) { $0.isPaused }) { $0.resume($1) }
+    case .resume(let target): return each(eligible(target) { $0.isPaused }) { $0.resume($1) }
     case .reboot(let target, let down):
-      return bringDown(able(target) { $0.isOn }) { simulation, index in
+      return bringDown(eligible(target) { $0.isOn }) { simulation, index in
         simulation.disturbedAt = simulation.now + down
         simulation.powerOff(index)
         simulation.schedule(.powerOn(machine: index), after: down)
       }
     case .powerOff(let target):
-      return bringDown(able(target) { $0.isOn }) { simulation, index in
+      return bringDown(eligible(target) { $0.isOn }) { simulation, index in
         simulation.disturbedAt = simulation.now
         simulation.powerOff(index)
       }
     case .wipe(let target):
-      return each(able(target) { $0.process == nil }) { simulation, index in
+      return each(eligible(target) { $0.process == nil }) { simulation, index in
         simulation.invariants.wiped(simulation.machines[index].id)
         simulation.machines[index].wipe()
       }
     case .recover(let target): return machines(target).first.map { recover($0) } ?? false
     case .install(let target, let program):
       let isOther = { (machine: Machine) in machine.configuration.featureLevel != program.featureLevel }
-      return each(able(target, isOther)) { $0.install(program, on: $1) }
+      return each(eligible(target, isOther)) { $0.install(program, on: $1) }
     case .disk(let target, let fault):
-      return each(able(target) { $0.canBefallDisk(fault) }) { $0.befallDisk($1, fault) }
+      return each(eligible(target) { $0.isAffected(by: fault) }) { $0.injectDiskFault($1, fault) }
     case .clockJump(let target, let ahead):
       return each(target) { simulation, index in
         simulation.machines[index].clock.jump(ahead, at: simulation.now)
@@ -83,11 +83,11 @@ extension ClusterSimulation {
       return each(target) { $0.setDrift(drift, of: $1) }
     case .wallClock(let target, let offset): return each(target) { $0.machines[$1].clock.wallOffset = offset }
     case .docker(let target, let fault):
-      return each(able(target) { $0.node.runsContainers }) { $0.befallEngine($1, fault) }
+      return each(eligible(target) { $0.node.runsContainers }) { $0.injectEngineFault($1, fault) }
     case .container(let target, let fault):
-      let befallen = machines(target).filter { machines[$0].containers.befall(fault) }
-      for index in befallen { changed(index) }
-      guard !befallen.isEmpty else { return false }
+      let affected = machines(target).filter { machines[$0].containers.inject(fault) }
+      for index in affected { changed(index) }
+      guard !affected.isEmpty else { return false }
       disturbedAt = now
       counters[.crashes] += 1
       return true
@@ -95,13 +95,13 @@ extension ClusterSimulation {
       images[image] = nature
       return true
     case .postgres(let target, let fault):
-      return each(able(target) { !$0.databases.isEmpty }) { $0.befallServers($1, fault) }
+      return each(eligible(target) { !$0.databases.isEmpty }) { $0.injectServerFault($1, fault) }
     case .varnish(let target, let fault):
-      return each(able(target) { $0.node.cache != nil }) { $0.befallCache($1, fault) }
+      return each(eligible(target) { $0.node.cache != nil }) { $0.injectCacheFault($1, fault) }
     case .haproxy(let target, let fault):
-      return each(able(target) { $0.node.runsBalancer }) { $0.befallBalancer($1, fault) }
+      return each(eligible(target) { $0.node.runsBalancer }) { $0.injectBalancerFault($1, fault) }
     case .firewall(let target, let fault):
-      return each(able(target) { $0.node.runsContainers }) { $0.machines[$1].network.befall(fault) }
+      return each(eligible(target) { $0.node.runsContainers }) { $0.machines[$1].network.inject(fault) }
     case .clients(let target, let fault):
       return each(target) { simulation, index in
         simulation.machines[index].isUnheard = fault == .unheard
@@ -121,11 +121,11 @@ extension ClusterSimulation {
     machines[index].disk.isFull = false
     if machines[index].hasHalted { kill(index, keeping: 0) }
     setDrift(0, of: index)
-    for fault in [EngineFault.up, .healthy] { befallEngine(index, fault) }
-    for fault in [ServerFault.thaw, .healthy] { befallServers(index, fault) }
-    for fault in [CacheFault.reachable, .healthy] { befallCache(index, fault) }
-    for fault in [BalancerFault.up, .healthy] { befallBalancer(index, fault) }
-    machines[index].network.befall(.healthy)
+    for fault in [EngineFault.up, .healthy] { injectEngineFault(index, fault) }
+    for fault in [ServerFault.thaw, .healthy] { injectServerFault(index, fault) }
+    for fault in [CacheFault.reachable, .healthy] { injectCacheFault(index, fault) }
+    for fault in [BalancerFault.up, .healthy] { injectBalancerFault(index, fault) }
+    machines[index].network.inject(.healthy)
     setInternet(.up, on: index)
     machines[index].isUnheard = false
     machines[index].isUnanswered = false
@@ -216,23 +216,23 @@ extension ClusterSimulation {
   // MARK: Machines
 
   /// The target's machines that satisfy the condition.
-  private func able(_ target: Target, _ canBefall: (Machine) -> Bool) -> [Int] {
-    machines(target).filter { canBefall(machines[$0]) }
+  private func eligible(_ target: Target, _ isEligible: (Machine) -> Bool) -> [Int] {
+    machines(target).filter { isEligible(machines[$0]) }
   }
 
   private mutating func each(_ target: Target, _ body: (inout ClusterSimulation, Int) -> Void) -> Bool {
     each(machines(target), body)
   }
 
-  private mutating func each(_ able: [Int], _ body: (inout ClusterSimulation, Int) -> Void) -> Bool {
-    for index in able { body(&self, index) }
-    return !able.isEmpty
+  private mutating func each(_ indices: [Int], _ body: (inout ClusterSimulation, Int) -> Void) -> Bool {
+    for index in indices { body(&self, index) }
+    return !indices.isEmpty
   }
 
   /// Like `each`, and records the machines for `@last-killed`.
-  private mutating func bringDown(_ able: [Int], _ body: (inout ClusterSimulation, Int) -> Void) -> Bool {
-    if !able.isEmpty { lastKilled = able }
-    return each(able, body)
+  private mutating func bringDown(_ indices: [Int], _ body: (inout ClusterSimulation, Int) -> Void) -> Bool {
+    if !indices.isEmpty { lastKilled = indices }
+    return each(indices, body)
   }
 
   private mutating func switchOn(_ index: Int) {
@@ -246,7 +246,7 @@ extension ClusterSimulation {
     if isRunning { start(index) }
   }
 
-  private mutating func befallDisk(_ index: Int, _ fault: DiskFault) {
+  private mutating func injectDiskFault(_ index: Int, _ fault: DiskFault) {
     switch fault {
     case .stall: machines[index].disk.isStalled = true
     case .slow: machines[index].disk.isSlow = true
@@ -269,7 +269,7 @@ extension ClusterSimulation {
 
   // MARK: Services
 
-  private mutating func befallEngine(_ index: Int, _ fault: EngineFault) {
+  private mutating func injectEngineFault(_ index: Int, _ fault: EngineFault) {
     disturbedAt = now
     switch fault {
     case .down: machines[index].containers.isDown = true
@@ -287,7 +287,7 @@ extension ClusterSimulation {
     changed(index)
   }
 
-  private mutating func befallServers(_ index: Int, _ fault: ServerFault) {
+  private mutating func injectServerFault(_ index: Int, _ fault: ServerFault) {
     for name in machines[index].databases.keys.sorted() {
       switch fault {
       case .crash: crashServer(name, on: index)
@@ -324,7 +324,7 @@ extension ClusterSimulation {
     changed(index)
   }
 
-  private mutating func befallCache(_ index: Int, _ fault: CacheFault) {
+  private mutating func injectCacheFault(_ index: Int, _ fault: CacheFault) {
     switch fault {
     case .unreachable: machines[index].cache.isReachable = false
     case .reachable: machines[index].cache.isReachable = true
@@ -340,7 +340,7 @@ extension ClusterSimulation {
     changed(index)
   }
 
-  private mutating func befallBalancer(_ index: Int, _ fault: BalancerFault) {
+  private mutating func injectBalancerFault(_ index: Int, _ fault: BalancerFault) {
     disturbedAt = now
     switch fault {
     case .down: machines[index].balancer.end()
@@ -428,7 +428,7 @@ extension Machine {
   var hasHalted: Bool { process?.manager.haltReason != nil }
 
   /// Whether the fault would change the disk or end the manager.
-  fileprivate func canBefallDisk(_ fault: DiskFault) -> Bool {
+  fileprivate func isAffected(by fault: DiskFault) -> Bool {
     switch fault {
     case .stall: !disk.isStalled
     case .slow: !disk.isSlow

@@ -25,8 +25,8 @@ extension ClusterSimulation {
     var effects: [Manager.Effect] = []
     manager.step(.wallClock(milliseconds: wallMilliseconds(of: index)), at: local, into: &effects)
     manager.start(at: local, into: &effects)
-    machines[index].glance = Glance(manager)
-    machines[index].told = Told()
+    machines[index].status = ManagerStatus(manager)
+    machines[index].lastObservations = LastObservations()
     machines[index].refused = []
     machines[index].process = Process(manager: manager)
     machines[index].isPaused = false
@@ -79,17 +79,17 @@ extension ClusterSimulation {
       return
     }
     let local = machines[index].clock.local(at: now)
-    let before = machines[index].glance
+    let before = machines[index].status
     let checked = invariants.appliedAnywhere
     var effects: [Manager.Effect] = []
     guard
       let lived = machines[index].process?.manager.live(
         input, at: local, &effects, on: index, &invariants, now)
     else { return }
-    machines[index].glance = lived.glance
-    if lived.glance.isLeader, !before.isLeader { noteElection(of: index) }
-    if lived.glance.appliedIndex != before.appliedIndex {
-      tellApplied(lived.glance.appliedIndex, by: index)
+    machines[index].status = lived.status
+    if lived.status.isLeader, !before.isLeader { noteElection(of: index) }
+    if lived.status.appliedIndex != before.appliedIndex {
+      tellApplied(lived.status.appliedIndex, by: index)
     }
     if let broken = lived.violation { violate(broken) }
     if invariants.appliedAnywhere > checked, let state = machines[index].process?.manager.currentState() {
@@ -111,7 +111,7 @@ extension ClusterSimulation {
 
   private mutating func noteElection(of index: Int) {
     counters[.elections] += 1
-    trace?.note(now, index, .leads(term: machines[index].glance.term))
+    trace?.note(now, index, .leads(term: machines[index].status.term))
   }
 
   private mutating func carryOut(_ effects: [Manager.Effect], of index: Int) {
@@ -185,7 +185,7 @@ extension ClusterSimulation {
   /// The manager's next deadline, in simulated time.
   func wakeTime(_ index: Int) -> Instant {
     guard machines[index].process != nil else { return .never }
-    return machines[index].clock.simulation(of: machines[index].glance.nextDeadline, at: now)
+    return machines[index].clock.simulatedTime(of: machines[index].status.nextDeadline, at: now)
   }
 
   mutating func arm(_ index: Int) {
@@ -293,11 +293,11 @@ extension Manager {
   fileprivate mutating func live(
     _ input: Input, at local: Instant, _ effects: inout [Effect], on machine: Int,
     _ invariants: inout Invariants, _ now: Instant
-  ) -> (glance: Glance, violation: Violation?) {
+  ) -> (status: ManagerStatus, violation: Violation?) {
     let bringsReport = input.bringsReport
     step(input, at: local, into: &effects)
     let violation = invariants.stepped(machine, self, effects, bringsReport: bringsReport, at: now)
-    return (Glance(self), violation)
+    return (ManagerStatus(self), violation)
   }
 }
 

@@ -22,7 +22,7 @@ extension ClusterSimulation {
     if losesCommits { cron.forgetRecords() }
     if losesCommits, isDrawn { excuseLosses() }
     for other in machines.indices where lost.others.contains(machines[other].id) {
-      machines[other].disk.giveUp()
+      machines[other].disk.exclude()
       guard isDrawn else { continue }
       // The old directories are moved away: two old managers could form a quorum while they cannot reach the
       // survivor.

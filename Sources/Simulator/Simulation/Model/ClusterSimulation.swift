@@ -344,8 +344,8 @@ public struct ClusterSimulation: Sendable {
   public var leader: Int? {
     var best: (index: Int, term: Term)?
     for index in machines.indices {
-      guard machines[index].process != nil, machines[index].glance.isLeader else { continue }
-      let term = machines[index].glance.term
+      guard machines[index].process != nil, machines[index].status.isLeader else { continue }
+      let term = machines[index].status.term
       if best.map({ $0.term < term }) ?? true { best = (index, term) }
     }
     return best?.index

@@ -68,7 +68,7 @@ struct Disk: Sendable {
   mutating func rewrite(_ log: Restored) { durable = log }
 
   /// The cluster was recovered without this disk.
-  mutating func giveUp() { isUnrecognized = true }
+  mutating func exclude() { isUnrecognized = true }
 
   /// The log's contents; nil if it is damaged.
   func open() -> Restored? { isDamaged ? nil : durable }

@@ -21,11 +21,11 @@ public struct Machine: Sendable {
   var isPaused = false
   var mailbox: [Manager.Input] = []
   /// The manager's status after its last step; meaningless while none runs.
-  var glance = Glance()
+  var status = ManagerStatus()
   /// The removed managers that its link rejects.
   var refused: [NodeID] = []
   /// The observations that its drivers last reported.
-  var told = Told()
+  var lastObservations = LastObservations()
   /// The manager's next wake-up, and the number of that event: events with an earlier number are obsolete.
   var wake = Instant.never
   var wakeNumber: UInt64 = 0
@@ -107,7 +107,7 @@ struct Process: Sendable {
 
 /// The properties of a manager that the simulation reads after each step. They are cached because reading
 /// them from the large `Manager` value copies it.
-struct Glance: Sendable {
+struct ManagerStatus: Sendable {
   var isLeader = false
   var term: Term = 0
   var appliedIndex: Index = 0
@@ -125,7 +125,7 @@ struct Glance: Sendable {
 }
 
 /// The last observations of a machine's drivers. Like the real drivers, they report only changes.
-struct Told: Sendable {
+struct LastObservations: Sendable {
   private var last: [String: Observation] = [:]
 
   /// Returns whether the observation differs from the last one, and records it.

@@ -41,12 +41,12 @@ struct Network: Sendable {
     links[number].sent += 1
     let link = links[number]
     let identity = UInt64(number)
-    guard link.cuts == 0, !chance.befalls(link.quality.lost, .loss, identity, link.sent) else {
+    guard link.cuts == 0, !chance.occurs(link.quality.lost, .loss, identity, link.sent) else {
       lost += 1
       return []
     }
     var flights = [Flight(delay: delay(link, identity, link.sent, at: now), epoch: link.epoch)]
-    if chance.befalls(link.quality.duplicated, .duplication, identity, link.sent) {
+    if chance.occurs(link.quality.duplicated, .duplication, identity, link.sent) {
       let later = delay(link, identity, link.sent | 1 << 63, at: now)
       flights.append(Flight(delay: later, epoch: link.epoch))
     }
@@ -57,7 +57,7 @@ struct Network: Sendable {
     let quality = link.quality
     let jitter = chance.below(UInt64(quality.jitter.nanoseconds) + 1, .delay, identity, message)
     var delay = quality.delay + Duration(nanoseconds: Int64(jitter))
-    if chance.befalls(quality.reordered, .reordering, identity, message) { delay = delay * 10 }
+    if chance.occurs(quality.reordered, .reordering, identity, message) { delay = delay * 10 }
     return link.cloggedUntil > now ? (link.cloggedUntil - now) + delay : delay
   }
 

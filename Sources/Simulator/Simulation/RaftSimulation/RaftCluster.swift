@@ -28,9 +28,9 @@ package struct RaftCluster: Sendable {
 
   /// Nodes with the ids 1, 2 and so on: voters, then learners, then nodes outside the membership.
   package init(
-    _ count: Int, learners: Int = 0, strangers: Int = 0, settings: Settings = .standard, seed: UInt64 = 1
+    _ count: Int, learners: Int = 0, nonMembers: Int = 0, settings: Settings = .standard, seed: UInt64 = 1
   ) {
-    let ids = (1...UInt64(count + learners + strangers)).map { NodeID($0) }
+    let ids = (1...UInt64(count + learners + nonMembers)).map { NodeID($0) }
     let membership = Membership(
       voters: Array(ids[..<count]), learners: Array(ids[count..<count + learners]))
     self.init(

@@ -72,7 +72,7 @@ package struct RaftSimulation: Sendable {
     self.keepsTrace = keepsTrace
     changesMembers = random.chance(40)
     cluster = RaftCluster(
-      voters, learners: learners, strangers: changesMembers ? 2 : 0, settings: settings, seed: seed)
+      voters, learners: learners, nonMembers: changesMembers ? 2 : 0, settings: settings, seed: seed)
     ids = cluster.nodes.map(\.id)
     isSyncing = ids.map { _ in false }
     stalledUntil = ids.map { _ in .origin }

@@ -69,7 +69,7 @@ package enum RaftStory: String, CaseIterable, Sendable {
   }
 
   private static func oldMajorityIsAway() -> String? {
-    var cluster = RaftCluster(3, strangers: 2)
+    var cluster = RaftCluster(3, nonMembers: 2)
     cluster.elect(n1)
     let committed = cluster.committedIndex
     let away = [n2, n3]

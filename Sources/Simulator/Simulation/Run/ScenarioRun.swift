@@ -165,7 +165,7 @@ public struct ScenarioRun: Sendable {
         load.note(simulation.operate(operation, via: target))
         continue
       }
-      if !simulation.befall(incident), !scenario.allowsMisses {
+      if !simulation.inject(incident), !scenario.allowsMisses {
         fail(.convergence, "line \(step.line): there is nothing that `\(incident.text)` could befall")
       }
     }

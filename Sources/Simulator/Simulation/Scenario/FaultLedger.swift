@@ -164,12 +164,12 @@ public struct FaultLedger: Sendable {
   /// Nil ends all but links.
   private mutating func end(_ faults: [Fault]?, of target: Target) {
     let target = resolved(target)
-    let healthy = machines(of: target)
+    let restored = machines(of: target)
     for index in open.indices where isEnded(open[index].fault, by: faults, of: target) {
       if target == .all || target == open[index].target {
         open[index].machines = []
-      } else if let healthy {
-        open[index].machines?.removeAll { healthy.contains($0) }
+      } else if let restored {
+        open[index].machines?.removeAll { restored.contains($0) }
       }
     }
     open.removeAll { $0.machines == [] }

@@ -27,7 +27,7 @@ extension ClusterSimulation {
       outage.began = nil
       return
     }
-    let term = machines[leader].glance.term
+    let term = machines[leader].status.term
     guard let began = outage.began, began.term == term else {
       outage.began = (now, term)
       return

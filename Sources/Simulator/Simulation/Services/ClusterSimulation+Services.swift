@@ -303,7 +303,7 @@ extension ClusterSimulation {
   }
 
   mutating func tell(_ observation: Observation, of service: String, on index: Int) {
-    guard machines[index].told.isChange(observation, of: service) else { return }
+    guard machines[index].lastObservations.isChange(observation, of: service) else { return }
     step(index, .observed(observation))
   }
 

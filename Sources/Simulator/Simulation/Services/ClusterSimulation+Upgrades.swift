@@ -61,18 +61,18 @@ extension ClusterSimulation {
       data.identifier = chance.draw(.action, upgrade, UInt64(now.nanoseconds)) | 1
       model.upgrade.converted = [(upgrade, data)]
     case .cleanUp: (model.upgrade.hasConversion, model.upgrade.converted) = (false, [])
-    case .exchange(let aside): exchange(aside, &model, action, on: index)
+    case .exchange(let replaced): exchange(replaced, &model, action, on: index)
     case .check, .discard, .tuneTables, .vacuum: preconditionFailure("background steps are not queued")
     }
     return .done
   }
 
   private mutating func exchange(
-    _ aside: UInt64, _ model: inout DatabaseModel, _ action: DatabaseAction, on index: Int
+    _ replaced: UInt64, _ model: inout DatabaseModel, _ action: DatabaseAction, on index: Int
   ) {
     let name = action.specification.name
     var kept = model.upgrade.kept
-    guard model.identifier == aside || model.identifier == nil else { return }
+    guard model.identifier == replaced || model.identifier == nil else { return }
     if model.identifier != nil {
       stop(&model, name, on: index)
       var old = model

@@ -77,7 +77,7 @@ public struct ContainerModel: Sendable {
   }
 
   /// Applies the fault to the first running container; returns whether there was one.
-  mutating func befall(_ fault: ContainerFault) -> Bool {
+  mutating func inject(_ fault: ContainerFault) -> Bool {
     guard let place = running.firstIndex(where: { $0.condition == .running }) else { return false }
     switch fault {
     case .crash: running[place].condition = .exited(code: 1, outOfMemory: false, message: "crashed")

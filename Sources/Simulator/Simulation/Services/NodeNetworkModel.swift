@@ -20,7 +20,7 @@ struct NodeNetworkModel: Sendable {
     return fault == .halfDone ? .failed("the resolver did not confirm") : .done
   }
 
-  mutating func befall(_ fault: FirewallFault) {
+  mutating func inject(_ fault: FirewallFault) {
     if fault == .reload { hasDrifted = plan != nil } else { self.fault = fault }
   }
 

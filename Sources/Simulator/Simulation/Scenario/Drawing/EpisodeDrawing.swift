@@ -10,7 +10,7 @@ struct EpisodeDrawing: Sendable {
   init(number: Int, beginning: Duration, drawing: ScenarioDrawing) {
     self.beginning = beginning
     nodes = drawing.nodes
-    dice = Dice(chance: drawing.dice.chance, purpose: .incident, salt: UInt64(number) + 1)
+    dice = Dice(chance: drawing.dice.chance, domain: .incident, salt: UInt64(number) + 1)
   }
 
   private enum Kind: Int, CaseIterable {

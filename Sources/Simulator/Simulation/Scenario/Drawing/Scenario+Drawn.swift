@@ -39,7 +39,7 @@ struct ScenarioDrawing: Sendable {
 
   init(seed: UInt64, hasExtras: Bool) {
     self.hasExtras = hasExtras
-    dice = Dice(chance: Chance(seed), purpose: .scenario)
+    dice = Dice(chance: Chance(seed), domain: .scenario)
     nodes = Self.clusters[dice.weighted(Self.clusterWeights, "nodes")]
   }
 
@@ -251,12 +251,12 @@ struct ScenarioDrawing: Sendable {
 /// Keyed randomness with a name as the key.
 struct Dice: Sendable {
   let chance: Chance
-  let purpose: Chance.Purpose
+  let domain: Chance.Domain
   /// Distinguishes dice that use the same names.
   var salt: UInt64 = 0
 
   func below(_ bound: Int, _ name: String, _ number: UInt64 = 0) -> Int {
-    Int(chance.below(UInt64(bound), purpose, Dice.hash(name), salt &* 1_000 &+ number))
+    Int(chance.below(UInt64(bound), domain, Dice.hash(name), salt &* 1_000 &+ number))
   }
 
   func isOne(in count: Int, _ name: String, _ number: UInt64 = 0) -> Bool { below(count, name, number) == 0 }
