@@ -96,7 +96,7 @@ extension TimelinePage {
     }
     const colours = {leads: "#2563eb", runs: "#aebdd4", down: "#ffffff", frozen: "#f2c94c"};
 
-    const words = step => step.text.replace(/^(BEFALLS|step): /, "");
+    const words = step => step.text.replace(/^(FAULT|step): /, "");
 
     // The beginning of the faults is what one looks at first.
     function draw() {

@@ -82,7 +82,7 @@ extension LogStoreSimulation {
           + "of which it may have lost those after \(lowest)")
     }
     counts.excepted += 1
-    tell("\(damage): opened with less, which nothing could tell")
+    tell("\(damage): opened with an undetectable loss")
   }
 
   private func checkRefusal(_ error: LogStoreError, _ damage: String) throws {

@@ -63,7 +63,7 @@ extension LogStoreSimulation {
       throw Broken(text: "after the opening \(difference(opened.restored))")
     }
     guard opened.incarnation == incarnation else {
-      throw Broken(text: "the store has taken the disk for a new one")
+      throw Broken(text: "the store's incarnation has changed")
     }
     numbersTaken = number - states.count
     recordedForCertain = states.count
@@ -89,7 +89,7 @@ extension LogStoreSimulation {
         tell("transaction \(states.count): \(next.summary)")
         if try log.checkpointIfDue() {
           counts.checkpoints += 1
-          tell("the write-ahead log was brought into the main file")
+          tell("the write-ahead log was checkpointed")
         }
       } catch {
         try expect(LogStoreError(error, file: SimulatedDisk.database), while: "writing")
@@ -153,7 +153,7 @@ extension LogStoreSimulation {
   /// damage would cost a manager its log.
   private func expect(_ error: LogStoreError, while doing: String) throws {
     guard let kind = disk.injected else {
-      throw Broken(text: "\(doing) failed though nothing had befallen the disk: \(error)")
+      throw Broken(text: "\(doing) failed without an injected fault: \(error)")
     }
     if kind.endsProcess { return }
     switch error {

@@ -81,7 +81,7 @@ public struct LogStoreSimulation {
     } catch let broken as Broken {
       failure = broken.text
     } catch {
-      failure = "an error that nobody expects: \(error)"
+      failure = "an unexpected error: \(error)"
     }
     if let failure { tell("broken: \(failure)") }
     return Outcome(

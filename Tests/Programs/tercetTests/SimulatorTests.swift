@@ -60,7 +60,7 @@ struct SimulatorTests {
   func replay() async throws {
     try await withDirectory { directory in
       let told = try await Self.simulator("replay FOLDER/small.scn --from 6 --to 7", in: directory)
-      #expect(told.code == 1 && told.output.contains("BEFALLS: kill m3"))
+      #expect(told.code == 1 && told.output.contains("FAULT: kill m3"))
       let times = told.output.split(separator: "\n").dropLast().compactMap { line in
         line.split(separator: " ").first.flatMap { Double($0) }
       }

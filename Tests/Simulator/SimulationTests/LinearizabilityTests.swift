@@ -26,7 +26,7 @@ struct LinearizabilityTests {
       }
   }
 
-  @Test("says of small histories what trying every order says")
+  @Test("agrees with brute force on small histories")
   func againstDefinition() {
     var random = RandomSource(seed: 1)
     var possible = 0

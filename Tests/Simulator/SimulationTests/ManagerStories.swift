@@ -44,7 +44,7 @@ struct ManagerStories {
     let second = simulation.submit(.deploy(Shop.stack()), to: 1, request: request)
     #expect(
       simulation.run(within: .seconds(3)) { $0.answer(to: first) != nil && $0.answer(to: second) != nil })
-    // Had it not come there yet, the third would be answered by the first's own application.
+    // Had it not been applied there yet, applying the first request would answer the third.
     #expect(simulation.run(within: .seconds(1)) { $0.machines[2].manager?.state.services[Shop.web] != nil })
     let third = simulation.submit(.deploy(Shop.stack()), to: 2, request: request)
     #expect(simulation.run(within: .seconds(1)) { $0.answer(to: third) != nil })
@@ -175,7 +175,7 @@ struct ManagerStories {
 
 @Suite("Purges")
 struct PurgeStories {
-  @Test("an operator's purge is answered like any intent, the door's with a bare yes")
+  @Test("an operator's purge is answered like any intent, the zone endpoint's with a bare acknowledgement")
   func answers() {
     var simulation = ClusterSimulation.settled(seed: 7)
     let intent = simulation.submit(.purge([.address(host: nil, path: "/")]), to: 0)
@@ -229,7 +229,7 @@ struct DatabaseStories {
     simulation.machines.indices.filter { simulation.machines[$0].databases["shop"]?.server == .primary }
   }
 
-  /// A client at each machine inserts rows; the world itself watches that none is lost and that one server at most
+  /// A client at each machine inserts rows; the simulation checks that none is lost and that one server at most
   /// acknowledges.
   private func load(
     _ simulation: inout ClusterSimulation, for limit: Duration,
@@ -287,7 +287,7 @@ struct DatabaseStories {
   }
 
   @Test(
-    "the secondary is lost: the primary goes on alone after the patience of its stack file, and is replicated again later"
+    "the secondary is lost: the primary goes on alone after its stack file's relax_after, and is replicated again later"
   )
   func relax() {
     var simulation = replicated(seed: 6)

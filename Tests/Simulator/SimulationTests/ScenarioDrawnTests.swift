@@ -6,7 +6,7 @@ import Testing
 struct ScenarioDrawnTests {
   private static let scenarios = (UInt64(1)...300).map { Scenario.drawn(seed: $0) }
 
-  @Test("a drawn world lasts two minutes at least")
+  @Test("a drawn scenario lasts two minutes at least")
   func length() {
     var run = ScenarioRun(.drawn(seed: 1), seed: 1)
     #expect(run.run().time.milliseconds >= 120_000)
@@ -27,7 +27,7 @@ struct ScenarioDrawnTests {
     }
   }
 
-  @Test("each can be written as a file and read again, and ends all that lasts")
+  @Test("each can be written as a file and read again, and ends all its faults")
   func isAFile() throws {
     for scenario in Self.scenarios {
       #expect(try Scenario(parsing: scenario.text, file: scenario.name) == scenario)

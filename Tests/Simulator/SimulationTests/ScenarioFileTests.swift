@@ -75,7 +75,7 @@ struct RunnersTests {
     #expect(seen >= 25)
   }
 
-  @Test("what only the simulator can do says so")
+  @Test("simulator-only incidents are marked as such")
   func simulatedOnly() {
     let machine = Target.named("m1")
     for incident: Incident in [

@@ -5,7 +5,7 @@ import Testing
 
 @Suite("Scenario files")
 struct ScenarioTextTests {
-  @Test("what is printed is read as the same scenario, whatever it says")
+  @Test("any printed scenario parses back unchanged")
   func roundTrip() throws {
     for seed in UInt64(1)...200 {
       var generator = ScenarioGenerator(seed: seed)
@@ -17,7 +17,7 @@ struct ScenarioTextTests {
     }
   }
 
-  @Test("the format's example is read as what it says")
+  @Test("the format's example is parsed correctly")
   func example() throws {
     let scenario = try Scenario(
       parsing: """
@@ -57,7 +57,7 @@ struct ScenarioTextTests {
     #expect(scenario.expect == [.linearizable])
   }
 
-  @Test("a printed scenario stands in columns")
+  @Test("a printed scenario is aligned in columns")
   func columns() throws {
     var scenario = Scenario(name: "columns")
     scenario.load = .init()
@@ -84,11 +84,11 @@ struct ScenarioTextTests {
 @Suite("Mistakes in scenario files")
 struct ScenarioMistakeTests {
   struct Mistake: Sendable, CustomTestStringConvertible {
-    /// What follows the first two lines.
+    /// The file after its first two lines.
     var text: String
     var line: Int
     var column: Int
-    /// What the message says, among other things.
+    /// Substrings of the expected message.
     var says: [String]
     var testDescription: String { text }
 
@@ -166,7 +166,7 @@ struct ScenarioMistakeTests {
       Mistake("when database(shp)=sync within 1s kill m1", 3, 15, "did you mean `shop`?"),
       Mistake("when database(shop)=snc within 1s kill m1", 3, 21, "did you mean `sync`?"),
       Mistake("when one-primry within 1s kill m1", 3, 6, "did you mean `one-primary`?"),
-      // The world
+      // Setup
       Mistake("nodes m1@a", 3, 1, "second line of `nodes`", "line 2"),
       Mistake("begin setled", 3, 7, "did you mean `settled`?"),
       Mistake("set replica 4", 3, 5, "did you mean `replicas`?"),
@@ -177,8 +177,8 @@ struct ScenarioMistakeTests {
       Mistake("load clients 1 rate 2/s mix insert until 9s", 3, 29, "insert:60"),
       Mistake("load clients 1 rate 2/s mix insert:1 insert:2 until 9s", 3, 38, "named twice"),
       Mistake("load clients 1 rate 2/s mix insert:1", 3, 37, "the end of the line"),
-      Mistake("at 1s heal all\nlink a<->b loss 1%", 4, 1, "stands after `at` of line 3"),
-      // What must hold
+      Mistake("at 1s heal all\nlink a<->b loss 1%", 4, 1, "comes after `at` of line 3"),
+      // Checks
       Mistake("always one-leader", 3, 8, "found `one-leader`"),
       Mistake("always log-matching log-matching", 3, 21, "named twice"),
       Mistake("always log-matching\nalways log-matching", 4, 8, "named twice"),
@@ -222,7 +222,7 @@ struct ScenarioMistakeTests {
 @Suite("Faults that nothing ends")
 struct FaultLedgerTests {
   @Test(
-    "a fault that lasts is refused when the file says what must be so without faults",
+    "a fault that never ends is refused in a file with `eventually`",
     arguments: [
       "cut a->b", "isolate m1", "link a<->b loss 50%", "kill m1", "stop all", "poweroff @leader", "pause b",
       "disk m1 stall", "disk m1 fill", "clock m1 drift +5ppm", "docker a down", "docker a slow 3s",

@@ -25,7 +25,7 @@ struct ShrinkingTests {
     #expect(shrinking.attempts < 300)
   }
 
-  @Test("what fails only at the end keeps its end and what ends its faults")
+  @Test("a scenario that fails only at the end keeps its final checks and its healing steps")
   func keepsHealing() throws {
     let scenario = Scenario.drawn(seed: 3)
     var faulty = scenario
@@ -70,7 +70,7 @@ struct ShrinkingTests {
     #expect(shrinking.attempts <= 5)
   }
 
-  @Test("a scenario that can do without nothing stays as it is")
+  @Test("a minimal scenario is unchanged")
   func minimal() {
     var scenario = Scenario(name: "minimal")
     scenario.steps = [.init(.at(.seconds(1)), [.kill(.leader)])]

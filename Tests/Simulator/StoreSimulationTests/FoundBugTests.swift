@@ -3,7 +3,7 @@ import Raft
 import StoreSimulation
 import Testing
 
-/// What store worlds have found, each made small.
+/// Minimal reproductions of bugs that the store simulation found.
 @Suite("The log store", .timeLimit(.minutes(2)))
 struct FoundBugTests {
   @Test("writes ahead, or is not opened, whichever call fails while it is made")

@@ -1,9 +1,9 @@
 import StoreSimulation
 import Testing
 
-@Suite("Worlds of the log store", .timeLimit(.minutes(2)))
+@Suite("Simulations of the log store", .timeLimit(.minutes(2)))
 struct LogStoreSimulationTests {
-  @Test("keep every promise, and meet every kind of fault and damage")
+  @Test("keep every invariant, and cover every kind of fault and damage")
   func range() {
     var counts = StoreCounts()
     for seed in 1...400 as ClosedRange<UInt64> {
@@ -19,7 +19,7 @@ struct LogStoreSimulationTests {
     #expect(counts.refused > 100 && counts.whole > 50 && counts.excepted > 5)
   }
 
-  @Test("tell what happened")
+  @Test("record a trace")
   func story() {
     var simulation = LogStoreSimulation(seed: 3, tellsStory: true, tellsCalls: true)
     let outcome = simulation.run()

@@ -41,7 +41,7 @@ struct SimulatedDirectory {
     try body(try open(checkpointFrames: checkpointFrames).log)
   }
 
-  /// What an opening finds.
+  /// The contents found by opening the store.
   func restored() throws(LogStoreError) -> Restored {
     let restored = try open().restored
     disk.endProcess()

@@ -29,8 +29,8 @@ extension ExhaustiveSearch {
     let body: String
     switch message.body {
     case .preVoteRequest(let last):
-      body = "the question for a vote (log ends at \(last.index), term \(last.term))"
-    case .preVoteReply(_, let granted): body = granted ? "the promise of a vote" : "the refusal of a promise"
+      body = "a pre-vote request (log ends at \(last.index), term \(last.term))"
+    case .preVoteReply(_, let granted): body = granted ? "a pre-vote" : "the refusal of a pre-vote"
     case .voteRequest(let last, _):
       body = "the request for a vote (log ends at \(last.index), term \(last.term))"
     case .voteReply(let granted): body = granted ? "a vote" : "the refusal of a vote"
@@ -42,7 +42,7 @@ extension ExhaustiveSearch {
     case .appendAccepted(let matched, _): body = "the acknowledgement of \(matched)"
     case .appendRejected(let previous, _, _): body = "the rejection after \(previous)"
     case .timeoutNow: body = "the request to take over"
-    case .readRequest: body = "a follower's question for a read"
+    case .readRequest: body = "a follower's read request"
     case .readReply(_, let index): body = "the answer to a read, \(index)"
     case .snapshotChunk, .snapshotReceived: body = "\(message.body)"
     }
@@ -56,7 +56,7 @@ extension ExhaustiveSearch {
       switch raft.role {
       case .leader: "leads"
       case .candidate: "asks for votes"
-      case .preCandidate: "asks whether to"
+      case .preCandidate: "asks for pre-votes"
       case .follower: raft.leader.map { "follows \($0)" } ?? "follows nobody"
       case .halted: "halted"
       }

@@ -30,7 +30,7 @@ public struct SearchBounds: Hashable, Sendable {
     if nodes * terms > 16 { return "nodes times terms must be at most 16" }
     let budgets = [entries, crashes, losses, duplicates, lateWrites, heartbeats, reads]
     if budgets.contains(where: { !(0...15).contains($0) }) {
-      return "what may happen must be from 0 to 15 times"
+      return "the count of each kind of event must be from 0 to 15"
     }
     // Every term adds an entry of its leader; an index must fit into four bits.
     if entries + terms > 15 { return "terms and entries together must be at most 15" }

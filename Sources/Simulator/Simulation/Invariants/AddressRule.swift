@@ -48,7 +48,7 @@ extension AddressRule.Allocation {
     var seen: [IPv4: String] = [:]
     for (holder, address, subnet) in holders {
       guard let subnet, address > subnet.gateway, address < subnet[subnet.count - 1] else {
-        return "\(holder) has \(address), which is no host address of its subnet"
+        return "\(holder) has \(address), which is not a host address of its subnet"
       }
       if let other = seen.updateValue(holder, forKey: address) {
         return "\(holder) shares \(address) with \(other)"

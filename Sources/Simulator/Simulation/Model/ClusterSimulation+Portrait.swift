@@ -26,7 +26,7 @@ extension ClusterSimulation {
   private func services(of index: Int) -> String {
     let machine = machines[index]
     let containers = machine.containers.running.map { container in
-      "\(container.name) \(container.isHealthy ? "well" : "\(container.condition) \(container.health)")"
+      "\(container.name) \(container.isHealthy ? "healthy" : "\(container.condition) \(container.health)")"
     }
     let cuts = machines.indices.filter { !network.connects(index, $0) }.map { machines[$0].name }
     return "containers [\(containers.joined(separator: ", "))], serving \(serving(at: index).count), "

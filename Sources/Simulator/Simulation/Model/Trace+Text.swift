@@ -29,14 +29,14 @@ extension Trace.Kind {
     case .acted(let action, .partial(let reason)): "in part: \(action.words): \(reason)"
     case .acted(let action, .failed(let reason)): "failed: \(action.words): \(reason)"
     case .acted(let action, .refused(let reason)): "refused: \(action.words): \(reason)"
-    case .befell(let incident): "\(incident.isFault ? "BEFALLS" : "step"): \(incident.text)"
+    case .befell(let incident): "\(incident.isFault ? "FAULT" : "step"): \(incident.text)"
     case .applied(let index): "has applied \(index)"
     case .learned(let record):
       "entry \(record.index), \(record.origin): \(record.summary)\(record.outcome.words)"
     case .cut(let other): "nothing arrives any more at machine \(other + 1)"
     case .mended(let other): "messages arrive again at machine \(other + 1)"
     case .paused: "is frozen"
-    case .resumed: "goes on"
+    case .resumed: "resumes"
     case .violation(let text): "BROKEN: \(text)"
     }
   }
@@ -46,7 +46,7 @@ extension Outcome {
   fileprivate var words: String {
     switch self {
     case .accepted: ""
-    case .unchanged: " (is so already)"
+    case .unchanged: " (unchanged)"
     case .refused(let reason): " (refused: \(reason))"
     }
   }

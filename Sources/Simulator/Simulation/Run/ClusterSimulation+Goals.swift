@@ -151,7 +151,7 @@ extension ClusterSimulation {
           return
             "\(machines[index].name) \(running.count { $0.isHealthy })/\(running.count) serving \(serving(at: index).count)"
         }.joined(separator: ", ")
-        + ", wanted \(newestState.map { state in state.services.values.map { state.desiredTasks(of: $0) } } ?? [])"
+        + ", desired \(newestState.map { state in state.services.values.map { state.desiredTasks(of: $0) } } ?? [])"
         + ", rollouts \(newestState?.services.values.compactMap(\.rollout?.phase) ?? []), server not as deployed: \(misconfigured ?? "none"), "
         + (newestState.map(followsSchedule) == false ? "the cron job is behind, " : "")
         + "work \(newestState.map(hasDoneWork) == false ? "not done" : "done"), problems \(problems)"

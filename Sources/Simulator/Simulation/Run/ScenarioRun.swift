@@ -166,7 +166,7 @@ public struct ScenarioRun: Sendable {
         continue
       }
       if !simulation.inject(incident), !scenario.allowsMisses {
-        fail(.convergence, "line \(step.line): there is nothing that `\(incident.text)` could befall")
+        fail(.convergence, "line \(step.line): `\(incident.text)` has nothing to act on")
       }
     }
     return simulation.violation
@@ -203,7 +203,7 @@ public struct ScenarioRun: Sendable {
         let missing = goals.filter { !simulation.meets($0) }.map { simulation.shortfall(of: $0) }
         fail(
           .convergence,
-          "not well \(eventually.within.milliseconds / 1_000) s after the faults ended: "
+          "not converged \(eventually.within.milliseconds / 1_000) s after the faults ended: "
             + missing.joined(separator: "; "))
         return
       }
@@ -227,6 +227,7 @@ public struct ScenarioRun: Sendable {
     let since = simulation.counters - first
     let moves = since[.failovers] + since[.switchovers] + since[.clones]
     if since[.elections] > 1 || moves > 0 {
+      // `tercet-sim shrink` recognizes this failure by its first three words.
       fail(
         .convergence,
         "all was well after the faults ended, then there were \(since[.elections]) elections, and \(moves) times "

@@ -77,7 +77,7 @@ extension ScenarioLine {
     }
     guard let counter = Scenario.Measure.Counter(rawValue: comparison.name) else {
       throw unknown(
-        Word(text: comparison.name, column: comparison.nameColumn), expected: "something that a run counts",
+        Word(text: comparison.name, column: comparison.nameColumn), expected: "a counter or a measure",
         among: Scenario.Measure.Counter.allCases.map(\.rawValue) + Self.measuresOfMachines.keys.sorted()
           + known)
     }

@@ -42,16 +42,16 @@ extension ScenarioLine {
     case .wipe: return .wipe(try target())
     case .recover: return .recover(try target())
     case .install: return .install(try target(), try choice("a version of the program"))
-    case .disk: return .disk(try target(), try choice("what befalls the disk"))
+    case .disk: return .disk(try target(), try choice("a fault of the disk"))
     case .clock: return try clockIncident()
     case .docker: return .docker(try target(), try engineFault())
-    case .container: return .container(try target(), try choice("what befalls the container"))
-    case .image: return .image(try image(), try choice("what the image's containers do"))
-    case .postgres: return .postgres(try target(), try choice("what befalls the server"))
-    case .varnish: return .varnish(try target(), try choice("what befalls the cache"))
-    case .haproxy: return .haproxy(try target(), try choice("what befalls the load balancer"))
+    case .container: return .container(try target(), try choice("a fault of the container"))
+    case .image: return .image(try image(), try choice("a behaviour of the image's containers"))
+    case .postgres: return .postgres(try target(), try choice("a fault of the server"))
+    case .varnish: return .varnish(try target(), try choice("a fault of the cache"))
+    case .haproxy: return .haproxy(try target(), try choice("a fault of the load balancer"))
     case .firewall: return .firewall(try target(), try choice("a fault of the firewall"))
-    case .clients: return .clients(try target(), try choice("what befalls the clients' connections"))
+    case .clients: return .clients(try target(), try choice("a fault of the clients' connections"))
     case .restore: return .restore(try target())
     case .rollback, .restartService: return try request(verb)
     case .deploy, .scale, .promote, .purge, .drain, .activate, .forget, .replace, .add, .remove, .release,
@@ -128,7 +128,7 @@ extension ScenarioLine {
 
   private mutating func clockIncident() throws(ScenarioError) -> Incident {
     let target = try target()
-    let fault: ClockFault = try choice("what befalls the clock")
+    let fault: ClockFault = try choice("a fault of the clock")
     switch fault {
     case .jump: return .clockJump(target, try signedDuration(allowsBack: false))
     case .drift: return .clockDrift(target, partsPerMillion: try drift())
@@ -158,7 +158,7 @@ extension ScenarioLine {
   }
 
   private mutating func engineFault() throws(ScenarioError) -> EngineFault {
-    let word: EngineWord = try choice("what befalls the engine")
+    let word: EngineWord = try choice("a fault of the engine")
     switch word {
     case .down: return .down
     case .up: return .up
@@ -198,7 +198,7 @@ extension ScenarioLine {
       return .deploy(image: image, order: order == .startFirst ? .startFirst : .stopFirst)
     case .scale: return .scale(try count("a number of tasks", in: 0...1_000))
     case .purge:
-      let path = try word("a path such as /news")
+      let path = try word("a path such as /about")
       guard path.text.first == "/" else {
         throw error(at: path.column, expected: "a path that begins with `/`", found: "`\(path.text)`")
       }

@@ -72,7 +72,7 @@ extension ScenarioLine {
       case .inFlight: .inFlight(try count("a number of messages", in: 1...1_000))
       case .replicas: .replicas(try count("a number of tasks", in: 0...1_000))
       case .agents: try flag(.agents, "everywhere")
-      case .cron: .cron(try choice("what a job does that is due while it runs"))
+      case .cron: .cron(try choice("a policy for overlapping runs"))
       case .volume: try flag(.volume, "local")
       case .network: try flag(.network, "enabled")
       case .probe: try flag(.probe, "outside")

@@ -80,9 +80,9 @@ struct ScenarioParser {
     }
     if let last = seen.last, last.statement.part > statement.part {
       throw line.error(
-        at: column, "`\(statement.rawValue)` stands after `\(last.statement.rawValue)` of line \(last.line)",
-        remedy: "first the world (nodes, begin, misses, set, link, load), then the steps (at, when, then), "
-          + "then what must hold (always, eventually, reach, expect)")
+        at: column, "`\(statement.rawValue)` comes after `\(last.statement.rawValue)` of line \(last.line)",
+        remedy: "first the setup (nodes, begin, misses, set, link, load), then the steps (at, when, then), "
+          + "then the checks (always, eventually, reach, expect)")
     }
     if ![.nodes, .begin, .misses, .set].contains(statement), names.nodes.isEmpty {
       throw line.error(
@@ -101,7 +101,7 @@ struct ScenarioParser {
       names.nodes = scenario.nodes.map(\.name)
       for zone in scenario.nodes.map(\.zone) where !names.zones.contains(zone) { names.zones.append(zone) }
     case .begin:
-      scenario.start = try line.choice("how the world begins")
+      scenario.start = try line.choice("the cluster's initial state")
       try line.finish()
     case .misses:
       try line.keyword("allowed")
@@ -174,7 +174,7 @@ struct ScenarioParser {
     let ledger = FaultLedger(scenario)
     if let act = ledger.offlineActsOnRunningManagers.first {
       throw error(
-        at: act, in: scenario, "a running manager's folder cannot be wiped or rewritten",
+        at: act, in: scenario, "a running manager's directory cannot be wiped or rewritten",
         remedy: "stop or kill the manager before")
     }
     guard scenario.eventually != nil, let lasting = ledger.lasting.first else { return }
