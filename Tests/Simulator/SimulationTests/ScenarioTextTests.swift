@@ -57,6 +57,19 @@ struct ScenarioTextTests {
     #expect(scenario.expect == [.linearizable])
   }
 
+  @Test(
+    "`healthy` and `@witness` are read as `well` and `@decider`, and written as those",
+    arguments: ["docker", "postgres", "varnish", "haproxy", "firewall", "clients"])
+  func synonyms(_ service: String) throws {
+    let header = "scenario x v1\nnodes m1@a m2@b m3@c\nat 1s "
+    let original = "\(service) @decider well; image shop:2 well"
+    let scenario = try Scenario(
+      parsing: header + "\(service) @witness healthy; image shop:2 healthy", file: "x.scn")
+    let expected = try Scenario(parsing: header + original, file: "x.scn")
+    #expect(scenario == expected)
+    #expect(scenario.text.contains(original))
+  }
+
   @Test("a printed scenario is aligned in columns")
   func columns() throws {
     var scenario = Scenario(name: "columns")
@@ -143,6 +156,8 @@ struct ScenarioMistakeTests {
       // Services and requests
       Mistake("at 1s docker a slwo", 3, 16, "did you mean `slow`?"),
       Mistake("at 1s disk a loose-unsynced", 3, 14, "did you mean `lose-unsynced`?"),
+      Mistake("at 1s docker a helthy", 3, 16, "did you mean `healthy`?"),
+      Mistake("at 1s disk a healthy", 3, 14, "found `healthy`"),
       Mistake("at 1s image shop broken", 3, 13, "with its tag"),
       Mistake("at 1s deploy shop:2", 3, 14, "expected `image`, found `shop:2`"),
       Mistake("at 1s purge news", 3, 13, "begins with `/`"),

@@ -2,7 +2,7 @@ extension ScenarioLine {
   /// The targets that are resolved at the time of an incident.
   private static let roles: [(name: String, target: Target)] = [
     ("@leader", .leader), ("@follower", .follower), ("@primary", .primary), ("@secondary", .secondary),
-    ("@last-killed", .lastKilled), ("@decider", .witness), ("@lost", .lost),
+    ("@last-killed", .lastKilled), ("@witness", .witness), ("@decider", .witness), ("@lost", .lost),
   ]
 
   /// `m1`, `a`, `zone a`, `all`, `@leader`.

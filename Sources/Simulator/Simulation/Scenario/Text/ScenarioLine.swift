@@ -110,6 +110,10 @@ struct ScenarioLine: Sendable {
     guard isAtEnd else { throw unexpected("the end of the line") }
   }
 
+  /// Words that are accepted in place of a raw value. Files are written with the raw value, which every release
+  /// reads.
+  private static let synonyms = ["healthy": "well"]
+
   /// One of an enumeration's words.
   mutating func choice<Choice: CaseIterable & RawRepresentable<String>>(
     _ expected: String, _: Choice.Type = Choice.self
@@ -120,8 +124,10 @@ struct ScenarioLine: Sendable {
   static func choice<Choice: CaseIterable & RawRepresentable<String>>(
     _ expected: String, of word: Word, in line: ScenarioLine
   ) throws(ScenarioError) -> Choice {
-    guard let choice = Choice(rawValue: word.text) else {
-      throw line.unknown(word, expected: expected, among: Choice.allCases.map(\.rawValue))
+    guard let choice = Choice(rawValue: Self.synonyms[word.text] ?? word.text) else {
+      let words = Choice.allCases.map(\.rawValue)
+      let others = Self.synonyms.filter { words.contains($0.value) }.keys.sorted()
+      throw line.unknown(word, expected: expected, among: words + others)
     }
     return choice
   }
