@@ -41,7 +41,7 @@ extension LogStoreSimulation {
     disk.endProcess()
     disk.image = image
     guard random.chance(10) else { return }
-    counts.count("strangers")
+    counts.count("foreign stores")
     let foreign = StoreIdentity(cluster: "c-7f3a", node: NodeID(2))
     guard case .failure(.foreignNode) = openDamaged(foreign) else {
       throw Broken(text: "another manager's store was opened")

@@ -24,7 +24,7 @@ struct ScenarioFileTests {
   @Test("there are at least thirty of them") func count() { #expect(ScenarioFiles.names.count >= 30) }
 
   @Test(
-    "each is read, is named after its file, says what it is about, what it must reach and what must be so in the end",
+    "each parses, is named after its file, and has a description, coverage bounds and final goals",
     arguments: ScenarioFiles.names)
   func isWhole(_ name: String) throws {
     let text = try ScenarioFiles.text(name)

@@ -14,7 +14,7 @@ struct LogStoreSimulationTests {
     }
     for kind in DiskFault.Kind.allCases { #expect(counts.faults[kind.rawValue, default: 0] > 40, "\(kind)") }
     for kind in Damage.Kind.allCases { #expect(counts.faults[kind.rawValue, default: 0] > 20, "\(kind)") }
-    #expect(counts.faults["strangers", default: 0] > 20)
+    #expect(counts.faults["foreign stores", default: 0] > 20)
     #expect(counts.survived > 20 && counts.checkpoints > 100)
     #expect(counts.refused > 100 && counts.whole > 50 && counts.excepted > 5)
   }
