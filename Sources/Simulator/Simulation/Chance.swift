@@ -33,8 +33,7 @@ public struct Chance: Hashable, Sendable {
   }
 
   /// A number in `0..<bound`.
-  public func below(_ bound: UInt64, _ domain: Domain, _ first: UInt64 = 0, _ second: UInt64 = 0) -> UInt64
-  {
+  public func below(_ bound: UInt64, _ domain: Domain, _ first: UInt64 = 0, _ second: UInt64 = 0) -> UInt64 {
     draw(domain, first, second).multipliedFullWidth(by: bound).high
   }
 
