@@ -1,11 +1,12 @@
 import Glibc
 import Simulation
 
-/// A disk with one directory, in memory: what is not synced a power cut may lose, and a fault befalls a call.
+/// An in-memory disk with one directory. A power cut may lose unsynced changes, and a fault can be injected
+/// at any call.
 ///
 /// Used by one thread at a time.
 package final class SimulatedDisk: @unchecked Sendable {
-  /// What a name stands for.
+  /// The file behind a name.
   final class Inode {
     let name: String
     var content = FileContent()
@@ -18,21 +19,21 @@ package final class SimulatedDisk: @unchecked Sendable {
   package static let writeAheadLog = directory + "/raft.sqlite-wal"
   package static let acknowledged = directory + "/raft.acknowledged"
 
-  /// Draws what survives.
+  /// Draws the changes that survive.
   var random: RandomSource
-  /// Draws what the program takes for unguessable.
+  /// The program's source of random bits.
   var bits: RandomSource
   var names: [String: Inode] = [:]
-  /// The directory as the platter has it.
+  /// The durable directory entries.
   var syncedNames: [String: Inode] = [:]
   var descriptors: [Inode?] = []
-  private let directoryNode = Inode("folder")
+  private let directoryNode = Inode("directory")
 
-  /// What will happen.
+  /// The next fault to inject.
   package var fault: DiskFault?
-  /// What has happened to the process that runs.
-  var befallen: DiskFault.Kind?
-  var befallenCall: DiskCall?
+  /// The fault that hit the current process.
+  var injected: DiskFault.Kind?
+  var injectedCall: DiskCall?
   /// The process is gone: nothing that it still asks for has any effect.
   var isDead = false
   var isFull = false
@@ -40,7 +41,7 @@ package final class SimulatedDisk: @unchecked Sendable {
   var failing: DiskCall?
   /// The latest reason of a failure, as SQLite asks for it.
   private(set) var lastError: CInt = 0
-  /// Hears of each call that has an effect, and of what befalls it; for stories.
+  /// Receives each call that has an effect, and each fault, for the trace.
   var listener: ((String) -> Void)?
 
   package init(seed: UInt64) {
@@ -142,7 +143,7 @@ package final class SimulatedDisk: @unchecked Sendable {
     return node
   }
 
-  /// What befalls the call; nil if it goes well.
+  /// The fault that hits the call; nil if it succeeds.
   private func meets(
     _ call: DiskCall, _ name: String, growing: Bool = false, detail: @autoclosure () -> String = ""
   ) throws(DiskFailure) -> DiskFault? {
@@ -150,15 +151,15 @@ package final class SimulatedDisk: @unchecked Sendable {
     if call != .read { listener?("  \(call) \(name) \(detail())") }
     if isFull, growing { throw failure(ENOSPC) }
     if failing == call { throw failure(EIO) }
-    guard var fault, fault.mayBefall(call, growing: growing) else { return nil }
+    guard var fault, fault.applies(to: call, growing: growing) else { return nil }
     guard fault.callsLeft == 0 else {
       fault.callsLeft -= 1
       self.fault = fault
       return nil
     }
     self.fault = nil
-    befallen = fault.kind
-    befallenCall = call
+    injected = fault.kind
+    injectedCall = call
     listener?("  \(fault.kind.rawValue) at \(call) \(name)")
     isDead = fault.kind.endsProcess
     isFull = fault.kind == .full

@@ -24,7 +24,7 @@ struct ScenarioFileTests {
   @Test("there are at least thirty of them") func count() { #expect(ScenarioFiles.names.count >= 30) }
 
   @Test(
-    "each is read, is named after its file, says what it is about, what it must reach and what must be so in the end",
+    "each parses, is named after its file, and has a description, coverage bounds and final goals",
     arguments: ScenarioFiles.names)
   func isWhole(_ name: String) throws {
     let text = try ScenarioFiles.text(name)
@@ -67,15 +67,15 @@ struct RunnersTests {
       // The first of a row is whole; what follows it may be short, such as `release` after `disk m1 stall`.
       let line = "at 1s kill m1; \(row.incidents[0])"
       let scenario = try Scenario(parsing: "scenario x v1\nnodes m1@a m2@b m3@c\n\(line)", file: "README.md")
-      let worlds = scenario.steps[0].incidents[1].runners
+      let runners = scenario.steps[0].incidents[1].runners
       seen += 1
-      #expect(worlds.contains(.simulated), "\(line)")
-      #expect(worlds.contains(.real) == !row.inRealZones.isEmpty, "\(line)")
+      #expect(runners.contains(.simulated), "\(line)")
+      #expect(runners.contains(.real) == !row.inRealZones.isEmpty, "\(line)")
     }
     #expect(seen >= 25)
   }
 
-  @Test("what only the simulator can do says so")
+  @Test("simulator-only incidents are marked as such")
   func simulatedOnly() {
     let machine = Target.named("m1")
     for incident: Incident in [

@@ -1,14 +1,14 @@
 import Raft
 
-/// The links between machines: what becomes of a message is drawn from its link and its number.
+/// The links between machines. A message's delay, loss or duplication is drawn from its link and its number.
 struct Network: Sendable {
   private struct Link: Sendable {
     var quality = LinkQuality.usual
     var cuts = 0
-    /// What is sent before this time waits until then.
+    /// Messages sent before this time are held until then.
     var cloggedUntil = Instant.origin
     var sent: UInt64 = 0
-    /// Rises when the link is cut: what is on its way then is lost.
+    /// Rises when the link is cut, which loses the messages in flight.
     var epoch: UInt64 = 0
     var cutSince = Instant.never
   }
@@ -35,18 +35,18 @@ struct Network: Sendable {
     var epoch: UInt64
   }
 
-  /// What becomes of the next message: no flight if it gets lost, two if it is duplicated.
+  /// Sends the next message: returns no flight if it is lost, two if it is duplicated.
   mutating func send(from: Int, to: Int, at now: Instant) -> [Flight] {
     let number = number(from, to)
     links[number].sent += 1
     let link = links[number]
     let identity = UInt64(number)
-    guard link.cuts == 0, !chance.befalls(link.quality.lost, .loss, identity, link.sent) else {
+    guard link.cuts == 0, !chance.occurs(link.quality.lost, .loss, identity, link.sent) else {
       lost += 1
       return []
     }
     var flights = [Flight(delay: delay(link, identity, link.sent, at: now), epoch: link.epoch)]
-    if chance.befalls(link.quality.duplicated, .duplication, identity, link.sent) {
+    if chance.occurs(link.quality.duplicated, .duplication, identity, link.sent) {
       let later = delay(link, identity, link.sent | 1 << 63, at: now)
       flights.append(Flight(delay: later, epoch: link.epoch))
     }
@@ -57,7 +57,7 @@ struct Network: Sendable {
     let quality = link.quality
     let jitter = chance.below(UInt64(quality.jitter.nanoseconds) + 1, .delay, identity, message)
     var delay = quality.delay + Duration(nanoseconds: Int64(jitter))
-    if chance.befalls(quality.reordered, .reordering, identity, message) { delay = delay * 10 }
+    if chance.occurs(quality.reordered, .reordering, identity, message) { delay = delay * 10 }
     return link.cloggedUntil > now ? (link.cloggedUntil - now) + delay : delay
   }
 
