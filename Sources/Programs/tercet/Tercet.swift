@@ -9,24 +9,23 @@ struct Tercet: AsyncParsableCommand {
     commandName: "tercet",
     abstract: "Runs a Tercet cluster: deploys stacks, moves databases, purges caches, shows what is.",
     discussion: """
-      Commands speak with any manager that can be reached, by the operator folder that `init`, `join` or `bootstrap` made: \
+      Commands speak with any manager that can be reached, by the operator directory that `init`, `join` or `bootstrap` made: \
       --home, or TERCET_HOME, or ~/.tercet.
 
       Exit codes: 0 done; 1 error or refused; 2 (plan) there are changes; 3 rolled back; 4 not finished in time \
-      or paused; 5 no quorum; 64 usage; 130 interrupted, or 141 nobody reads the output, while the cluster goes on.
+      or paused; 5 no quorum; 64 usage; 130 interrupted, or 141 nobody reads the output, while the cluster continues.
       """,
     version: Release.version,
-    subcommands: [
-      Init.self, Join.self, Bootstrap.self, PlanCommand.self, Deploy.self, Remove.self, Scale.self,
-      Promote.self,
-      JobCommand.self,
-      DatabaseCommand.self, BackupCommand.self, PurgeCommand.self,
-      CacheCommand.self, Drain.self, Activate.self, Forget.self, ReleaseCommand.self, ManagerCommand.self,
-      OperatorCommand.self, TokenCommand.self, AuthorityCommand.self, Doctor.self, Maintain.self,
-      NetworkCommand.self, SecretCommand.self, ConfigCommand.self, ClusterStateCommand.self,
-      Status.self, Ps.self, Top.self, Uptime.self, DashboardCommand.self,
-      LogCommand.self, Logs.self,
-      Rollback.self, Restart.self, Exec.self, ImageCommand.self, NodeCommand.self,
+    groupedSubcommands: [
+      CommandGroup(name: "Setup", subcommands: [Init.self, Join.self, Bootstrap.self, Doctor.self]),
+      CommandGroup(name: "Monitoring", subcommands: [Status.self, Ps.self, LogCommand.self, Logs.self, Top.self, Uptime.self, DashboardCommand.self]),
+      CommandGroup(name: "Stack", subcommands: [PlanCommand.self, Deploy.self, Remove.self, ImageCommand.self, SecretCommand.self, ConfigCommand.self]),
+      CommandGroup(name: "Service", subcommands: [Scale.self, Restart.self, Rollback.self, Exec.self, JobCommand.self, ReleaseCommand.self]),
+      CommandGroup(name: "Database", subcommands: [DatabaseCommand.self, Promote.self, BackupCommand.self]),
+      CommandGroup(name: "Cache", subcommands: [PurgeCommand.self, CacheCommand.self]),
+      CommandGroup(name: "Node", subcommands: [NodeCommand.self, Drain.self, Activate.self, Maintain.self, Forget.self]),
+      CommandGroup(name: "Cluster", subcommands: [ManagerCommand.self, NetworkCommand.self, ClusterStateCommand.self]),
+      CommandGroup(name: "Access", subcommands: [OperatorCommand.self, TokenCommand.self, AuthorityCommand.self]),
     ])
 
   @concurrent

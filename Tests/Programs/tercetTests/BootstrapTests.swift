@@ -17,7 +17,7 @@ struct BootstrapTests {
     try FileManager.default.attributesOfItem(atPath: path)[.posixPermissions] as? Int
   }
 
-  @Test("every machine gets a folder with its certificate; keys are their owner's alone")
+  @Test("every machine gets a directory with its certificate; keys are their owner's alone")
   func files() async throws {
     try await withDirectory { directory in
       let output = "\(directory)/shop"
@@ -43,7 +43,7 @@ struct BootstrapTests {
     }
   }
 
-  @Test("another operator, or the same with a new certificate, gets a folder of its own, without the cluster")
+  @Test("another operator, or the same with a new certificate, gets a directory of its own, without the cluster")
   func anotherOperator() async throws {
     try await withDirectory { directory in
       let output = "\(directory)/shop"
@@ -107,7 +107,7 @@ struct BootstrapTests {
     }
   }
 
-  @Test("the operator's folder is what the other commands read")
+  @Test("the operator's directory is what the other commands read")
   func operatorDirectory() async throws {
     try await withDirectory { directory in
       let output = "\(directory)/shop"
@@ -120,7 +120,7 @@ struct BootstrapTests {
     }
   }
 
-  @Test("a folder that is there is left alone, and a failure leaves nothing behind")
+  @Test("a directory that is there is left alone, and a failure leaves nothing behind")
   func refusal() async throws {
     try await withDirectory { directory in
       let again = try await CommandLineTool.run(

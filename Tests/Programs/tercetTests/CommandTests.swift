@@ -252,7 +252,7 @@ struct CommandTests {
   @Test(
     "a stack file that is none is named with the remedy",
     arguments: [
-      ("/", "is a folder"), ("/dev/zero", "is larger than 4 MiB"), ("/dev/null", "is empty"),
+      ("/", "is a directory"), ("/dev/zero", "is larger than 4 MiB"), ("/dev/null", "is empty"),
       ("/nonexistent/x.yml", "does not exist"),
     ])
   func noStackFile(_ file: String, _ message: String) async throws {
@@ -295,7 +295,7 @@ struct CommandTests {
     }
   }
 
-  @Test("a stack that comes through a pipe has no folder to be named after")
+  @Test("a stack that comes through a pipe has no directory to be named after")
   func pipedStackFile() async throws {
     try await Operator.withManager(Self.scene()) { ana async throws in
       func plan(_ file: String) async throws -> CommandLineTool {
@@ -341,7 +341,7 @@ struct CommandTests {
     #expect(tool.code == 0 && tool.output == "\(Release.version)\n")
   }
 
-  @Test("usage that cannot be is 64, a missing operator folder is 1 with the remedy")
+  @Test("usage that cannot be is 64, a missing operator's directory is 1 with the remedy")
   func usage() async throws {
     for arguments in [
       ["scale", "web=1"], ["scale", "shop/web=-1"], ["purge"], ["purge", "news"], ["deploy"], ["explode"],

@@ -18,20 +18,20 @@ struct SimulatorTests {
     reach       rows>=1000
     """
 
-  /// Runs the program with that story in a directory, whose path takes the place of `FOLDER`.
+  /// Runs the program with that story in a directory, whose path takes the place of `DIRECTORY`.
   private static func simulator(_ arguments: String, in directory: String) async throws -> CommandLineTool {
     let file = "\(directory)/small.scn"
     if !FileManager.default.fileExists(atPath: file) {
       try failing.write(toFile: file, atomically: true, encoding: .utf8)
     }
-    let words = arguments.split(separator: " ").map { String($0).replacing("FOLDER", with: directory) }
+    let words = arguments.split(separator: " ").map { String($0).replacing("DIRECTORY", with: directory) }
     return try await CommandLineTool.run(words, program: "tercet-sim")
   }
 
   @Test("a failure names the seed, the broken rule and the command that shows it again")
   func failure() async throws {
     try await withDirectory { directory in
-      let first = try await Self.simulator("run FOLDER/small.scn --seed 7", in: directory)
+      let first = try await Self.simulator("run DIRECTORY/small.scn --seed 7", in: directory)
       #expect(first.code == 1)
       let lines = first.output.split(separator: "\n").map(String.init)
       #expect(lines.first?.hasPrefix("FAILED small, seed 7, after ") == true)
@@ -46,10 +46,10 @@ struct SimulatorTests {
   @Test("what is made small is a file that breaks the same rule, with nothing in it that does not matter")
   func shrink() async throws {
     try await withDirectory { directory in
-      let small = try await Self.simulator("shrink FOLDER/small.scn --seed 1 --seconds 120", in: directory)
+      let small = try await Self.simulator("shrink DIRECTORY/small.scn --seed 1 --seconds 120", in: directory)
       #expect(small.code == 0 && !small.output.contains("kill"))
       try small.output.write(toFile: "\(directory)/smaller.scn", atomically: true, encoding: .utf8)
-      let again = try await Self.simulator("run FOLDER/smaller.scn", in: directory)
+      let again = try await Self.simulator("run DIRECTORY/smaller.scn", in: directory)
       #expect(again.code == 1 && again.output.contains("not >=1000"))
       let nothing = try await Self.simulator("shrink --seed 1 --seconds 5", in: directory)
       #expect(nothing.code == 1 && nothing.errors.contains("keeps every promise with seed 1"))
@@ -59,13 +59,13 @@ struct SimulatorTests {
   @Test("a world is told line by line, within the times asked for, or with its state at a moment")
   func replay() async throws {
     try await withDirectory { directory in
-      let told = try await Self.simulator("replay FOLDER/small.scn --from 6 --to 7", in: directory)
+      let told = try await Self.simulator("replay DIRECTORY/small.scn --from 6 --to 7", in: directory)
       #expect(told.code == 1 && told.output.contains("BEFALLS: kill m3"))
       let times = told.output.split(separator: "\n").dropLast().compactMap { line in
         line.split(separator: " ").first.flatMap { Double($0) }
       }
       #expect(!times.isEmpty && times.allSatisfy { (6...7).contains($0) })
-      let still = try await Self.simulator("replay FOLDER/small.scn --at 8", in: directory)
+      let still = try await Self.simulator("replay DIRECTORY/small.scn --at 8", in: directory)
       #expect(still.code == 0)
       for machine in ["m1 in zone a: ", "m2 in zone b: ", "m3 in zone c: "] {
         #expect(still.output.contains("\n\(machine)"))
@@ -77,12 +77,12 @@ struct SimulatorTests {
   func render() async throws {
     try await withDirectory { directory in
       #expect(
-        try await Self.simulator("render FOLDER/small.scn -o FOLDER/page.html", in: directory).code == 0)
+        try await Self.simulator("render DIRECTORY/small.scn -o DIRECTORY/page.html", in: directory).code == 0)
       let page = try String(contentsOfFile: "\(directory)/page.html", encoding: .utf8)
       #expect(page.contains("not >=1000") || page.contains("not \\u003e=1000"))
       for reference in ["src=", "href=", "@import", "url("] { #expect(!page.contains(reference)) }
       let nowhere = try await Self.simulator(
-        "render FOLDER/small.scn -o FOLDER/none/page.html", in: directory)
+        "render DIRECTORY/small.scn -o DIRECTORY/none/page.html", in: directory)
       #expect(nowhere.code == 1 && nowhere.errors.contains("none/page.html cannot be written"))
     }
   }
@@ -101,9 +101,9 @@ struct SimulatorTests {
     try await withDirectory { directory in
       try "scenario x v1\nnodes m1@a\nat 1s explode m1\n"
         .write(toFile: "\(directory)/x.scn", atomically: true, encoding: .utf8)
-      let bad = try await Self.simulator("run FOLDER/x.scn", in: directory)
+      let bad = try await Self.simulator("run DIRECTORY/x.scn", in: directory)
       #expect(bad.code == 1 && bad.errors.contains("x.scn:3:7: error: expected "))
-      let none = try await Self.simulator("run FOLDER/none.scn", in: directory)
+      let none = try await Self.simulator("run DIRECTORY/none.scn", in: directory)
       #expect(none.code == 1 && none.errors.contains("none.scn cannot be read"))
     }
   }

@@ -13,7 +13,7 @@ extension Authority {
       } catch {
         throw CommandFailure(
           .error,
-          "\(directory)/\(name) cannot be read; name the authority's folder that `tercet bootstrap` made with --authority"
+          "\(directory)/\(name) cannot be read; name the authority's directory that `tercet bootstrap` made with --authority"
         )
       }
     }

@@ -7,15 +7,15 @@ struct Bootstrap: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     abstract: "Makes a new cluster's certificates and configurations.",
     discussion: """
-      Writes one folder for each manager, one for operators, and one for the cluster's certificate authority. \
-      Nothing is started or sent anywhere: copy each folder to its machine.
+      Writes one directory for each manager, one for operators, and one for the cluster's certificate authority. \
+      Nothing is started or sent anywhere: copy each directory to its machine.
 
       Example:
         tercet bootstrap --output shop --cluster shop --operator ana \\
           --manager a@a=10.0.1.10 --manager b@b=10.0.2.10 --manager c@c=10.0.3.10
       """)
 
-  @Option(help: ArgumentHelp("The folder to make; it must not exist.", valueName: "folder"))
+  @Option(help: ArgumentHelp("The directory to create; it must not exist.", valueName: "directory"))
   var output: String
 
   @Option(help: "The cluster's name; eight hexadecimal digits are added to make it unique.")
@@ -48,10 +48,10 @@ struct Bootstrap: AsyncParsableCommand {
     }
     let taken = [ClusterDirectory.authorityName, ClusterDirectory.operatorsName]
     if let manager = managers.first(where: { taken.contains($0.name) }) {
-      throw ValidationError("a manager cannot be named \(manager.name): that folder is for something else")
+      throw ValidationError("a manager cannot be named \(manager.name): that directory is for something else")
     }
     guard dataDirectory.hasPrefix("/"), !dataDirectory.contains(where: \.isWhitespace) else {
-      throw ValidationError("--data-folder must be an absolute path without spaces")
+      throw ValidationError("--data-directory must be an absolute path without spaces")
     }
   }
 

@@ -19,7 +19,7 @@ struct ClusterDirectory {
   func write() throws {
     guard !FileManager.default.fileExists(atPath: path) else {
       throw CommandFailure(
-        .error, "\(path) is there already and is not overwritten; name another folder with --output")
+        .error, "\(path) exists and is not overwritten; name another directory with --output")
     }
     // Beside the target, so that the rename stays in one file system.
     let temporary = "\(path).\(getpid()).new"

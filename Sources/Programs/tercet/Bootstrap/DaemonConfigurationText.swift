@@ -30,7 +30,7 @@ struct DaemonConfigurationText {
   var text: String {
     """
     # \(role.capitalized) \(manager.name) of the Tercet cluster \(cluster), made by `tercet`.
-    # Relative paths start from this file's folder. Check changes with `tercetd --check`.
+    # Relative paths start from this file's directory. Check changes with `tercetd --check`.
 
     cluster: \(cluster)
     node: \(manager.name)
@@ -62,7 +62,7 @@ struct DaemonConfigurationText {
     # What is not named here is not managed on this node. A manager without any of it only decides, and is
     # where the leader likes to be.
     # docker: {socket: /var/run/docker.sock}
-    # Its data folder is not inside the manager's, which nobody but tercetd may enter.
+    # Its data directory is not inside the manager's, which nobody but tercetd may enter.
     # Its certificate and key are postgres.pem and postgres.key beside the manager's, unless named here.
     # postgres: {binaries: /usr/lib/postgresql/15/bin, dataFolder: \(JSON.text(dataDirectory + "-postgres")), user: postgres}
     # varnish: {name: \(manager.zone), cli: "127.0.0.1:6082", secret: /etc/varnish/secret, http: "127.0.0.1:6083"}
@@ -120,7 +120,7 @@ struct OperatorConfigurationText {
   var text: String {
     """
     # Operator \(operatorName) of the Tercet cluster \(cluster), made by `tercet`.
-    # Relative paths start from this file's folder.
+    # Relative paths start from this file's directory.
 
     cluster: \(cluster)
     certificates: {authority: authority.pem, certificate: operator.pem, key: operator.key}

@@ -24,7 +24,7 @@ struct JoiningManager {
   func write(authority directory: String) throws {
     guard !FileManager.default.fileExists(atPath: path) else {
       throw CommandFailure(
-        .error, "\(path) is there already and is not overwritten; name another folder with --output")
+        .error, "\(path) exists and is not overwritten; name another directory with --output")
     }
     let authority = try Authority.read(from: directory, of: cluster)
     do {
@@ -59,7 +59,7 @@ struct JoiningManager {
         ? JSON.text(reply)
         : """
         \(manager.name) may join as manager \(id). On \(manager.address):
-          stop tercetd, and move /etc/tercet and the old data folder \(dataDirectory) away if they are there;
+          stop tercetd, and move /etc/tercet and the old data directory \(dataDirectory) away if they are there;
           copy \(path)/ to /etc/tercet/, and take over from the old tercetd.yaml what is managed there;
           start tercetd.
         `tercet manager ls` shows how it catches up and takes its place.

@@ -65,7 +65,7 @@ struct CacheCommand: ParsableCommand {
           tercet cache flush
         """)
 
-    @Flag(name: [.customShort("y"), .customLong("yes")], help: "Do not ask.")
+    @Flag(name: [.customShort("y"), .customLong("yes")], help: "Do not ask for confirmation.")
     var isConfirmed = false
 
     @OptionGroup var waiting: PurgeWaiting

@@ -21,7 +21,7 @@ struct CertificateCommand: AsyncParsableCommand {
   var node: String
 
   @Option(
-    help: ArgumentHelp("The authority's directory that `tercet bootstrap` made.", valueName: "directory"))
+    help: ArgumentHelp("The authority's directory, from `init` or `bootstrap`.", valueName: "directory"))
   var authority: String
 
   @Option(

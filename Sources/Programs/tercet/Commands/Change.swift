@@ -22,7 +22,7 @@ struct Change {
     let reply = try await client.submit(intent)
     Interrupt.announce(interrupted)
     guard !waiting.detach else {
-      tell(reply, result: "detached", "accepted at index \(reply.index); the cluster goes on")
+      tell(reply, result: "detached", "accepted at index \(reply.index); the cluster continues")
       return nil
     }
     do {
@@ -49,7 +49,7 @@ struct Change {
     if let failure = error as? CommandFailure { return failure }
     return CommandFailure(
       .unfinished,
-      "accepted at index \(reply.index); the cluster goes on, and cannot be asked how far it is: \(error)")
+      "accepted at index \(reply.index); the cluster continues, and cannot be asked how far it is: \(error)")
   }
 
   private func tell(_ reply: IntentReply, result: String, _ sentence: String) {

@@ -40,7 +40,7 @@ struct Deploy: ClusterCommand {
     let submitted = try await StackSecrets(of: pinned, client).upload(client)
     try await Change(client: client, cluster: cluster, waiting: waiting, stack: stack.name).make(
       .deploy(submitted),
-      interrupted: "the deployment of \(stack.name) goes on; see `tercet ps \(stack.name)`"
+      interrupted: "the deployment of \(stack.name) continues; see `tercet ps \(stack.name)`"
     ) { reply in
       DeployGoal(
         services: ServicesGoal(index: reply.index, names: stack.services.map { "\(stack.name)/\($0.name)" }),

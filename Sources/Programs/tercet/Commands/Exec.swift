@@ -47,7 +47,7 @@ struct Exec: ClusterCommand {
   var command: [String] { Array(words.dropFirst(words.dropFirst().first == "--" ? 2 : 1)) }
 
   func validate() throws {
-    // The parser passes these through as well.
+    // The parser passes these through too.
     if ["--help", "-h"].contains(words.first) { throw CleanExit.helpRequest(self) }
     if let word = words.first, word.hasPrefix("-") { throw ValidationError("Unknown option '\(word)'") }
     guard words.first.flatMap(ServiceName.init) != nil, !command.isEmpty else {

@@ -34,7 +34,7 @@ struct ManagerCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
       abstract: "Adds a manager.",
       discussion: """
-        Makes its folder, and asks the cluster to take it in: it learns the log first, and votes once it has caught \
+        Makes its directory, and asks the cluster to take it in: it learns the log first, and votes once it has caught \
         up. Managers should be three or five: an even number survives no more losses than one less.
 
         Example:
@@ -64,7 +64,7 @@ struct ManagerCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
       abstract: "Puts a new manager in the place of one that lost its disk.",
       discussion: """
-        Makes the new one's folder, with an identity of its own, and asks the cluster to take it in: it learns the \
+        Makes the new one's directory, with an identity of its own, and asks the cluster to take it in: it learns the \
         log, and takes the old one's place once it has caught up. The machine's containers and servers run on.
 
         Example:
@@ -130,10 +130,10 @@ struct ManagerCommand: AsyncParsableCommand {
 /// What is needed to make a manager's directory.
 struct JoiningOptions: ParsableArguments {
   @Option(
-    help: ArgumentHelp("The authority's folder that `tercet bootstrap` made.", valueName: "folder"))
+    help: ArgumentHelp("The authority's directory, from `init` or `bootstrap`.", valueName: "directory"))
   var authority: String
 
-  @Option(help: ArgumentHelp("The new manager's folder to make; it must not exist.", valueName: "folder"))
+  @Option(help: ArgumentHelp("The new manager's directory to make; it must not exist.", valueName: "directory"))
   var output: String
 
   @Option(

@@ -24,7 +24,7 @@ extension NetworkCommand {
     @OptionGroup var cluster: ClusterOptions
 
     func run(with client: OperatorClient) async throws {
-      Interrupt.announce("the nodes go on; see `tercet network ls`")
+      Interrupt.announce("the nodes continue; see `tercet network ls`")
       let network = try await Self.change(to: !off, client, timeout: timeout)
       Terminal.standardOutput.line(cluster.json ? JSON.text(network) : network.text)
     }
@@ -48,7 +48,7 @@ extension NetworkCommand {
         }
         if isDone, network.encryption != "preparing" { return network }
         guard ContinuousClock.now < deadline else {
-          let lines = ["not finished within \(timeout); the nodes go on"] + status.problems
+          let lines = ["not finished within \(timeout); the nodes continue"] + status.problems
           throw CommandFailure(.unfinished, lines.joined(separator: "\n  "))
         }
         try await Task.sleep(for: .milliseconds(200))

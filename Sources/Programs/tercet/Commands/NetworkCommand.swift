@@ -66,7 +66,7 @@ struct NetworkCommand: AsyncParsableCommand {
       let old = try await client.status(isCurrent: true).network
         .map { NetworkSettings(range: $0.range, port: $0.port, mtu: $0.mtu) }
       _ = try await client.submit(.enableNetwork(settings(from: old ?? NetworkSettings())))
-      Interrupt.announce("the nodes go on setting the network up; see `tercet network ls`")
+      Interrupt.announce("the nodes continue setting the network up; see `tercet network ls`")
       let network = try await Self.waitUntilActive(
         client, limit: waiting.timeout, detach: waiting.detach, isSilent: cluster.json)
       Terminal.standardOutput.line(cluster.json ? JSON.text(network) : network.text)
@@ -120,7 +120,7 @@ struct NetworkCommand: AsyncParsableCommand {
       // One more than the two, for a service that was in the middle of an update.
       for _ in 0..<3 {
         try await Change(client: client, cluster: cluster, waiting: waiting).make(
-          .joinNetwork, interrupted: "this round goes on; run `tercet network join` again afterwards"
+          .joinNetwork, interrupted: "this round continues; run `tercet network join` again afterwards"
         ) { ServicesGoal(index: $0.index, names: names) }
         names = try await notJoined(client)
         if names.isEmpty || waiting.detach { return }

@@ -50,7 +50,7 @@ struct Promote: ClusterCommand {
     let target = try await promotableStatus(client)?.secondary ?? ""
     try await Change(client: client, cluster: cluster, waiting: waiting).make(
       .promote(database: database),
-      interrupted: "the switchover of \(database) goes on; see `tercet status`"
+      interrupted: "the switchover of \(database) continues; see `tercet status`"
     ) { PromotionGoal(index: $0.index, database: database, target: target) }
   }
 

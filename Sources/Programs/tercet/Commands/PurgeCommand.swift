@@ -91,7 +91,7 @@ struct PurgeWaiting: ParsableArguments {
     let noStack = "-"
     var goal: PurgeGoal?
     let report = try await Change(client: client, cluster: cluster, waiting: waiting, stack: noStack).make(
-      .purge(purges), interrupted: "the purge goes on"
+      .purge(purges), interrupted: "the purge continues"
     ) { reply in
       let made = PurgeGoal(index: reply.index, waitsForAll: wait == true)
       goal = made

@@ -19,7 +19,7 @@ struct ReleaseCommand: ClusterCommand {
   @Argument(help: ArgumentHelp("The service.", valueName: "stack/service"), transform: Self.name)
   var service: ServiceName
 
-  @Flag(name: [.customShort("y"), .customLong("yes")], help: "Do not ask.")
+  @Flag(name: [.customShort("y"), .customLong("yes")], help: "Do not ask for confirmation.")
   var isSure = false
 
   @OptionGroup var waiting: WaitOptions

@@ -16,7 +16,7 @@ struct Remove: ClusterCommand {
   @Argument(help: "The stack's name.")
   var stack: String
 
-  @Flag(name: [.customShort("y"), .customLong("yes")], help: "Do not ask.")
+  @Flag(name: [.customShort("y"), .customLong("yes")], help: "Do not ask for confirmation.")
   var isSure = false
 
   @OptionGroup var cluster: ClusterOptions

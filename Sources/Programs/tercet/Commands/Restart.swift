@@ -23,7 +23,7 @@ struct Restart: ClusterCommand {
   func run(with client: OperatorClient) async throws {
     let name = service.name
     try await Change(client: client, cluster: cluster, waiting: waiting, stack: name.stack).make(
-      .restart(name), interrupted: "the restart of \(name) goes on; see `tercet ps \(name.stack)`"
+      .restart(name), interrupted: "the restart of \(name) continues; see `tercet ps \(name.stack)`"
     ) { ServicesGoal(index: $0.index, names: [name.description]) }
   }
 }

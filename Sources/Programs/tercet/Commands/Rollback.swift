@@ -23,7 +23,7 @@ struct Rollback: ClusterCommand {
   func run(with client: OperatorClient) async throws {
     let name = service.name
     try await Change(client: client, cluster: cluster, waiting: waiting, stack: name.stack).make(
-      .rollBack(name), interrupted: "the rollback of \(name) goes on; see `tercet ps \(name.stack)`"
+      .rollBack(name), interrupted: "the rollback of \(name) continues; see `tercet ps \(name.stack)`"
     ) { RollbackGoal(services: ServicesGoal(index: $0.index, names: [name.description])) }
   }
 }

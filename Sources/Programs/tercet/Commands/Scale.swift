@@ -31,12 +31,12 @@ struct Scale: ClusterCommand {
       let names = services.map(\.service.description)
       try await Change(client: client, cluster: cluster, waiting: waiting).make(
         .scale(last.service, replicas: last.replicas),
-        interrupted: "scaling \(names.joined(separator: ", ")) goes on; see `tercet ps`"
+        interrupted: "scaling \(names.joined(separator: ", ")) continues; see `tercet ps`"
       ) { ServicesGoal(index: $0.index, names: names) }
     } catch let error as ClientError where !accepted.isEmpty {
       var failure = CommandFailure(error)
       let done = accepted.map { "\($0.service)=\($0.replicas)" }.joined(separator: ", ")
-      failure.message = "\(error)\ntercet: \(done) was accepted before that, and goes on"
+      failure.message = "\(error)\ntercet: \(done) was accepted before that, and continues"
       throw failure
     }
   }

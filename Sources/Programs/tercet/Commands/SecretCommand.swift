@@ -92,7 +92,7 @@ struct CreateSecret<Namespace: SecretNamespace>: ClusterCommand {
     let secret = SecretDefinition(id, content: try content())
     let users = try await client.secrets().required()[id]?.services ?? []
     try await Change(client: client, cluster: cluster, waiting: waiting).make(
-      .createSecret(secret, replaces: replace), interrupted: "the update goes on; see `tercet ps`"
+      .createSecret(secret, replaces: replace), interrupted: "the update continues; see `tercet ps`"
     ) { ServicesGoal(index: $0.index, names: $0.outcome == .unchanged ? [] : users) }
   }
 

@@ -26,7 +26,7 @@ struct Init: AsyncParsableCommand {
 
   @Option(
     help: ArgumentHelp(
-      "The admin's directory; otherwise TERCET_HOME, otherwise ~/.tercet.", valueName: "folder"))
+      "The admin's directory; otherwise TERCET_HOME, otherwise ~/.tercet.", valueName: "directory"))
   var home: String?
 
   @Flag(help: "Print JSON.")

@@ -26,7 +26,7 @@ struct Join: AsyncParsableCommand {
 
   @Option(
     help: ArgumentHelp(
-      "An operator's directory; otherwise TERCET_HOME, otherwise ~/.tercet.", valueName: "folder"))
+      "An operator's directory; otherwise TERCET_HOME, otherwise ~/.tercet.", valueName: "directory"))
   var home: String?
 
   @Option(help: ArgumentHelp("How long to wait for the cluster.", valueName: "time"))

@@ -51,7 +51,7 @@ struct NodeOptions: ParsableArguments {
     guard dataDirectory.hasPrefix("/"), !dataDirectory.hasSuffix("/"),
       !dataDirectory.contains(where: \.isWhitespace)
     else {
-      throw ValidationError("--data-folder must be an absolute path without spaces or a slash at its end")
+      throw ValidationError("--data-directory must be an absolute path without spaces or a slash at its end")
     }
     for network in allow {
       let parts = network.split(separator: "/", omittingEmptySubsequences: false).map(String.init)
@@ -92,7 +92,7 @@ struct NodeOptions: ParsableArguments {
     guard !FileManager.default.fileExists(atPath: dataDirectory + "/raft.sqlite") else {
       throw CommandFailure(
         .error,
-        "nothing was changed: \(dataDirectory) holds a manager's log; move it away, or name another --data-folder"
+        "nothing was changed: \(dataDirectory) holds a manager's log; move it away, or name another --data-directory"
       )
     }
     try NewFiles.prepare(

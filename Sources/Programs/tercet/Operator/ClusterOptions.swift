@@ -8,7 +8,7 @@ import Foundation
 struct ClusterOptions: ParsableArguments {
   @Option(
     help: ArgumentHelp(
-      "The operator folder; otherwise TERCET_HOME, otherwise ~/.tercet.", valueName: "folder"))
+      "The operator directory; otherwise TERCET_HOME, otherwise ~/.tercet.", valueName: "directory"))
   var home: String?
 
   @Option(help: ArgumentHelp("The manager to ask first.", valueName: "name"))

@@ -91,7 +91,7 @@ struct OperatorHome {
     } catch {
       throw CommandFailure(
         .error,
-        "\(file) cannot be read; name the operator folder that `tercet bootstrap` made with --home or TERCET_HOME"
+        "\(file) cannot be read; name the operator directory that `tercet bootstrap` made with --home or TERCET_HOME"
       )
     }
   }

@@ -2,12 +2,12 @@ import ArgumentParser
 
 /// What commands take that wait for what they have set going.
 struct WaitOptions: ParsableArguments {
-  @Flag(help: "Do not wait: the cluster goes on by itself.")
+  @Flag(help: "Do not wait: the cluster continues by itself.")
   var detach = false
 
   @Option(
     help: ArgumentHelp(
-      "How long to wait, such as 90s, 10m or 1h; then the exit code is 4, and the cluster goes on.",
+      "How long to wait, such as 90s, 10m or 1h; then the exit code is 4, and the cluster continues.",
       valueName: "time"))
   var timeout = TimeLimit.tenMinutes
 

@@ -20,7 +20,7 @@ struct InputFile {
     let url = URL(fileURLWithPath: path).standardizedFileURL
     let attributes = try? FileManager.default.attributesOfItem(atPath: url.resolvingSymlinksInPath().path)
     let isFile = attributes?[.type] as? FileAttributeType == .typeRegular
-    // /dev/stdin may be a file as well.
+    // /dev/stdin may be a file too.
     return isFile && !url.path.hasPrefix("/dev/") ? url.deletingLastPathComponent() : nil
   }
 
@@ -30,7 +30,7 @@ struct InputFile {
     guard isStandardInput || FileManager.default.fileExists(atPath: path, isDirectory: &isDirectory) else {
       throw CommandFailure(.error, "\(name) does not exist; \(remedy)")
     }
-    guard !isDirectory.boolValue else { throw CommandFailure(.error, "\(name) is a folder; \(remedy)") }
+    guard !isDirectory.boolValue else { throw CommandFailure(.error, "\(name) is a directory; \(remedy)") }
     guard let bytes = isStandardInput ? Self.start(of: .standardInput) : Self.start(of: path) else {
       throw CommandFailure(.error, "\(name) cannot be read; see who may read it, or \(remedy)")
     }

@@ -52,7 +52,7 @@ struct StackArgument: ParsableArguments {
 
   /// The variables of `--env-file`, overridden by the environment. Warnings go to standard error.
   ///
-  /// - Throws: `CommandFailure` with every complaint.
+  /// - Throws: `CommandFailure` with all errors.
   func variables() throws -> [String: String] {
     let environment = ProcessInfo.processInfo.environment
     var variables: [String: String] = [:]
@@ -72,7 +72,7 @@ struct StackArgument: ParsableArguments {
   /// Reads and merges the files; warnings go to standard error.
   ///
   /// - Parameter variables: the result of `variables()`, if the caller needs it too: a pipe can be read only once.
-  /// - Throws: `CommandFailure` with every complaint.
+  /// - Throws: `CommandFailure` with all errors.
   func read(variables: [String: String]? = nil) throws -> Stack {
     let variables = try variables ?? self.variables()
     let inputs = paths.map(InputFile.init)

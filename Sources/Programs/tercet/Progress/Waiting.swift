@@ -19,7 +19,7 @@ struct Waiting {
   func wait(for goal: some Goal) async throws -> ProgressReport {
     let standstill = Standstill()
     let timeout = CommandFailure(
-      .unfinished, "not finished within \(options.timeout); the cluster goes on, see `\(followUp)`")
+      .unfinished, "not finished within \(options.timeout); the cluster continues, see `\(followUp)`")
     return try await withDeadline(options.timeout.duration, throwing: timeout) {
       try await withThrowingTaskGroup(of: ProgressReport.self) { group in
         group.addTask { try await follow(goal, standstill) }

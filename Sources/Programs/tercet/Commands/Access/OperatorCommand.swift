@@ -33,10 +33,10 @@ struct OperatorCommand: ParsableCommand {
     @OptionGroup var rights: DeployerOptions
     @OptionGroup var lifetime: TokenLifetime
 
-    @Option(help: ArgumentHelp("The authority's folder that `tercet bootstrap` made.", valueName: "folder"))
+    @Option(help: ArgumentHelp("The authority's directory, from `init` or `bootstrap`.", valueName: "directory"))
     var authority: String?
 
-    @Option(help: ArgumentHelp("The folder to make; it must not exist.", valueName: "folder"))
+    @Option(help: ArgumentHelp("The directory to create; it must not exist.", valueName: "directory"))
     var output: String?
 
     @OptionGroup var cluster: ClusterOptions
@@ -68,7 +68,7 @@ struct OperatorCommand: ParsableCommand {
       let known = try OperatorHome.find(cluster.home, environment: ProcessInfo.processInfo.environment).read()
       guard !FileManager.default.fileExists(atPath: output) else {
         throw CommandFailure(
-          .error, "\(output) is there already and is not overwritten; name another folder with --output")
+          .error, "\(output) exists and is not overwritten; name another directory with --output")
       }
       let authority = try Authority.read(from: directory, of: known.cluster)
       let credentials = try CommandFailure.wrapping {

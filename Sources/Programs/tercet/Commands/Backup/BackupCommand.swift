@@ -11,12 +11,12 @@ struct BackupCommand: ParsableCommand {
 
   /// `WaitOptions` with a limit that suits large databases.
   struct Wait: ParsableArguments {
-    @Flag(help: "Do not wait: the cluster goes on by itself.")
+    @Flag(help: "Do not wait: the cluster continues by itself.")
     var detach = false
 
     @Option(
       help: ArgumentHelp(
-        "How long to wait, such as 90s, 10m or 1h; then the exit code is 4, and the cluster goes on.",
+        "How long to wait, such as 90s, 10m or 1h; then the exit code is 4, and the cluster continues.",
         valueName: "time"))
     var timeout = TimeLimit(duration: .seconds(86_400), description: "24h")
 
@@ -60,7 +60,7 @@ struct BackupCommand: ParsableCommand {
       do {
         return try await change.make(
           .backup(order),
-          interrupted: "it goes on; see `tercet status`, or run `tercet backup cancel \(name)`"
+          interrupted: "it continues; see `tercet status`, or run `tercet backup cancel \(name)`"
         ) { BackupGoal(index: $0.index, database: name) }
       } catch ClientError.refused(let reason) where queues && reason.contains("is running; wait for it") {
         // A scheduled run came between.

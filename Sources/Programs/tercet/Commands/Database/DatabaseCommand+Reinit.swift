@@ -36,7 +36,7 @@ extension DatabaseCommand {
       }
       try await Change(database: database, client: client, cluster: cluster, waiting: waiting).make(
         .reinitDatabase(database, node: node),
-        interrupted: "the copy to \(node) goes on; see `tercet db status \(database)`"
+        interrupted: "the copy to \(node) continues; see `tercet db status \(database)`"
       ) { DatabaseRequestGoal(index: $0.index, database: database, end: .copied(node: node)) }
     }
 

@@ -35,7 +35,7 @@ extension DatabaseCommand {
       if pending, nodes.isEmpty { return change.skip(at: index, "done; no restart is pending") }
       try await change.make(
         .restartDatabase(database, nodes: nodes),
-        interrupted: "the restart of \(database) goes on; see `tercet db status \(database)`"
+        interrupted: "the restart of \(database) continues; see `tercet db status \(database)`"
       ) { DatabaseRequestGoal(index: $0.index, database: database, end: .writable) }
     }
 

@@ -67,7 +67,7 @@ extension DatabaseCommand {
       }
       let report = try await change.make(
         .upgradeDatabase(DatabaseUpgradeOrder(database: database, action: action, version: to)),
-        interrupted: "the cluster goes on; see `tercet db status \(database)`"
+        interrupted: "the cluster continues; see `tercet db status \(database)`"
       ) { DatabaseUpgradeGoal(index: $0.index, database: database, action: action) }
       guard !cluster.json, let note = report?.databases.first(where: { $0.name == database })?.upgradeNote,
         action != .cancel

@@ -66,7 +66,7 @@ struct JobCommand: ParsableCommand {
       try await Change(
         client: client, cluster: cluster, waiting: waiting, stack: name.stack,
         followUp: "tercet job history \(name)"
-      ).make(.runJob(name), interrupted: "the run goes on; `tercet job stop \(name)` stops it") {
+      ).make(.runJob(name), interrupted: "the run continues; `tercet job stop \(name)` stops it") {
         JobRunGoal(index: $0.index, name: name.description)
       }
     }
