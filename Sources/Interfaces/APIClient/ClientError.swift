@@ -2,36 +2,37 @@ public import APIDocuments
 
 /// Why the cluster did not do what an operator asked.
 public enum ClientError: Error, Hashable, Sendable, CustomStringConvertible {
-  /// No manager could be reached, or none of those that could has a majority behind it.
+  /// No manager was reachable, or none of the reachable ones has a quorum.
   case noQuorum([Attempt])
-  /// Managers were reached, and none could do it now, for another reason than a missing quorum: the first one's.
+  /// Managers were reached, but all failed for a reason other than a missing quorum. The code is the first
+  /// one's.
   case unable(FailureCode, [Attempt])
-  /// It was understood and cannot be.
+  /// The cluster understood the intent and refused it.
   case refused(reason: String)
   /// The request was wrong, not permitted, or about something that is not there.
   case rejected(FailureCode, message: String)
   /// The operator's certificate or key cannot be used.
   case badCredentials(reason: String)
 
-  /// What became of asking one manager.
+  /// The result of a request to one manager.
   public struct Attempt: Hashable, Sendable {
     public let manager: String
     public let zone: String
     public let reason: String
-    /// What it answered; nil when it did not.
+    /// The manager's failure code; nil if it did not answer.
     public let code: FailureCode?
-    /// It was asked for a change, and may yet make it.
+    /// The manager received a change, and may still apply it.
     public let isOpen: Bool
   }
 
-  /// When nobody did it: the lack of a quorum only where a manager has said so, or none has said anything.
+  /// The error when all attempts failed: `noQuorum` only if a manager reported that, or none answered.
   static func fruitless(_ attempts: [Attempt]) -> ClientError {
     let codes = attempts.compactMap(\.code)
     guard let first = codes.first, !codes.contains(.noQuorum) else { return .noQuorum(attempts) }
     return .unable(first, attempts)
   }
 
-  /// All that was tried, when nobody did it.
+  /// The failed attempts; nil if the error is final.
   var attempts: [Attempt]? {
     switch self {
     case .noQuorum(let attempts), .unable(_, let attempts): attempts
@@ -52,11 +53,11 @@ public enum ClientError: Error, Hashable, Sendable, CustomStringConvertible {
     case .refused(let reason): "refused: \(reason)"
     case .rejected(_, let message): message
     case .badCredentials(let reason):
-      "the operator's certificate cannot be used: \(reason); use the operator folder that `tercet bootstrap` made"
+      "the operator's certificate cannot be used: \(reason); use the operator's directory from `tercet init`, `join` or `bootstrap`"
     }
   }
 
-  /// - Parameter end: how it ended, unless that is open.
+  /// - Parameter end: the summary, used unless a change may still be applied.
   private static func list(_ attempts: [Attempt], _ end: String) -> String {
     let isOpen = attempts.contains(where: \.isOpen)
     return (isOpen ? "no manager has confirmed it; it may yet be applied: see `tercet log`" : end)

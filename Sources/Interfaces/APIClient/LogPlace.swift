@@ -1,19 +1,19 @@
 import APIDocuments
 import DequeModule
 
-/// How far a followed log has come, so that the next connection can go on there.
+/// The position in a followed log, from which the next connection resumes.
 struct LogPlace {
   /// Lines of several containers come only nearly in the order of their time.
   private static let overlapMilliseconds: Int64 = 1_000
 
-  /// From when on to ask; nil before the first line.
+  /// The time to resume from; nil before the first line.
   private(set) var startMilliseconds: Int64?
   /// The lines since then, in the order in which they came.
   private var recent: Deque<LogLine> = []
-  /// How often each of them will come again.
+  /// How often the new connection will repeat each of them.
   private var repeated: [LogLine: Int] = [:]
 
-  /// The next connection begins.
+  /// Call this before each reconnection.
   mutating func reopen() { repeated = Dictionary(recent.map { ($0, 1) }, uniquingKeysWith: +) }
 
   /// Whether the line has not come before.

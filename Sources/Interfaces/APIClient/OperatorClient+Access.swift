@@ -10,7 +10,7 @@ extension OperatorClient {
     try await recent(TokenReply.self, Self.post("/v1/tokens", request))
   }
 
-  /// The answer is worth nothing until it is compared with a token's pin.
+  /// Do not trust the answer until it matches a token's pin.
   public func authority() async throws(ClientError) -> AuthorityDocument {
     try await document(AuthorityDocument.self, Question("/v1/authority"))
   }
@@ -39,7 +39,7 @@ extension OperatorClient {
 
   private static func post(_ path: String, _ document: some Encodable) -> Question {
     var question = Question(path, body: ByteBuffer(string: JSON.text(document)))
-    // Nothing is left for the operator to look up in the log.
+    // A failure must not refer the operator to `tercet log`.
     question.isReadOnly = true
     return question
   }

@@ -2,14 +2,14 @@ public import APIDocuments
 public import Cluster
 import NIOCore
 
-// What operators ask once.
+// Single requests.
 
 extension OperatorClient {
-  /// Brings an intent into force.
+  /// Submits an intent and waits until it is applied.
   ///
-  /// - Returns: where it stands in the log.
-  /// - Throws: `ClientError.refused` when it cannot be; `.noQuorum` when nobody could say: then it may yet be
-  ///   applied; `.unable` when managers said why not now.
+  /// - Returns: its log index and outcome.
+  /// - Throws: `ClientError.refused`; `.noQuorum` if no manager confirmed it, in which case it may still be
+  ///   applied; `.unable` if the managers cannot take it now.
   public func submit(
     _ intent: OperatorIntent, request: RequestID = .random()
   ) async throws(ClientError) -> IntentReply {
@@ -19,7 +19,7 @@ extension OperatorClient {
     return reply
   }
 
-  /// What a manager knows: one with a quorum if there is any, otherwise the one that is least behind.
+  /// The status from a manager with a quorum if there is one, otherwise from the most up-to-date one.
   ///
   /// - Parameter isCurrent: whether it must show all that was done before; then it needs a quorum.
   public func status(isCurrent: Bool = false) async throws(ClientError) -> ClusterStatus {
@@ -52,7 +52,7 @@ extension OperatorClient {
     }
   }
 
-  /// How a stack would fare on the present nodes; nil when the manager is too old to tell.
+  /// The placement forecast for a stack; nil if the manager is too old for it.
   public func forecast(for stack: Stack) async throws(ClientError) -> PlacementForecast? {
     var question = Question("/v1/plan", body: ByteBuffer(string: JSON.text(stack)))
     question.isReadOnly = true

@@ -4,11 +4,10 @@ import AsyncHTTPClient
 public import Cluster
 import NIOCore
 
-// What operators follow. A stream that breaks is taken up again, at another manager if need be.
+// Streaming requests. A broken stream is resumed, at another manager if necessary.
 
 extension OperatorClient {
-  /// How things go on, as a document whenever they change. Ends with `ClientError` when no manager can be
-  /// reached any more.
+  /// A progress report after each change. Ends with `ClientError` when no manager is reachable any more.
   ///
   /// - Parameter index: the first report that shows this entry comes even if it says nothing else that is new.
   public func progress(
@@ -21,7 +20,7 @@ extension OperatorClient {
     }
   }
 
-  /// All that happens after an index, as it happens.
+  /// The history after an index, including new records as they are applied.
   public func followHistory(after index: UInt64) -> AsyncThrowingStream<HistoryPage.Record, any Error> {
     following(from: index) { place in
       Question("/v1/history?follow=1&after=\(place)")
@@ -30,11 +29,11 @@ extension OperatorClient {
     }
   }
 
-  /// The lines of a service's containers at one manager's node. One that is followed is taken up again when its manager
+  /// The output of a service's containers on one node. A followed stream resumes when the node's manager
   /// restarts.
   ///
   /// - Parameters:
-  ///   - tail: the last so many of each container; nil for all.
+  ///   - tail: the number of last lines of each container; nil for all.
   ///   - since: milliseconds since 1970.
   public func logs(
     of service: ServiceName, at manager: Manager, tail: Int?, sinceMilliseconds: Int64?, follows: Bool
@@ -71,7 +70,7 @@ extension OperatorClient {
     }
   }
 
-  /// Events of documents, over as many connections as it takes.
+  /// Decodes server-sent events, and reconnects when the stream breaks.
   private func following<Document: Decodable & Sendable>(
     from start: UInt64 = 0, question: @escaping @Sendable (UInt64) -> Question,
     place: @escaping @Sendable (Document) -> UInt64
@@ -90,15 +89,15 @@ extension OperatorClient {
         } catch let error as DecodingError {
           throw ClientError.unreadable(error)
         } catch {
-          // A broken stream is no error: the next connection goes on where it broke.
+          // The next connection resumes a broken stream.
         }
         try await _Concurrency.Task.sleep(for: .milliseconds(100))
       }
     }
   }
 
-  /// Reads a stream line by line. A manager that says nothing while somebody listens has gone; one that has to wait for
-  /// a slow reader has not.
+  /// Reads a stream line by line. Silence counts toward the timeout only while the reader waits, so a slow
+  /// reader does not make the manager seem gone.
   private func read(
     _ body: HTTPClientResponse.Body, _ take: (String) async throws -> Void
   ) async throws {
@@ -117,11 +116,11 @@ extension OperatorClient {
     }
   }
 
-  /// How often in a row a stream is opened in vain, and how long it waits in between.
+  /// The number of consecutive attempts to open a stream, and the pause between them.
   private static let patientTries = 10
   private static let pause = Swift.Duration.milliseconds(500)
 
-  /// A leader that is being elected, a manager that restarts: that passes.
+  /// Retries, to outlast an election or a manager's restart.
   private func openPatiently(_ question: Question) async throws -> HTTPClientResponse.Body {
     var failures = 0
     while true {
@@ -135,7 +134,7 @@ extension OperatorClient {
     }
   }
 
-  /// So many may wait for a reader before the manager has to.
+  /// The number of elements that are buffered before backpressure applies.
   private static let waitingElements = 256
 
   private static func producing<Element: Sendable>(
@@ -145,7 +144,7 @@ extension OperatorClient {
       let task = _Concurrency.Task {
         do {
           try await body { element in
-            // What finds no room is offered again.
+            // Retry while the buffer is full.
             while case .dropped = continuation.yield(element) {
               try await _Concurrency.Task.sleep(for: .milliseconds(5))
             }

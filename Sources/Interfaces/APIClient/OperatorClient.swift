@@ -11,9 +11,9 @@ import Synchronization
 
 /// Asks the cluster's managers on behalf of an operator.
 ///
-/// Any manager will do: it tries one after the other, with little patience first, so that a zone that is away
-/// costs a fraction of a second. An intent carries the same request identity to each of them, so that it is
-/// applied once, whichever takes it. A stale answer to a read is returned only if no manager has a current one.
+/// Any manager can answer. The client tries them in turn, first with a short timeout, so that an unreachable
+/// zone costs a fraction of a second. An intent carries the same request ID to each, so it is applied once. A
+/// stale answer to a read is returned only if no manager has a current one.
 public final class OperatorClient: Sendable {
   public struct Configuration: Sendable {
     /// The cluster's identity; managers prove that they belong to it.
@@ -28,7 +28,7 @@ public final class OperatorClient: Sendable {
     /// rounds through those that did not answer. A zone that is cut must not cost seconds, and a slow machine
     /// must not fail.
     public var connectTimeouts: [TimeAmount] = [.milliseconds(300), .seconds(3)]
-    /// A manager that says nothing for so long is gone: streams carry something every few seconds.
+    /// The read timeout. Streams carry a keep-alive every few seconds.
     public var silence = TimeAmount.seconds(10)
     /// Called with the cluster's managers, whenever an answer lists others than before.
     public var onManagers: (@Sendable ([Manager]) -> Void)?
@@ -80,7 +80,7 @@ public final class OperatorClient: Sendable {
       }
   }
 
-  /// A manager without a quorum gives a proposal up sooner than this.
+  /// A manager without a quorum abandons a proposal sooner than this.
   private static let patience = TimeAmount.seconds(8)
   /// How long to wait for a better answer when a stale one is at hand.
   private static let patienceWithFallback = TimeAmount.seconds(2)
@@ -109,13 +109,13 @@ public final class OperatorClient: Sendable {
     }
   }
 
-  /// Ends all connections, and returns when they have ended; a peer that does not take leave costs seconds.
+  /// Closes all connections and waits for that. An unresponsive peer costs seconds.
   public func shutdown() async {
     for client in clients + streamClients { try? await client.shutdown() }
   }
 
   deinit {
-    // Whoever lets go of the client has no time to wait, and an error says at most that it was shut down.
+    // A deinitializer cannot wait, and the only possible error is that the client is shut down already.
     for client in clients + streamClients { client.shutdown { _ in } }
   }
 
@@ -144,7 +144,7 @@ public final class OperatorClient: Sendable {
       tlsConfiguration: tls, redirectConfiguration: .disallow, timeout: timeout)
     http.httpVersion = .http1Only
     http.connectionPool.retryConnectionEstablishment = false
-    // A manager proves who it is by the name, or the address, in its certificate: one cannot pass for another.
+    // Each manager is verified by the name or address in its certificate, so none can impersonate another.
     for manager in configuration.managers {
       http.dnsOverride[name(of: manager, in: configuration.cluster)] = manager.address
     }
@@ -159,7 +159,7 @@ public final class OperatorClient: Sendable {
 // MARK: Asking one manager after the other
 
 extension OperatorClient {
-  /// A question in HTTP.
+  /// An HTTP request.
   struct Question: Sendable {
     var path: String
     var body: ByteBuffer?
@@ -182,7 +182,7 @@ extension OperatorClient {
     return [managers[place]] + managers[..<place] + managers[(place + 1)...]
   }
 
-  /// The first answer that settles the question: any but one that another manager might better.
+  /// Returns the first final answer: one that no other manager could improve on.
   func ask(_ question: Question) async throws(ClientError) -> ByteBuffer {
     var attempts: [ClientError.Attempt] = []
     var left = inOrder
@@ -231,7 +231,7 @@ extension OperatorClient {
     case rejected(ClientError)
     /// It was reached and cannot do it now.
     case unable(String, FailureCode?)
-    /// It got the question, and what it made of it is not known.
+    /// The manager may have received the request, and the outcome is unknown.
     case silent(String)
     case unreached(String)
   }
@@ -277,7 +277,7 @@ extension OperatorClient {
     }
   }
 
-  /// Only then is more patience worth a second try.
+  /// Only then is a retry with a longer timeout useful.
   static func neverConnected(_ error: any Error) -> Bool {
     let timeouts: [HTTPClientError] = [.connectTimeout, .tlsHandshakeTimeout, .getConnectionFromPoolTimeout]
     return error is NIOConnectionError || (error as? HTTPClientError).map(timeouts.contains) == true
@@ -313,7 +313,7 @@ extension OperatorClient {
     return request
   }
 
-  /// In words: the library's own are for programmers.
+  /// Describes a connection error for operators; the libraries' descriptions are for programmers.
   static func reason(_ error: any Error, at manager: Manager) -> String {
     switch error {
     case let error as HTTPClientError: reason(error)

@@ -115,7 +115,7 @@ public struct BackupList: Hashable, Codable, Sendable {
     /// The earliest time that a restore from this backup can reach.
     public var endedMilliseconds: Int64
     public var databaseBytes: UInt64
-    /// What this backup alone takes in the repository.
+    /// The size of this backup alone in the repository.
     public var storedBytes: UInt64
     public var postgresVersion: String
 

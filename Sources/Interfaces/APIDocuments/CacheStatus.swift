@@ -1,6 +1,6 @@
 public import Cluster
 
-/// A cache and how far it has come. Property names are the JSON keys.
+/// A cache and its purge position. Property names are the JSON keys.
 public struct CacheStatus: Hashable, Codable, Sendable {
   public var name: String
   public var node: String
@@ -10,7 +10,7 @@ public struct CacheStatus: Hashable, Codable, Sendable {
   public var reachable: Bool
   /// Purges up to this index are applied there.
   public var position: UInt64
-  /// Purges it still lacks; missing when so many were missed that it must forget everything instead.
+  /// The number of pending purges; missing if the cache missed so many that it needs a flush.
   public var lag: Int?
   /// When the oldest purge it lacks was accepted, milliseconds since 1970: how stale it may be.
   public var staleSinceMilliseconds: Int64?
@@ -19,7 +19,7 @@ public struct CacheStatus: Hashable, Codable, Sendable {
   public var staleMilliseconds: Int?
   /// Bans on its list; missing while its node does not report.
   public var bans: Int?
-  /// Objects it holds, and requests it answered from them or not since it began; missing when nobody tells.
+  /// Objects, hits and misses since Varnish started; missing if they are not reported.
   public var counts: CacheCounts?
 
   package init(

@@ -16,7 +16,8 @@ public struct ClusterExport: Hashable, Codable, Sendable {
   public var earlierSecrets: [SecretDefinition]
   /// The labels from `tercet node label`.
   public var labels: [LabelChange] = []
-  /// The images that were pushed to the nodes or built on them. A registry's image of such a name is a stranger's.
+  /// The images that were pushed to the nodes or built on them. In a registry such a name may belong to
+  /// somebody else.
   public var localImages: [String] = []
   /// With `?sealed=1`: the export as JSON, encrypted by the manager for the cluster's authority. The other properties
   /// then hold only the names of the stacks, secrets and configs.

@@ -9,7 +9,7 @@ public struct ClusterStatus: Hashable, Codable, Sendable {
   /// Whether the manager takes part and has heard a leader since it started, even if it has no quorum now. Older
   /// managers omit it, and mean this by `isCurrent`.
   public var takesPart: Bool?
-  /// How long ago what follows was last known to be so: near zero while a leader is heard.
+  /// The time since this state was last confirmed; near zero while a leader is heard.
   public var unconfirmedMilliseconds: Int
   /// Missing while no leader is known: nothing can be changed until there is one.
   public var leader: Leader?
@@ -21,7 +21,7 @@ public struct ClusterStatus: Hashable, Codable, Sendable {
   public var appliedIndex: UInt64
   /// In the order of their identities.
   public var managers: [Manager]
-  /// The identity that the next manager may have which joins: nobody has or had it.
+  /// The ID for the next manager that joins. It has never been used.
   public var nextManagerID: UInt64?
   /// Sorted by name.
   public var nodes: [Node]
@@ -37,7 +37,7 @@ public struct ClusterStatus: Hashable, Codable, Sendable {
   public var network: NetworkStatus?
   /// Sorted by name. Older managers omit it.
   public var jobs: [JobStatus]?
-  /// What is wrong, in sentences for people, the worst first; empty when all is well.
+  /// Sentences for people, the worst first; empty if the cluster is healthy.
   public var problems: [String]
 
   package init(
@@ -84,13 +84,13 @@ public struct ClusterStatus: Hashable, Codable, Sendable {
     public var reachable: Bool
     /// As it last reported; missing before it ever did.
     public var appliedIndex: UInt64?
-    /// Why it takes no part though it runs, and what to do; missing when nothing is known against it.
+    /// Why a running manager does not participate, and the remedy; missing if no problem is known.
     public var diagnostic: String?
-    /// Its identity: another one's when another disk takes its place.
+    /// The Raft ID. A replacement with a new disk gets a new one.
     public var id: UInt64?
-    /// `voter`, or `learner` while it does not decide.
+    /// `voter`, or `learner` while it does not vote.
     public var part: String?
-    /// Missing for those that were there from the beginning: their nodes have it.
+    /// Missing for the founding managers: see their nodes' addresses.
     public var address: String?
 
     private enum CodingKeys: String, CodingKey {
@@ -123,7 +123,7 @@ public struct ClusterStatus: Hashable, Codable, Sendable {
     public var health: String
     /// Since its last report arrived; missing when none has.
     public var reportAgeMilliseconds: Int?
-    /// What does not work there, in its own words.
+    /// The problems that the node reports.
     public var problems: [String]
     public var version: String
     /// Whether its probe reaches the outside; missing without a probe or a recent report.
@@ -150,7 +150,7 @@ public struct ClusterStatus: Hashable, Codable, Sendable {
     /// `stack/service`.
     public var name: String
     public var desired: Int
-    /// Tasks that do their work now, of whatever revision.
+    /// Ready tasks, of any revision.
     public var serving: Int
     /// Nothing is left to do: see `ServiceStatus.converged`.
     public var converged: Bool

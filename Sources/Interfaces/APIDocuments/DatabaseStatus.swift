@@ -106,7 +106,7 @@ public struct DatabaseStatus: Hashable, Codable, Sendable {
     public var timeline: UInt64?
     /// The end of what it wrote or replayed, such as `16/B374D848`; missing while it does not run.
     public var position: String?
-    /// Bytes of the primary's log that a standby has not replayed; missing when the primary is not known.
+    /// Bytes of the primary's WAL that a standby has not replayed; missing when the primary is not known.
     public var lagBytes: UInt64?
     /// Whether a standby is connected to its primary.
     public var streaming: Bool?

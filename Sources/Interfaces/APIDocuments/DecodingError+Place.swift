@@ -1,5 +1,5 @@
 extension DecodingError {
-  /// What is wrong and where, as a path such as `intent.scale.replicas`.
+  /// The error and its place, as a path such as `intent.scale.replicas`.
   package var place: String {
     switch self {
     case .keyNotFound(let key, let context):

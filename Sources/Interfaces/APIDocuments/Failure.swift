@@ -1,4 +1,4 @@
-/// Every answer that is no success, but for an intent's refusal: `{"error": {"code": …, "message": …}}`.
+/// The body of every error response except a refused intent: `{"error": {"code": …, "message": …}}`.
 public struct FailureDocument: Hashable, Codable, Sendable {
   public var error: Failure
 
@@ -8,7 +8,7 @@ public struct FailureDocument: Hashable, Codable, Sendable {
 
   public struct Failure: Hashable, Codable, Sendable {
     public var code: FailureCode
-    /// What is wrong, where, and what to do; for people.
+    /// The error, its place and the remedy; for people.
     public var message: String
 
     package init(code: FailureCode, message: String) {
@@ -24,7 +24,7 @@ public enum FailureCode: String, Hashable, Codable, Sendable {
   case badRequest
   /// 403: the certificate does not permit it.
   case forbidden
-  /// 404: there is no such thing.
+  /// 404: the resource does not exist.
   case notFound
   /// 405: the path has other methods.
   case methodNotAllowed
@@ -33,7 +33,7 @@ public enum FailureCode: String, Hashable, Codable, Sendable {
   /// 503 with Retry-After: no majority of the managers answered in time. An intent may yet be applied: ask
   /// again with the same request.
   case noQuorum
-  /// 503 with Retry-After: too much waits already; nothing was changed.
+  /// 503 with Retry-After: too many requests are waiting; nothing was changed.
   case overloaded
   /// 503: this manager is shutting down or has halted; nothing was changed.
   case stopped

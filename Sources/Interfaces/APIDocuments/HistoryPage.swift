@@ -1,13 +1,13 @@
 /// `GET /v1/history`: the last intents, or those after an index. Property names are the JSON keys. While
 /// following, each record is an event of its own.
 public struct HistoryPage: Hashable, Codable, Sendable {
-  /// Entries up to here were looked at.
+  /// The page covers the entries up to this index.
   public var appliedIndex: UInt64
   /// The manager that answered.
   public var answeredBy: String
   /// As in `ClusterStatus`. Older managers omit it.
   public var isCurrent: Bool?
-  /// How long ago that was last known to be all: near zero while a leader is heard.
+  /// The time since this state was last confirmed; near zero while a leader is heard.
   public var unconfirmedMilliseconds: Int
   /// In the log's order.
   public var records: [Record]

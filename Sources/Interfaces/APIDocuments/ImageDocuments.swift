@@ -1,6 +1,6 @@
 public import Cluster
 
-// Images are each node's own business: these requests go to the manager on that node.
+// Each node manages its own images, so these requests go to the manager on that node.
 
 /// `POST /v1/images/inspect`: what a node has under some names, and what a stack's tasks run there.
 public struct ImageQuery: Hashable, Codable, Sendable {

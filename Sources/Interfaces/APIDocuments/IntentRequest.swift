@@ -1,11 +1,11 @@
 public import Cluster
 
-/// `POST /v1/intents`: what an operator wants.
+/// `POST /v1/intents`: a change that an operator requests.
 ///
 /// The request's identity makes it safe to send again, to the same or another manager, until an answer comes:
 /// the intent is applied once, and the answer is the same.
 public struct IntentRequest: Hashable, Codable, Sendable {
-  /// 32 hexadecimal digits, drawn at random by the client for each new wish.
+  /// 32 hexadecimal digits, drawn at random by the client for each new intent.
   public var requestID: RequestID
   public var intent: OperatorIntent
 
@@ -41,9 +41,9 @@ public struct IntentReply: Hashable, Codable, Sendable {
   public enum Outcome: String, Hashable, Codable, Sendable {
     /// It is in force. Status 200.
     case accepted
-    /// The cluster was so already. Status 200.
+    /// There was nothing to change. Status 200.
     case unchanged
-    /// It cannot be. Status 409.
+    /// Status 409.
     case refused
   }
 

@@ -2,7 +2,7 @@
 public struct NodeInspection: Hashable, Codable, Sendable {
   public var node: String
   public var version: String
-  /// Another one after each boot of the machine.
+  /// Changes with each boot of the machine.
   public var boot: String
   /// The wall clock when the answer was made, in milliseconds since 1970.
   public var clockMilliseconds: Int64 = 0

@@ -6,7 +6,7 @@ public struct NodeList: Hashable, Codable, Sendable {
   public var answeredBy: String
   public var isCurrent: Bool
   public var unconfirmedMilliseconds: Int
-  /// What all managers understand.
+  /// The feature level that all managers support.
   public var featureLevel: UInt64
   /// Sorted by name.
   public var nodes: [Node]

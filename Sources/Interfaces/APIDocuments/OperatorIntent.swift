@@ -1,7 +1,7 @@
 public import Cluster
 internal import Raft
 
-/// What operators may ask for. In JSON an object with exactly one key:
+/// The intents that operators may submit. In JSON, an object with exactly one key:
 ///
 ///     {"deploy": {…a stack, as GET /v1/stacks/NAME gives it…}}
 ///     {"remove": {"stack": "shop"}}

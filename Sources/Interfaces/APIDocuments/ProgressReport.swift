@@ -18,7 +18,7 @@ public struct ProgressReport: Hashable, Codable, Sendable {
   public var lostNodes: [String]
   /// Nodes whose tasks are moving away, sorted.
   public var drainedNodes: [String]
-  /// Removed databases whose data a reachable node has not set aside yet, sorted by name. Older managers omit it.
+  /// Removed databases whose directory a reachable node has not renamed yet, sorted by name. Older managers omit it.
   public var removals: [Removal]?
 
   package init(

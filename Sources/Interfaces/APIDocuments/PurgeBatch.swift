@@ -1,7 +1,7 @@
 public import Cluster
 
-/// `POST /v1/purge` at the zone's door: what to forget, together. Property names are the JSON keys; all may be left
-/// out.
+/// `POST /v1/purge` at the zone endpoint: purges that are applied together. Property names are the JSON keys;
+/// all are optional.
 ///
 ///     {"requestID": "0123456789abcdef0123456789abcdef",
 ///      "urls": ["https://www.example.org/news", "/news?page=2"],
@@ -10,7 +10,7 @@ public struct PurgeBatch: Hashable, Codable, Sendable {
   /// 32 hexadecimal digits, drawn at random for each batch: it counts once, however often it is sent. Without it a
   /// batch that is sent twice is purged twice, which harms nothing.
   public var requestID: RequestID?
-  /// Whole, or a path alone: that is purged as a `PURGE` of it at the door would be.
+  /// Full URLs or paths. A path is treated like a `PURGE` of it at the zone endpoint.
   public var urls: [String] = []
   /// See `BanExpression`.
   public var bans: [String] = []
@@ -53,9 +53,9 @@ public struct PurgeBatch: Hashable, Codable, Sendable {
   }
 }
 
-/// The answer to a batch. Status 200: it stands in the log, on a majority's disks.
+/// The answer to a batch. Status 200 means that it is committed.
 public struct PurgeReply: Hashable, Codable, Sendable {
-  /// Things to forget that it came to.
+  /// The number of purges that the batch expanded to.
   public var purges: Int
   /// The entry that carried it; missing for a batch without a request's identity, which may share one.
   public var index: UInt64?

@@ -7,7 +7,7 @@ public struct ServiceList: Hashable, Codable, Sendable {
   /// The manager that answered.
   public var answeredBy: String
   public var isCurrent: Bool
-  /// How long ago what follows was last known to be so: near zero while a leader is heard.
+  /// The time since this state was last confirmed; near zero while a leader is heard.
   public var unconfirmedMilliseconds: Int
   /// Sorted by name.
   public var services: [ServiceStatus]
@@ -24,7 +24,7 @@ public struct ServiceList: Hashable, Codable, Sendable {
   }
 }
 
-/// One service and how far its tasks are.
+/// One service and the state of its tasks.
 public struct ServiceStatus: Hashable, Codable, Sendable {
   /// `stack/service`.
   public var name: String
@@ -33,9 +33,10 @@ public struct ServiceStatus: Hashable, Codable, Sendable {
   public var revision: UInt64
   /// How many tasks there should be.
   public var desired: Int
-  /// Tasks that do their work now, of whatever revision.
+  /// Ready tasks, of any revision.
   public var serving: Int
-  /// All wanted tasks are there, of the present revision, at work; no other is left; no rollout moves.
+  /// All desired tasks are ready and of the current revision, no other task is left, and no rollout is in
+  /// progress.
   public var converged: Bool
   /// The last change of the template; missing when there was none.
   public var rollout: RolloutStatus?
@@ -67,18 +68,18 @@ public struct ServiceStatus: Hashable, Codable, Sendable {
   }
 }
 
-/// One container slot as it is filled now.
+/// The current task of one slot.
 public struct TaskStatus: Hashable, Codable, Sendable {
   public enum Phase: String, Hashable, Codable, Sendable {
-    /// Its node has not said anything of it yet.
+    /// Its node has not reported it yet.
     case pending
     /// The container is being made.
     case preparing
     /// It runs and has not passed its first health check.
     case starting
-    /// It runs and is well; no traffic reaches it yet.
+    /// It is healthy, but gets no traffic yet.
     case healthy = "well"
-    /// It runs, is well, and gets traffic if it publishes a port.
+    /// It is healthy, and gets traffic if it publishes a port.
     case serving
     /// It runs and fails its health check.
     case unhealthy
@@ -138,9 +139,9 @@ public struct RolloutStatus: Hashable, Codable, Sendable {
   }
 
   public var phase: Phase
-  /// The revision that is left.
+  /// The old revision.
   public var from: UInt64
-  /// The revision that is come to.
+  /// The new revision.
   public var to: UInt64
   /// Tasks of the new revision that failed.
   public var failures: Int

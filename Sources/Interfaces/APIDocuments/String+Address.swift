@@ -1,10 +1,10 @@
 extension String {
-  /// An address without its fragment, which browsers keep to themselves (RFC 3986, 3.5).
+  /// The URL without its fragment, which browsers do not send (RFC 3986, 3.5).
   package var withoutFragment: String {
     utf8.firstIndex(of: UInt8(ascii: "#")).map { String(self[..<$0]) } ?? self
   }
 
-  /// As browsers ask for it: what no request line can hold travels as `%XX`.
+  /// The URL as browsers request it: bytes that a request line cannot hold are percent-encoded.
   package var asRequested: String {
     utf8.reduce(into: "") { text, byte in
       if byte > 0x20, byte < 0x7F, !"\"<>".utf8.contains(byte) {
@@ -17,7 +17,7 @@ extension String {
 }
 
 extension Substring {
-  /// A host as browsers name it: without the port that goes without saying. The scheme is `http://` or `https://`.
+  /// The host without the scheme's default port. The scheme is `http://` or `https://`.
   package func withoutUsualPort(of scheme: String) -> String {
     let port = scheme == "https://" ? ":443" : ":80"
     return String(hasSuffix(port) ? dropLast(port.count) : self)

@@ -1,9 +1,9 @@
-/// How old what a manager shows may be, before people are told and others are asked.
+/// The age at which a manager's view counts as stale: the operator is warned, and other managers are asked.
 package enum ViewAge {
   /// Longer than any election takes.
   package static let toleratedMilliseconds = 5_000
 
-  /// - Parameter unconfirmedMilliseconds: how long ago the manager last knew that it showed the present.
+  /// - Parameter unconfirmedMilliseconds: the time since the manager's state was last confirmed.
   /// - Returns: a sentence when that is too long.
   package static func warning(_ manager: String, _ unconfirmedMilliseconds: Int) -> String? {
     guard unconfirmedMilliseconds > toleratedMilliseconds else { return nil }

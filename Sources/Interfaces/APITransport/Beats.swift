@@ -1,6 +1,6 @@
 import AsyncAlgorithms
 
-/// A part of a stream that has a beat every so often, by which silence is told from an end.
+/// An element of a stream that is merged with a periodic tick, by which a reader detects silence.
 package enum Beating<Element: Sendable>: Sendable {
   case element(Element)
   case beat
@@ -9,7 +9,7 @@ package enum Beating<Element: Sendable>: Sendable {
 }
 
 extension AsyncSequence where Self: Sendable, Element: Sendable, Failure == any Error {
-  /// Beats only while somebody waits for the next part.
+  /// Ticks only while the reader waits for the next element.
   package func withBeats(every interval: Swift.Duration) -> some AsyncSequence<Beating<Element>, any Error>
     & Sendable
   {

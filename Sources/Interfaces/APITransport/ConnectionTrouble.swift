@@ -5,7 +5,7 @@ package import NIOCore
 import NIOPosix
 import NIOSSL
 
-/// What went wrong with a connection, in words for people: the libraries' own are for programmers.
+/// Describes connection errors for operators; the libraries' descriptions are for programmers.
 package enum ConnectionTrouble {
   /// Without places in source files.
   package static func words(for error: any Error) -> String {
@@ -18,8 +18,8 @@ package enum ConnectionTrouble {
     }
   }
 
-  /// Whether it belongs to the ordinary life of connections: the other side, or the network, ended one. Port scans and
-  /// checks of health end theirs before they show who they are.
+  /// Whether the peer or the network simply closed the connection. Port scans and health checks close theirs
+  /// before they authenticate.
   package static func isOrdinary(_ error: any Error) -> Bool {
     switch error {
     case is IOError, is ChannelError, NIOSSLError.uncleanShutdown,

@@ -1,4 +1,4 @@
-/// Why a command ends with another code than 0.
+/// The reason for a non-zero exit code.
 struct CommandFailure: Error, Equatable {
   enum Code: Int32 {
     case error = 1
@@ -10,7 +10,7 @@ struct CommandFailure: Error, Equatable {
   }
 
   var code: Code
-  /// For people; nil when all is said.
+  /// Nil if everything has been printed already.
   var message: String?
 
   init(_ code: Code, _ message: String?) {

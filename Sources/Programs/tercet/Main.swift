@@ -4,7 +4,7 @@ import Glibc
 struct Main {
   // An async `main` runs on the main actor, where every hop costs microseconds: leave it at once.
   static func main() async {
-    // What becomes of a reader that goes away is decided where something is written, for results and complaints apart.
+    // A closed pipe is handled at each write, differently for results and diagnostics.
     signal(SIGPIPE, SIG_IGN)
     await Tercet.start()
   }

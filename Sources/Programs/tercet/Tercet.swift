@@ -3,17 +3,19 @@ import Cluster
 import Foundation
 import StandardStreams
 
-/// tercet: the operators' command. It says what someone wants, follows what becomes of it, and shows what is.
+/// The operators' command-line tool. It submits changes, follows their progress and shows the cluster's
+/// state.
 struct Tercet: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "tercet",
-    abstract: "Runs a Tercet cluster: deploys stacks, moves databases, purges caches, shows what is.",
+    abstract: "Operates a Tercet cluster: its stacks, databases, caches and nodes.",
     discussion: """
-      Commands speak with any manager that can be reached, by the operator directory that `init`, `join` or `bootstrap` made: \
-      --home, or TERCET_HOME, or ~/.tercet.
+      Commands contact any reachable manager, using the operator's directory from `init`, `join` or \
+      `bootstrap`: --home, otherwise TERCET_HOME, otherwise ~/.tercet.
 
-      Exit codes: 0 done; 1 error or refused; 2 (plan) there are changes; 3 rolled back; 4 not finished in time \
-      or paused; 5 no quorum; 64 usage; 130 interrupted, or 141 nobody reads the output, while the cluster continues.
+      Exit codes: 0 done; 1 error or refused; 2 `plan` found changes; 3 rolled back; 4 timed out or paused; \
+      5 no quorum; 64 wrong usage; 130 interrupted; 141 output closed. After 130 and 141 the cluster \
+      continues.
       """,
     version: Release.version,
     groupedSubcommands: [
@@ -47,7 +49,7 @@ struct Tercet: AsyncParsableCommand {
 
   static let output = ProgramOutput(program: "tercet")
 
-  /// Help and version are what was asked for; all else is a complaint.
+  /// Help and version go to standard output, and errors to standard error.
   private static func end(with error: any Error) -> Never {
     let (text, code) = (fullMessage(for: error), exitCode(for: error))
     if !text.isEmpty { code.isSuccess ? output.line(text) : output.diagnostic(text) }

@@ -51,7 +51,7 @@ func withDirectory<Value>(_ body: (String) async throws -> Value) async throws -
   }
 }
 
-/// An operator at work: a manager that listens, and a home directory that names it.
+/// An operator's setup: a listening manager, and a home directory that names it.
 struct Operator: Sendable {
   let home: String
 

@@ -21,7 +21,7 @@ struct CommandTests {
     return manager
   }
 
-  /// Plays the controllers and the nodes: whatever is wanted is placed and serves at once.
+  /// Stands in for the controllers and the nodes: every desired task is placed and serves at once.
   private static func obliging(
     _ manager: FakeManager, _ body: @escaping @Sendable () async throws -> Void
   ) async throws {
@@ -80,7 +80,7 @@ struct CommandTests {
       try await Self.obliging(manager) { () async throws in
         let tool = try await ana.tercet("deploy", file)
         #expect(tool.code == 0, "\(tool.errors)")
-        #expect(tool.output.contains("shop/web: 2 of 2 at work\n") && tool.output.hasSuffix("done\n"))
+        #expect(tool.output.contains("shop/web: 2 of 2 ready\n") && tool.output.hasSuffix("done\n"))
         #expect(!tool.output.contains("\u{1b}"))
       }
       #expect(await manager.view().state.history.intents.contains { $0.origin == "operator/ana" })
@@ -112,7 +112,7 @@ struct CommandTests {
       let file = try ana.stackFile()
       let refused = try await ana.tercet("deploy", file, "--detach")
       #expect(
-        refused.code == 1 && refused.errors.contains("worker of stack shop would go"), "\(refused.errors)")
+        refused.code == 1 && refused.errors.contains("worker of stack shop would be removed"), "\(refused.errors)")
       #expect(await manager.view().state.services[worker] != nil)
 
       let pruned = try await ana.tercet("deploy", file, "--detach", "--prune")
@@ -153,7 +153,7 @@ struct CommandTests {
     }
   }
 
-  @Test("what is not finished in time ends with 4, and --detach does not wait")
+  @Test("a timeout ends with 4, and --detach does not wait")
   func unfinished() async throws {
     try await Operator.withManager(Self.scene()) { ana async throws in
       let file = try ana.stackFile()
@@ -171,7 +171,7 @@ struct CommandTests {
     } _: { ana async throws in
       let blind = try await ana.tercet("deploy", try ana.stackFile(), "--json")
       #expect(
-        blind.code == 4 && blind.errors.contains("accepted at index 4; the cluster goes on"),
+        blind.code == 4 && blind.errors.contains("accepted at index 4; the cluster continues"),
         "\(blind.errors)")
       #expect(blind.output.contains(#""result":"unfinished""#))
     }
@@ -511,7 +511,7 @@ struct CommandTests {
     }
   }
 
-  @Test("what may be old is shown with a warning on standard error")
+  @Test("a stale answer is shown with a warning on standard error")
   func old() async throws {
     let manager = Self.scene()
     manager.see { $0.unconfirmedFor = .seconds(12) }

@@ -38,9 +38,9 @@ actor DaemonCluster {
   /// A manager's directory, as bootstrap names those of the founders.
   nonisolated func home(_ name: String) -> String { "\(directory)/cluster/\(name)" }
 
-  /// What makes a manager's directory needs: the authority, and where the directory and the log are to be.
+  /// The arguments for writing a manager's directory: the authority, the output and the data directory.
   nonisolated func joining(_ name: String) -> [String] {
-    ["--authority", home("authority"), "--output", home(name), "--data-folder", dataDirectory(name)]
+    ["--authority", home("authority"), "--output", home(name), "--data-directory", dataDirectory(name)]
   }
 
   /// The cluster's name as bootstrap made it unique.
@@ -111,7 +111,7 @@ extension DaemonCluster {
     for process in daemons.values { try? await eventually { !process.isRunning } }
   }
 
-  /// What the managers logged, each one's last lines.
+  /// The last lines of each manager's log.
   private var logs: String {
     let files = (try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? []
     return files.filter { $0.hasSuffix(".log") }.sorted().map { file in
@@ -122,7 +122,7 @@ extension DaemonCluster {
   }
 }
 
-// MARK: Looking and waiting
+// MARK: Waiting
 
 extension DaemonCluster {
   @discardableResult
@@ -167,7 +167,7 @@ extension DaemonCluster {
     }
   }
 
-  /// Waits until the voters are these identities, and all of them are well.
+  /// Waits until the voters are these identities, and all of them are healthy.
   func untilVoters(_ ids: [UInt64]) async throws {
     try await untilManagers { managers in
       managers.map(\.id) == ids && managers.allSatisfy { $0.isHealthy && $0.part == "voter" }

@@ -187,7 +187,7 @@ struct DatabaseCommandTests {
       manager.updateReport(of: "a") { $0.databases = [] }
       let tool = try await removal
       #expect(tool.code == 0, "\(tool)")
-      for part in ["setting its data aside on a, b", ".removed-plone-TIME", "new, empty database"] {
+      for part in ["renaming its data directory on a, b", ".removed-plone-TIME", "new, empty database"] {
         #expect(tool.output.contains(part), "\(tool)")
       }
     }

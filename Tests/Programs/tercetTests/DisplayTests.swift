@@ -2,7 +2,7 @@ import Testing
 
 @testable import tercet
 
-@Suite("What is shown while waiting")
+@Suite("The progress display")
 struct DisplayTests {
   private static func items(_ states: [String]) -> [ProgressDisplay.Item] {
     states.enumerated().map { .init(name: "web.\($0 + 1)", text: $1) }

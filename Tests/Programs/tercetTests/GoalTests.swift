@@ -8,7 +8,7 @@ import Testing
 
 @testable import tercet
 
-@Suite("When what was asked for is reached")
+@Suite("The goals that commands wait for")
 struct GoalTests {
   private static let web = ServiceName(stack: "shop", service: "web")
 
@@ -47,7 +47,7 @@ struct GoalTests {
     #expect(await Self.progress(manager, Self.goal()) == .moving)
   }
 
-  @Test("a well task is done where no balancer could lead traffic to it")
+  @Test("a healthy task is done where no balancer could lead traffic to it")
   func unbalanced() async {
     let manager = FakeManager()
     manager.registerNodes(balanced: false)
@@ -57,7 +57,7 @@ struct GoalTests {
     #expect(await Self.progress(manager, Self.goal()) == .done)
   }
 
-  @Test("a job that was to end and ended well is done")
+  @Test("a job that was to end and succeeded is done")
   func job() async {
     let manager = FakeManager()
     manager.registerNodes()
@@ -105,7 +105,7 @@ struct GoalTests {
     manager.decide(.rollout(Self.web, revision: old, .completed))
     #expect(
       await Self.progress(manager, Self.goal(index)) == .rolledBack("rolled back: shop/web: 2 tasks failed"))
-    // What became of an earlier change is not what a later one is judged by.
+    // The outcome of an earlier change does not decide a later one.
     let later = manager.decide(.deploy(FakeManager.webStack(replicas: 2))).index
     #expect(await Self.progress(manager, Self.goal(later)) == .done)
     let third = manager.decide(.deploy(FakeManager.webStack(image: "web:3"))).index
@@ -164,8 +164,8 @@ struct GoalTests {
     let goal = DrainGoal(index: manager.decide(.drain(node: "a")).index, node: "a")
     let reason =
       "no other node takes shop/web.1 (see ports, constraints, limits and reservations): "
-      + "away for as long as a is"
-    // Its controllers have not looked yet, or there is no place.
+      + "unavailable while a is down"
+    // The controllers have not run yet, or no node fits.
     #expect(await Self.progress(manager, goal) == .halted(reason))
     try await TestCluster().run(manager) { client, _ async throws in
       var options = WaitOptions()
@@ -217,7 +217,7 @@ struct GoalTests {
   @Test("a drain says when a database has nowhere to go, and waits while one may still find a place")
   func drainLonely() async {
     for (zones, expected) in [
-      (["zone-a"], Progress.stuck("no other zone has a copy of plone: away for as long as a is")),
+      (["zone-a"], Progress.stuck("no other zone has a copy of plone: unavailable while a is down")),
       (["zone-a", "zone-b"], .moving),
     ] {
       let manager = FakeManager()
@@ -265,7 +265,7 @@ struct GoalTests {
     #expect(await Self.progress(manager, goal) == .moving)
   }
 
-  @Test("a promotion is reached when the secondary takes writes, and failed when it was given up")
+  @Test("a promotion is reached when the secondary takes writes, and failed when it was abandoned")
   func promotion() async {
     let manager = FakeManager()
     manager.registerNodes()
@@ -280,7 +280,7 @@ struct GoalTests {
     }
     step(.sync(primary: "a", secondary: "b"))
     guard case .failed = await Self.progress(manager, goal) else {
-      Issue.record("it was given up")
+      Issue.record("it was abandoned")
       return
     }
     step(.promoting(primary: "b", from: "a"))

@@ -56,7 +56,7 @@ struct ManagerCommandTests {
     }
   }
 
-  @Test("what cannot be is refused with 1 and the reason, and leaves nothing behind")
+  @Test("an invalid change is refused with 1 and the reason, and leaves nothing behind")
   func refusals() async throws {
     try await DaemonCluster.run { cluster in
       func refuse(_ arguments: [String], _ reason: String) async throws {

@@ -6,7 +6,7 @@ import Foundation
 import ServerSupport
 import Testing
 
-/// What becomes of commands whose output cannot be written.
+/// The behaviour of commands whose output cannot be written.
 @Suite("The command's output", .timeLimit(.minutes(2)))
 struct OutputTests {
   /// A pipe at descriptor 4 whose reader has gone.
@@ -49,7 +49,7 @@ struct OutputTests {
     }
   }
 
-  @Test("a complaint that cannot be written leaves the exit code")
+  @Test("an error message that cannot be written leaves the exit code")
   func diagnostic() async throws {
     #expect(try await Self.bash("\"$1\" status 2>/dev/full").code == 1)
     #expect(try await Self.bash("\"$1\" explode 2>/dev/full").code == 64)
@@ -94,8 +94,8 @@ struct OutputTests {
       try output.fileHandleForWriting.close()
       // More than a pipe takes is written, so the command has to wait.
       try await eventually {
-        var look = pollfd(fd: end, events: CShort(POLLOUT), revents: 0)
-        return poll(&look, 1, 0) == 0
+        var request = pollfd(fd: end, events: CShort(POLLOUT), revents: 0)
+        return poll(&request, 1, 0) == 0
       }
       close(end)
       let text = String(decoding: try output.fileHandleForReading.readToEnd() ?? Data(), as: UTF8.self)

@@ -174,6 +174,6 @@ struct PlanTests {
 }
 
 extension Terminal {
-  /// What is no terminal.
+  /// Output that is not a terminal.
   static let pipe = Terminal(isTerminal: false, hasColours: false, columns: 80, rows: 24)
 }

@@ -5,7 +5,7 @@ import Testing
 
 @testable import tercet
 
-/// What documents and help texts tell people to type.
+/// Checks the command lines in documents and help texts.
 @Suite("Commands that are quoted")
 struct QuotedCommandTests {
   private static let repository = Repository.root
@@ -30,7 +30,7 @@ struct QuotedCommandTests {
   func documents(_ document: String) throws {
     let text = try String(contentsOf: Self.repository.appending(path: document), encoding: .utf8)
     let quoted = Quoted.commands(in: text)
-    if Self.filesWithCommands.contains(document) { #expect(!quoted.isEmpty, "nothing was found to look at") }
+    if Self.filesWithCommands.contains(document) { #expect(!quoted.isEmpty, "no command was found") }
     for words in quoted { Self.check(words) }
   }
 

@@ -4,7 +4,7 @@ import Testing
 /// `tercetd recover` against real daemons.
 @Suite("A majority of the managers is lost")
 struct RecoveryTests {
-  @Test("the cluster goes on with the survivor, and managers that come back in spite of it stand aside")
+  @Test("the cluster goes on with the survivor, and managers that come back in spite of it are quarantined")
   func recover() async throws {
     try await DaemonCluster.run { cluster in
       try await cluster.stop("c")

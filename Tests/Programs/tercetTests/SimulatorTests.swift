@@ -56,7 +56,7 @@ struct SimulatorTests {
     }
   }
 
-  @Test("a world is told line by line, within the times asked for, or with its state at a moment")
+  @Test("a simulation is told line by line, within the times asked for, or with its state at a moment")
   func replay() async throws {
     try await withDirectory { directory in
       let told = try await Self.simulator("replay DIRECTORY/small.scn --from 6 --to 7", in: directory)
@@ -73,7 +73,7 @@ struct SimulatorTests {
     }
   }
 
-  @Test("a world is drawn as one page that needs no network and shows the broken rule")
+  @Test("a simulation is drawn as one page that needs no network and shows the broken rule")
   func render() async throws {
     try await withDirectory { directory in
       #expect(

@@ -20,7 +20,7 @@ def test_tokens():
     *start, pin, secret = text.split("_")
     refused("authority is not the token's", "join", "_".join([*start, pin[::-1], secret]), home=new_path("ben"))
     refused("is not known", "join", "_".join([*start, pin, secret[::-1]]), home=new_path("ben"))
-    refused("is no token", "join", text[:-1], home=new_path("ben"))
+    refused("is not a complete token", "join", text[:-1], home=new_path("ben"))
     refused("operator.yaml exists", "join", text)
     home = new_path("ben")
     check(tercet("join", text, home=home)[0] == 0 == tercet("status", home=home)[0], "the token works after all that")

@@ -2,7 +2,7 @@ import ClusterAuthority
 import Foundation
 
 extension Authority {
-  /// The authority of a cluster, from the directory that `tercet bootstrap` made.
+  /// Reads a cluster's certificate authority from the directory that `init` or `bootstrap` wrote.
   ///
   /// - Parameter cluster: the cluster that it must belong to; nil for any.
   /// - Throws: `CommandFailure`.
@@ -13,7 +13,7 @@ extension Authority {
       } catch {
         throw CommandFailure(
           .error,
-          "\(directory)/\(name) cannot be read; name the authority's directory that `tercet bootstrap` made with --authority"
+          "\(directory)/\(name) cannot be read; give --authority the authority's directory from `tercet init` or `tercet bootstrap`"
         )
       }
     }

@@ -5,10 +5,10 @@ import Foundation
 
 struct Bootstrap: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    abstract: "Makes a new cluster's certificates and configurations.",
+    abstract: "Generates a new cluster's certificates and configuration files.",
     discussion: """
-      Writes one directory for each manager, one for operators, and one for the cluster's certificate authority. \
-      Nothing is started or sent anywhere: copy each directory to its machine.
+      Writes one directory for each manager, one for operators, and one for the cluster's certificate \
+      authority. Nothing is started or sent anywhere: copy each directory to its machine.
 
       Example:
         tercet bootstrap --output shop --cluster shop --operator ana \\
@@ -33,7 +33,7 @@ struct Bootstrap: AsyncParsableCommand {
 
   @Option(
     name: [.long, .customLong("data-folder")],
-    help: ArgumentHelp("Where managers keep the log.", valueName: "path"))
+    help: ArgumentHelp("The managers' data directory.", valueName: "path"))
   var dataDirectory = "/var/lib/tercet"
 
   @Flag(help: "Print a JSON document.")
@@ -48,7 +48,7 @@ struct Bootstrap: AsyncParsableCommand {
     }
     let taken = [ClusterDirectory.authorityName, ClusterDirectory.operatorsName]
     if let manager = managers.first(where: { taken.contains($0.name) }) {
-      throw ValidationError("a manager cannot be named \(manager.name): that directory is for something else")
+      throw ValidationError("a manager cannot be named \(manager.name): that directory name is reserved")
     }
     guard dataDirectory.hasPrefix("/"), !dataDirectory.contains(where: \.isWhitespace) else {
       throw ValidationError("--data-directory must be an absolute path without spaces")
@@ -85,13 +85,13 @@ struct Bootstrap: AsyncParsableCommand {
 
       \(table.text)
       \(advice)
-      Keep \(directory.path)/\(ClusterDirectory.authorityName)/ off these machines: its key makes new managers and operators.
-      Say in each tercetd.yaml what is managed there, then start all managers: systemctl start tercetd
+      Keep \(directory.path)/\(ClusterDirectory.authorityName)/ off these machines: its key issues certificates for managers and operators.
+      List the programs to manage in each tercetd.yaml, then start all managers: systemctl start tercetd
       """
   }
 }
 
-/// What `tercet bootstrap --json` prints.
+/// The output of `tercet bootstrap --json`.
 private struct BootstrapReport: Encodable {
   let cluster: String
   let directory: String

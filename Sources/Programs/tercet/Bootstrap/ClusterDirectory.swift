@@ -3,7 +3,7 @@ import Foundation
 
 /// The files of a new cluster: one directory a manager, one for operators, one for the authority.
 struct ClusterDirectory {
-  /// Its path; it must not exist yet.
+  /// Must not exist yet.
   let path: String
   let cluster: String
   let managers: [ManagerArgument]

@@ -2,13 +2,14 @@ import APIClient
 import APIDocuments
 import Foundation
 
-/// `tercetd.yaml` as bootstrap writes it: what it knows, and examples of what it cannot know.
+/// Generates `tercetd.yaml`: the known settings, and commented examples of the others. It writes the released
+/// keys `dataFolder` and `door`, not their synonyms, because a manager may be downgraded.
 struct DaemonConfigurationText {
   let cluster: String
   let manager: ManagerArgument
   let managers: [ManagerArgument]
   let dataDirectory: String
-  /// The managers' identities, in their order; from 1 on when nil.
+  /// The managers' IDs, in the order of `managers`; nil counts from 1.
   var ids: [UInt64]?
   /// Whether the cluster exists already.
   var isJoining = false
@@ -18,7 +19,7 @@ struct DaemonConfigurationText {
   var workerID: UInt64?
   /// The file from which the manager imports the authority's key.
   var authorityKey: String?
-  /// Of the programs that are managed.
+  /// The YAML sections of the managed programs.
   var sections: [String] = []
   /// Who may use the zone endpoint besides loopback; the managers when nil.
   var networks: [String]?
@@ -34,35 +35,35 @@ struct DaemonConfigurationText {
 
     cluster: \(cluster)
     node: \(manager.name)
-    id: \(id)\(isJoining ? "\n# It joins a cluster that exists, and waits to be taken in.\njoining: yes" : "")\(workerID == nil ? "" : "\nrole: worker")
+    id: \(id)\(isJoining ? "\n# This node joins an existing cluster, and waits to be admitted.\njoining: yes" : "")\(workerID == nil ? "" : "\nrole: worker")
     zone: \(manager.zone)
     # Where other nodes, and this node's containers, reach it.
     address: "\(manager.address)"
-    # The log and its snapshots. It belongs to this manager for ever: never copy it to another machine.
+    # The Raft log and its snapshots. They belong to this manager: never copy them to another machine.
     dataFolder: \(JSON.text(dataDirectory))
 
     listen: {operators: "\(endpoint(Self.operatorsPort))", peers: "\(endpoint(Self.peersPort))", \
     door: "\(endpoint(Self.zoneEndpointPort))"}
     certificates: {authority: authority.pem, certificate: \(role).pem, key: \(role).key\(authorityKey.map { ", authorityKey: \($0)" } ?? "")}
 
-    # Alike at all managers.
+    # The same on all managers.
     managers:
     \(members)
 
-    # Networks whose machines may purge, ask for health and read metrics: add those of the web servers and of
-    # this node's containers.
+    # The zone endpoint. `allow` lists the networks that may purge and read health checks and metrics: add
+    # those of the web servers and of this node's containers.
     door: {allow: [\(allowed)]}
 
-    # The hosts under which Varnish caches the sites. A PURGE whose Host names the door, as Plone's do, counts for each;
-    # one with another host for the sites that `hosts` gives it. A cache that lacks a purge for longer than this is to
-    # be taken out of service: /cache at the door answers 503.
+    # `sites` are the hosts that Varnish caches. A PURGE whose Host is the zone endpoint, as Plone's is,
+    # applies to all of them; `hosts` maps other Host values to sites. If a purge is pending for longer than
+    # the maximum staleness, /cache answers 503, so that the cache is taken out of service.
     # purge: {sites: [www.example.org], hosts: [plone=www.example.org], maximumStalenessSeconds: 30}
 
     \(sections.isEmpty ? "" : "# Found on this machine.\n" + sections.joined(separator: "\n") + "\n\n")\
-    # What is not named here is not managed on this node. A manager without any of it only decides, and is
-    # where the leader likes to be.
+    # Only the programs listed here are managed on this node. A manager without any is a witness: it only
+    # votes, and is preferred as the leader.
     # docker: {socket: /var/run/docker.sock}
-    # Its data directory is not inside the manager's, which nobody but tercetd may enter.
+    # Postgres' data directory must be outside the manager's, which only tercetd may enter.
     # Its certificate and key are postgres.pem and postgres.key beside the manager's, unless named here.
     # postgres: {binaries: /usr/lib/postgresql/15/bin, dataFolder: \(JSON.text(dataDirectory + "-postgres")), user: postgres}
     # varnish: {name: \(manager.zone), cli: "127.0.0.1:6082", secret: /etc/varnish/secret, http: "127.0.0.1:6083"}

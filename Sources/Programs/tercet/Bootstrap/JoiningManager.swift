@@ -4,7 +4,7 @@ import Cluster
 import ClusterAuthority
 import Foundation
 
-/// The directory of a manager that joins a cluster that exists.
+/// Writes the directory of a manager that joins an existing cluster.
 struct JoiningManager {
   let id: UInt64
   let manager: ManagerArgument
@@ -42,7 +42,7 @@ struct JoiningManager {
     }
   }
 
-  /// Asks for it, and says what is left to do by hand.
+  /// Submits the intent, and prints the remaining manual steps.
   func submit(_ intent: OperatorIntent, with client: OperatorClient, cluster options: ClusterOptions)
     async throws
   {
@@ -50,7 +50,7 @@ struct JoiningManager {
     do {
       reply = try await client.submit(intent)
     } catch {
-      // An identity that the cluster did not take must not lie around.
+      // Leave no certificate behind for an ID that the cluster refused.
       if case .refused = error { try? FileManager.default.removeItem(atPath: path) }
       throw error
     }
@@ -59,10 +59,10 @@ struct JoiningManager {
         ? JSON.text(reply)
         : """
         \(manager.name) may join as manager \(id). On \(manager.address):
-          stop tercetd, and move /etc/tercet and the old data directory \(dataDirectory) away if they are there;
-          copy \(path)/ to /etc/tercet/, and take over from the old tercetd.yaml what is managed there;
+          stop tercetd, and move /etc/tercet and the old data directory \(dataDirectory) away if they exist;
+          copy \(path)/ to /etc/tercet/, and copy the managed programs' sections from the old tercetd.yaml;
           start tercetd.
-        `tercet manager ls` shows how it catches up and takes its place.
+        `tercet manager ls` shows its progress.
         If some managers are not upgraded yet, leave out postgres.pem and postgres.key until they are: older managers
         refuse replication with that certificate.
         """)

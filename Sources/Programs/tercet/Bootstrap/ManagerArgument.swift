@@ -27,13 +27,13 @@ struct ManagerArgument: ExpressibleByArgument, Equatable {
 
   static var allValueStrings: [String] { [] }
 
-  /// An address as it stands before a port.
+  /// The address as written before a port.
   var host: String { address.contains(":") ? "[\(address)]" : address }
 
   /// The network that holds this address alone.
   var network: String { "\(address)/\(address.contains(":") ? 128 : 32)" }
 
-  /// Names are not taken: a manager that cannot resolve the others' names while a zone is away is away itself.
+  /// Host names are not accepted: DNS may fail with a zone, and the managers could then not reach each other.
   private static func isAddress(_ text: String) -> Bool {
     [AF_INET, AF_INET6].contains { family in
       var bytes = [UInt8](repeating: 0, count: 16)

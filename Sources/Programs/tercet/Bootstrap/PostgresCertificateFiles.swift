@@ -1,7 +1,7 @@
 import ClusterAuthority
 import Foundation
 
-/// A node's Postgres certificate and key, under the names that tercetd looks for beside the manager's.
+/// A node's Postgres certificate and key, under the names that tercetd expects beside the manager's.
 struct PostgresCertificateFiles {
   let certificate: String
   let key: String

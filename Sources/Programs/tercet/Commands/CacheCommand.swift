@@ -5,17 +5,17 @@ import Cluster
 
 struct CacheCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "cache", abstract: "Shows the caches, or makes all of them forget everything.",
+    commandName: "cache", abstract: "Lists or flushes the caches.",
     subcommands: [List.self, Flush.self])
 
   struct List: ClusterCommand {
     static let configuration = CommandConfiguration(
       commandName: "ls",
-      abstract: "Lists the caches and how far each has come.",
+      abstract: "Lists the caches and their pending purges.",
       discussion: """
-        POSITION is the entry of the log up to which all purges are applied; LACKS how many came after it, OLDEST for \
-        how long the first of them has been waiting; HITS the share of requests answered since Varnish began. Below \
-        stands what does not work, and when a cache was emptied because its Varnish did not take a purge.
+        POSITION is the log index up to which all purges are applied. LACKS is the number of pending purges, \
+        and OLDEST the age of the first. HITS is the hit ratio since Varnish started. Problems follow the \
+        table, including flushes after Varnish rejected a purge.
 
         Examples:
           tercet cache ls
@@ -33,7 +33,7 @@ struct CacheCommand: ParsableCommand {
       for problem in Self.problems(status) { Terminal.standardOutput.line("! \(problem)") }
     }
 
-    /// What the caches' nodes say of them.
+    /// The cache problems that the nodes report.
     static func problems(_ status: ClusterStatus) -> [String] {
       status.nodes.flatMap(\.problems).filter { problem in
         status.caches.contains { problem.hasPrefix("cache \($0.name): ") }
@@ -57,9 +57,9 @@ struct CacheCommand: ParsableCommand {
 
   struct Flush: ClusterCommand {
     static let configuration = CommandConfiguration(
-      abstract: "Makes all caches forget everything.",
+      abstract: "Flushes all caches.",
       discussion: """
-        Every page has to be fetched anew: expect load on the sites.
+        Every page must be fetched again, so expect load on the sites.
 
         Example:
           tercet cache flush
@@ -72,14 +72,14 @@ struct CacheCommand: ParsableCommand {
     @OptionGroup var cluster: ClusterOptions
 
     func run(with client: OperatorClient) async throws {
-      if !isConfirmed { try Question.confirm("Forget all pages in all caches?") }
+      if !isConfirmed { try Question.confirm("Flush all pages from all caches?") }
       try await waiting.purge([.everything], with: client, cluster)
     }
   }
 }
 
 extension CacheStatus {
-  /// How long the oldest purge that it lacks has been waiting.
+  /// The age of the oldest pending purge.
   var age: String {
     guard lag != 0 else { return "-" }
     guard let staleMilliseconds else { return "unknown" }
@@ -88,7 +88,7 @@ extension CacheStatus {
 }
 
 extension CacheCounts {
-  /// The share of requests answered from what the cache holds, such as `93.4%`; nil before the first request.
+  /// Such as `93.4%`; nil before the first request.
   fileprivate var hitRatio: String? {
     let requests = hits + misses
     guard requests > 0 else { return nil }

@@ -1,18 +1,18 @@
 import APIClient
 import APIDocuments
 
-/// What all commands do that want something: say so, wait for it, and tell how it ended.
+/// The common steps of commands that change the cluster: submit an intent, wait for it, and print the result.
 struct Change {
   let client: OperatorClient
   let cluster: ClusterOptions
   let waiting: WaitOptions
   var stack: String?
-  /// The command that shows how it goes on after a timeout.
+  /// The command to suggest after a timeout.
   var followUp = "tercet ps"
 
   /// - Parameters:
-  ///   - interrupted: what Ctrl-C says goes on, once the cluster has accepted it.
-  ///   - goal: what to wait for, once it is known where the intent stands.
+  ///   - interrupted: the message for Ctrl-C after the cluster has accepted the intent.
+  ///   - goal: makes the goal to wait for from the intent's reply.
   /// - Returns: the report in which the goal was reached; nil when nothing was waited for.
   @discardableResult
   func make(
@@ -38,18 +38,18 @@ struct Change {
     }
   }
 
-  /// Ends a command that has found nothing to ask for in the state at `index`.
+  /// Ends a command that found nothing to change in the state at `index`.
   func skip(at index: UInt64, _ sentence: String) {
     let report = ChangeReport(index: index, outcome: IntentReply.Outcome.unchanged.rawValue, result: "done")
     Terminal.standardOutput.line(cluster.json ? JSON.text(report) : sentence)
   }
 
-  /// What stands in the log goes on, whether or not anyone can be asked about it.
+  /// A committed intent proceeds even if no manager can report its progress.
   private static func failure(_ error: any Error, after reply: IntentReply) -> CommandFailure {
     if let failure = error as? CommandFailure { return failure }
     return CommandFailure(
       .unfinished,
-      "accepted at index \(reply.index); the cluster continues, and cannot be asked how far it is: \(error)")
+      "accepted at index \(reply.index); the cluster continues, but its progress is unknown: \(error)")
   }
 
   private func tell(_ reply: IntentReply, result: String, _ sentence: String) {
@@ -58,7 +58,7 @@ struct Change {
   }
 }
 
-/// What commands that change something print with `--json`.
+/// The `--json` output of commands that change the cluster.
 private struct ChangeReport: Encodable {
   let index: UInt64
   let outcome: String
@@ -76,7 +76,7 @@ extension CommandFailure.Code {
   }
 }
 
-/// Nothing has to happen after the intent itself.
+/// Reached as soon as the intent is applied.
 struct AppliedGoal: Goal {
   let index: UInt64
   func progress(in report: ProgressReport) -> Progress { .done }

@@ -6,11 +6,11 @@ import StackFile
 
 struct Deploy: ClusterCommand {
   static let configuration = CommandConfiguration(
-    abstract: "Makes a stack what its file says.",
+    abstract: "Creates or updates a stack from its stack files.",
     discussion: """
-      Waits until every task of every service is at work, no rollout moves any more, and every database takes \
-      writes and has validated its parameters. Exit codes: 1 when Postgres rejects a parameter, 3 when a service \
-      was rolled back, 4 when it was not finished in time or a rollout is paused.
+      Waits until all tasks are ready, all rollouts have ended, and every database is writable and has \
+      validated its parameters. Exit codes: 1 if Postgres rejects a parameter, 3 if a service was rolled \
+      back, 4 if the wait timed out or a rollout is paused.
 
       Examples:
         tercet deploy shop/stack.yml
@@ -59,7 +59,7 @@ struct Deploy: ClusterCommand {
       "nothing was changed: the stack uses keys that this manager's version lacks; upgrade the managers")
   }
 
-  /// The deployment has succeeded, so a failure to ask is no error.
+  /// The deployment has succeeded, so a failed request here is ignored.
   private func tellAssignedPorts(_ stack: Stack, _ client: OperatorClient) async {
     guard stack.services.contains(where: { $0.template.ports.contains { $0.published == 0 } }),
       let deployed = try? await client.stack(named: stack.name)
@@ -85,7 +85,7 @@ struct Deploy: ClusterCommand {
       "tercet: warning: services find each other by name on the same node only; run `tercet network enable`")
   }
 
-  /// A file that lacks a service may be the wrong one, or a part.
+  /// Refuses to remove services without `--prune`: the file may be the wrong one, or incomplete.
   private func checkWhole(_ stack: Stack, _ client: OperatorClient) async throws {
     var deployed = try await client.stack(named: stack.name)
     deployed?.services.removeAll(where: \.isSwarmCronjob)
@@ -95,8 +95,8 @@ struct Deploy: ClusterCommand {
     guard removed.isEmpty else {
       throw CommandFailure(
         .error,
-        "nothing was changed: \(removed.joined(separator: ", ")) of stack \(stack.name) would go, because the file does "
-          + "not have it; if it is to go, say --prune")
+        "nothing was changed: \(removed.joined(separator: ", ")) of stack \(stack.name) would be removed, because the file does "
+          + "not have it; to remove it, pass --prune")
     }
   }
 }

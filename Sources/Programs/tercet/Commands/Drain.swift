@@ -4,11 +4,10 @@ import ArgumentParser
 
 struct Drain: ClusterCommand {
   static let configuration = CommandConfiguration(
-    abstract: "Empties a node, for a planned reboot.",
+    abstract: "Moves all work off a node, for a planned reboot.",
     discussion: """
-      Its tasks move start-first, its databases switch over, and another manager leads. Waits until running \
-      jobs have ended and nothing is left there that is needed elsewhere. Exit code 4 if a task or a database has \
-      no other place to go to.
+      Tasks move start-first, databases switch over, and another manager becomes the leader. Waits until \
+      that is done and running jobs have ended. Exit code 4 if no other node can take a task or a database.
 
       Example:
         tercet drain a && ssh a reboot
@@ -24,7 +23,7 @@ struct Drain: ClusterCommand {
   func run(with client: OperatorClient) async throws {
     try await Change(client: client, cluster: cluster, waiting: waiting).make(
       .drain(node: node),
-      interrupted: "\(node) is being emptied further; `tercet activate \(node)` takes it back"
+      interrupted: "\(node) is still draining; `tercet activate \(node)` takes it back"
     ) { DrainGoal(index: $0.index, node: node, handsLeadershipOn: client.managers.count > 1) }
   }
 }
@@ -45,17 +44,17 @@ struct Activate: ClusterCommand {
   func run(with client: OperatorClient) async throws {
     let reply = try await client.submit(.activate(node: node))
     Terminal.standardOutput.line(
-      cluster.json ? JSON.text(reply) : "\(node) takes tasks again; services are spread anew after a while")
+      cluster.json ? JSON.text(reply) : "\(node) takes tasks again; services are rebalanced after a while")
   }
 }
 
 struct Forget: ClusterCommand {
   static let configuration = CommandConfiguration(
-    abstract: "Forgets a node that is lost for good, and its cache.",
+    abstract: "Forgets a permanently lost node and its cache.",
     discussion: """
-      Until then purges are kept for its cache. Refused while the node is there, or while a task or a database has no \
-      other place. Should it come back after all, it is taken in anew. Its manager is another matter: see `tercet \
-      manager remove` and `tercet manager replace`.
+      Until then, purges are kept for its cache. Refused while the node is up, or while no other node can \
+      take one of its tasks or databases. If it returns, it registers again. Its manager is not removed: see \
+      `tercet manager remove` and `tercet manager replace`.
 
       Example:
         tercet forget d

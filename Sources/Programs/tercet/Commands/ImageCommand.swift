@@ -115,7 +115,7 @@ struct ImageCommand: ParsableCommand {
 
   struct Prune: ClusterCommand {
     static let configuration = CommandConfiguration(
-      abstract: "Removes the unused images that Tercet pulled or was pushed, now.",
+      abstract: "Removes unused images that Tercet pulled or received by a push.",
       discussion: """
         Keeps the images that services run or can roll back to, and all that Tercet did not fetch. A pushed image \
         that is not deployed yet is unused. Nodes also prune by themselves, by default after a day.

@@ -6,14 +6,14 @@ import Foundation
 struct LogCommand: ClusterCommand {
   static let configuration = CommandConfiguration(
     commandName: "log",
-    abstract: "Shows who wanted what, and what became of it.",
+    abstract: "Shows the history of changes.",
     discussion: """
       Examples:
         tercet log --limit 50
         tercet log --follow
       """)
 
-  @Flag(name: .shortAndLong, help: "Go on with what happens from now on.")
+  @Flag(name: .shortAndLong, help: "Keep showing new changes.")
   var follow = false
 
   @Option(

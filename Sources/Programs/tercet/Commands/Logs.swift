@@ -5,7 +5,7 @@ import Cluster
 
 struct Logs: ClusterCommand {
   static let configuration = CommandConfiguration(
-    abstract: "Shows what a service's containers wrote, on all nodes.",
+    abstract: "Shows the output of a service's containers on all nodes.",
     discussion: """
       Lines are in the order of their time. Nodes that cannot be reached are named, and the exit code is 1; the \
       others' lines are shown.
@@ -18,16 +18,16 @@ struct Logs: ClusterCommand {
   @Argument(help: ArgumentHelp("The service.", valueName: "stack/service"))
   var service: ServiceArgument
 
-  @Flag(name: .shortAndLong, help: "Go on with what is written from now on.")
+  @Flag(name: .shortAndLong, help: "Keep showing new output.")
   var follow = false
 
   @Option(
     parsing: .unconditional,
     help: ArgumentHelp(
-      "Only the last so many lines of each container; without it and --since, 1000.", valueName: "n"))
+      "Only the last n lines of each container; 1000 by default, unless --since is given.", valueName: "n"))
   var tail: Int?
 
-  @Option(help: ArgumentHelp("Lines of so long ago or less, such as 90s, 10m or 2h.", valueName: "time"))
+  @Option(help: ArgumentHelp("Only lines newer than this, such as 90s, 10m or 2h.", valueName: "time"))
   var since: TimeLimit?
 
   @OptionGroup var cluster: ClusterOptions

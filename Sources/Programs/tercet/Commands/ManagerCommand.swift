@@ -7,11 +7,11 @@ import Foundation
 struct ManagerCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "manager",
-    abstract: "Shows the managers, and changes who they are.",
+    abstract: "Lists, adds, replaces and removes managers.",
     subcommands: [List.self, Add.self, Replace.self, Withdraw.self])
 
   struct List: ClusterCommand {
-    static let configuration = CommandConfiguration(commandName: "ls", abstract: "Shows the managers.")
+    static let configuration = CommandConfiguration(commandName: "ls", abstract: "Lists the managers.")
 
     @OptionGroup var cluster: ClusterOptions
 
@@ -34,8 +34,9 @@ struct ManagerCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
       abstract: "Adds a manager.",
       discussion: """
-        Makes its directory, and asks the cluster to take it in: it learns the log first, and votes once it has caught \
-        up. Managers should be three or five: an even number survives no more losses than one less.
+        Writes the manager's directory and adds it to the cluster. It replicates the log first, and votes \
+        once it has caught up. Run three or five managers: four tolerate no more failures than three. \
+        `tercet token create manager` does this without the authority's directory.
 
         Example:
           tercet manager add d@c=10.0.3.11 --authority shop/authority --output shop/d
@@ -62,10 +63,11 @@ struct ManagerCommand: AsyncParsableCommand {
 
   struct Replace: ClusterCommand {
     static let configuration = CommandConfiguration(
-      abstract: "Puts a new manager in the place of one that lost its disk.",
+      abstract: "Replaces a manager that has lost its disk.",
       discussion: """
-        Makes the new one's directory, with an identity of its own, and asks the cluster to take it in: it learns the \
-        log, and takes the old one's place once it has caught up. The machine's containers and servers run on.
+        Writes the new manager's directory, with a new ID, and adds it to the cluster. It replicates the \
+        log, and replaces the old manager once it has caught up. The machine's containers and servers keep \
+        running.
 
         Example:
           tercet manager replace a --authority shop/authority --output shop/a-2
@@ -74,7 +76,7 @@ struct ManagerCommand: AsyncParsableCommand {
     @Argument(help: "The manager's name.")
     var name: String
 
-    @Option(help: "The new one's IP address, if it is another one.")
+    @Option(help: "The new manager's IP address, if it differs.")
     var address: String?
 
     @OptionGroup var directory: JoiningOptions
@@ -84,10 +86,10 @@ struct ManagerCommand: AsyncParsableCommand {
       let status = try await cluster.currentStatus(client)
       let old = try status.manager(named: name)
       guard let address = address ?? status.nodes.first(where: { $0.name == name })?.address else {
-        throw CommandFailure(.error, "the cluster does not know where \(name) is; say it with --address")
+        throw CommandFailure(.error, "the cluster does not know where \(name) is; give its address with --address")
       }
       guard let manager = ManagerArgument(argument: "\(name)@\(old.zone)=\(address)") else {
-        throw CommandFailure(.error, "\(address) is no IP address")
+        throw CommandFailure(.error, "\(address) is not an IP address")
       }
       let joining = try directory.prepare(manager, in: status, without: old.id)
       try await joining.submit(
@@ -98,10 +100,10 @@ struct ManagerCommand: AsyncParsableCommand {
   struct Withdraw: ClusterCommand {
     static let configuration = CommandConfiguration(
       commandName: "remove",
-      abstract: "Removes a manager, or takes back that one is to join.",
+      abstract: "Removes a manager, or cancels its addition.",
       discussion: """
-        It is refused when a majority of those left cannot be reached. Drain the node before, and stop its tercetd \
-        afterwards.
+        Refused unless a majority of the remaining managers is reachable. Drain the node first, and stop its \
+        tercetd afterwards.
 
         Example:
           tercet drain d && tercet manager remove d
@@ -110,7 +112,7 @@ struct ManagerCommand: AsyncParsableCommand {
     @Argument(help: "The manager's name.")
     var name: String
 
-    @Option(help: "Its identity, if two have the name: see `tercet manager ls`.")
+    @Option(help: "The manager's ID, if two have the same name; see `tercet manager ls`.")
     var id: UInt64?
 
     @OptionGroup var cluster: ClusterOptions
@@ -127,23 +129,23 @@ struct ManagerCommand: AsyncParsableCommand {
   }
 }
 
-/// What is needed to make a manager's directory.
+/// The options for writing a new manager's directory.
 struct JoiningOptions: ParsableArguments {
   @Option(
     help: ArgumentHelp("The authority's directory, from `init` or `bootstrap`.", valueName: "directory"))
   var authority: String
 
-  @Option(help: ArgumentHelp("The new manager's directory to make; it must not exist.", valueName: "directory"))
+  @Option(help: ArgumentHelp("The new manager's directory to create; it must not exist.", valueName: "directory"))
   var output: String
 
   @Option(
     name: [.long, .customLong("data-folder")],
-    help: ArgumentHelp("Where it keeps the log.", valueName: "path"))
+    help: ArgumentHelp("The new manager's data directory.", valueName: "path"))
   var dataDirectory = "/var/lib/tercet"
 
   /// Makes the directory.
   ///
-  /// - Parameter old: the identity in whose place it comes.
+  /// - Parameter old: the ID of the manager that is replaced.
   /// - Throws: `CommandFailure`.
   func prepare(
     _ manager: ManagerArgument, in status: ClusterStatus, without old: UInt64? = nil
@@ -161,7 +163,7 @@ struct JoiningOptions: ParsableArguments {
 }
 
 extension ClusterOptions {
-  /// What a manager says that takes part: one that stands aside knows nothing of the others.
+  /// The status from a participating manager: a quarantined one knows nothing about the others.
   ///
   /// - Throws: `ClientError`, `CommandFailure`.
   fileprivate func currentStatus(_ client: OperatorClient) async throws -> ClusterStatus {
@@ -180,7 +182,7 @@ extension ClusterOptions {
 }
 
 extension ClusterStatus {
-  /// - Throws: `CommandFailure` if there is none of the name, or more than one and no identity.
+  /// - Throws: `CommandFailure` if no manager has the name, or several do and no ID is given.
   fileprivate func manager(named name: String, id: UInt64? = nil) throws -> Manager {
     let found = managers.filter { $0.name == name && (id == nil || $0.id == id) }
     guard let first = found.first, first.id != nil else {
@@ -197,7 +199,7 @@ extension ClusterStatus {
     return first
   }
 
-  /// The managers as bootstrap knew them, with their identities.
+  /// The managers as `--manager` arguments, with their IDs.
   fileprivate func arguments(without old: UInt64?) throws -> [(id: UInt64, manager: ManagerArgument)] {
     try managers.filter { $0.id != old }.map { manager in
       guard let id = manager.id,

@@ -17,7 +17,7 @@ extension NodeCommand {
     @Argument(help: "The worker's name.")
     var node: String
 
-    @Flag(help: "Revoke it at once, without a drain: for a machine that was broken into.")
+    @Flag(help: "Revoke it at once, without a drain, as for a compromised machine.")
     var force = false
 
     @Option(help: ArgumentHelp("How long to wait for the drain.", valueName: "time"))

@@ -4,13 +4,13 @@ import ArgumentParser
 
 struct Promote: ClusterCommand {
   static let configuration = CommandConfiguration(
-    abstract: "Makes a database's secondary its primary, without losing a commit.",
+    abstract: "Promotes a database's secondary to primary, without losing a commit.",
     discussion: """
       The old primary stops cleanly, the secondary receives all it wrote and takes over, and the old primary \
       follows it. Writes wait for about a second. If the secondary is not in sync or cannot be promoted, it is refused.
 
-      When the only copy with every commit is gone for good or does not serve, another one can take over with what its copy \
-      holds. What was committed since is lost.
+      If the only copy with every commit is permanently lost or has failed, --on promotes an incomplete \
+      copy. The commits that it lacks are lost.
 
       Examples:
         tercet promote plone
@@ -25,7 +25,7 @@ struct Promote: ClusterCommand {
 
   @Flag(
     help:
-      "Goes on without the commits that the copy lacks; only while the complete copy is lost or has failed.")
+      "Accept the loss of the commits that the copy lacks; only if the complete copy is lost or has failed.")
   var acceptLostCommits = false
 
   @OptionGroup var waiting: WaitOptions
@@ -34,7 +34,7 @@ struct Promote: ClusterCommand {
   func validate() throws {
     guard acceptLostCommits == (node != nil) else {
       throw ValidationError(
-        "--on NODE and --accept-lost-commits go together; without them the secondary takes over that has every commit"
+        "--on NODE and --accept-lost-commits go together; without them the synchronous secondary is promoted"
       )
     }
   }
@@ -43,7 +43,7 @@ struct Promote: ClusterCommand {
     if let node {
       try await Change(client: client, cluster: cluster, waiting: waiting).make(
         .takeOver(database: database, node: node),
-        interrupted: "\(node) takes \(database) over all the same; see `tercet status`"
+        interrupted: "\(node) is still taking over \(database); see `tercet status`"
       ) { PromotionGoal(index: $0.index, database: database, target: node) }
       return
     }
@@ -59,7 +59,7 @@ struct Promote: ClusterCommand {
     let deadline = ContinuousClock.now + .seconds(10)
     var obstacle: String?
     while true {
-      // A manager that is behind may show the nodes the other way round, and the switchover would seem to be given up.
+      // A lagging manager may show the roles reversed, and the switchover would then seem abandoned.
       let status = try await client.status(isCurrent: true).databases.first { $0.name == database }
       obstacle = status?.promotionObstacle ?? obstacle
       guard let obstacle, let status, status.mode == "sync" else { return status }

@@ -5,7 +5,7 @@ import Foundation
 
 struct Ps: ClusterCommand {
   static let configuration = CommandConfiguration(
-    abstract: "Lists the tasks of all services, or of one stack's.",
+    abstract: "Lists the tasks of all services, or of one stack.",
     discussion: """
       Examples:
         tercet ps
@@ -44,7 +44,7 @@ struct Ps: ClusterCommand {
     return table
   }
 
-  /// In the largest unit that says something.
+  /// In the largest suitable unit.
   static func age(_ since: Int64?, now: Int64) -> String {
     guard let since else { return "-" }
     let seconds = max(0, (now - since) / 1_000)

@@ -6,12 +6,11 @@ import Cluster
 struct PurgeCommand: ClusterCommand {
   static let configuration = CommandConfiguration(
     commandName: "purge",
-    abstract: "Makes all caches forget addresses.",
+    abstract: "Purges URLs from all caches.",
     discussion: """
-      A purge is kept for caches that cannot be reached, and applied in its turn as soon as they can. One that \
-      serves meanwhile may serve the old page: /cache at its zone's door answers 503 once it has lacked a purge \
-      for too long. Waits until all caches that can be reached have applied it, and names those that are behind; \
-      with --wait for all caches.
+      Waits until all reachable caches have applied the purge, and names the others; --wait waits for those \
+      too. An unreachable cache gets its purges in order when it returns. Until then it may serve the old \
+      page: /cache at its zone endpoint answers 503 once a purge has been pending for too long.
 
       Examples:
         tercet purge https://www.example.org/news
@@ -20,19 +19,19 @@ struct PurgeCommand: ClusterCommand {
         tercet purge --key front-page --wait
       """)
 
-  @Argument(help: ArgumentHelp("Addresses: whole, or a path alone for every host.", valueName: "address"))
+  @Argument(help: ArgumentHelp("A full URL, or a path to purge under every host.", valueName: "address"))
   var addresses: [String] = []
 
   @Option(
-    help: ArgumentHelp("Forget all that a ban expression matches (man vcl).", valueName: "expression"))
+    help: ArgumentHelp("Purge all pages that match a ban expression (man vcl).", valueName: "expression"))
   var ban: [String] = []
 
-  @Option(help: ArgumentHelp("Forget all pages tagged so (xkey, X-Ids-Involved).", valueName: "key"))
+  @Option(help: ArgumentHelp("Purge all pages with this tag (xkey, X-Ids-Involved).", valueName: "key"))
   var key: [String] = []
 
   @Option(
     help: ArgumentHelp(
-      "The same, but each page is served for its grace while it is fetched anew.", valueName: "key"))
+      "Like --key, but a page is served during its grace period while it is fetched again.", valueName: "key"))
   var softKey: [String] = []
 
   @OptionGroup var waiting: PurgeWaiting
@@ -57,7 +56,7 @@ struct PurgeCommand: ClusterCommand {
     try await waiting.purge(purges, with: client, cluster)
   }
 
-  /// What browsers ask for when they are given the address.
+  /// The purge for a URL, normalized as a browser would request it.
   static func purge(_ address: String) -> Purge? {
     let address = address.withoutFragment.asRequested
     if address.hasPrefix("/") { return .address(host: nil, path: address) }
@@ -76,7 +75,7 @@ struct PurgeCommand: ClusterCommand {
 struct PurgeWaiting: ParsableArguments {
   @Flag(
     inversion: .prefixedNo,
-    help: "Wait for all caches, or for none; without it for those that can be reached.")
+    help: "Wait for all caches, or for none; by default, for the reachable ones.")
   var wait: Bool?
 
   @Option(help: ArgumentHelp("How long to wait.", valueName: "time"))
@@ -87,7 +86,7 @@ struct PurgeWaiting: ParsableArguments {
     var waiting = WaitOptions()
     waiting.detach = wait == false
     waiting.timeout = timeout
-    // No stack has this name: of the progress only the caches count.
+    // No stack has this name, so the progress reports contain no services.
     let noStack = "-"
     var goal: PurgeGoal?
     let report = try await Change(client: client, cluster: cluster, waiting: waiting, stack: noStack).make(

@@ -30,6 +30,6 @@ struct Remove: ClusterCommand {
     }
     let reply = try await client.submit(.remove(stack: stack))
     Terminal.standardOutput.line(
-      cluster.json ? JSON.text(reply) : "removed; the nodes stop what is left of its containers")
+      cluster.json ? JSON.text(reply) : "removed; the nodes stop its remaining containers")
   }
 }

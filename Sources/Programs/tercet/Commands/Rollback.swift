@@ -7,8 +7,9 @@ struct Rollback: ClusterCommand {
   static let configuration = CommandConfiguration(
     abstract: "Returns a service to the version before its last update.",
     discussion: """
-      Restores what its containers are made of, the exact image included, by its `rollback_config`. Replicas and \
-      placement stay. A second rollback undoes the first. The next `tercet deploy` applies the file again.
+      Restores the previous container settings and the exact image, following `rollback_config`. Replicas \
+      and placement stay. A second rollback undoes the first. The next `tercet deploy` applies the file \
+      again.
 
       Examples:
         tercet rollback shop/web

@@ -5,7 +5,7 @@ import Cluster
 
 struct Scale: ClusterCommand {
   static let configuration = CommandConfiguration(
-    abstract: "Sets how many tasks services have.",
+    abstract: "Sets the number of tasks of one or more services.",
     discussion: """
       Examples:
         tercet scale shop/web=4

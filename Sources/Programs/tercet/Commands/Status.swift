@@ -4,10 +4,10 @@ import ArgumentParser
 
 struct Status: ClusterCommand {
   static let configuration = CommandConfiguration(
-    abstract: "Shows the cluster, first what is wrong with it.",
+    abstract: "Shows the cluster's status, problems first.",
     discussion: """
       A manager with a quorum answers if there is one. Otherwise, or if the one named with --manager has none, the \
-      answer is marked as stale. Exit code 0, whatever is wrong.
+      answer is marked as stale. Exit code 0, even if there are problems.
 
       Examples:
         tercet status

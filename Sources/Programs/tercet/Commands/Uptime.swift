@@ -8,7 +8,7 @@ struct Uptime: ClusterCommand {
   static let configuration = CommandConfiguration(
     abstract: "Shows whether the stacks' URLs are up, as each zone sees them.",
     discussion: """
-      A service names its URLs in labels such as tercet.uptime.home.url. Exit code 0, whatever is down.
+      A service names its URLs in labels such as tercet.uptime.home.url. Exit code 0, even if a URL is down.
 
       Examples:
         tercet uptime

@@ -1,6 +1,6 @@
 import APIDocuments
 
-/// Says when what is shown may be old; on standard error, so that it disturbs no script.
+/// Warns that an answer may be stale. It writes to standard error, which scripts do not parse.
 enum AgeWarning {
   static func show(_ freshness: Freshness) {
     if let warning = freshness.warning { StandardError.line("tercet: \(warning)") }

@@ -12,7 +12,7 @@ extension DatabaseStatus {
     }
   }
 
-  /// How the last upgrade has ended, and what is left to do.
+  /// The result of the last upgrade, and the next step.
   var upgradeNote: String? {
     guard let upgrade else { return nil }
     let (command, from) = ("`tercet db upgrade \(name)", upgrade.from ?? 0)

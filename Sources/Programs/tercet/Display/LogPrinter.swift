@@ -82,7 +82,7 @@ struct LogPrinter {
     }
   }
 
-  /// Their order over nodes is that of their arrival. Ends when no manager is left.
+  /// Prints lines in order of arrival. Returns when all streams have ended.
   private func showAsTheyCome() async {
     await withTaskGroup(of: Void.self) { group in
       for manager in managers {

@@ -1,6 +1,6 @@
-/// Shows how things go on: on a terminal in place, elsewhere one line for each change.
+/// Shows progress: redrawn in place on a terminal, otherwise one line for each change.
 struct ProgressDisplay {
-  /// One thing that is watched: its name, and how it is.
+  /// The name and the state of a watched resource.
   struct Item: Equatable {
     let name: String
     let text: String
@@ -26,7 +26,7 @@ struct ProgressDisplay {
     shown = items
   }
 
-  /// What brings the output from what is shown to what is to be.
+  /// The output that updates the display to `items`.
   func text(for items: [Item]) -> String {
     terminal.isTerminal ? redrawn(items) : changes(to: items)
   }
@@ -40,7 +40,7 @@ struct ProgressDisplay {
     items.filter { item in !shown.contains(item) }.map { "\($0.name): \($0.text)\n" }.joined()
   }
 
-  /// As many lines, and as wide, as the terminal can show: otherwise the way back up would be miscounted.
+  /// Clipped to the terminal's size: wrapped or scrolled lines would break the cursor movement.
   private func lines(_ items: [Item]) -> [String] {
     let width = items.map(\.name.count).max() ?? 0
     let lines = items.map { $0.name + String(repeating: " ", count: width - $0.name.count + 2) + $0.text }

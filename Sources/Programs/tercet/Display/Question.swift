@@ -3,10 +3,10 @@ import StandardStreams
 
 /// Asks before something is destroyed.
 enum Question {
-  /// - Throws: `CommandFailure` unless the answer is yes, or when nobody can be asked.
+  /// - Throws: `CommandFailure` unless the answer is yes, or if there is no terminal.
   static func confirm(_ question: String) throws {
     guard isatty(STDIN_FILENO) == 1 else {
-      throw CommandFailure(.error, "\(question) Nobody can be asked here: say so with -y")
+      throw CommandFailure(.error, "\(question) Without a terminal, confirm with -y")
     }
     StandardStream.error.write("\(question) [y/N] ")
     let answer = readLine()?.lowercased() ?? ""
@@ -15,7 +15,7 @@ enum Question {
 
   /// Asks for a name to be typed, unless it was given with `--confirm`.
   ///
-  /// - Throws: `CommandFailure` unless the answer is the name, or when nobody can be asked.
+  /// - Throws: `CommandFailure` unless the answer is the name, or if there is no terminal.
   static func confirm(_ question: String, byTyping name: String, given: String?) throws {
     var answer = given
     if answer == nil {

@@ -1,6 +1,6 @@
 import StandardStreams
 
-/// Where what is not the result goes.
+/// Prints errors, warnings and notes.
 enum StandardError {
   static func line(_ text: String) { Tercet.output.diagnostic(text.escapingControls(keeping: ["\n", "\t"])) }
 }

@@ -1,6 +1,6 @@
 import APIDocuments
 
-/// `tercet status` for people: within 80 columns, what is wrong first.
+/// The text of `tercet status`: within 80 columns, problems first.
 struct StatusText {
   let status: ClusterStatus
   let terminal: Terminal
@@ -18,7 +18,7 @@ struct StatusText {
   private var head: String {
     let leader = status.leader.map { "led by \($0.name) (zone \($0.zone))" } ?? "without a leader"
     let title = "\(status.cluster), \(leader), term \(status.term), index \(status.commitIndex)\n"
-    guard !status.problems.isEmpty else { return title + terminal.paint("All is well.", .green) + "\n" }
+    guard !status.problems.isEmpty else { return title + terminal.paint("No problems.", .green) + "\n" }
     return title + status.problems.map { terminal.paint("! \($0)", .red) + "\n" }.joined()
   }
 
@@ -30,7 +30,7 @@ struct StatusText {
       let node = status.nodes.first { $0.name == manager.name }
       let state =
         manager.diagnostic != nil
-        ? "stands aside"
+        ? "quarantined"
         : !manager.reachable ? "unreachable" : manager.name == status.leader?.name ? "leader" : "ready"
       let outside = node?.reachesOutside.map { $0 ? "reachable" : "unreachable" } ?? "-"
       let cells = [
@@ -61,7 +61,7 @@ struct StatusText {
       status.jobs?.contains { $0.name == service.name } != true
     }
     guard !services.isEmpty else { return "" }
-    var table = TextTable(["service", "at work", "rollout"])
+    var table = TextTable(["service", "ready", "rollout"])
     for service in services {
       table.add([
         service.name, "\(service.serving)/\(service.desired)", service.rollout?.phase.words ?? "-",

@@ -1,10 +1,10 @@
 import Foundation
 import StandardStreams
 
-/// What standard output is.
+/// Standard output and its terminal capabilities.
 struct Terminal {
   let isTerminal: Bool
-  /// Whether colours are wanted (no-color.org).
+  /// Whether to use colours (no-color.org).
   let hasColours: Bool
   let columns: Int
   let rows: Int
@@ -31,7 +31,7 @@ struct Terminal {
     return hasColours ? "\u{1b}[\(colour.rawValue)m\(text)\u{1b}[0m" : text
   }
 
-  /// Unlike `print`, it does not keep lines back when the output is a pipe. Does not return when it fails.
+  /// Unbuffered even for a pipe, unlike `print`. Exits the process if the write fails.
   func write(_ text: String) { Tercet.output.write(text) }
 
   func line(_ text: String) { write(text + "\n") }

@@ -2,7 +2,7 @@ import APIClient
 import APIDocuments
 import Foundation
 
-/// Judges what the nodes have measured. It does no IO.
+/// Evaluates the nodes' measurements. It does no IO.
 struct Checkup {
   struct Sample: Sendable {
     var inspection: NodeInspection
@@ -118,7 +118,7 @@ struct Checkup {
     return nodes.flatMap { node in
       node.links.compactMap { link -> Problem? in
         guard let mtu = link.mtu else {
-          // A node that is away is reported already.
+          // An unreachable node is reported by another check.
           guard link.closedPorts.isEmpty else { return nil }
           return (
             .warning, "\(node.node) gets no answer to a ping from \(link.node), so the MTU is unknown",

@@ -15,7 +15,7 @@ struct Doctor: ClusterCommand {
   @OptionGroup var cluster: ClusterOptions
 
   func run(with client: OperatorClient) async throws {
-    // Without it the nodes may still say why they cannot reach each other.
+    // Even without a status, the nodes may report why they cannot reach each other.
     let status = try? await client.status()
     var checkup = Checkup(status: status, clientVersion: Release.version, now: Self.now)
     await withTaskGroup(of: Answer.self) { group in

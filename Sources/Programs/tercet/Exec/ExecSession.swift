@@ -46,7 +46,7 @@ struct ExecSession: Sendable {
     throw NodeFailure("the output cannot be written: \(String(cString: strerror(number)))")
   }
 
-  /// A failure costs only the right size, and the stream tells if the command has ended.
+  /// Errors are ignored: only the size is wrong then, and the stream reports the command's end.
   private func resize(_ session: String) async {
     guard let size = RawTerminal.size else { return }
     try? await client.resize(session: session, rows: size.rows, columns: size.columns, at: manager)
@@ -71,7 +71,7 @@ struct ExecSession: Sendable {
     }
   }
 
-  /// What is available now, after waiting for the first byte; empty at the end of the input.
+  /// Waits for the first byte and returns all available input; empty at the end of the input.
   private static func readInput() async throws -> [UInt8] {
     try await withCheckedThrowingContinuation { continuation in
       DispatchQueue.global().async {

@@ -2,7 +2,7 @@ import Dispatch
 import Foundation
 import Synchronization
 
-/// The operator's terminal while a container's terminal stands in for it.
+/// Puts the operator's terminal in raw mode while it is attached to a container's terminal.
 enum RawTerminal {
   /// Guards the settings to restore.
   private static let saved = Mutex<termios?>(nil)

@@ -12,13 +12,13 @@ struct EngineNodes {
   }
 
   /// - Parameter names: none for all.
-  /// - Throws: `CommandFailure` for a name that is no node with an engine, and if there is none.
+  /// - Throws: `CommandFailure` for a name that is not a node with an engine, and if there is none.
   init(named names: [String], _ client: OperatorClient) async throws {
     let all = try await client.requiredNodes().nodes.filter(\.runsContainers)
     guard !all.isEmpty else { throw CommandFailure(.error, "no node has a Docker engine") }
     if let unknown = names.first(where: { name in !all.contains { $0.name == name } }) {
       let known = all.map(\.name).joined(separator: ", ")
-      throw CommandFailure(.error, "\(unknown) is no node with a Docker engine; those are \(known)")
+      throw CommandFailure(.error, "\(unknown) is not a node with a Docker engine; those are \(known)")
     }
     self.client = client
     nodes = all.filter { names.isEmpty || names.contains($0.name) }

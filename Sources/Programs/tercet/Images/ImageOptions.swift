@@ -11,7 +11,7 @@ struct ImageOptions: ParsableArguments {
   }
 
   @Option(
-    help: ArgumentHelp("Which tags to resolve to the build that they stand for now.", valueName: "which"))
+    help: ArgumentHelp("Which image tags to resolve to their current build.", valueName: "which"))
   var resolveImage = Resolution.always
 
   @Flag(help: "Use your `docker login` for the stack's registries; `deploy` stores it in the cluster.")
@@ -21,7 +21,7 @@ struct ImageOptions: ParsableArguments {
   struct Resolved {
     /// Without logins.
     var stack: Stack
-    /// What is deployed, with the pins that the deployment records without a restart.
+    /// The deployed stack, with the pins that the deployment records without a restart.
     var deployed: Stack?
     var logins: [RegistryLogin] = []
 
@@ -33,7 +33,7 @@ struct ImageOptions: ParsableArguments {
     }
   }
 
-  /// Asks the nodes, and through them the registries. What cannot be resolved is a warning on standard error.
+  /// Asks the nodes, and through them the registries. An unresolved image is a warning on standard error.
   func resolve(_ stack: Stack, _ client: OperatorClient) async throws -> Resolved {
     let deployed = try await client.stack(named: stack.name)
     guard let nodes = try await client.nodes(), nodes.pinsImages else {

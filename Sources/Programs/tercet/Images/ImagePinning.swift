@@ -59,8 +59,9 @@ struct ImagePinning {
       .template
   }
 
-  /// An image that was built, imported or pushed on the nodes is not looked up: a registry's image of the same name
-  /// may be a stranger's. A build on some nodes only does not displace a deployed image from a registry, though.
+  /// An image that was built, imported or pushed on the nodes is not resolved in a registry, where its name
+  /// may belong to somebody else. A build on only some nodes does not replace a deployed image from a
+  /// registry, though.
   private func isLocal(_ image: String) -> Bool {
     let held = nodes.compactMap { $0.named[image] }
     let pushed = held.filter(\.isPushed).map(\.id)
@@ -102,7 +103,7 @@ struct ImagePinning {
     return new
   }
 
-  /// What the name stands for now; nil if that is not known.
+  /// The build that the name currently refers to; nil if unknown.
   private mutating func resolved(_ image: String, deployed old: ImagePin?) -> ImagePin? {
     if let digest = digests[image]?.digest { return ImagePin(digest: digest) }
     let held = nodes.compactMap { node in node.named[image].map { (node.node, $0) } }

@@ -8,9 +8,9 @@ struct Init: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     abstract: "Starts a new cluster on this machine.",
     discussion: """
-      Makes the certificate authority, this manager's configuration for the Docker, Postgres, HAProxy and Varnish that \
-      it finds, and the first admin's directory. Then it starts tercetd and prints the commands for the other two \
-      managers. Run it as root.
+      Creates the certificate authority, the first admin's directory, and this manager's configuration for \
+      the Docker, Postgres, HAProxy and Varnish that it finds. Then it starts tercetd and prints the \
+      commands for the other two managers. Run it as root.
 
       Example:
         tercet init --cluster shop --zone a

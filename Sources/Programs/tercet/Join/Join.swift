@@ -9,9 +9,9 @@ struct Join: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     abstract: "Joins a cluster with a token, as a manager, a worker or an operator.",
     discussion: """
-      The token says as what. The private key is made here and never leaves this machine. For a node, run it as root: \
-      it writes the configuration for the Docker, Postgres, HAProxy and Varnish that it finds, starts tercetd, and \
-      waits until the cluster has taken the node in.
+      The token determines the role. The private key is generated here and never leaves this machine. For a \
+      node, run it as root: it writes the configuration for the Docker, Postgres, HAProxy and Varnish that \
+      it finds, starts tercetd, and waits until the cluster has admitted the node.
 
       Examples:
         tercet join TOKEN --zone b
@@ -39,7 +39,7 @@ struct Join: AsyncParsableCommand {
   func run() async throws {
     let text = (token == "-" ? readLine() ?? "" : token).trimmingCharacters(in: .whitespacesAndNewlines)
     guard let token = TokenText(text) else {
-      throw CommandFailure(.error, "that is no token, or only a part of one; a token begins with tercet1_")
+      throw CommandFailure(.error, "that is not a complete token; a token begins with tercet1_")
     }
     do {
       let report = token.kind == .operator ? try await joinOperator(token) : try await joinNode(token)

@@ -13,7 +13,7 @@ struct LocalPrograms {
   /// The command lines of the machine's own processes, without those in containers.
   var processes: [[String]]
   var environment: [String: String]
-  /// Prefixed to every path that is looked at.
+  /// A prefix for every path that is read.
   var root = ""
 
   static var onThisMachine: LocalPrograms {
@@ -37,7 +37,7 @@ struct LocalPrograms {
       environment: ProcessInfo.processInfo.environment)
   }
 
-  /// - Parameter dataFolder: nil on a worker, which has no databases.
+  /// - Parameter dataDirectory: nil on a worker, which has no databases.
   func detect(node: String, dataDirectory: String?) -> [Found] {
     [docker, haproxy, dataDirectory.map(postgres), varnish(node: node)].compactMap(\.self)
   }

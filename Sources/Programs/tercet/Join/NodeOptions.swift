@@ -21,7 +21,7 @@ struct NodeOptions: ParsableArguments {
     help: ArgumentHelp("The address at which other nodes reach it, if it has several.", valueName: "ip"))
   var address: String?
 
-  @Flag(help: "Manage no programs here: the node only votes.")
+  @Flag(help: "Run as a witness: the node only votes, and manages no programs.")
   var witness = false
 
   @Option(
@@ -38,7 +38,7 @@ struct NodeOptions: ParsableArguments {
     help: ArgumentHelp("Where the node keeps its data.", valueName: "path"))
   var dataDirectory = "/var/lib/tercet"
 
-  @Flag(help: "Only write the files.")
+  @Flag(help: "Write the files, but do not start tercetd.")
   var noStart = false
 
   func validate() throws {
@@ -144,7 +144,7 @@ struct NodeOptions: ParsableArguments {
   }
 }
 
-/// What `init` and `join` print. Property names are the JSON keys.
+/// The output of `init` and `join`. Property names are the JSON keys.
 struct SetupReport: Encodable {
   var cluster: String
   var role: String

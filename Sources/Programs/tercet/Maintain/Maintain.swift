@@ -6,7 +6,7 @@ import Foundation
 struct Maintain: ClusterCommand {
   static let configuration = CommandConfiguration(
     abstract:
-      "Takes the nodes one at a time: drains it, runs your command, waits until it is healthy, activates it.",
+      "Drains each node in turn, runs your command, and reactivates the node.",
     discussion: """
       The command runs on this machine in /bin/sh, with TERCET_NODE, TERCET_ZONE and TERCET_ADDRESS set. The next node \
       waits until the whole cluster is healthy. Workers go first, and nodes with a primary database last. The first \
@@ -27,7 +27,7 @@ struct Maintain: ClusterCommand {
   @Flag(help: "The command reboots the machine: wait for a new boot, and accept ssh's exit code 255.")
   var reboot = false
 
-  @Flag(help: "Go on when a task or a database has no other place, and is down while its node is.")
+  @Flag(help: "Continue even if a task or a database cannot move, and is down with its node.")
   var allowDowntime = false
 
   @Option(

@@ -2,7 +2,7 @@ import APIDocuments
 import Foundation
 import Support
 
-/// How far `tercet maintain` has come. It is saved in the operator's directory before each step.
+/// The progress of `tercet maintain`. It is saved in the operator's directory before each step.
 struct MaintenanceRecord: Codable, Equatable {
   /// The next step of the first remaining node.
   enum Step: String, Codable {
@@ -71,7 +71,7 @@ extension ClusterStatus {
     ].compactMap(\.self) + stale.map { "cache \($0.name) is not up to date" }
   }
 
-  /// What has moved back to a drained node, or has not left it.
+  /// The reasons not to stop a drained node: work that has not left it, or has moved back.
   func obstacles(toStopping name: String, allowingDowntime: Bool) -> [String] {
     let primaries = databases.filter { $0.primary == name && ($0.zones.count > 1 || !allowingDowntime) }
     let short = services.filter { $0.serving < $0.desired && !allowingDowntime }

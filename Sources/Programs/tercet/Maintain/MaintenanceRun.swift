@@ -127,7 +127,7 @@ struct MaintenanceRun {
     return try await client.inspect(node, probes: false).boot
   }
 
-  /// Until there has been no obstacle for a while. A failed request is one.
+  /// Waits until there has been no obstacle for `steady`. A failed request counts as an obstacle.
   private func wait(_ goal: String, for steady: Duration = .zero, _ obstacles: () async throws -> [String])
     async throws
   {

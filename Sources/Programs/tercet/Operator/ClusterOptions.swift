@@ -4,11 +4,11 @@ import ArgumentParser
 import ClusterAuthority
 import Foundation
 
-/// What all commands that speak with a cluster take.
+/// The options of all commands that contact a cluster.
 struct ClusterOptions: ParsableArguments {
   @Option(
     help: ArgumentHelp(
-      "The operator directory; otherwise TERCET_HOME, otherwise ~/.tercet.", valueName: "directory"))
+      "The operator's directory; otherwise TERCET_HOME, otherwise ~/.tercet.", valueName: "directory"))
   var home: String?
 
   @Option(help: ArgumentHelp("The manager to ask first.", valueName: "name"))
@@ -32,7 +32,7 @@ struct ClusterOptions: ParsableArguments {
     }
   }
 
-  /// Nobody is let in with a certificate that has ended, not even to ask for another one.
+  /// An expired certificate cannot even be used to request a new one, so warn early.
   private func warnOfEnd(of configuration: OperatorClient.Configuration) {
     let credentials = Credentials(
       authorityPEM: configuration.authorityPEM, certificatePEM: configuration.certificatePEM,
@@ -45,7 +45,7 @@ struct ClusterOptions: ParsableArguments {
   }
 }
 
-/// A command that speaks with a cluster.
+/// A command that contacts a cluster.
 protocol ClusterCommand: AsyncParsableCommand {
   var cluster: ClusterOptions { get }
 
@@ -62,7 +62,7 @@ extension ClusterCommand {
     } catch let error as ClientError {
       throw CommandFailure(error)
     }
-    // The process ends here: to say goodbye on every connection would only take time.
+    // Exit at once: closing each connection cleanly would only take time.
     Foundation.exit(0)
   }
 }

@@ -2,9 +2,9 @@ import Dispatch
 import Foundation
 import Synchronization
 
-/// Ctrl-C ends the watching, not the work: say so, and end with 130.
+/// Handles Ctrl-C, which ends the wait but not the change: prints a message and exits with 130.
 enum Interrupt {
-  /// - Parameter message: what is left without this command; in the place of what was announced before.
+  /// - Parameter message: the state in which the cluster is left. It replaces the previous message.
   static func announce(_ message: String) {
     Self.message.withLock { $0 = message }
     source.activate()

@@ -7,7 +7,7 @@ import YAMLReader
 struct OperatorHome {
   let path: String
 
-  /// The directory that is told, else `TERCET_HOME`, else `~/.tercet`.
+  /// The given directory, else `TERCET_HOME`, else `~/.tercet`.
   static func find(_ told: String?, environment: [String: String]) -> OperatorHome {
     let home = environment["HOME"] ?? "/root"
     return OperatorHome(path: told ?? environment["TERCET_HOME"] ?? "\(home)/.tercet")
@@ -74,7 +74,7 @@ struct OperatorHome {
     }
   }
 
-  /// What the parser says, on one line and at its place.
+  /// The parser's error on one line, with its position.
   private static func diagnostic(of file: String, _ failure: YAMLFailure) -> String {
     let place = "\(file):\(failure.position.line):\(failure.position.column)"
     return switch failure.kind {
@@ -91,7 +91,7 @@ struct OperatorHome {
     } catch {
       throw CommandFailure(
         .error,
-        "\(file) cannot be read; name the operator directory that `tercet bootstrap` made with --home or TERCET_HOME"
+        "\(file) cannot be read; name the operator's directory from `tercet init`, `join` or `bootstrap` with --home or TERCET_HOME"
       )
     }
   }

@@ -1,6 +1,6 @@
 import ArgumentParser
 
-/// What commands take that wait for what they have set going.
+/// The options of commands that wait for their change.
 struct WaitOptions: ParsableArguments {
   @Flag(help: "Do not wait: the cluster continues by itself.")
   var detach = false
@@ -18,7 +18,7 @@ struct WaitOptions: ParsableArguments {
   }
 }
 
-/// A length of time as people write it.
+/// A duration on the command line, such as `90s`.
 struct TimeLimit: ExpressibleByArgument, Equatable, CustomStringConvertible {
   let duration: Duration
   let description: String

@@ -18,7 +18,7 @@ struct Attribute: Equatable {
 
   static let mask = "(hidden)"
 
-  /// Whether it must not be shown. What an image is called is no secret, though a weak password may be in it.
+  /// Whether to mask the value. An image name is always shown, even if it contains a weak password.
   func isHidden(_ secrets: SecretValues) -> Bool { isSecret || key != "image" && secrets.stand(in: value) }
 }
 
@@ -68,14 +68,14 @@ extension Attribute {
 }
 
 extension String {
-  /// Whether the word around a place begins with a dash: `--admin-password`.
+  /// Whether the word at `place` begins with a dash, as `--admin-password` does.
   fileprivate func isOption(at place: Index) -> Bool {
     self[..<place].reversed().prefix { !$0.isWhitespace }.last == "-"
   }
 }
 
 extension Service {
-  /// Everything that the file can say of it and that is not empty, in the file's order of thought.
+  /// All non-empty settings, in the usual order of a stack file.
   var attributes: [Attribute] {
     [Attribute("image", template.image)] + (job?.attributes(mode) ?? []) + modeAttributes
       + template.attributes + placementAttributes
@@ -83,7 +83,7 @@ extension Service {
       + Attribute.settings("deploy.labels", labels) + (endpoint?.attributes ?? [])
   }
 
-  /// What a service has about which the file says nothing. There is always an image.
+  /// The attributes of a service whose file sets nothing but the required image.
   static var defaults: [Attribute] {
     Service(name: "", template: TaskTemplate(image: "")).attributes.filter { $0.key != "image" }
   }

@@ -2,7 +2,7 @@ import Foundation
 
 /// A file that the command line names; `-` is standard input.
 struct InputFile {
-  /// What is larger is no stack file.
+  /// A larger file is not a stack file.
   private static let maximumBytes = 4 << 20
 
   let path: String
@@ -32,7 +32,7 @@ struct InputFile {
     }
     guard !isDirectory.boolValue else { throw CommandFailure(.error, "\(name) is a directory; \(remedy)") }
     guard let bytes = isStandardInput ? Self.start(of: .standardInput) : Self.start(of: path) else {
-      throw CommandFailure(.error, "\(name) cannot be read; see who may read it, or \(remedy)")
+      throw CommandFailure(.error, "\(name) cannot be read; check its permissions, or \(remedy)")
     }
     guard bytes.count <= Self.maximumBytes else {
       throw CommandFailure(.error, "\(name) is larger than \(Self.maximumBytes >> 20) MiB; \(remedy)")
@@ -45,7 +45,7 @@ struct InputFile {
     FileHandle(forReadingAtPath: path).flatMap { start(of: $0) }
   }
 
-  /// Not the whole-file way, which takes no pipes.
+  /// Reads from a handle, because the whole-file API does not accept pipes.
   private static func start(of handle: FileHandle) -> [UInt8]? {
     try? Array(handle.read(upToCount: maximumBytes + 1) ?? Data())
   }

@@ -9,7 +9,7 @@ extension Job {
     return [Attribute("job", kind)] + times
   }
 
-  /// What a changed job does next.
+  /// Describes the effect of a change on a job.
   static func effect(from before: Service, to after: Service) -> String? {
     guard let job = after.job else { return nil }
     guard let old = before.job else { return "it becomes a job, and its tasks are stopped" }

@@ -1,11 +1,11 @@
 import APIDocuments
 import Cluster
 
-/// What a deployment would change: the difference between a stack file and what is deployed.
+/// The difference between a stack file and the deployed stack.
 struct Plan: Encodable, Equatable {
   enum Action: String, Encodable {
     case add, change, remove
-    /// No longer in the file, and left alone all the same.
+    /// No longer in the file, but kept.
     case keep
   }
 
@@ -16,7 +16,7 @@ struct Plan: Encodable, Equatable {
     let name: String
     let action: Action
     let keys: [KeyChange]
-    /// What follows for running tasks.
+    /// The effect on running tasks.
     let effect: String?
   }
 
@@ -26,7 +26,7 @@ struct Plan: Encodable, Equatable {
     /// Secrets are masked.
     let old: String?
     let new: String?
-    /// The file says nothing about it.
+    /// The key has its default value.
     let isDefault: Bool
   }
 
@@ -38,7 +38,7 @@ struct Plan: Encodable, Equatable {
 
   var isEmpty: Bool { changes.allSatisfy { $0.action == .keep } }
 
-  /// - Parameter variables: those of the place where the file was read; their secrets are not shown.
+  /// - Parameter variables: those used to read the file; secret values among them are masked.
   init(from deployed: Stack?, to desired: Stack, variables: [String: String] = [:]) {
     let desired = desired.keepingAssignedPorts(of: deployed?.services ?? [])
     stack = desired.name
@@ -100,7 +100,7 @@ struct Plan: Encodable, Equatable {
     before == nil ? .add : after == nil ? .remove : .change
   }
 
-  /// Key by key; what is removed whole needs no list.
+  /// The changes key by key; empty for a removed resource.
   private static func keys(
     from old: [Attribute]?, to new: [Attribute]?, defaults: [Attribute], _ secrets: SecretValues
   ) -> [KeyChange] {
@@ -108,7 +108,7 @@ struct Plan: Encodable, Equatable {
     let added = new.compactMap { attribute -> KeyChange? in
       let before = old?.first { $0.key == attribute.key }
       if before == attribute { return nil }
-      // Where one of the two holds a secret the other may hold the one before, which nobody knows any more.
+      // If one value holds a secret, the other may hold an earlier one that is no longer known.
       let isHidden = attribute.isHidden(secrets) || before?.isHidden(secrets) == true
       return KeyChange(
         key: attribute.key, action: before == nil ? .add : .change,

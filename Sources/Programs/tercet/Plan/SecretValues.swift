@@ -5,7 +5,7 @@ import Cluster
 struct SecretValues {
   private let values: Set<String>
 
-  /// - Parameter variables: those of the place where the file is read.
+  /// - Parameter variables: those used to read the file.
   init(of stacks: [Stack], variables: [String: String]) {
     let settings =
       stacks.flatMap(\.services).flatMap(\.template.environment) + variables.map { Setting($0.key, $0.value) }
@@ -15,7 +15,7 @@ struct SecretValues {
     values = Set((named + defined).filter(Self.tellsSomething))
   }
 
-  /// Shorter ones, and switches such as ALLOW_EMPTY_PASSWORD, stand in many texts by chance.
+  /// Short values, and switches such as ALLOW_EMPTY_PASSWORD, occur in many texts by chance.
   private static func tellsSomething(_ value: String) -> Bool {
     value.count >= 4 && !["true", "false"].contains(value.lowercased())
   }

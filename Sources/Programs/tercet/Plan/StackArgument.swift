@@ -87,8 +87,8 @@ struct StackArgument: ParsableArguments {
     }
   }
 
-  /// As in Docker, relative paths start from the first file's directory. A file that is not there is looked for beside
-  /// the stack file that names it.
+  /// As in Docker, relative paths start from the first file's directory. The fallback is the directory of the
+  /// stack file that names the path.
   private func source(_ file: InputFile, first: InputFile, _ variables: [String: String]) throws
     -> StackFile.Source
   {

@@ -22,7 +22,7 @@ struct StackSecrets {
       of: stack, known: isNeeded ? try await client.secrets() : SecretList(available: true, secrets: []))
   }
 
-  /// What keeps the stack from being deployed now: warnings for `plan`, errors for `deploy`.
+  /// The reasons why the stack cannot be deployed now: warnings for `plan`, errors for `deploy`.
   var obstacles: [String] {
     guard known.available else { return [SecretList.unavailable] }
     let missing = stack.externalSecrets.filter { id in

@@ -1,6 +1,6 @@
 import APIDocuments
 
-/// A removed database whose data every reachable node has set aside.
+/// A removed database whose data directory every reachable node has renamed.
 struct DatabaseRemovalGoal: Goal {
   let index: UInt64
   let database: String
@@ -9,7 +9,7 @@ struct DatabaseRemovalGoal: Goal {
 
   func items(in report: ProgressReport) -> [ProgressDisplay.Item] {
     let nodes = nodes(in: report).joined(separator: ", ")
-    return [.init(name: database, text: nodes.isEmpty ? "removed" : "setting its data aside on \(nodes)")]
+    return [.init(name: database, text: nodes.isEmpty ? "removed" : "renaming its data directory on \(nodes)")]
   }
 
   private func nodes(in report: ProgressReport) -> [String] {

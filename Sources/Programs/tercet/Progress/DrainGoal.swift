@@ -23,18 +23,18 @@ struct DrainGoal: Goal {
       databases.isEmpty ? nil : "no other zone has a copy of \(databases)",
     ].compactMap(\.self)
     guard !reasons.isEmpty else { return .done }
-    let reason = reasons.joined(separator: ", ") + ": away for as long as \(node) is"
+    let reason = reasons.joined(separator: ", ") + ": unavailable while \(node) is down"
     return others.isEmpty ? .stuck(reason) : .halted(reason)
   }
 
-  /// What has ended needs nothing here any more: if it is to run again, it does so elsewhere.
+  /// Omits ended tasks: if they run again, they do so on another node.
   private func tasks(in report: ProgressReport) -> [TaskStatus] {
     report.services.flatMap(\.tasks).filter {
       $0.node == node && $0.phase != .completed && $0.phase != .failed
     }
   }
 
-  /// Whether nothing takes a task's place elsewhere at present. A rollout may still make room.
+  /// Whether the task has no replacement on another node. A rollout may still make room for one.
   private func stays(_ task: TaskStatus, in report: ProgressReport) -> Bool {
     guard let service = report.services.first(where: { $0.name == task.service }) else { return false }
     // A job's task is never moved: the drain waits for its end.

@@ -25,7 +25,7 @@ struct JobRunGoal: Goal {
 }
 
 extension JobStatus {
-  /// What a deploy shows of it.
+  /// The progress that `deploy` shows for the job.
   var progressItems: [ProgressDisplay.Item] {
     if let run = lastRequested, run.trigger == "deploy" { return JobText.items(run, of: name) }
     return [.init(name: name, text: schedule.map { "scheduled: \($0) (\(timeZone ?? "UTC"))" } ?? kind)]

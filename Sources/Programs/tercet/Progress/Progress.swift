@@ -1,25 +1,24 @@
 import APIDocuments
 
-/// How far something has come that a command waits for.
+/// The progress of a change that a command waits for.
 enum Progress: Equatable {
   case moving
   case done
-  /// It goes no further at present: stuck, if it stays so.
+  /// No progress at present. It counts as stuck if that lasts.
   case halted(String)
   /// Tasks of the new revision failed and the service went back.
   case rolledBack(String)
-  /// It will not go on by itself.
+  /// It will not continue without an operator.
   case stuck(String)
-  /// It came to nothing.
   case failed(String)
 }
 
-/// What a command waits for: judged from one report at a time.
+/// The condition that a command waits for, evaluated on each progress report.
 protocol Goal: Sendable {
-  /// The report must show at least this entry to say anything.
+  /// Reports from before this log index are ignored.
   var index: UInt64 { get }
-  /// Of a report that is new enough.
+  /// Evaluates a report that includes `index`.
   func progress(in report: ProgressReport) -> Progress
-  /// What people are shown of it.
+  /// The lines of the progress display.
   func items(in report: ProgressReport) -> [ProgressDisplay.Item]
 }

@@ -12,8 +12,8 @@ struct PromotionGoal: Goal {
       return .failed("\(database) was removed meanwhile")
     }
     if status.primary == target { return status.writable ? .done : .moving }
-    // Back where it began: the old primary would not stop, or the secondary would not follow, in time.
-    return status.primary == nil ? .moving : .failed("the switchover was given up: \(status.summary)")
+    // The old primary is back: it did not stop, or the secondary did not catch up, in time.
+    return status.primary == nil ? .moving : .failed("the switchover was abandoned: \(status.summary)")
   }
 
   func items(in report: ProgressReport) -> [ProgressDisplay.Item] {

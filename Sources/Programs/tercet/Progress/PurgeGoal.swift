@@ -1,9 +1,9 @@
 import APIDocuments
 
-/// All caches that can be reached have come as far as a purge. Those that cannot will, on their return, and may be
-/// waited for too.
+/// All reachable caches have applied a purge. The others apply it when they return; `waitsForAll` waits for
+/// them too.
 struct PurgeGoal: Goal {
-  /// What holds for a cache that cannot be reached: whether it serves meanwhile nobody knows.
+  /// The text for an unreachable cache, which may still be serving.
   static let unreachable =
     "not reachable; it is purged as soon as it is, and may serve the old page until then"
 

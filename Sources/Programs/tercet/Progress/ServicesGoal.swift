@@ -1,6 +1,6 @@
 import APIDocuments
 
-/// Services that are to be as they were last asked for.
+/// Services that have converged to their desired state.
 struct ServicesGoal: Goal {
   let index: UInt64
   /// `stack/service`.
@@ -20,10 +20,10 @@ struct ServicesGoal: Goal {
         return .failed(reason)
       }
       switch service.rollout?.phase {
-      // Only what this change brought counts, not what became of an earlier one.
+      // Only this change's rollout counts, not an earlier one.
       case .rolledBack where service.rollout?.from == index: rolledBack.append("\(name): \(service.why)")
       case .paused where service.rollout?.touches(index) == true: stuck.append("\(name): \(service.why)")
-      // An earlier change's: its tasks stay of two revisions until somebody deploys again.
+      // An earlier change's rollout: the tasks stay on two revisions until the next deploy.
       case .paused: isMoving = isMoving || !service.isComplete
       default: isMoving = isMoving || !service.converged
       }
@@ -43,7 +43,7 @@ struct ServicesGoal: Goal {
     let rollout = service.rollout.map { $0.phase == .completed ? "" : ", \($0.phase.words)" } ?? ""
     let wait = service.pin.map { $0.waiting == nil ? "" : ", \($0.summary)" } ?? ""
     let head = ProgressDisplay.Item(
-      name: service.name, text: "\(service.serving) of \(service.desired) at work\(rollout)\(wait)")
+      name: service.name, text: "\(service.serving) of \(service.desired) ready\(rollout)\(wait)")
     return [head]
       + service.tasks.map { task in
         ProgressDisplay.Item(
@@ -55,7 +55,7 @@ struct ServicesGoal: Goal {
 }
 
 extension ServiceStatus {
-  /// Whether as many tasks as there should be are there and at work, of whatever revision.
+  /// Whether the desired number of tasks exists and is ready, of any revision.
   fileprivate var isComplete: Bool { tasks.count == desired && serving >= desired }
 
   fileprivate var why: String {
@@ -65,7 +65,7 @@ extension ServiceStatus {
 }
 
 extension RolloutStatus {
-  /// Whether this change is what the entry asked for, or the way back from it.
+  /// Whether this rollout is the one that the entry started, or its rollback.
   fileprivate func touches(_ index: UInt64) -> Bool { from == index || to == index }
 }
 

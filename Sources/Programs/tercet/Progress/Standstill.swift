@@ -1,4 +1,4 @@
-/// Notices that what is waited for goes no further: then no report comes that would say so.
+/// Detects a goal that makes no progress. That needs a timer, because no report arrives then.
 actor Standstill {
   private var halt: (reason: String, since: ContinuousClock.Instant)?
 
@@ -10,7 +10,7 @@ actor Standstill {
     halt = (reason, halt?.since ?? .now)
   }
 
-  /// Waits until there has been no progress for so long, and tells why.
+  /// Waits until there has been no progress for `patience`, and returns the reason.
   func reason(after patience: Duration) async throws -> String {
     while true {
       if let halt, halt.since + patience <= .now { return halt.reason }

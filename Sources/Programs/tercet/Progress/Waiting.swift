@@ -2,16 +2,16 @@ import APIClient
 import APIDocuments
 import Support
 
-/// Waits for what a command has set going, and shows how it goes on.
+/// Waits for a goal and shows its progress.
 struct Waiting {
   let client: OperatorClient
   let options: WaitOptions
   let isSilent: Bool
   /// Only this stack's services have to be watched.
   var stack: String?
-  /// The command that shows how it goes on after a timeout.
+  /// The command to suggest after a timeout.
   var followUp = "tercet ps"
-  /// For how long a goal may go no further.
+  /// How long a goal may stay halted.
   var patience = Duration.seconds(10)
 
   /// - Returns: the report in which the goal was reached.
@@ -34,7 +34,7 @@ struct Waiting {
   private func follow(_ goal: some Goal, _ standstill: Standstill) async throws -> ProgressReport {
     var display = ProgressDisplay(isSilent: isSilent)
     for try await report in client.progress(ofStack: stack, after: goal.index) {
-      // A manager that is behind shows what was before the change.
+      // A lagging manager shows the state before the change.
       guard report.appliedIndex >= goal.index, report.isCurrent else { continue }
       display.show(goal.items(in: report))
       let progress = goal.progress(in: report)

@@ -61,7 +61,7 @@ struct AuthorityCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
       abstract: "Renews a certificate file in place, for a year, without a running cluster.",
       discussion: """
-        For a node that was off while its certificate expired. The certificate keeps its names and its key, and is no \
+        For a node that was off while its certificate expired. The certificate keeps its names and its key, and is not \
         secret. Restart tercetd with the new file.
 
         Example:

@@ -160,7 +160,7 @@ struct OperatorCommand: ParsableCommand {
     }
   }
 
-  /// The cluster cannot know all certificates, so a mistyped name is no error.
+  /// The cluster does not know all certificates, so a mistyped name is only a warning.
   private static func warnIfUnknown(_ name: String, _ client: OperatorClient) async throws {
     guard try await !client.access().operators.contains(where: { $0.name == name }),
       try await !client.history().records.contains(where: { $0.origin == "operator/\(name)" })

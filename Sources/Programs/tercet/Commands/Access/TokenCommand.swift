@@ -21,11 +21,11 @@ struct TokenCommand: ParsableCommand {
           tercet token create manager --replace b
         """)
 
-    @Argument(help: "What the machine becomes.")
+    @Argument(help: "The role of the joining machine.")
     var role: Role
 
     @Option(
-      help: ArgumentHelp("The manager whose place it takes, with the same name and zone.", valueName: "name"))
+      help: ArgumentHelp("The manager to replace, with the same name and zone.", valueName: "name"))
     var replace: String?
 
     @OptionGroup var lifetime: TokenLifetime
@@ -63,9 +63,9 @@ struct TokenCommand: ParsableCommand {
   }
 
   struct Remove: ClusterCommand {
-    static let configuration = CommandConfiguration(commandName: "rm", abstract: "Makes a token invalid.")
+    static let configuration = CommandConfiguration(commandName: "rm", abstract: "Revokes a token.")
 
-    @Argument(help: "As `tercet token ls` shows it.")
+    @Argument(help: "The token's ID, from `tercet token ls`.")
     var id: String
 
     @OptionGroup var cluster: ClusterOptions
@@ -97,7 +97,7 @@ struct TokenLifetime: ParsableArguments {
 }
 
 extension ClusterOptions {
-  /// For an intent that leaves nothing to wait for.
+  /// Submits an intent that needs no waiting, and prints the result.
   func submit(_ intent: OperatorIntent, with client: OperatorClient, saying sentence: String) async throws {
     let reply = try await client.submit(intent)
     Terminal.standardOutput.line(json ? JSON.text(reply) : sentence)

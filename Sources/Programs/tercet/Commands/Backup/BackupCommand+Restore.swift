@@ -10,7 +10,7 @@ extension BackupCommand {
       discussion: """
         The data is restored beside the live database, which stays as it is if that fails. By default it becomes the \
         new database NAME-restored, with the same owner and password. With --in-place the stack's services are stopped, \
-        the old data is set aside, the caches are flushed and the services start again.
+        the old data is moved away, the caches are flushed and the services start again.
 
         Examples:
           tercet backup restore plone

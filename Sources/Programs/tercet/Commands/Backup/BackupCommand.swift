@@ -63,7 +63,7 @@ struct BackupCommand: ParsableCommand {
           interrupted: "it continues; see `tercet status`, or run `tercet backup cancel \(name)`"
         ) { BackupGoal(index: $0.index, database: name) }
       } catch ClientError.refused(let reason) where queues && reason.contains("is running; wait for it") {
-        // A scheduled run came between.
+        // A scheduled run started first. Wait for it and retry.
       }
     }
   }
@@ -130,7 +130,7 @@ struct BackupCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
       abstract: "Cancels a database's running backup, drill or restore.",
       discussion: """
-        A restore can be cancelled until it sets the old data aside.
+        A restore can be cancelled until it moves the old data away.
 
         Example:
           tercet backup cancel plone

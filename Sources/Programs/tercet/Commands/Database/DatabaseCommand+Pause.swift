@@ -30,7 +30,7 @@ extension DatabaseCommand {
 
   struct Resume: ClusterCommand {
     static let configuration = CommandConfiguration(
-      abstract: "Ends a database's pause: failover works again.",
+      abstract: "Resumes a paused database's failover.",
       discussion: """
         Example:
           tercet db resume plone

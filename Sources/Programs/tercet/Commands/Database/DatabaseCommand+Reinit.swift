@@ -21,7 +21,7 @@ extension DatabaseCommand {
     @Argument(help: "The secondary's node.")
     var node: String
 
-    @Flag(help: "Ends the copy; the secondary follows with its old data again.")
+    @Flag(help: "Cancel the copy; the secondary resumes with its old data.")
     var cancel = false
 
     @OptionGroup var waiting: WaitOptions
@@ -29,7 +29,7 @@ extension DatabaseCommand {
 
     func run(with client: OperatorClient) async throws {
       if cancel { return try await cancelCopy(client) }
-      // It would cancel the failover that is about to come.
+      // A reinitialization would cancel the coming failover.
       guard try await client.operableDatabase(named: database).database.writable else {
         throw CommandFailure(
           .error, "nothing was changed: the primary of \(database) takes no writes; see `tercet db status`")

@@ -5,7 +5,7 @@ import ArgumentParser
 extension DatabaseCommand {
   struct Remove: ClusterCommand {
     static let configuration = CommandConfiguration(
-      abstract: "Stops a database and removes it from the cluster; its data is set aside.",
+      abstract: "Stops a database and removes it from the cluster, but keeps its data.",
       discussion: """
         Asks for the database's name to be typed. No data is deleted: each node renames the database's directory to \
         .removed-NAME-TIME. Drop the database from its stack file too, or the next deploy creates a new, empty one.
@@ -35,7 +35,7 @@ extension DatabaseCommand {
       let report = try await Change(
         client: client, cluster: cluster, waiting: waiting, followUp: "tercet status"
       ).make(
-        .removeDatabase(database), interrupted: "\(database) is removed; the nodes set its data aside"
+        .removeDatabase(database), interrupted: "\(database) is removed; the nodes rename its data directory"
       ) { DatabaseRemovalGoal(index: $0.index, database: database) }
       for note in notes(stack: status.stack, lostNodes: report?.lostNodes ?? []) {
         cluster.json ? StandardError.line("tercet: \(note)") : Terminal.standardOutput.line(note)
@@ -44,7 +44,7 @@ extension DatabaseCommand {
 
     private func notes(stack: String, lostNodes: [String]) -> [String] {
       let lost = lostNodes.map {
-        "Node \($0) is unreachable; if it has a copy, it sets that aside when it returns."
+        "Node \($0) is unreachable; if it has a copy, it renames the directory when it returns."
       }
       return ["The data is kept in .removed-\(database)-TIME in each node's postgres data directory."] + lost
         + [

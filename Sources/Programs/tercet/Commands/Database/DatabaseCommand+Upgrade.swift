@@ -26,7 +26,7 @@ extension DatabaseCommand {
     @Flag(help: "With --to: only run the checks, while the database serves.")
     var check = false
 
-    @Flag(help: "Give up an upgrade that has not taken effect yet.")
+    @Flag(help: "Cancel an upgrade that has not taken effect yet.")
     var cancel = false
 
     @Flag(help: "Return to the old data. All changes since the upgrade are lost.")
@@ -93,7 +93,7 @@ extension DatabaseCommand {
       }
     }
 
-    /// Nil if nothing would be destroyed; the cluster then refuses what makes no sense.
+    /// The confirmation prompt. Nil if nothing would be destroyed; the cluster refuses invalid orders.
     private func question(about upgrade: DatabaseUpgradeStatus?) -> String? {
       guard let upgrade, let from = upgrade.from else { return nil }
       if rollback, upgrade.phase == "upgraded" {

@@ -103,7 +103,7 @@ extension DatabaseCommand {
   }
 }
 
-/// Tells on standard error which step a dump or an import has come to.
+/// Prints the current step of a dump or an import to standard error.
 final class TransferProgress: Sendable {
   private let isSilent: Bool
   private let last = Mutex("")

@@ -28,7 +28,7 @@ extension DatabaseCommand {
     @Option(help: ArgumentHelp("A running server, as a URL or `host=… dbname=…`.", valueName: "connection"))
     var from: String?
 
-    @Flag(help: "Drop all that the owner has in the database first, in the same transaction.")
+    @Flag(help: "First drop the owner's objects in the database, in the same transaction.")
     var replace = false
 
     @Option(
@@ -104,7 +104,7 @@ extension DatabaseCommand {
         if tables + objects > 0 { throw CommandFailure(.error, "\(content); --replace drops its content") }
         return
       }
-      // Their caches would be of the old content.
+      // Connected clients would keep caches of the old content.
       guard sessions == 0 else {
         throw CommandFailure(
           .error, "\(database) has clients (sessions: \(sessions)); scale the services that use it to 0 first"
