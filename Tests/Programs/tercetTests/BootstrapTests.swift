@@ -61,7 +61,7 @@ struct BootstrapTests {
         try PeerIdentity(certificatePEM: ben.certificatePEM) == .operator(cluster: ana.cluster, name: "ben"))
       #expect(try Self.mode("\(output)/ben/operator.key") == 0o600)
       let again = try await CommandLineTool.run(arguments + authority)
-      #expect(again.code == 1 && again.errors.contains("is there already"))
+      #expect(again.code == 1 && again.errors.contains("exists and is not overwritten"))
     }
   }
 
@@ -134,7 +134,7 @@ struct BootstrapTests {
   }
 
   @Test(
-    "a manager that cannot be is a mistake in usage",
+    "an invalid manager is a usage error",
     arguments: [
       ["--manager", "a=10.0.0.1"], ["--manager", "a@z"], ["--manager", "a@z=host.example.org"],
       ["--manager", "a@z=10.0.0.256"], ["--manager", "@z=10.0.0.1"], ["--manager", "authority@z=10.0.0.1"],

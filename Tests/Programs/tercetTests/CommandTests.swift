@@ -158,7 +158,7 @@ struct CommandTests {
     try await Operator.withManager(Self.scene()) { ana async throws in
       let file = try ana.stackFile()
       let detached = try await ana.tercet("deploy", file, "--detach")
-      #expect(detached.code == 0 && detached.output.contains("the cluster goes on"))
+      #expect(detached.code == 0 && detached.output.contains("the cluster continues"))
       let late = try await ana.tercet("scale", "shop/web=3", "--timeout", "1s")
       #expect(late.code == 4 && late.errors.contains("not finished within 1s"))
     }
@@ -250,7 +250,7 @@ struct CommandTests {
   }
 
   @Test(
-    "a stack file that is none is named with the remedy",
+    "an unusable stack file is named with the remedy",
     arguments: [
       ("/", "is a directory"), ("/dev/zero", "is larger than 4 MiB"), ("/dev/null", "is empty"),
       ("/nonexistent/x.yml", "does not exist"),
@@ -341,7 +341,7 @@ struct CommandTests {
     #expect(tool.code == 0 && tool.output == "\(Release.version)\n")
   }
 
-  @Test("usage that cannot be is 64, a missing operator's directory is 1 with the remedy")
+  @Test("wrong usage is 64, a missing operator's directory is 1 with the remedy")
   func usage() async throws {
     for arguments in [
       ["scale", "web=1"], ["scale", "shop/web=-1"], ["purge"], ["purge", "news"], ["deploy"], ["explode"],
@@ -381,7 +381,7 @@ struct CommandTests {
       try await eventually { !process.isRunning }
       #expect(process.terminationStatus == 130)
       let text = String(decoding: errors.fileHandleForReading.availableData, as: UTF8.self)
-      #expect(text.contains("the deployment of shop goes on"))
+      #expect(text.contains("the deployment of shop continues"))
     }
   }
 

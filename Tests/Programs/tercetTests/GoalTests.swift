@@ -180,7 +180,7 @@ struct GoalTests {
   }
 
   @Test(
-    "what has ended keeps no node from being drained: if it is to run again, it does so elsewhere",
+    "an ended task keeps no node from being drained: if it is to run again, it does so elsewhere",
     arguments: [true, false])
   func drainWithFinished(succeeded: Bool) async {
     let manager = await Self.deployed()

@@ -72,7 +72,7 @@ struct OutputTests {
         "echo n | script -qec \"$1 cache flush >out 2>err\" /dev/null >/dev/null; cat out; cat err >&2",
         home: ana.home)
       #expect(tool.output == "", "\(tool)")
-      #expect(tool.errors == "Forget all pages in all caches? [y/N] tercet: nothing was changed\n")
+      #expect(tool.errors == "Flush all pages from all caches? [y/N] tercet: nothing was changed\n")
     }
   }
 
@@ -106,7 +106,7 @@ struct OutputTests {
     }
   }
 
-  @Test("what the simulator finds is not lost in silence")
+  @Test("the simulator reports a finding that it cannot write")
   func simulator() async throws {
     let full = try await Self.bash("\"$1\" explore --seeds 1 --jobs 1 >/dev/full", program: "tercet-sim")
     #expect(full.code == 1 && full.errors.contains("tercet-sim: standard output cannot be written"))

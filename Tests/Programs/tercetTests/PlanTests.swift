@@ -159,7 +159,7 @@ struct PlanTests {
     #expect(plan.changes[0].keys.map(\.old) == ["(hidden)"])
   }
 
-  @Test("what happens to running tasks is said when they are replaced, and only then")
+  @Test("the effect on running tasks is shown when they are replaced, and only then")
   func effect() {
     #expect(
       Self.plan([Self.service()], [Self.service { $0.template.image = "web:2" }]).changes[0].effect

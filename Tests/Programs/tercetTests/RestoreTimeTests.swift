@@ -16,7 +16,7 @@ struct RestoreTimeTests {
   }
 
   @Test(
-    "what is no time is refused",
+    "an invalid time is refused",
     arguments: [
       "", "yesterday", "2026-01-01", "2026-02-30 10:00Z", "2026-01-01 24:00Z", "2026-01-01 10:00+25",
       "1969-01-01 10:00Z",

@@ -43,7 +43,7 @@ struct SimulatorTests {
     }
   }
 
-  @Test("what is made small is a file that breaks the same rule, with nothing in it that does not matter")
+  @Test("a shrunk scenario is a file that breaks the same rule, with nothing in it that does not matter")
   func shrink() async throws {
     try await withDirectory { directory in
       let small = try await Self.simulator("shrink DIRECTORY/small.scn --seed 1 --seconds 120", in: directory)
