@@ -26,7 +26,7 @@ public enum ClientError: Error, Hashable, Sendable, CustomStringConvertible {
   }
 
   /// The error when all attempts failed: `noQuorum` only if a manager reported that, or none answered.
-  static func fruitless(_ attempts: [Attempt]) -> ClientError {
+  static func allFailed(_ attempts: [Attempt]) -> ClientError {
     let codes = attempts.compactMap(\.code)
     guard let first = codes.first, !codes.contains(.noQuorum) else { return .noQuorum(attempts) }
     return .unable(first, attempts)

@@ -39,7 +39,7 @@ extension OperatorClient {
     of service: ServiceName, at manager: Manager, tail: Int?, sinceMilliseconds: Int64?, follows: Bool
   ) -> AsyncThrowingStream<LogLine, any Error> {
     Self.producing { yield in
-      var place = LogPlace()
+      var place = LogPosition()
       /// Connections in a row that brought nothing; nil before the first that brought something.
       var failures: Int?
       while true {
@@ -61,7 +61,7 @@ extension OperatorClient {
         } catch let error as DecodingError {
           throw ClientError.unreadable(error)
         } catch {
-          guard follows, let count = failures, count < Self.patientTries else { throw error }
+          guard follows, let count = failures, count < Self.maximumAttempts else { throw error }
           failures = count + 1
         }
         place.reopen()
@@ -78,7 +78,7 @@ extension OperatorClient {
     Self.producing { yield in
       var last = start
       while true {
-        let body = try await self.openPatiently(question(last))
+        let body = try await self.openWithRetries(question(last))
         do {
           try await self.read(body) { line in
             guard line.hasPrefix("data: ") else { return }
@@ -117,18 +117,18 @@ extension OperatorClient {
   }
 
   /// The number of consecutive attempts to open a stream, and the pause between them.
-  private static let patientTries = 10
+  private static let maximumAttempts = 10
   private static let pause = Swift.Duration.milliseconds(500)
 
   /// Retries, to outlast an election or a manager's restart.
-  private func openPatiently(_ question: Question) async throws -> HTTPClientResponse.Body {
+  private func openWithRetries(_ question: Question) async throws -> HTTPClientResponse.Body {
     var failures = 0
     while true {
       do throws(ClientError) {
         return try await open(question)
       } catch {
         failures += 1
-        guard error.attempts != nil, failures < Self.patientTries else { throw error }
+        guard error.attempts != nil, failures < Self.maximumAttempts else { throw error }
       }
       try await _Concurrency.Task.sleep(for: Self.pause)
     }

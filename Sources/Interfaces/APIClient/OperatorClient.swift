@@ -65,7 +65,7 @@ public final class OperatorClient: Sendable {
   let streamClients: [HTTPClient]
   let silence: TimeAmount
   /// Guards the manager that answered last, tried first next time.
-  private let favourite: Mutex<String?>
+  private let lastResponder: Mutex<String?>
   /// The manager that the operator has named. Its own view is accepted even when stale.
   private let chosen: String?
   /// Guards the nodes that the last answer listed.
@@ -83,7 +83,7 @@ public final class OperatorClient: Sendable {
   /// A manager without a quorum abandons a proposal sooner than this.
   private static let patience = TimeAmount.seconds(8)
   /// How long to wait for a better answer when a stale one is at hand.
-  private static let patienceWithFallback = TimeAmount.seconds(2)
+  private static let timeoutWithFallback = TimeAmount.seconds(2)
   private static let maximumAnswerBytes = 64 << 20
 
   /// - Parameter manager: the name of the manager to begin with; nil for the first.
@@ -91,7 +91,7 @@ public final class OperatorClient: Sendable {
   public init(_ configuration: Configuration, beginningWith manager: String? = nil) throws(ClientError) {
     cluster = configuration.cluster
     managers = configuration.managers
-    favourite = Mutex(manager)
+    lastResponder = Mutex(manager)
     chosen = manager
     onManagers = configuration.onManagers
     silence = configuration.silence
@@ -177,8 +177,8 @@ extension OperatorClient {
 
   /// The managers, the one that answered last first.
   private var inOrder: [Manager] {
-    let favourite = favourite.withLock { $0 }
-    guard let place = managers.firstIndex(where: { $0.name == favourite }) else { return managers }
+    let lastResponder = lastResponder.withLock { $0 }
+    guard let place = managers.firstIndex(where: { $0.name == lastResponder }) else { return managers }
     return [managers[place]] + managers[..<place] + managers[(place + 1)...]
   }
 
@@ -191,14 +191,14 @@ extension OperatorClient {
       attempts.removeAll { attempt in left.contains { $0.name == attempt.manager } }
       var unreached: [Manager] = []
       for manager in left {
-        let patience = fallback == nil ? Self.patience : Self.patienceWithFallback
+        let patience = fallback == nil ? Self.patience : Self.timeoutWithFallback
         switch await answer(of: manager, to: question, by: client, within: patience) {
         case .settled(let bytes):
           if let index = staleIndex(of: bytes, to: question, from: manager) {
             if fallback.map({ $0.appliedIndex < index }) ?? true { fallback = (bytes, index) }
             continue
           }
-          favourite.withLock { $0 = manager.name }
+          lastResponder.withLock { $0 = manager.name }
           return bytes
         case .rejected(let error): throw error
         case .unable(let reason, let code):
@@ -213,7 +213,7 @@ extension OperatorClient {
       if let fallback { return fallback.bytes }
       left = unreached
     }
-    throw .fruitless(attempts)
+    throw .allFailed(attempts)
   }
 
   /// The applied index of an answer that another manager may better; nil if the answer is final.
@@ -344,13 +344,13 @@ extension OperatorClient {
         // Until the answer begins.
         let response = try await client.execute(request(question, to: manager), timeout: Self.patience)
         if response.status == .ok {
-          favourite.withLock { $0 = manager.name }
+          lastResponder.withLock { $0 = manager.name }
           return response.body
         }
         let body = try await response.body.collect(upTo: Self.maximumAnswerBytes)
         switch Self.answer(response.status, body) {
         case .rejected(let error): throw error
-        case .unable(let reason, let code): throw ClientError.fruitless([.init(manager, reason, code)])
+        case .unable(let reason, let code): throw ClientError.allFailed([.init(manager, reason, code)])
         case .settled, .silent, .unreached:
           throw ClientError.noQuorum([.init(manager, "\(response.status)", nil)])
         }
@@ -374,7 +374,7 @@ extension OperatorClient {
         attempts += more
       }
     }
-    throw .fruitless(attempts)
+    throw .allFailed(attempts)
   }
 }
 

@@ -22,18 +22,18 @@ struct Change {
     let reply = try await client.submit(intent)
     Interrupt.announce(interrupted)
     guard !waiting.detach else {
-      tell(reply, result: "detached", "accepted at index \(reply.index); the cluster continues")
+      printResult(reply, result: "detached", "accepted at index \(reply.index); the cluster continues")
       return nil
     }
     do {
       let report = try await Waiting(
         client: client, options: waiting, isSilent: cluster.json, stack: stack, followUp: followUp
       ).wait(for: goal(reply))
-      tell(reply, result: "done", reply.outcome == .unchanged ? "done; nothing had to change" : "done")
+      printResult(reply, result: "done", reply.outcome == .unchanged ? "done; nothing had to change" : "done")
       return report
     } catch {
       let failure = Self.failure(error, after: reply)
-      if cluster.json { tell(reply, result: failure.code.word, "") }
+      if cluster.json { printResult(reply, result: failure.code.word, "") }
       throw failure
     }
   }
@@ -52,7 +52,7 @@ struct Change {
       "accepted at index \(reply.index); the cluster continues, but its progress is unknown: \(error)")
   }
 
-  private func tell(_ reply: IntentReply, result: String, _ sentence: String) {
+  private func printResult(_ reply: IntentReply, result: String, _ sentence: String) {
     let report = ChangeReport(index: reply.index, outcome: reply.outcome.rawValue, result: result)
     Terminal.standardOutput.line(cluster.json ? JSON.text(report) : sentence)
   }

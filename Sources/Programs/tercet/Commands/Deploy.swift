@@ -32,7 +32,7 @@ struct Deploy: ClusterCommand {
   func run(with client: OperatorClient) async throws {
     let stack = try file.read()
     try await checkFormat(stack, client)
-    if !prune { try await checkWhole(stack, client) }
+    if !prune { try await checkNoServiceIsRemoved(stack, client) }
     try await checkNetwork(stack, client)
     // An older manager would run a job as an ordinary service.
     if stack.hasJobs { _ = try await client.status(isCurrent: true).supportedJobs() }
@@ -46,7 +46,7 @@ struct Deploy: ClusterCommand {
         services: ServicesGoal(index: reply.index, names: stack.services.map { "\(stack.name)/\($0.name)" }),
         databases: stack.databases.map(\.name))
     }
-    await tellAssignedPorts(stack, client)
+    await printAssignedPorts(stack, client)
   }
 
   /// An older manager would drop the keys that it does not know. It has no forecast either.
@@ -60,7 +60,7 @@ struct Deploy: ClusterCommand {
   }
 
   /// The deployment has succeeded, so a failed request here is ignored.
-  private func tellAssignedPorts(_ stack: Stack, _ client: OperatorClient) async {
+  private func printAssignedPorts(_ stack: Stack, _ client: OperatorClient) async {
     guard stack.services.contains(where: { $0.template.ports.contains { $0.published == 0 } }),
       let deployed = try? await client.stack(named: stack.name)
     else { return }
@@ -86,7 +86,7 @@ struct Deploy: ClusterCommand {
   }
 
   /// Refuses to remove services without `--prune`: the file may be the wrong one, or incomplete.
-  private func checkWhole(_ stack: Stack, _ client: OperatorClient) async throws {
+  private func checkNoServiceIsRemoved(_ stack: Stack, _ client: OperatorClient) async throws {
     var deployed = try await client.stack(named: stack.name)
     deployed?.services.removeAll(where: \.isSwarmCronjob)
     let removed = Plan(from: deployed, to: stack).changes

@@ -8,7 +8,7 @@ struct ManagerCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "manager",
     abstract: "Lists, adds, replaces and removes managers.",
-    subcommands: [List.self, Add.self, Replace.self, Withdraw.self])
+    subcommands: [List.self, Add.self, Replace.self, Remove.self])
 
   struct List: ClusterCommand {
     static let configuration = CommandConfiguration(commandName: "ls", abstract: "Lists the managers.")
@@ -97,7 +97,7 @@ struct ManagerCommand: AsyncParsableCommand {
     }
   }
 
-  struct Withdraw: ClusterCommand {
+  struct Remove: ClusterCommand {
     static let configuration = CommandConfiguration(
       commandName: "remove",
       abstract: "Removes a manager, or cancels its addition.",

@@ -20,7 +20,7 @@ struct ReleaseCommand: ClusterCommand {
   var service: ServiceName
 
   @Flag(name: [.customShort("y"), .customLong("yes")], help: "Do not ask for confirmation.")
-  var isSure = false
+  var isConfirmed = false
 
   @OptionGroup var waiting: WaitOptions
   @OptionGroup var cluster: ClusterOptions
@@ -34,7 +34,7 @@ struct ReleaseCommand: ClusterCommand {
       throw CommandFailure(.error, "\(service) is not pinned to a node, so there is nothing to release")
     }
     let names = [status.name] + pin.sharedWith
-    if !isSure {
+    if !isConfirmed {
       let volumes = Set(services.filter { names.contains($0.name) }.flatMap { $0.pin?.volumes ?? [] })
       try Question.confirm(
         "Move \(names.joined(separator: ", ")) off node \(pin.node) and leave the data in "

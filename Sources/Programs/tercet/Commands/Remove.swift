@@ -17,14 +17,14 @@ struct Remove: ClusterCommand {
   var stack: String
 
   @Flag(name: [.customShort("y"), .customLong("yes")], help: "Do not ask for confirmation.")
-  var isSure = false
+  var isConfirmed = false
 
   @OptionGroup var cluster: ClusterOptions
 
   func run(with client: OperatorClient) async throws {
     let services = try await client.services(ofStack: stack).services
     let count = services.reduce(0) { $0 + $1.tasks.count }
-    if !isSure {
+    if !isConfirmed {
       try Question.confirm(
         "Remove stack \(stack) with \(services.count) services and \(count) running tasks?")
     }

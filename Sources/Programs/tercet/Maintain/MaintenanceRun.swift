@@ -49,7 +49,7 @@ struct MaintenanceRun {
     say("\(node): draining")
     let goal = DrainGoal(
       index: try await client.submit(.drain(node: node)).index, node: node,
-      handsLeadershipOn: try await client.status().managers.count > 1)
+      transfersLeadership: try await client.status().managers.count > 1)
     let deadline = ContinuousClock.now + timeout.duration
     do {
       _ = try await Waiting(client: client, options: .until(timeout), isSilent: isSilent).wait(for: goal)

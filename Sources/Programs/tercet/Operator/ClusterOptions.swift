@@ -24,7 +24,7 @@ struct ClusterOptions: ParsableArguments {
       let names = configuration.managers.map(\.name).joined(separator: ", ")
       throw CommandFailure(.error, "there is no manager \(manager); there are \(names)")
     }
-    warnOfEnd(of: configuration)
+    warnOfExpiry(of: configuration)
     do throws(ClientError) {
       return try OperatorClient(configuration, beginningWith: manager)
     } catch {
@@ -33,7 +33,7 @@ struct ClusterOptions: ParsableArguments {
   }
 
   /// An expired certificate cannot even be used to request a new one, so warn early.
-  private func warnOfEnd(of configuration: OperatorClient.Configuration) {
+  private func warnOfExpiry(of configuration: OperatorClient.Configuration) {
     let credentials = Credentials(
       authorityPEM: configuration.authorityPEM, certificatePEM: configuration.certificatePEM,
       keyPEM: configuration.keyPEM)

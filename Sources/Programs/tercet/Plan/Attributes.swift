@@ -19,7 +19,7 @@ struct Attribute: Equatable {
   static let mask = "(hidden)"
 
   /// Whether to mask the value. An image name is always shown, even if it contains a weak password.
-  func isHidden(_ secrets: SecretValues) -> Bool { isSecret || key != "image" && secrets.stand(in: value) }
+  func isHidden(_ secrets: SecretValues) -> Bool { isSecret || key != "image" && secrets.occur(in: value) }
 }
 
 extension Attribute {

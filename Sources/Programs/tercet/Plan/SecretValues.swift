@@ -12,13 +12,13 @@ struct SecretValues {
     let defined = stacks.flatMap { $0.secrets ?? [] }.filter { $0.id.kind == .secret }.compactMap(
       \.content?.text)
     let named = settings.filter { Setting.soundsSecret($0.name) }.map(\.value)
-    values = Set((named + defined).filter(Self.tellsSomething))
+    values = Set((named + defined).filter(Self.isDistinctive))
   }
 
   /// Short values, and switches such as ALLOW_EMPTY_PASSWORD, occur in many texts by chance.
-  private static func tellsSomething(_ value: String) -> Bool {
+  private static func isDistinctive(_ value: String) -> Bool {
     value.count >= 4 && !["true", "false"].contains(value.lowercased())
   }
 
-  func stand(in text: String) -> Bool { values.contains { text.contains($0) } }
+  func occur(in text: String) -> Bool { values.contains { text.contains($0) } }
 }

@@ -5,7 +5,7 @@ struct DrainGoal: Goal {
   let index: UInt64
   let node: String
   /// Whether there is another manager that could lead.
-  var handsLeadershipOn = true
+  var transfersLeadership = true
 
   func progress(in report: ProgressReport) -> Progress {
     guard report.drainedNodes.contains(node) else { return .failed("\(node) was activated meanwhile") }
@@ -46,7 +46,7 @@ struct DrainGoal: Goal {
 
   /// Without a leader, one is being chosen; it may be this node.
   private func leads(_ report: ProgressReport) -> Bool {
-    handsLeadershipOn && (report.leader == nil || report.leader == node)
+    transfersLeadership && (report.leader == nil || report.leader == node)
   }
 
   func items(in report: ProgressReport) -> [ProgressDisplay.Item] {

@@ -17,13 +17,13 @@ struct Waiting {
   /// - Returns: the report in which the goal was reached.
   /// - Throws: `CommandFailure` with the exit code for what happened instead.
   func wait(for goal: some Goal) async throws -> ProgressReport {
-    let standstill = Standstill()
+    let stall = StallDetector()
     let timeout = CommandFailure(
       .unfinished, "not finished within \(options.timeout); the cluster continues, see `\(followUp)`")
     return try await withDeadline(options.timeout.duration, throwing: timeout) {
       try await withThrowingTaskGroup(of: ProgressReport.self) { group in
-        group.addTask { try await follow(goal, standstill) }
-        group.addTask { throw CommandFailure(.unfinished, try await standstill.reason(after: patience)) }
+        group.addTask { try await follow(goal, stall) }
+        group.addTask { throw CommandFailure(.unfinished, try await stall.reason(after: patience)) }
         defer { group.cancelAll() }
         guard let report = try await group.next() else { preconditionFailure("the group has two tasks") }
         return report
@@ -31,14 +31,14 @@ struct Waiting {
     }
   }
 
-  private func follow(_ goal: some Goal, _ standstill: Standstill) async throws -> ProgressReport {
+  private func follow(_ goal: some Goal, _ stall: StallDetector) async throws -> ProgressReport {
     var display = ProgressDisplay(isSilent: isSilent)
     for try await report in client.progress(ofStack: stack, after: goal.index) {
       // A lagging manager shows the state before the change.
       guard report.appliedIndex >= goal.index, report.isCurrent else { continue }
       display.show(goal.items(in: report))
       let progress = goal.progress(in: report)
-      await standstill.note(progress)
+      await stall.note(progress)
       switch progress {
       case .moving, .halted: continue
       case .done: return report

@@ -1,5 +1,5 @@
 /// Detects a goal that makes no progress. That needs a timer, because no report arrives then.
-actor Standstill {
+actor StallDetector {
   private var halt: (reason: String, since: ContinuousClock.Instant)?
 
   func note(_ progress: Progress) {

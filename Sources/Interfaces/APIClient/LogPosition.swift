@@ -2,7 +2,7 @@ import APIDocuments
 import DequeModule
 
 /// The position in a followed log, from which the next connection resumes.
-struct LogPlace {
+struct LogPosition {
   /// Lines of several containers come only nearly in the order of their time.
   private static let overlapMilliseconds: Int64 = 1_000
 
