@@ -20,14 +20,30 @@ struct Tercet: AsyncParsableCommand {
     version: Release.version,
     groupedSubcommands: [
       CommandGroup(name: "Setup", subcommands: [Init.self, Join.self, Bootstrap.self, Doctor.self]),
-      CommandGroup(name: "Monitoring", subcommands: [Status.self, Ps.self, LogCommand.self, Logs.self, Top.self, Uptime.self, DashboardCommand.self]),
-      CommandGroup(name: "Stack", subcommands: [PlanCommand.self, Deploy.self, Remove.self, ImageCommand.self, SecretCommand.self, ConfigCommand.self]),
-      CommandGroup(name: "Service", subcommands: [Scale.self, Restart.self, Rollback.self, Exec.self, JobCommand.self, ReleaseCommand.self]),
+      CommandGroup(
+        name: "Monitoring",
+        subcommands: [
+          Status.self, Ps.self, LogCommand.self, Logs.self, Top.self, Uptime.self, DashboardCommand.self,
+        ]),
+      CommandGroup(
+        name: "Stack",
+        subcommands: [
+          PlanCommand.self, Deploy.self, Remove.self, ImageCommand.self, SecretCommand.self,
+          ConfigCommand.self,
+        ]),
+      CommandGroup(
+        name: "Service",
+        subcommands: [
+          Scale.self, Restart.self, Rollback.self, Exec.self, JobCommand.self, ReleaseCommand.self,
+        ]),
       CommandGroup(name: "Database", subcommands: [DatabaseCommand.self, Promote.self, BackupCommand.self]),
       CommandGroup(name: "Cache", subcommands: [PurgeCommand.self, CacheCommand.self]),
-      CommandGroup(name: "Node", subcommands: [NodeCommand.self, Drain.self, Activate.self, Maintain.self, Forget.self]),
-      CommandGroup(name: "Cluster", subcommands: [ManagerCommand.self, NetworkCommand.self, ClusterStateCommand.self]),
-      CommandGroup(name: "Access", subcommands: [OperatorCommand.self, TokenCommand.self, AuthorityCommand.self]),
+      CommandGroup(
+        name: "Node", subcommands: [NodeCommand.self, Drain.self, Activate.self, Maintain.self, Forget.self]),
+      CommandGroup(
+        name: "Cluster", subcommands: [ManagerCommand.self, NetworkCommand.self, ClusterStateCommand.self]),
+      CommandGroup(
+        name: "Access", subcommands: [OperatorCommand.self, TokenCommand.self, AuthorityCommand.self]),
     ])
 
   @concurrent

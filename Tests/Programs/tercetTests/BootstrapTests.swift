@@ -43,7 +43,8 @@ struct BootstrapTests {
     }
   }
 
-  @Test("another operator, or the same with a new certificate, gets a directory of its own, without the cluster")
+  @Test(
+    "another operator, or the same with a new certificate, gets a directory of its own, without the cluster")
   func anotherOperator() async throws {
     try await withDirectory { directory in
       let output = "\(directory)/shop"

@@ -112,7 +112,8 @@ struct CommandTests {
       let file = try ana.stackFile()
       let refused = try await ana.tercet("deploy", file, "--detach")
       #expect(
-        refused.code == 1 && refused.errors.contains("worker of stack shop would be removed"), "\(refused.errors)")
+        refused.code == 1 && refused.errors.contains("worker of stack shop would be removed"),
+        "\(refused.errors)")
       #expect(await manager.view().state.services[worker] != nil)
 
       let pruned = try await ana.tercet("deploy", file, "--detach", "--prune")

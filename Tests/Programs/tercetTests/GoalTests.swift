@@ -244,7 +244,8 @@ struct GoalTests {
     manager.see { $0.leadership.leader = nil }
     #expect(await Self.progress(manager, goal) == .moving)
     #expect(
-      await Self.progress(manager, DrainGoal(index: goal.index, node: "c", transfersLeadership: false)) == .done
+      await Self.progress(manager, DrainGoal(index: goal.index, node: "c", transfersLeadership: false))
+        == .done
     )
     manager.see { $0.leadership.leader = NodeID(1) }
     #expect(await Self.progress(manager, goal) == .done)

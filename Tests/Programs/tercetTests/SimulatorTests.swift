@@ -77,7 +77,8 @@ struct SimulatorTests {
   func render() async throws {
     try await withDirectory { directory in
       #expect(
-        try await Self.simulator("render DIRECTORY/small.scn -o DIRECTORY/page.html", in: directory).code == 0)
+        try await Self.simulator("render DIRECTORY/small.scn -o DIRECTORY/page.html", in: directory).code == 0
+      )
       let page = try String(contentsOfFile: "\(directory)/page.html", encoding: .utf8)
       #expect(page.contains("not >=1000") || page.contains("not \\u003e=1000"))
       for reference in ["src=", "href=", "@import", "url("] { #expect(!page.contains(reference)) }

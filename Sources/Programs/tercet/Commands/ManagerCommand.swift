@@ -86,7 +86,8 @@ struct ManagerCommand: AsyncParsableCommand {
       let status = try await cluster.currentStatus(client)
       let old = try status.manager(named: name)
       guard let address = address ?? status.nodes.first(where: { $0.name == name })?.address else {
-        throw CommandFailure(.error, "the cluster does not know where \(name) is; give its address with --address")
+        throw CommandFailure(
+          .error, "the cluster does not know where \(name) is; give its address with --address")
       }
       guard let manager = ManagerArgument(argument: "\(name)@\(old.zone)=\(address)") else {
         throw CommandFailure(.error, "\(address) is not an IP address")
@@ -135,7 +136,8 @@ struct JoiningOptions: ParsableArguments {
     help: ArgumentHelp("The authority's directory, from `init` or `bootstrap`.", valueName: "directory"))
   var authority: String
 
-  @Option(help: ArgumentHelp("The new manager's directory to create; it must not exist.", valueName: "directory"))
+  @Option(
+    help: ArgumentHelp("The new manager's directory to create; it must not exist.", valueName: "directory"))
   var output: String
 
   @Option(

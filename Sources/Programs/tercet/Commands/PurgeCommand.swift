@@ -31,7 +31,8 @@ struct PurgeCommand: ClusterCommand {
 
   @Option(
     help: ArgumentHelp(
-      "Like --key, but a page is served during its grace period while it is fetched again.", valueName: "key"))
+      "Like --key, but a page is served during its grace period while it is fetched again.", valueName: "key")
+  )
   var softKey: [String] = []
 
   @OptionGroup var waiting: PurgeWaiting

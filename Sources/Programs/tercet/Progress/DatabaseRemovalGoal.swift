@@ -9,7 +9,9 @@ struct DatabaseRemovalGoal: Goal {
 
   func items(in report: ProgressReport) -> [ProgressDisplay.Item] {
     let nodes = nodes(in: report).joined(separator: ", ")
-    return [.init(name: database, text: nodes.isEmpty ? "removed" : "renaming its data directory on \(nodes)")]
+    return [
+      .init(name: database, text: nodes.isEmpty ? "removed" : "renaming its data directory on \(nodes)")
+    ]
   }
 
   private func nodes(in report: ProgressReport) -> [String] {

@@ -33,7 +33,8 @@ struct OperatorCommand: ParsableCommand {
     @OptionGroup var rights: DeployerOptions
     @OptionGroup var lifetime: TokenLifetime
 
-    @Option(help: ArgumentHelp("The authority's directory, from `init` or `bootstrap`.", valueName: "directory"))
+    @Option(
+      help: ArgumentHelp("The authority's directory, from `init` or `bootstrap`.", valueName: "directory"))
     var authority: String?
 
     @Option(help: ArgumentHelp("The directory to create; it must not exist.", valueName: "directory"))
