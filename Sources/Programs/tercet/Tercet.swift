@@ -3,30 +3,47 @@ import Cluster
 import Foundation
 import StandardStreams
 
-/// tercet: the operators' command. It says what someone wants, follows what becomes of it, and shows what is.
+/// The operators' command-line tool. It submits changes, follows their progress and shows the cluster's
+/// state.
 struct Tercet: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "tercet",
-    abstract: "Runs a Tercet cluster: deploys stacks, moves databases, purges caches, shows what is.",
+    abstract: "Operates a Tercet cluster: its stacks, databases, caches and nodes.",
     discussion: """
-      Commands speak with any manager that can be reached, by the operator folder that `init`, `join` or `bootstrap` made: \
-      --home, or TERCET_HOME, or ~/.tercet.
+      Commands contact any reachable manager, using the operator's directory from `init`, `join` or \
+      `bootstrap`: --home, otherwise TERCET_HOME, otherwise ~/.tercet.
 
-      Exit codes: 0 done; 1 error or refused; 2 (plan) there are changes; 3 rolled back; 4 not finished in time \
-      or paused; 5 no quorum; 64 usage; 130 interrupted, or 141 nobody reads the output, while the cluster goes on.
+      Exit codes: 0 done; 1 error or refused; 2 `plan` found changes; 3 rolled back; 4 timed out or paused; \
+      5 no quorum; 64 wrong usage; 130 interrupted; 141 output closed. After 130 and 141 the cluster \
+      continues.
       """,
     version: Release.version,
-    subcommands: [
-      Init.self, Join.self, Bootstrap.self, PlanCommand.self, Deploy.self, Remove.self, Scale.self,
-      Promote.self,
-      JobCommand.self,
-      DatabaseCommand.self, BackupCommand.self, PurgeCommand.self,
-      CacheCommand.self, Drain.self, Activate.self, Forget.self, ReleaseCommand.self, ManagerCommand.self,
-      OperatorCommand.self, TokenCommand.self, AuthorityCommand.self, Doctor.self, Maintain.self,
-      NetworkCommand.self, SecretCommand.self, ConfigCommand.self, ClusterStateCommand.self,
-      Status.self, Ps.self, Top.self, Uptime.self, DashboardCommand.self,
-      LogCommand.self, Logs.self,
-      Rollback.self, Restart.self, Exec.self, ImageCommand.self, NodeCommand.self,
+    groupedSubcommands: [
+      CommandGroup(name: "Setup", subcommands: [Init.self, Join.self, Bootstrap.self, Doctor.self]),
+      CommandGroup(
+        name: "Monitoring",
+        subcommands: [
+          Status.self, Ps.self, LogCommand.self, Logs.self, Top.self, Uptime.self, DashboardCommand.self,
+        ]),
+      CommandGroup(
+        name: "Stack",
+        subcommands: [
+          PlanCommand.self, Deploy.self, Remove.self, ImageCommand.self, SecretCommand.self,
+          ConfigCommand.self,
+        ]),
+      CommandGroup(
+        name: "Service",
+        subcommands: [
+          Scale.self, Restart.self, Rollback.self, Exec.self, JobCommand.self, ReleaseCommand.self,
+        ]),
+      CommandGroup(name: "Database", subcommands: [DatabaseCommand.self, Promote.self, BackupCommand.self]),
+      CommandGroup(name: "Cache", subcommands: [PurgeCommand.self, CacheCommand.self]),
+      CommandGroup(
+        name: "Node", subcommands: [NodeCommand.self, Drain.self, Activate.self, Maintain.self, Forget.self]),
+      CommandGroup(
+        name: "Cluster", subcommands: [ManagerCommand.self, NetworkCommand.self, ClusterStateCommand.self]),
+      CommandGroup(
+        name: "Access", subcommands: [OperatorCommand.self, TokenCommand.self, AuthorityCommand.self]),
     ])
 
   @concurrent
@@ -48,7 +65,7 @@ struct Tercet: AsyncParsableCommand {
 
   static let output = ProgramOutput(program: "tercet")
 
-  /// Help and version are what was asked for; all else is a complaint.
+  /// Help and version go to standard output, and errors to standard error.
   private static func end(with error: any Error) -> Never {
     let (text, code) = (fullMessage(for: error), exitCode(for: error))
     if !text.isEmpty { code.isSuccess ? output.line(text) : output.diagnostic(text) }

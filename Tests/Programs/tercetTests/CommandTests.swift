@@ -21,7 +21,7 @@ struct CommandTests {
     return manager
   }
 
-  /// Plays the controllers and the nodes: whatever is wanted is placed and serves at once.
+  /// Stands in for the controllers and the nodes: every desired task is placed and serves at once.
   private static func obliging(
     _ manager: FakeManager, _ body: @escaping @Sendable () async throws -> Void
   ) async throws {
@@ -80,7 +80,7 @@ struct CommandTests {
       try await Self.obliging(manager) { () async throws in
         let tool = try await ana.tercet("deploy", file)
         #expect(tool.code == 0, "\(tool.errors)")
-        #expect(tool.output.contains("shop/web: 2 of 2 at work\n") && tool.output.hasSuffix("done\n"))
+        #expect(tool.output.contains("shop/web: 2 of 2 ready\n") && tool.output.hasSuffix("done\n"))
         #expect(!tool.output.contains("\u{1b}"))
       }
       #expect(await manager.view().state.history.intents.contains { $0.origin == "operator/ana" })
@@ -112,7 +112,8 @@ struct CommandTests {
       let file = try ana.stackFile()
       let refused = try await ana.tercet("deploy", file, "--detach")
       #expect(
-        refused.code == 1 && refused.errors.contains("worker of stack shop would go"), "\(refused.errors)")
+        refused.code == 1 && refused.errors.contains("worker of stack shop would be removed"),
+        "\(refused.errors)")
       #expect(await manager.view().state.services[worker] != nil)
 
       let pruned = try await ana.tercet("deploy", file, "--detach", "--prune")
@@ -153,12 +154,12 @@ struct CommandTests {
     }
   }
 
-  @Test("what is not finished in time ends with 4, and --detach does not wait")
+  @Test("a timeout ends with 4, and --detach does not wait")
   func unfinished() async throws {
     try await Operator.withManager(Self.scene()) { ana async throws in
       let file = try ana.stackFile()
       let detached = try await ana.tercet("deploy", file, "--detach")
-      #expect(detached.code == 0 && detached.output.contains("the cluster goes on"))
+      #expect(detached.code == 0 && detached.output.contains("the cluster continues"))
       let late = try await ana.tercet("scale", "shop/web=3", "--timeout", "1s")
       #expect(late.code == 4 && late.errors.contains("not finished within 1s"))
     }
@@ -171,7 +172,7 @@ struct CommandTests {
     } _: { ana async throws in
       let blind = try await ana.tercet("deploy", try ana.stackFile(), "--json")
       #expect(
-        blind.code == 4 && blind.errors.contains("accepted at index 4; the cluster goes on"),
+        blind.code == 4 && blind.errors.contains("accepted at index 4; the cluster continues"),
         "\(blind.errors)")
       #expect(blind.output.contains(#""result":"unfinished""#))
     }
@@ -250,9 +251,9 @@ struct CommandTests {
   }
 
   @Test(
-    "a stack file that is none is named with the remedy",
+    "an unusable stack file is named with the remedy",
     arguments: [
-      ("/", "is a folder"), ("/dev/zero", "is larger than 4 MiB"), ("/dev/null", "is empty"),
+      ("/", "is a directory"), ("/dev/zero", "is larger than 4 MiB"), ("/dev/null", "is empty"),
       ("/nonexistent/x.yml", "does not exist"),
     ])
   func noStackFile(_ file: String, _ message: String) async throws {
@@ -295,7 +296,7 @@ struct CommandTests {
     }
   }
 
-  @Test("a stack that comes through a pipe has no folder to be named after")
+  @Test("a stack that comes through a pipe has no directory to be named after")
   func pipedStackFile() async throws {
     try await Operator.withManager(Self.scene()) { ana async throws in
       func plan(_ file: String) async throws -> CommandLineTool {
@@ -341,7 +342,7 @@ struct CommandTests {
     #expect(tool.code == 0 && tool.output == "\(Release.version)\n")
   }
 
-  @Test("usage that cannot be is 64, a missing operator folder is 1 with the remedy")
+  @Test("wrong usage is 64, a missing operator's directory is 1 with the remedy")
   func usage() async throws {
     for arguments in [
       ["scale", "web=1"], ["scale", "shop/web=-1"], ["purge"], ["purge", "news"], ["deploy"], ["explode"],
@@ -381,7 +382,7 @@ struct CommandTests {
       try await eventually { !process.isRunning }
       #expect(process.terminationStatus == 130)
       let text = String(decoding: errors.fileHandleForReading.availableData, as: UTF8.self)
-      #expect(text.contains("the deployment of shop goes on"))
+      #expect(text.contains("the deployment of shop continues"))
     }
   }
 
@@ -511,7 +512,7 @@ struct CommandTests {
     }
   }
 
-  @Test("what may be old is shown with a warning on standard error")
+  @Test("a stale answer is shown with a warning on standard error")
   func old() async throws {
     let manager = Self.scene()
     manager.see { $0.unconfirmedFor = .seconds(12) }

@@ -159,7 +159,7 @@ struct PlanTests {
     #expect(plan.changes[0].keys.map(\.old) == ["(hidden)"])
   }
 
-  @Test("what happens to running tasks is said when they are replaced, and only then")
+  @Test("the effect on running tasks is shown when they are replaced, and only then")
   func effect() {
     #expect(
       Self.plan([Self.service()], [Self.service { $0.template.image = "web:2" }]).changes[0].effect
@@ -174,6 +174,6 @@ struct PlanTests {
 }
 
 extension Terminal {
-  /// What is no terminal.
+  /// Output that is not a terminal.
   static let pipe = Terminal(isTerminal: false, hasColours: false, columns: 80, rows: 24)
 }

@@ -3,7 +3,7 @@ import Foundation
 
 /// The files of a new cluster: one directory a manager, one for operators, one for the authority.
 struct ClusterDirectory {
-  /// Its path; it must not exist yet.
+  /// Must not exist yet.
   let path: String
   let cluster: String
   let managers: [ManagerArgument]
@@ -19,7 +19,7 @@ struct ClusterDirectory {
   func write() throws {
     guard !FileManager.default.fileExists(atPath: path) else {
       throw CommandFailure(
-        .error, "\(path) is there already and is not overwritten; name another folder with --output")
+        .error, "\(path) exists and is not overwritten; name another directory with --output")
     }
     // Beside the target, so that the rename stays in one file system.
     let temporary = "\(path).\(getpid()).new"

@@ -7,8 +7,9 @@ struct Rollback: ClusterCommand {
   static let configuration = CommandConfiguration(
     abstract: "Returns a service to the version before its last update.",
     discussion: """
-      Restores what its containers are made of, the exact image included, by its `rollback_config`. Replicas and \
-      placement stay. A second rollback undoes the first. The next `tercet deploy` applies the file again.
+      Restores the previous container settings and the exact image, following `rollback_config`. Replicas \
+      and placement stay. A second rollback undoes the first. The next `tercet deploy` applies the file \
+      again.
 
       Examples:
         tercet rollback shop/web
@@ -23,7 +24,7 @@ struct Rollback: ClusterCommand {
   func run(with client: OperatorClient) async throws {
     let name = service.name
     try await Change(client: client, cluster: cluster, waiting: waiting, stack: name.stack).make(
-      .rollBack(name), interrupted: "the rollback of \(name) goes on; see `tercet ps \(name.stack)`"
+      .rollBack(name), interrupted: "the rollback of \(name) continues; see `tercet ps \(name.stack)`"
     ) { RollbackGoal(services: ServicesGoal(index: $0.index, names: [name.description])) }
   }
 }

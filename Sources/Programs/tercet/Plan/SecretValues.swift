@@ -5,20 +5,20 @@ import Cluster
 struct SecretValues {
   private let values: Set<String>
 
-  /// - Parameter variables: those of the place where the file is read.
+  /// - Parameter variables: those used to read the file.
   init(of stacks: [Stack], variables: [String: String]) {
     let settings =
       stacks.flatMap(\.services).flatMap(\.template.environment) + variables.map { Setting($0.key, $0.value) }
     let defined = stacks.flatMap { $0.secrets ?? [] }.filter { $0.id.kind == .secret }.compactMap(
       \.content?.text)
     let named = settings.filter { Setting.soundsSecret($0.name) }.map(\.value)
-    values = Set((named + defined).filter(Self.tellsSomething))
+    values = Set((named + defined).filter(Self.isDistinctive))
   }
 
-  /// Shorter ones, and switches such as ALLOW_EMPTY_PASSWORD, stand in many texts by chance.
-  private static func tellsSomething(_ value: String) -> Bool {
+  /// Short values, and switches such as ALLOW_EMPTY_PASSWORD, occur in many texts by chance.
+  private static func isDistinctive(_ value: String) -> Bool {
     value.count >= 4 && !["true", "false"].contains(value.lowercased())
   }
 
-  func stand(in text: String) -> Bool { values.contains { text.contains($0) } }
+  func occur(in text: String) -> Bool { values.contains { text.contains($0) } }
 }

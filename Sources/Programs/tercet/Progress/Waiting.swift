@@ -2,28 +2,28 @@ import APIClient
 import APIDocuments
 import Support
 
-/// Waits for what a command has set going, and shows how it goes on.
+/// Waits for a goal and shows its progress.
 struct Waiting {
   let client: OperatorClient
   let options: WaitOptions
   let isSilent: Bool
   /// Only this stack's services have to be watched.
   var stack: String?
-  /// The command that shows how it goes on after a timeout.
+  /// The command to suggest after a timeout.
   var followUp = "tercet ps"
-  /// For how long a goal may go no further.
+  /// How long a goal may stay halted.
   var patience = Duration.seconds(10)
 
   /// - Returns: the report in which the goal was reached.
   /// - Throws: `CommandFailure` with the exit code for what happened instead.
   func wait(for goal: some Goal) async throws -> ProgressReport {
-    let standstill = Standstill()
+    let stall = StallDetector()
     let timeout = CommandFailure(
-      .unfinished, "not finished within \(options.timeout); the cluster goes on, see `\(followUp)`")
+      .unfinished, "not finished within \(options.timeout); the cluster continues, see `\(followUp)`")
     return try await withDeadline(options.timeout.duration, throwing: timeout) {
       try await withThrowingTaskGroup(of: ProgressReport.self) { group in
-        group.addTask { try await follow(goal, standstill) }
-        group.addTask { throw CommandFailure(.unfinished, try await standstill.reason(after: patience)) }
+        group.addTask { try await follow(goal, stall) }
+        group.addTask { throw CommandFailure(.unfinished, try await stall.reason(after: patience)) }
         defer { group.cancelAll() }
         guard let report = try await group.next() else { preconditionFailure("the group has two tasks") }
         return report
@@ -31,14 +31,14 @@ struct Waiting {
     }
   }
 
-  private func follow(_ goal: some Goal, _ standstill: Standstill) async throws -> ProgressReport {
+  private func follow(_ goal: some Goal, _ stall: StallDetector) async throws -> ProgressReport {
     var display = ProgressDisplay(isSilent: isSilent)
     for try await report in client.progress(ofStack: stack, after: goal.index) {
-      // A manager that is behind shows what was before the change.
+      // A lagging manager shows the state before the change.
       guard report.appliedIndex >= goal.index, report.isCurrent else { continue }
       display.show(goal.items(in: report))
       let progress = goal.progress(in: report)
-      await standstill.note(progress)
+      await stall.note(progress)
       switch progress {
       case .moving, .halted: continue
       case .done: return report
