@@ -30,7 +30,7 @@ actor DashboardData {
   init(client: OperatorClient) { self.client = client }
 
   func cluster() async throws -> ClusterDocument {
-    // It finds a manager with a quorum, which the others then ask first.
+    // Asked first: it finds a manager with a quorum, which the later requests then prefer.
     let status = try await client.status()
     async let services = client.services()
     let page = try await client.history(after: history.last?.index ?? 0)
@@ -39,7 +39,7 @@ actor DashboardData {
     return ClusterDocument(status: status, services: try await services.services, history: history)
   }
 
-  /// Apart from the cluster's state, because a silent manager delays these by seconds.
+  /// Fetched separately from the cluster's state, because an unresponsive manager delays these by seconds.
   func measurements() async -> Measurements {
     async let answers = client.monitoring()
     let latest = await client.usage(historySince: 0).documents

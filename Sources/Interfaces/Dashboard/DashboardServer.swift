@@ -31,13 +31,13 @@ package struct DashboardServer: Sendable {
 
   /// Serves until the task is cancelled.
   ///
-  /// - Parameter port: 0 takes any that is free.
+  /// - Parameter port: 0 picks a free port.
   package func run(port: Int, onListening: (_ url: String) -> Void) async throws {
     let listener = try await ServerBootstrap(group: MultiThreadedEventLoopGroup.singleton)
       .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
       .bind(host: "127.0.0.1", port: port) { channel in
         channel.eventLoop.makeCompletedFuture {
-          // One request a connection, and none takes this long.
+          // Each connection carries one request, and no request takes this long.
           let timeout = channel.eventLoop.scheduleTask(in: .seconds(30)) { channel.close(promise: nil) }
           channel.closeFuture.whenComplete { _ in timeout.cancel() }
           try channel.pipeline.syncOperations.configureHTTPServerPipeline()
@@ -48,7 +48,7 @@ package struct DashboardServer: Sendable {
     onListening("http://127.0.0.1:\(listener.channel.localAddress?.port ?? port)/\(token)/")
     try await withThrowingDiscardingTaskGroup { group in
       try await listener.executeThenClose { connections in
-        // A browser that goes away is no error.
+        // A browser that disconnects is not an error.
         for try await connection in connections { group.addTask { try? await serve(connection) } }
       }
     }
@@ -72,14 +72,14 @@ package struct DashboardServer: Sendable {
   }
 
   private func response(to head: HTTPRequestHead) async -> Response {
-    // Any other name is a web site's that resolves to this machine. The port may be that of an SSH tunnel.
+    // Any other host name means DNS rebinding by a web site. The port may be that of an SSH tunnel.
     let hosts = head.headers["host"].map { $0.prefix { $0 != ":" } }
     guard hosts == ["127.0.0.1"] || hosts == ["localhost"] else {
       return text(.forbidden, "use the URL that `tercet dashboard` printed")
     }
     guard head.method == .GET else { return text(.methodNotAllowed, "the dashboard is read-only") }
     let prefix = "/\(token)/"
-    // In constant time.
+    // Compares the token in constant time.
     guard head.uri.utf8.count >= prefix.utf8.count,
       zip(head.uri.utf8, prefix.utf8).reduce(0, { $0 | ($1.0 ^ $1.1) }) == 0,
       let url = URLComponents(string: head.uri)

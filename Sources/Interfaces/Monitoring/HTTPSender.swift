@@ -21,7 +21,7 @@ struct HTTPSender: Sendable {
     client = HTTPClient(eventLoopGroupProvider: .singleton, configuration: configuration)
   }
 
-  /// It only fails if it was shut down before.
+  /// Shutdown fails only if the client was already shut down.
   func shutdown() async { try? await client.shutdown() }
 
   /// A POST, or a GET if there is no body. It takes 10 s at most.

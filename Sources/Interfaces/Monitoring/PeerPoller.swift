@@ -16,7 +16,7 @@ actor PeerPoller {
   private var asked: Set<OperatorClient.Manager> = []
   private var answers: [String: (at: ContinuousClock.Instant, document: NodeMonitoring)] = [:]
   private var workers: Set<String> = []
-  /// The one that the clients were made with.
+  /// The certificate that the clients were created with.
   private var certificatePEM = ""
 
   init(node: MonitoredNode) { self.node = node }
@@ -32,7 +32,7 @@ actor PeerPoller {
         aged.failures[index].ageMilliseconds += Int64((.now - at) / .milliseconds(1))
       }
       if .now - at > Self.freshFor { (aged.probes, aged.hasQuorum) = ([], false) }
-      // A worker has no say in uptime, the quorum or alerts.
+      // Workers do not count for uptime, the quorum or alerts.
       if workers.contains(document.node) { (aged.probes, aged.hasQuorum, aged.alerts) = ([], false, []) }
       return aged
     }.sorted { $0.node < $1.node }

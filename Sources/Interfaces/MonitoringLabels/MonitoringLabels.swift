@@ -17,7 +17,8 @@ package struct UptimeCheck: Hashable, Sendable {
   package var displayURL: String { String(url.prefix { $0 != "?" && $0 != "#" }) }
 }
 
-/// What a service's `deploy.labels` say about monitoring. Invalid labels are left out and listed in `errors`.
+/// The monitoring settings in a service's `deploy.labels`. Invalid labels are left out and listed in
+/// `errors`.
 package struct MonitoringLabels: Sendable {
   /// The container label with which a service gets `OTEL_*` variables.
   package static let openTelemetry = "tercet.otel"
@@ -26,7 +27,7 @@ package struct MonitoringLabels: Sendable {
   package private(set) var checks: [UptimeCheck] = []
   package private(set) var metricsPort: Int?
   package private(set) var metricsPath = "/metrics"
-  /// They name the label and never quote its value.
+  /// Each error names the label and never quotes its value.
   package private(set) var errors: [String] = []
 
   package static func isDeployLabel(_ name: String) -> Bool {

@@ -4,11 +4,11 @@ import Hummingbird
 import Logging
 import ServerSupport
 
-/// An answer that is no success.
+/// An error response.
 struct APIFailure: Error {
   let status: HTTPResponse.Status
   let document: FailureDocument
-  /// Another try may help, after a second.
+  /// A retry after a second may succeed.
   let isTemporary: Bool
 
   init(
@@ -61,7 +61,7 @@ extension Response {
   }
 }
 
-/// Turns whatever went wrong into the API's own form, and counts answers.
+/// Converts every error into the API's error document, and counts responses.
 struct FailureMiddleware: RouterMiddleware {
   let metrics: OperatorMetrics
 
@@ -93,7 +93,7 @@ struct FailureMiddleware: RouterMiddleware {
   }
 }
 
-/// What the operators' server counts of itself.
+/// The operator server's own metrics.
 struct OperatorMetrics: Sendable {
   private let classes: [Counter]
 

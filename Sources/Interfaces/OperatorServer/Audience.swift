@@ -6,13 +6,14 @@ import Hummingbird
 import Logging
 import ServerSupport
 
-/// Who may use a route. Every route names one.
+/// The callers that may use a route. Every route names its audience.
 enum Audience {
   /// Also without a certificate.
   case anyone
   /// Managers and workers.
   case node
-  /// Operators of any role, and managers: a manager's key lies where others on its machine may read it.
+  /// Operators of any role, and managers. Managers get no more, because other users of the machine may be
+  /// able to read a manager's key.
   case observer
   case viewer
   /// The route checks the stack.
@@ -37,10 +38,10 @@ struct Caller: Hashable {
   /// Nil for a node.
   var grant: Grant?
 
-  /// As it stands in the history.
+  /// The caller's name in the history.
   var origin: String { identity.origin }
 
-  /// - Returns: why the state would refuse the intent, if the policy has tried it and found so.
+  /// - Returns: the reason why the state would refuse the intent, if the policy's trial run found one.
   /// - Throws: `APIFailure` if the caller may not submit it.
   func authorize(_ intent: Intent, in state: State) throws -> String? {
     guard let grant else { throw APIFailure.forbidden("this is for operators only") }

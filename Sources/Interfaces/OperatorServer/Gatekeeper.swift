@@ -13,8 +13,8 @@ import Support
 import Synchronization
 import WireFormat
 
-/// Decides whether a certificate still counts, and closes the connections of those that no longer do. TLS has checked
-/// that the cluster's authority made it.
+/// Decides whether a certificate is still authorized, and closes connections whose certificate no longer is.
+/// TLS has already verified that the cluster's authority issued it.
 final class Gatekeeper: Sendable {
   private struct Connection {
     let channel: any Channel
@@ -23,7 +23,7 @@ final class Gatekeeper: Sendable {
 
   private struct Guarded {
     var connections: [ObjectIdentifier: Connection] = [:]
-    /// The list as it was last saved. After a start a node knows nothing newer until it has heard a leader.
+    /// The access list as last saved. After a restart, a node has nothing newer until it hears from a leader.
     var remembered: Access?
     var issuesCertificates = false
   }
@@ -41,7 +41,7 @@ final class Gatekeeper: Sendable {
   /// Only then may a client connect without a certificate, to join.
   var issuesCertificates: Bool { guarded.withLock { $0.issuesCertificates } }
 
-  /// - Throws: `APIFailure` for a certificate that does not count.
+  /// - Throws: `APIFailure` for a certificate that is not authorized.
   func identify(_ context: inout OperatorContext) async throws {
     let channel = context.channel
     let presented = try await channel.eventLoop.submit {
@@ -128,7 +128,7 @@ final class Gatekeeper: Sendable {
         guard (try? caller(old.identity, old.certificate, in: view)) != old else { continue }
         logger.notice(
           "a connection is closed: its rights have changed", metadata: ["origin": "\(old.origin)"])
-        // Below TLS, which would wait for the client to agree.
+        // Closes below the TLS handler, which would wait for the client's close_notify.
         connection.channel.eventLoop.execute {
           try? connection.channel.pipeline.syncOperations.context(handlerType: NIOSSLServerHandler.self)
             .close(promise: nil)

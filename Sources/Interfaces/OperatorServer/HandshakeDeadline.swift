@@ -2,10 +2,10 @@ import NIOCore
 import NIOSSL
 import NIOTLS
 
-/// Closes a connection that has not shown an operator's certificate in time. Without it a few hundred silent
-/// connections of anybody would take all places, and operators would wait in the listen queue.
+/// Closes a connection that has not presented a certificate in time. Otherwise anyone could use up the
+/// connection limit with a few hundred idle connections, and operators would wait in the listen queue.
 ///
-/// A few connections at a time may have none, for as long as a join takes.
+/// A few connections at a time may stay without a certificate, for as long as a join takes.
 final class HandshakeDeadline: ChannelInboundHandler, RemovableChannelHandler {
   typealias InboundIn = NIOAny
 
@@ -42,7 +42,7 @@ final class HandshakeDeadline: ChannelInboundHandler, RemovableChannelHandler {
   private func admitAnonymous(_ context: ChannelHandlerContext) {
     isAnonymous = anonymous.enter()
     timer = context.eventLoop.assumeIsolated().scheduleTask(in: isAnonymous ? Self.joinLimit : .zero) {
-      // Below TLS, which would wait for the client to agree.
+      // Closes below the TLS handler, which would wait for the client's close_notify.
       try? context.pipeline.syncOperations.context(handlerType: NIOSSLServerHandler.self).close(promise: nil)
     }
   }

@@ -6,17 +6,18 @@ import NIOCore
 import Support
 import Synchronization
 
-/// What belongs to one request of an operator.
+/// The context of one request to the operator API.
 struct OperatorContext: RequestContext {
   var coreContext: CoreRequestContextStorage
   let channel: any Channel
-  /// Who asks, by the connection's certificate; set by `CallerMiddleware` before any route is run.
+  /// The caller, identified by the connection's certificate. `CallerMiddleware` sets it before any route
+  /// runs.
   var caller: Caller?
-  /// For the log: also of a certificate that is refused.
+  /// The caller's name in the log, set even if the certificate is refused.
   var origin = "anonymous"
   /// The caller was identified by a state that may be old.
   var isStale = false
-  /// Where the other nodes are, for an operator's client.
+  /// Response headers with the other nodes' addresses, for an operator's client.
   var directory = HTTPFields()
 
   init(source: ApplicationRequestContextSource) {
@@ -25,7 +26,7 @@ struct OperatorContext: RequestContext {
   }
 }
 
-/// Finds out who asks, and logs every refusal.
+/// Identifies the caller, and logs every refusal.
 struct CallerMiddleware: RouterMiddleware {
   private final class Limiter: Sendable {
     let lines = Mutex(LogLimiter(burst: 100, refill: .seconds(1)))

@@ -4,8 +4,8 @@ import Manager
 import Raft
 import ServerSupport
 
-// A manager that was cut off believes in its leader for a while, and after a heal it hears a leader before it has
-// applied the entries that it missed. Only a read barrier tells either from being up to date.
+// A partitioned manager still trusts its leader for a while, and after the partition heals it hears from a
+// leader before it has applied the entries that it missed. Only a read barrier detects both cases.
 
 extension OperatorRoutes {
   /// The view after a read barrier. If no quorum confirms it soon, it is returned all the same, marked stale.

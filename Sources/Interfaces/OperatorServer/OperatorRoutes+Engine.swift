@@ -11,7 +11,7 @@ import Raft
 import ServerSupport
 import ServiceLifecycle
 
-// Nodes, and what only the manager on a node can do with its Docker engine: images and exec.
+// Routes for nodes, and those that need the node's own Docker engine: images and exec.
 
 extension OperatorRoutes {
   func addEngineRoutes(to router: Router<OperatorContext>) {

@@ -15,7 +15,7 @@ extension OperatorRoutes {
     _ = after.apply(
       Proposal(request: nil, origin: "check", wallClockMilliseconds: 0, intent: intent),
       at: before.appliedIndex + 1)
-    // At the same time: each repository may take seconds.
+    // Checked concurrently: each repository may take seconds.
     try await withThrowingTaskGroup(of: Void.self) { [gateway] group in
       for (name, database) in after.databases {
         let (specification, known) = (database.specification, before.databases[name])
@@ -24,7 +24,7 @@ extension OperatorRoutes {
         guard new.location != old?.location || new.passphrase != old?.passphrase else { continue }
         let isKnownToDiffer = new.location == old?.location && known?.backups.lastGoodBackup != nil
         group.addTask {
-          // Not every manager can read the repository, and it may be away.
+          // Not every manager can read the repository, and it may be unreachable.
           let list = try? await gateway.backups(of: specification)
           if list?.isOpened == nil, isKnownToDiffer {
             throw GatewayError.refused(
@@ -47,7 +47,7 @@ extension OperatorRoutes {
 }
 
 extension Intent {
-  /// Spares most intents the barrier and the trial.
+  /// Lets most intents skip the read barrier and the trial run.
   fileprivate func mayChangePassphrase(in state: State) -> Bool {
     switch self {
     case .deploy(let stack) where stack.databases.contains(where: { $0.backup != nil }): true

@@ -28,7 +28,8 @@ extension OperatorRoutes {
     context.logger.notice("the cluster's state was exported", metadata: ["origin": "\(caller.origin)"])
     let reader = await reader()
     let export = reader.export
-    // Until then the cluster may return to a release that reads only files that an operator has sealed.
+    // Below this level the cluster may be downgraded to a release that reads only files sealed by an
+    // operator.
     guard request.flag("sealed"), reader.state.featureLevel >= .verifiedEffects else { return .json(export) }
     // Only admins get here, so the manager's seal tells `cluster import` that no other operator wrote the file.
     let credentials = configuration.credentials.current

@@ -10,15 +10,15 @@ import Raft
 import ServerSupport
 import ServiceLifecycle
 
-// Streams: server-sent events for documents, lines of JSON for logs. Each carries something at least every few
-// seconds, so that both ends notice a broken connection. All end when the server shuts down.
+// Streams: server-sent events for documents, JSON lines for logs. Each sends data at least every few seconds,
+// so that both ends notice a broken connection. All end when the server shuts down.
 
 extension OperatorRoutes {
   @Sendable func watch(_ request: Request, _ context: OperatorContext) async throws -> Response {
     let stack = request.parameter("stack")
     let awaited = try request.number("after", as: UInt64.self) ?? 0
     return try await eventStream(from: ProgressReport?.none) { last in
-      // After a stale report the stream ends, so that the client looks for a manager with a quorum.
+      // After a stale report the stream ends, so that the client switches to a manager with a quorum.
       if last?.isCurrent == false { return nil }
       if let last {
         let local = await self.reader(for: context).progress(ofStack: stack)
@@ -38,7 +38,7 @@ extension OperatorRoutes {
     }
   }
 
-  /// Containers write what they like, passwords too.
+  /// Container output may contain passwords, so the caller needs rights to the stack.
   @Sendable func getLogs(_ request: Request, _ context: OperatorContext) async throws -> Response {
     let parts = (try context.parameters.require("stack"), try context.parameters.require("service"))
     try context.require(stack: parts.0)
@@ -54,27 +54,27 @@ extension OperatorRoutes {
         switch part {
         case .element(let line): try await writer.write(LogText.buffer(line))
         case .beat: try await writer.write(LogText.keepAlive)
-        // Who follows waits for more, also where there are no containers yet.
+        // When following, the stream stays open even if there are no containers yet.
         case .end: if !follows { return }
         }
       }
-      // Lines are missing: the answer must not look whole.
+      // Lines are missing, so the response must not appear complete.
       if !follows { throw CancellationError() }
     }
   }
 
-  /// Milliseconds since 1970 that still count in nanoseconds.
+  /// The largest time, in milliseconds since 1970, that does not overflow in nanoseconds.
   private static let lastTime = Int64.max / 1_000_000
 
-  // MARK: What streams have in common
+  // MARK: Shared by all streams
 
   private var beats: AsyncTimerSequence<ContinuousClock> {
     AsyncTimerSequence(interval: configuration.keepAlive, clock: .continuous)
   }
 
-  /// A stream of what `next` finds to say: at once, then whenever the view has changed, until it returns nil. It begins
-  /// only at a manager with a quorum. A manager that has heard no leader for a while has no news: its streams end, and
-  /// whoever watches asks another one.
+  /// Streams the events that `next` returns: at once, then after each change of the view, until it returns
+  /// nil. Only a manager with a quorum starts a stream. One that has not heard from a leader for a while ends
+  /// its streams, so that clients switch to another manager.
   private func eventStream<Place: Sendable>(
     from start: Place, next: @escaping @Sendable (inout Place) async -> [ServerSentEvent]?
   ) async throws -> Response {
@@ -92,7 +92,7 @@ extension OperatorRoutes {
         guard await hasChanges(), let events = await next(&place) else { break }
         try await writer.write(
           contentsOf: events.isEmpty ? [ServerSentEvent.keepAlive] : events.map(\.buffer))
-        // Whoever watches wants the news, not each of a thousand steps on the way.
+        // Coalesces rapid changes: clients need the latest state, not every intermediate step.
         try await _Concurrency.Task.sleep(for: configuration.eventInterval)
       }
     }
@@ -120,7 +120,7 @@ extension OperatorRoutes {
   }
 }
 
-/// A stream's place among those that may be open. It is given back with the response, also when that never begins.
+/// One slot of the stream limit. It is released with the response, even if the body is never written.
 private final class Seat: Sendable {
   private let streams: StreamLimit
 
@@ -130,14 +130,15 @@ private final class Seat: Sendable {
 }
 
 extension ProgressReport {
-  /// Whether nothing but the index moved on: decisions and purges alone raise it all the time.
+  /// Whether only the applied index differs. Controller decisions and purges raise it constantly.
   fileprivate func says(theSameAs other: ProgressReport) -> Bool {
     var other = other
     other.appliedIndex = appliedIndex
     return self == other
   }
 
-  /// Whether it shows an entry that the one before did not: to whoever waits for the entry, that is news.
+  /// Whether the awaited log entry was applied since the last report. A waiting client needs that report even
+  /// if nothing else changed.
   fileprivate func reaches(_ index: UInt64, before last: ProgressReport) -> Bool {
     last.appliedIndex < index && index <= appliedIndex
   }
@@ -162,7 +163,7 @@ struct ServerSentEvent {
     self.id = id
   }
 
-  /// A comment: it says nothing, but it says so.
+  /// A comment line, which clients ignore.
   static let keepAlive = ByteBuffer(string: ":\n\n")
 
   var buffer: ByteBuffer {

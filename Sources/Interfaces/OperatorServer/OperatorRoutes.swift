@@ -9,7 +9,7 @@ import NIOCore
 import ServerSupport
 import Support
 
-/// The paths of the operators' API. What goes in and out is documented at the types in `APIDocuments`.
+/// The routes of the operator API. Requests and responses are documented at their types in `APIDocuments`.
 struct OperatorRoutes {
   let gateway: any ManagerGateway
   let gatekeeper: Gatekeeper
@@ -56,11 +56,12 @@ struct OperatorRoutes {
 
   private func submit(_ request: IntentRequest, of caller: Caller) async throws -> Applied {
     let intent = request.intent.intent
-    // A deployer's rights depend on what is deployed.
+    // A deployer's rights depend on the deployed state, so the view must be current.
     let isDeployer = caller.grant?.role != .admin
     if isDeployer { try await gateway.barrier() }
     let state = await gateway.view().state
-    // A request that is sent again would be judged by the state that it has changed itself.
+    // Answer a retry from the stored result: otherwise it would be authorized against the state that it has
+    // already changed.
     if isDeployer, let answer = state.requests[request.requestID] {
       return Applied(index: answer.index, outcome: answer.outcome, isRepeated: true)
     }
@@ -104,7 +105,7 @@ struct OperatorRoutes {
 
   @Sendable private func getStatus(_ request: Request, _ context: OperatorContext) async throws -> Response {
     guard request.flag("current") else { return .json(await confirmedReader(for: context).status) }
-    // The caller decides something by it, and needs an error rather than a stale answer.
+    // The caller bases a decision on the status, and needs an error rather than a stale answer.
     try await gateway.barrier()
     return .json(await reader(for: context).status)
   }
@@ -114,8 +115,8 @@ struct OperatorRoutes {
     .json(await confirmedReader(for: context).serviceList(ofStack: request.parameter("stack")))
   }
 
-  /// With its passwords, but without the backups' keys that came from secrets. After a barrier:
-  /// a plan made from an older state would name changes that are made already.
+  /// Returns the stack with its passwords, but without backup keys that came from secrets. It waits for a
+  /// read barrier: a plan made from an older state would list changes that are already applied.
   @Sendable private func getStack(_ request: Request, _ context: OperatorContext) async throws -> Response {
     let name = try context.parameters.require("name")
     try context.require(stack: name)
@@ -129,7 +130,7 @@ struct OperatorRoutes {
     return .json(stack)
   }
 
-  /// Changes nothing: the stack is too large for a query.
+  /// Read-only. It is a POST because a stack is too large for a query string.
   @Sendable private func postPlan(_ request: Request, _ context: OperatorContext) async throws -> Response {
     var stack = try await body(Stack.self, of: request)
     try context.require(stack: stack.name)
@@ -179,7 +180,7 @@ extension Request {
     uri.queryParameters.get(name)
   }
 
-  /// - Throws: `APIFailure` when the parameter is there and no number from 0 to `last`.
+  /// - Throws: `APIFailure` if the parameter is present and is not a number from 0 to `last`.
   func number<Number: FixedWidthInteger>(
     _ name: String, as type: Number.Type, atMost last: Number = .max
   ) throws -> Number? {

@@ -9,12 +9,12 @@ public import ServerSupport
 public import ServiceLifecycle
 import Support
 
-/// The operators' API: JSON over HTTPS. TLS 1.3 with a client certificate from the cluster's authority is the
-/// only way in, except to join with a token. It runs until graceful shutdown, which ends its streams.
+/// The operator API: JSON over HTTPS. Clients need TLS 1.3 and a certificate from the cluster's authority,
+/// except to join with a token. It runs until graceful shutdown, which ends its streams.
 public struct OperatorServer: ServiceLifecycle.Service {
   public struct Configuration: Sendable {
     public var host: String
-    /// 0 takes any that is free.
+    /// 0 picks a free port.
     public var port: Int
     /// The cluster's identity: certificates of another one are refused.
     public var cluster: String
@@ -37,14 +37,14 @@ public struct OperatorServer: ServiceLifecycle.Service {
     public var maximumConnections = 256
     /// Further streams get 503.
     public var maximumStreams = 64
-    /// Who has not shown a certificate by then is hung up on. Shorter than an operator's client waits in its second
-    /// round, so that it gets the place of a silent connection in time.
+    /// Connections that have not completed the handshake by then are closed. It is shorter than the client's
+    /// second connect timeout, so that an idle connection frees its slot in time.
     public var handshakeTimeout = TimeAmount.seconds(2)
     /// A connection without a request for so long is closed.
     public var idleTimeout = TimeAmount.seconds(60)
-    /// A stream carries something at least so often.
+    /// The longest time that a stream sends nothing.
     public var keepAlive = Swift.Duration.seconds(3)
-    /// The least time between two looks of a stream at what has changed.
+    /// The minimum interval between a stream's checks for changes.
     public var eventInterval = Swift.Duration.milliseconds(50)
 
     public init(

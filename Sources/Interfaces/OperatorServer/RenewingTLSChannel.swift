@@ -44,7 +44,8 @@ final class ServerContexts: Sendable {
       privateKey: .privateKey(try NIOSSLPrivateKey(bytes: Array(own.keyPEM.utf8), format: .pem)))
     tls.minimumTLSVersion = .tlsv13
     tls.trustRoots = .certificates(try NIOSSLCertificate.fromPEMBytes(Array(own.authorityPEM.utf8)))
-    // Both verify a certificate that is shown. Clients have no host name; who they are stands in its URI.
+    // Both modes verify a presented certificate. Clients have no host name; their identity is the
+    // certificate's URI.
     tls.certificateVerification = admitsAnonymous ? .optionalVerification : .noHostnameVerification
     let context = try NIOSSLContext(configuration: tls)
     cached.withLock { $0 = (own, admitsAnonymous, context) }

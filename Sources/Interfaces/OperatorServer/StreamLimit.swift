@@ -1,13 +1,13 @@
 import Synchronization
 
-/// How many streams a server has open: each costs a connection and a task for as long as it lasts.
+/// Limits a server's open streams: each holds a connection and a task while it lasts.
 final class StreamLimit: Sendable {
   private let open = Atomic<Int>(0)
   private let maximum: Int
 
   init(_ maximum: Int) { self.maximum = maximum }
 
-  /// Whether there was room for one more, which must `leave`.
+  /// Takes a slot if one is free. After true, the caller must call `leave`.
   func enter() -> Bool {
     if open.wrappingAdd(1, ordering: .relaxed).newValue <= maximum { return true }
     leave()

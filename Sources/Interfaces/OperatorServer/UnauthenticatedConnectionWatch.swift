@@ -3,12 +3,12 @@ import Logging
 import NIOCore
 import Support
 
-/// Tells in the log who speaks to the operators' port and may not, or speaks something else. It changes nothing.
+/// Logs connections to the operator port that are not authorized or use another protocol. It only observes.
 final class UnauthenticatedConnectionWatch: ChannelInboundHandler, RemovableChannelHandler {
   typealias InboundIn = NIOAny
 
   private let notice: RareNotice
-  /// Asked for early: a connection that has ended has none.
+  /// Saved early, because a closed connection has no address.
   private var address: String?
 
   init(_ notice: RareNotice) { self.notice = notice }

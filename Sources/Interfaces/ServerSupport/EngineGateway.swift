@@ -2,8 +2,8 @@ public import APIDocuments
 public import Cluster
 public import NIOCore
 
-/// What the operator API asks of the node's own Docker engine. None of it goes through the log. The descriptions of its
-/// errors are for operators and hold no secret.
+/// The operator API's access to the node's own Docker engine. No call goes through the Raft log. Error
+/// descriptions are shown to operators and hold no secret.
 public protocol EngineGateway: Sendable {
   func images(_ query: ImageQuery, in state: State) async throws -> NodeImages
   func digest(of image: String, login: RegistryLogin?) async -> DigestReply

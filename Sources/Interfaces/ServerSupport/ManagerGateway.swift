@@ -4,21 +4,21 @@ public import APIDocuments
 public import Cluster
 public import Manager
 
-/// What the HTTP servers ask of the manager behind them. `ManagerRuntime` is one; tests bring their own.
+/// The HTTP servers' interface to the manager. `ManagerRuntime` implements it; tests use a fake.
 public protocol ManagerGateway: Sendable {
-  /// Brings an intent into the log and waits until this manager has applied it. Sent again with the same
-  /// request, it is applied once and answered again.
+  /// Proposes an intent and waits until this manager has applied it. A retry with the same request ID is
+  /// applied once and gets the same answer.
   func submit(
     _ intent: Intent, request: RequestID, origin: String
   ) async throws(GatewayError) -> Applied
 
-  /// Brings purges into the log and waits until a majority has them. Purges that wait together share an entry.
+  /// Proposes purges and waits until they are committed. Concurrent purges share a log entry.
   func purge(_ purges: [Purge], origin: String) async throws(GatewayError)
 
-  /// The same for the zone's door, which takes thousands of purges a second: `done` is called once, on any
-  /// thread, and must not block. By default it is the `async` one in a task of its own.
+  /// The callback form for the zone endpoint, which takes thousands of purges a second. `done` is called
+  /// once, on any thread, and must not block. The default runs the `async` form in a new task.
   ///
-  /// - Parameter clients: how many wait for it.
+  /// - Parameter clients: the number of requests that wait for the result.
   func purge(
     _ purges: [Purge], for clients: Int, origin: String,
     done: @escaping @Sendable (Result<Void, GatewayError>) -> Void)
@@ -26,16 +26,16 @@ public protocol ManagerGateway: Sendable {
   /// Returns once this manager's view holds everything that was acknowledged before the call (ReadIndex).
   func barrier() async throws(GatewayError)
 
-  /// What this manager knows, without asking anyone.
+  /// This manager's local view, which may be stale.
   func view() async -> ClusterView
 
-  /// A tick whenever the view may have changed; ticks that nobody fetched in time are merged.
+  /// Yields whenever the view may have changed. Unconsumed notifications are coalesced.
   func changes() async -> AsyncStream<Void>
 
   /// Reads a database's backup repository from this node.
   func backups(of database: DatabaseSpecification) async throws(GatewayError) -> BackupList
 
-  /// The output of this node's containers of a service, as it is and, if asked, as it comes.
+  /// The output of a service's containers on this node, optionally followed.
   func logs(
     of service: ServiceName, tail: Int?, sinceMilliseconds: Int64?, follows: Bool
   ) async throws(GatewayError) -> AsyncThrowingStream<LogLine, any Error>
@@ -61,15 +61,16 @@ extension ManagerGateway {
   }
 }
 
-/// Why a manager did not do what it was asked.
+/// The reason why a manager did not carry out a request.
 public enum GatewayError: Error, Hashable, Sendable, CustomStringConvertible {
-  /// No majority of managers confirmed it in time. An intent may yet be applied: ask again with the same request.
+  /// No majority of managers confirmed it in time. An intent may still be applied: retry with the same
+  /// request ID.
   case noQuorum
-  /// Too much waits already; nothing was changed.
+  /// Too many requests are pending; nothing was changed.
   case overloaded
   /// The manager is shutting down or has halted; nothing was changed.
   case stopped(reason: String)
-  /// What was asked for cannot be: it would be refused again. Nothing was changed.
+  /// The request is invalid and a retry would be refused too. Nothing was changed.
   case refused(reason: String)
   /// A local service is not configured or does not answer.
   case unavailable(reason: String)

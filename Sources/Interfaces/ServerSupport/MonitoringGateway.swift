@@ -1,6 +1,6 @@
 public import APIDocuments
 
-/// What the operator API asks of the node's monitoring. None of it goes through the log.
+/// The operator API's access to the node's monitoring. No call goes through the Raft log.
 public protocol MonitoringGateway: Sendable {
   func monitoring() async -> NodeMonitoring
   /// - Parameter since: the history begins at this time, in milliseconds since 1970; nil for none.

@@ -16,8 +16,8 @@ enum DeployReader {
     if let resources = record["resources"] { readResources(resources, into: &service.template.resources) }
   }
 
-  /// Labels are for whoever reads them, but this one is for Tercet: with another value the service's tasks would be
-  /// caches that nobody purges.
+  /// Checks the labels that Tercet itself reads. With an invalid cache label, for example, the service's
+  /// tasks would be caches that are never purged.
   private static func checkLabel(_ element: Element, _ label: Setting) {
     if [Service.httpPortsLabel, Service.tcpPortsLabel, Service.proxyProtocolLabel].contains(label.name),
       Service.ports(inLabel: label.value) == nil
@@ -79,7 +79,7 @@ enum DeployReader {
 
   private static func readRestart(_ element: Element, into policy: inout RestartPolicy) {
     guard let record = Record(element, ServiceKeys.restartPolicy) else { return }
-    // As with Docker it takes the place of the service's own `restart`, all of it.
+    // As in Docker, it replaces the service's `restart` entirely.
     policy = RestartPolicy()
     let conditions: KeyValuePairs = [
       "any": RestartPolicy.Condition.any, "on-failure": .onFailure, "none": .none,

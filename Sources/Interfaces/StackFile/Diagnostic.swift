@@ -1,9 +1,9 @@
-/// Something in a stack file that is wrong, or that has no effect here: where, what, and what to do.
+/// An error or warning about a stack file, with its position and remedy.
 public struct Diagnostic: Hashable, Sendable, CustomStringConvertible {
   public enum Severity: String, Hashable, Sendable {
     /// The file cannot be deployed.
     case error
-    /// The file can be deployed; something in it has no effect, or not the one it seems to have.
+    /// The file can be deployed, but a setting has no effect or an unexpected one.
     case warning
   }
 
@@ -13,11 +13,11 @@ public struct Diagnostic: Hashable, Sendable, CustomStringConvertible {
   public var line: Int
   /// From 1, counted in Unicode scalars.
   public var column: Int
-  /// The way to the place through the file's keys, such as `services.web.ports[0]`; empty for the whole file.
+  /// The key path, such as `services.web.ports[0]`; empty for the whole file.
   public var path: String
-  /// What is wrong. Holds no value of an environment variable and no password.
+  /// The problem. It never contains an environment variable's value or a password.
   public var message: String
-  /// What to do about it, where there is something to say.
+  /// How to fix the problem, if known.
   public var remedy: String?
 
   public init(
@@ -33,19 +33,19 @@ public struct Diagnostic: Hashable, Sendable, CustomStringConvertible {
     self.remedy = remedy
   }
 
-  /// One line in the manner of compilers: `shop.yml:7:5: error: services.web.replcas: unknown key; …`.
+  /// One line in compiler format: `shop.yml:7:5: error: services.web.replcas: unknown key; …`.
   public var description: String {
     let place = "\(fileName):\(line):\(column): \(severity.rawValue): "
     return place + (path.isEmpty ? "" : "\(path): ") + message + (remedy.map { "; \($0)" } ?? "")
   }
 }
 
-/// A stack file cannot be deployed: every complaint about it, errors and warnings, in the order of its lines.
+/// A stack file cannot be deployed. Holds all of its errors and warnings, in line order.
 public struct StackFileError: Error, Hashable, Sendable, CustomStringConvertible {
   public var diagnostics: [Diagnostic]
 
   public init(diagnostics: [Diagnostic]) { self.diagnostics = diagnostics }
 
-  /// One line for each complaint.
+  /// One line for each diagnostic.
   public var description: String { diagnostics.map(\.description).joined(separator: "\n") }
 }

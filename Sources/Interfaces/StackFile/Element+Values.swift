@@ -1,7 +1,7 @@
 internal import Cluster
 internal import Raft
 
-/// Scalars with a meaning. Each answers nil after a complaint at its own place.
+/// Typed scalars. Each reader returns nil after reporting an error at the element.
 extension Element {
   func nonEmptyText() -> String? {
     guard let text = text() else { return nil }
@@ -103,7 +103,7 @@ extension Element {
   }
 }
 
-/// Lists and mappings with a meaning.
+/// Typed lists and mappings.
 extension Element {
   /// The scalars below, or this one.
   var scalars: [Element] {
@@ -125,7 +125,8 @@ extension Element {
   /// One text, or a list of them.
   func oneOrMoreTexts() -> [String] { isList ? texts() : text().map { [$0] } ?? [] }
 
-  /// A command: a list as it is, or one line split as a shell would. Nil when it is empty: the image's own stays.
+  /// A command: a list as it is, or one line split as a shell would. Nil if it is empty, which keeps the
+  /// image's command.
   func command() -> [String]? {
     if isList {
       let words = texts()
@@ -149,10 +150,10 @@ extension Element {
     return split.words.isEmpty ? nil : split.words
   }
 
-  /// Names with values, from a mapping or a list of `NAME=value`; sorted by name, the last of a name wins.
+  /// Names with values, from a mapping or a list of `NAME=value`. Sorted by name; the last duplicate wins.
   /// - Parameters:
-  ///   - missing: the value of a name that stands alone; nil leaves it out.
-  ///   - check: complains of a setting, at its place.
+  ///   - missing: the value for a name without one; nil omits the setting.
+  ///   - check: validates a setting and reports at its element.
   ///   - value: reads a value of a mapping.
   func settings(
     missing: (Element, String) -> String? = { _, _ in "" },

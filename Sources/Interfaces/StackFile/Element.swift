@@ -1,6 +1,6 @@
 internal import YAMLReader
 
-/// One value of the file with its place: what the readers of keys see of YAML.
+/// A YAML value with its position and key path. All readers of keys work on elements.
 struct Element {
   let node: YAMLNode
   /// Such as `services.web.ports[0]`.
@@ -59,10 +59,10 @@ struct Element {
     node.hasAnchor && node.position?.line ?? 0 >= key.node.position?.line ?? 0
   }
 
-  /// The scalar's text as it is written, without looking for variables.
+  /// The scalar's text as written, without interpolation.
   var rawText: String? { node.text.map(part) }
 
-  /// The scalar's text with variables filled in, without complaints; for finding out how to read or merge it.
+  /// The scalar's interpolated text, without diagnostics. Used to decide how to read or merge the value.
   var quietText: String? {
     node.text.map { raw in
       part((try? Interpolation.expand(raw, variables: countedVariables()) { _ in }) ?? raw)
@@ -74,7 +74,7 @@ struct Element {
     return text.assignment.value ?? ""
   }
 
-  /// The scalar's text with variables filled in. Complains of a list or a mapping.
+  /// The scalar's interpolated text. Reports an error for a list or a mapping.
   func text() -> String? {
     guard let raw = node.text else {
       error("expected a single value, found \(kind)")
@@ -115,7 +115,7 @@ struct Element {
     }
   }
 
-  /// What a mapping holds, in the order of the file; merged keys (`<<`) come last.
+  /// A mapping's fields in file order; merged keys (`<<`) come last.
   func fields() -> [Field]? {
     if case .fields(let fields)? = content { return fields }
     guard let mapping = node.entries else {

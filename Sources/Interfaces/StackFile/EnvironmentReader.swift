@@ -1,6 +1,7 @@
 internal import Cluster
 
-/// A service's `environment` over its `env_file`s. No complaint tells a value: it may be a password.
+/// Reads a service's `environment`, which overrides its `env_file`s. Diagnostics never show a value: it may
+/// be a password.
 enum EnvironmentReader {
   /// Sorted by name. As in Docker, each stack file's `env_file` and `environment` are resolved before the files are
   /// merged.
@@ -24,7 +25,7 @@ enum EnvironmentReader {
     for file in files.map(Self.files) ?? [] {
       for setting in read(file.path, isRequired: file.isRequired) { values[setting.name] = setting.value }
     }
-    // A name alone has the value that it has where the file is deployed from, and wins over the file too.
+    // A name without a value takes it from the deploying shell's environment, and also overrides `env_file`.
     let own = environment?.settings(
       missing: { element, name in
         values[name] = nil
@@ -42,18 +43,19 @@ enum EnvironmentReader {
           remedy: "write `environment: !override` and list all variables")
       })
     for setting in own ?? [] { values[setting.name] = setting.value }
-    // As with Docker, what is left empty comes from where the file is deployed.
+    // As in Docker, empty values are filled from the deploying shell's environment.
     for (name, value) in values where value.isEmpty { values[name] = inserted(name) ?? "" }
     return values
   }
 
-  /// A word of an `env_file` that can be a variable's name: the others may be secrets whose name is missing.
+  /// Whether a bare word in an `env_file` can be a variable's name. Other words may be secrets whose name is
+  /// missing.
   private static func isName(_ text: some StringProtocol) -> Bool {
     guard let first = text.first, first.isASCII, first.isLetter || first == "_" else { return false }
     return text.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "_.-".contains($0)) }
   }
 
-  /// What Compose and shells would strip from a value, and Docker's stacks do not.
+  /// Describes the part of a value that Compose and shells would strip, but `docker stack` keeps.
   private static func literalExtra(in value: String) -> String? {
     if value.count > 1, value.first == value.last, value.first == "\"" || value.first == "'" {
       return "its quotes"
@@ -113,7 +115,7 @@ enum EnvironmentReader {
         return Setting(name, assigned)
       }
       guard let value = variables(name) else {
-        // Not even the name: it may be a password that lost its own.
+        // The warning omits the word: it may be a password whose variable name is missing.
         file.warning(
           "line \(number + 1) of `\(path)` names a variable that is not set, and is left out",
           remedy: "set it, or write NAME=value there")

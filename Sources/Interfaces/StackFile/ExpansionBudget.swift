@@ -50,9 +50,10 @@ extension Element {
   /// Counts bytes that the element brings in from elsewhere; false after an error.
   func expands(by bytes: Int) -> Bool { reading.references.charge(bytes, at: self) }
 
-  /// A look-up of variables that counts their values. Beyond the limit they are empty, and the reading has failed.
+  /// A variable resolver that charges values to the budget. Beyond the limit they are empty, and parsing has
+  /// failed.
   ///
-  /// - Parameter bytes: what the element has brought in already.
+  /// - Parameter bytes: the bytes already charged to the element.
   func countedVariables(after bytes: Int = 0) -> (String) -> String? {
     var bytes = bytes
     return { name in

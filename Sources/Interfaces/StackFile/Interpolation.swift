@@ -1,13 +1,13 @@
-/// Fills in variables as the Compose specification says: `$NAME`, `${NAME}`, `${NAME:-default}` and `-` (empty counts as
-/// set), `${NAME:?message}` and `?`, `${NAME:+instead}` and `+`, and `$$` for a dollar sign. What stands after the
-/// operator may hold variables itself.
+/// Interpolates variables as the Compose specification says: `$NAME`, `${NAME}`, `${NAME:-default}` and `-`
+/// (empty counts as set), `${NAME:?message}` and `?`, `${NAME:+instead}` and `+`, and `$$` for a dollar sign.
+/// The text after an operator may contain variables too.
 enum Interpolation {
   struct Failure: Error {
     let message: String
     let remedy: String?
   }
 
-  /// - Parameter onUnset: told of each variable that is not set and has no default.
+  /// - Parameter onUnset: called for each variable that is not set and has no default.
   static func expand(_ text: String, variables: (String) -> String?, onUnset: (String) -> Void)
     throws(Failure) -> String
   {
@@ -37,8 +37,8 @@ private struct Expander {
     self.onUnset = onUnset
   }
 
-  /// Up to the end, or up to and without the closing brace when nested.
-  /// - Parameter isWanted: false for a default that is not needed: it is read, not looked up.
+  /// Reads to the end of the text or, when nested, up to the closing brace.
+  /// - Parameter isUsed: false for a default that is not needed: it is parsed but not resolved.
   mutating func text(isNested: Bool, isUsed: Bool, depth: Int) throws(Failure) -> String {
     var result: [UInt8] = []
     while let byte = peek() {
@@ -53,7 +53,7 @@ private struct Expander {
     return String(decoding: result, as: UTF8.self)
   }
 
-  /// What follows a dollar sign.
+  /// Reads the text after a dollar sign.
   private mutating func variable(isUsed: Bool, depth: Int) throws(Failure) -> String {
     switch peek() {
     case UInt8(ascii: "$"):
@@ -102,7 +102,7 @@ private struct Expander {
     }
   }
 
-  /// True when the brace closes here. Complains at the end of the text.
+  /// Consumes a closing brace if it comes next. Throws at the end of the text.
   private mutating func consumeClosingBrace(after name: String) throws(Failure) -> Bool {
     guard let byte = peek() else {
       throw Failure(message: "`${\(name)` is not closed", remedy: "add the closing brace")

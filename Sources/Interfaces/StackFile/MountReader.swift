@@ -21,7 +21,7 @@ struct MountReader {
     }
   }
 
-  /// An item's path in the container, without complaints.
+  /// An item's path in the container, without diagnostics.
   static func target(of item: Element) -> String? {
     let parts = item.quietText?.split(separator: ":").prefix(2)
     return (parts?.last.map(String.init) ?? item.value("target")?.quietText).map(EngineRules.cleaned)

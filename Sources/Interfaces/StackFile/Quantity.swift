@@ -49,7 +49,7 @@ enum Quantity {
     guard !number.isEmpty, let shift = shifts[unit] else {
       throw Malformed(message: "`\(text)` is no size such as 512m or 1gb")
     }
-    // 1.2g is no whole number of bytes.
+    // 1.2g is not a whole number of bytes.
     return try scaled(number, by: 1 << shift, dropsRemainder: true, what: text)
   }
 

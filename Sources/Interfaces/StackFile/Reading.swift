@@ -1,5 +1,5 @@
-/// One walk over one file: what it knows of the file's surroundings and the complaints it gathers. A reference,
-/// because all elements of the walk write to the same list; it never leaves `StackFile.parse`.
+/// The context for parsing one file: its surroundings and the diagnostics so far. It is a class because all
+/// elements append to the same list; it never leaves `StackFile.parse`.
 final class Reading {
   let fileName: String
   let surroundings: StackFile.Surroundings
@@ -10,7 +10,7 @@ final class Reading {
   let secrets: ExpansionBudget
   private let list: DiagnosticList
 
-  /// - Parameter previous: the reading of the file that this one overrides. They share their complaints.
+  /// - Parameter previous: the reading of the file that this one overrides. They share their diagnostics.
   init(fileName: String, surroundings: StackFile.Surroundings, after previous: Reading? = nil) {
     self.fileName = fileName
     self.surroundings = surroundings
@@ -20,7 +20,7 @@ final class Reading {
     secrets = previous?.secrets ?? .secrets()
   }
 
-  /// Those of all files, in the order of files, lines and columns.
+  /// The diagnostics of all files, sorted by file, line and column.
   var sortedDiagnostics: [Diagnostic] {
     list.entries.sorted {
       ($0.file, $0.diagnostic.line, $0.diagnostic.column) < (
@@ -48,10 +48,10 @@ final class Reading {
 }
 
 private final class DiagnosticList {
-  /// Of errors, and of warnings: a flood of warnings must not hide an error.
+  /// Applies to errors and warnings separately: a flood of warnings must not hide an error.
   private static let maximum = 200
 
-  /// A node that many aliases name is complained of once.
+  /// A node that many aliases refer to is reported once.
   private struct Place: Hashable {
     let file: Int
     let line: Int

@@ -2,18 +2,18 @@
 struct Keys {
   /// Keys with an effect.
   var known: [String]
-  /// Keys that Docker knows and that have no effect here, each with what to know about it.
+  /// Docker keys that have no effect here, each with an explanation.
   var ignored: [String: String] = [:]
   /// Keys that Docker knows and that Tercet refuses, since a stack without them would not work as written; each
   /// with the remedy.
   var unsupported: [String: String] = [:]
 }
 
-/// A mapping with fixed keys, such as a service. Extension keys (`x-…`) may stand in any of them.
+/// A mapping with fixed keys, such as a service. Extension keys (`x-…`) are allowed in all of them.
 struct Record {
   private var values: [String: Field] = [:]
 
-  /// Nil, with a complaint, when the element is no mapping. Complains of every key that is not known.
+  /// Nil, after an error, if the element is not a mapping. Reports every unknown key.
   init?(_ element: Element, _ keys: Keys) {
     guard let fields = element.fields() else { return nil }
     for field in fields {
@@ -40,7 +40,7 @@ struct Record {
   func keyElement(_ key: String) -> Element? { values[key]?.keyElement }
 }
 
-/// Finds what a misspelled word was meant to be.
+/// Suggests corrections for misspelled words.
 enum Suggestion {
   /// The nearest word that differs by at most a third of its letters.
   static func nearest(to word: String, among words: [String]) -> String? {

@@ -17,7 +17,7 @@ extension ServiceReader {
     checkTargets(record, template)
   }
 
-  /// A service is a cache by a label of its own; one of its containers' would be taken for it and have no effect.
+  /// Only a service label marks a cache. The same label on the containers would silently have no effect.
   private static func checkLabel(_ element: Element, _ label: Setting) {
     guard label.name == Service.cacheLabel else { return }
     element.error(
@@ -95,7 +95,7 @@ extension ServiceReader {
   private func readHealthcheck(_ element: Element) -> Healthcheck? {
     guard let record = Record(element, ServiceKeys.healthcheck) else { return nil }
     if record["disable"]?.bool() == true { return Healthcheck(test: ["NONE"]) }
-    // Without a test of its own the image's check stays, with what is given here; zero leaves a value as it is.
+    // Without `test`, the image's check is kept and these settings override it; zero keeps the image's value.
     let test = record["test"].map(readTest) ?? []
     var check =
       test.isEmpty
@@ -182,7 +182,7 @@ extension ServiceReader {
     return limits.sorted { $0.name < $1.name }
   }
 
-  /// What is unknown is not shown: it may be a part of a password.
+  /// Errors do not quote an unknown placeholder: it may be part of a password.
   func checkPlaceholders(_ record: Record, _ service: Service) {
     let whole = service.template.checkPlaceholders(serviceLabels: service.labels)
     guard whole.isTooLarge || !whole.unknown.isEmpty else { return }

@@ -1,7 +1,7 @@
 internal import Cluster
 internal import Raft
 
-/// Reads one service; what belongs to its container is in `ServiceReader+Container`.
+/// Reads one service. Container settings are read in `ServiceReader+Container`.
 struct ServiceReader {
   let name: String
   let definitions: StackReader.Definitions
@@ -36,7 +36,7 @@ struct ServiceReader {
     return networks.reduce(64 * service.template.ports.count) { $0 + $1.utf8.count }
   }
 
-  /// Compose's own `restart`, in the words of `deploy.restart_policy`.
+  /// Reads Compose's `restart` as a `deploy.restart_policy`.
   private func readRestart(_ element: Element, into policy: inout RestartPolicy) {
     guard let text = element.optionalText() else { return }
     let parts = text.split(separator: ":", maxSplits: 1).map(String.init)

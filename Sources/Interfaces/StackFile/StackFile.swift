@@ -1,4 +1,5 @@
-/// StackFile: Docker's stack format (compose-spec with `deploy:`) → `Stack`, with the line of every complaint.
+/// StackFile: parses Docker's stack format (compose-spec with `deploy:`) into a `Stack`, with a line for
+/// every diagnostic.
 ///
 /// The file is read as YAML nodes, never as typed YAML: each scalar is text until a key says what it means, so
 /// that `22:22` stays a port and `0644` a mode. Where Docker's documents leave a value open, the default is Swarm's.
@@ -6,7 +7,7 @@
 public import Cluster
 
 public enum StackFile {
-  /// Where a file's words lead outside of it.
+  /// A file's external inputs: variables, other files and its directory.
   public struct Surroundings {
     /// The value of a variable for `${NAME}`; nil when it is not set.
     public var variables: (String) -> String?
@@ -30,7 +31,7 @@ public enum StackFile {
   public struct Source {
     /// The whole file: UTF-8, at most 1 MiB.
     public var bytes: [UInt8]
-    /// How complaints name the file.
+    /// The file's name in diagnostics.
     public var fileName: String
     public var surroundings: Surroundings
     /// Whether the name of its directory may serve as the stack's name.
@@ -45,10 +46,10 @@ public enum StackFile {
 
   /// Reads a stack from one or more files. Each overrides those before it, by Docker's rules: see `Merging`.
   ///
-  /// - Parameter stackName: the stack's name; names of volumes and networks start with it. Nil for what the files say
-  ///   under `name`, or else the name of the first one's directory.
+  /// - Parameter stackName: the stack's name, which prefixes the names of volumes and networks. Nil uses the
+  ///   files' `name`, or else the name of the first file's directory.
   /// - Returns: the stack, and warnings in the order of files and lines.
-  /// - Throws: `StackFileError` with all complaints when at least one is an error.
+  /// - Throws: `StackFileError` with all diagnostics when at least one is an error.
   public static func parse(_ sources: [Source], stackName: String?) throws(StackFileError) -> (
     Stack, [Diagnostic]
   ) {

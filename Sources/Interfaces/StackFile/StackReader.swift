@@ -60,7 +60,7 @@ struct StackReader {
     return stack
   }
 
-  /// What a file names at its top level for its services.
+  /// The top-level definitions that services refer to.
   struct Definitions {
     let networks: NetworkDefinitions
     let volumes: VolumeDefinitions
@@ -90,8 +90,8 @@ struct StackReader {
     }
   }
 
-  /// A published port belongs to one service in the cluster: which of a node's containers has it must not depend on
-  /// where the tasks are put.
+  /// A published port belongs to one service in the cluster, so that its owner on a node does not depend on
+  /// task placement.
   private func checkPorts(_ services: [Placed<Service>]) {
     var owners: [PublishedPort: String] = [:]
     for service in services {

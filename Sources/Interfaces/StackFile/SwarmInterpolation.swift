@@ -1,5 +1,6 @@
-/// Predicts what `docker stack` makes of a text with variables, in order to warn where it differs from `Interpolation`.
-/// Docker matches one regular expression, so it takes `$A-b` for a default, and does not look into defaults.
+/// Predicts how `docker stack` interpolates a text, in order to warn where it differs from `Interpolation`.
+/// Docker matches one regular expression, so it reads `$A-b` as a default, and does not expand variables
+/// inside defaults.
 enum SwarmInterpolation {
   /// Nil if Docker would refuse the text.
   static func expand(_ text: String, variables: (String) -> String?) -> String? {

@@ -1,4 +1,4 @@
-/// Files as people's editors save them.
+/// Decodes text files, allowing for byte-order marks and all line endings.
 enum TextFile {
   /// Without a byte-order mark; nil when it is not UTF-8, or has zeros: Latin letters in UTF-16 would pass otherwise.
   static func text(of bytes: [UInt8]) -> String? {

@@ -1,6 +1,6 @@
 internal import YAMLReader
 
-/// From a file's text to its root node, or a complaint at the line where the text is no YAML.
+/// Parses a file's text into its root node, or reports the line where it is not valid YAML.
 enum YAMLDocument {
   static func root(of text: String, reading: Reading) -> Element? {
     func refuse(_ place: YAMLPosition, _ message: String, remedy: String?) {
@@ -40,7 +40,7 @@ enum YAMLDocument {
     return (message, nil)
   }
 
-  /// Where the first line that is not UTF-8 is.
+  /// An error at the first line that is not UTF-8.
   static func encodingDiagnostic(_ bytes: [UInt8], fileName: String) -> Diagnostic {
     let isUTF16 =
       bytes.starts(with: [0xff, 0xfe]) || bytes.starts(with: [0xfe, 0xff])

@@ -15,7 +15,7 @@ enum YAMLNumber {
     return isNegative ? -Int128(magnitude) : Int128(magnitude)
   }
 
-  /// The number as Docker passes it to a container; nil if the text is no number.
+  /// The number as Docker passes it to a container; nil if the text is not a number.
   static func canonicalText(_ text: String) -> String? {
     if let integer = integer(text) { return String(integer) }
     guard text.first != "_", text.utf8.allSatisfy("+-0123456789._eE".utf8.contains),

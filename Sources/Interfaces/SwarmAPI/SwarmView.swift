@@ -70,7 +70,7 @@ struct SwarmView {
     }
   }
 
-  /// Looks an object up as Docker does: by ID or name, then by a prefix of its ID.
+  /// Finds an object as Docker does: by ID or name, then by a prefix of its ID.
   func find<Object>(
     _ text: String, in collection: Route.Collection, _ objects: [Object],
     keys: (Object) -> (id: String, name: String)

@@ -1,5 +1,5 @@
-/// Finds characters that look like a space where YAML needs a real one. They come from web pages and word processors.
-/// The parser takes them for text, and fails on another line or not at all.
+/// Finds characters that resemble a space where YAML needs a real one. They come from web pages and word
+/// processors. The parser treats them as text, and fails on another line or not at all.
 struct WhiteSpaceCheck {
   private let lines: [(number: Int, scalars: Substring.UnicodeScalarView)]
 

@@ -3,10 +3,10 @@ import Yams
 /// Parses stack files and configuration files, with positions and within limits. Only this module imports Yams.
 package enum YAML {
   package static let maximumBytes = 1 << 20
-  /// An alias is cheap to write and may stand for much; the nodes behind it share memory, but a chain of tens of
-  /// thousands would end the stack when it is freed.
+  /// A short alias can expand to a large value. Its nodes share memory, but freeing a chain of tens of
+  /// thousands would overflow the stack.
   static let maximumAliases = 1000
-  /// All aliases of a text together may stand for this much.
+  /// Limits on the total expansion of a text's aliases.
   static let maximumAliasedValues = 100_000
   static let maximumAliasedBytes = 16 << 20
   /// Levels of lists and mappings, with aliases followed. Values are walked and freed recursively.

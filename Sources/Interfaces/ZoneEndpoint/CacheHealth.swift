@@ -11,7 +11,7 @@ struct CacheHealth {
   let reader: ViewReader
   let maximumStaleness: Duration
 
-  /// - Parameter name: the cache that is meant; nil for all of this node.
+  /// - Parameter name: one cache; nil for all caches on this node.
   func answer(cache name: String?) -> EndpointResponse {
     let caches = reader.caches.filter { $0.node == reader.view.node && (name == nil || $0.name == name) }
     guard !caches.isEmpty else {
@@ -23,7 +23,7 @@ struct CacheHealth {
     return .json(report.fresh ? .ok : .serviceUnavailable, report)
   }
 
-  /// A manager that was just started and has heard of no leader yet does not know what was purged meanwhile.
+  /// A manager that has not heard from a leader since it started does not know which purges it missed.
   private func isFresh(_ cache: CacheStatus) -> Bool {
     guard reader.view.isCurrent else { return false }
     return cache.staleMilliseconds.map { $0 <= maximumStaleness.milliseconds } ?? false
@@ -32,7 +32,7 @@ struct CacheHealth {
 
 /// The body of `/cache`. Property names are the JSON keys.
 public struct CacheHealthReport: Hashable, Codable, Sendable {
-  /// The node whose caches are meant: the one that answers.
+  /// The node that answers, and whose caches are listed.
   public var node: String
   /// No cache is staler than is tolerated. Status 200, otherwise 503.
   public var fresh: Bool

@@ -1,7 +1,7 @@
 import NIOCore
 import Synchronization
 
-/// A server's open connections: bounded in number, and asked to end when the server does.
+/// A server's open connections. It limits their number and closes them at shutdown.
 final class ConnectionSet: Sendable {
   private struct State {
     var channels: [ObjectIdentifier: any Channel] = [:]
@@ -13,7 +13,8 @@ final class ConnectionSet: Sendable {
   private let maximum: Int
   private let maximumUnauthenticated: Int
 
-  /// - Parameter maximumStrangers: of those that will only be told that they may not come in.
+  /// - Parameter maximumUnauthenticated: the limit for connections from networks that are not allowed, which
+  ///   only get a 403.
   init(maximum: Int, maximumUnauthenticated: Int) {
     self.maximum = maximum
     self.maximumUnauthenticated = maximumUnauthenticated
@@ -21,7 +22,7 @@ final class ConnectionSet: Sendable {
 
   var isFull: Bool { state.withLock { $0.channels.count } >= maximum }
 
-  /// Returns whether there is a place for it.
+  /// Returns false if the connection exceeds its limit.
   func add(_ channel: any Channel, isUnauthenticated: Bool) -> Bool {
     state.withLock { state in
       if isUnauthenticated {
@@ -40,7 +41,7 @@ final class ConnectionSet: Sendable {
     }
   }
 
-  /// Asks every connection to end after what it is doing; those that have not by the deadline are closed.
+  /// Asks every connection to close after its pending requests, and closes the rest at the deadline.
   func quiesce(within limit: TimeAmount, on eventLoop: any EventLoop) async {
     let open = state.withLock { Array($0.channels.values) }
     for channel in open { channel.pipeline.fireUserInboundEventTriggered(ChannelShouldQuiesceEvent()) }
@@ -52,8 +53,9 @@ final class ConnectionSet: Sendable {
   }
 }
 
-/// Stands at a server's listening channel: while the set is full, further connections wait in the listen queue.
-/// Strangers have few places, and are hung up on when those are taken: they cannot keep others waiting.
+/// A handler on the listening channel: while the set is full, further connections wait in the listen queue.
+/// Clients from networks that are not allowed have a small limit and are disconnected beyond it, so they
+/// cannot block others.
 final class AcceptGate: ChannelDuplexHandler {
   typealias InboundIn = any Channel
   typealias InboundOut = any Channel

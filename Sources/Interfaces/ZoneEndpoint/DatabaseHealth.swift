@@ -7,13 +7,13 @@ import ServerSupport
 /// The health of this node's own database server, for load balancers, in the manner of Patroni's REST
 /// interface.
 ///
-/// A role is confirmed only when two witnesses agree: the committed state gives it to this node, and this
-/// node's own server says that it plays it. (Patroni answers for a primary as soon as it holds the lock,
-/// before the promotion has ended.)
+/// A role is confirmed only when two sources agree: the committed state assigns it to this node, and the
+/// node's own server reports it. (Patroni answers for a primary as soon as it holds the lock, before the
+/// promotion has ended.)
 struct DatabaseHealth {
   let reader: ViewReader
 
-  /// What is asked; each has one path or several.
+  /// The kinds of health check; each has one or more paths.
   enum Question: Equatable, Sendable {
     case primary, replica, readOnly, synchronous, asynchronous, health, liveness, readiness
 
@@ -33,8 +33,8 @@ struct DatabaseHealth {
   }
 
   /// - Parameters:
-  ///   - name: the database; may be nil when there is one only.
-  ///   - maximumLag: the most bytes a standby may be behind, with `kB`, `MB` or `GB` if wanted.
+  ///   - name: the database; may be nil if there is only one.
+  ///   - maximumLag: the most bytes that a standby may lag, optionally with `kB`, `MB` or `GB`.
   func answer(_ question: Question, database name: String?, maximumLag: String?) -> EndpointResponse {
     let limit: UInt64?
     if let maximumLag {
@@ -141,7 +141,7 @@ struct DatabaseHealth {
     }
   }
 
-  /// An unknown lag is none that a client who asked for a bound should get.
+  /// An unknown lag fails any limit that the client has set.
   private func isWithin(_ limit: UInt64?, _ lag: UInt64?) -> Bool {
     guard let limit else { return true }
     return lag.map { $0 <= limit } ?? false
@@ -166,7 +166,7 @@ struct DatabaseHealth {
 
 /// The body of `/primary`, `/replica` and the like. Property names are the JSON keys.
 public struct DatabaseHealthReport: Hashable, Codable, Sendable {
-  /// The node whose server is meant: the one that answers.
+  /// The node that answers, and whose server is described.
   public var node: String
   public var database: String
   /// `primary` or `replica` when log and server agree on it, otherwise `none`.
@@ -180,13 +180,13 @@ public struct DatabaseHealthReport: Hashable, Codable, Sendable {
   public var timeline: UInt64?
   /// Whether this server takes writes.
   public var writable: Bool
-  /// The end of what it wrote or replayed.
+  /// The WAL position that it has written or replayed.
   public var position: String?
-  /// Bytes a replica is behind the primary's last word; missing when that is not known.
+  /// A replica's lag in bytes behind the primary's last reported position; missing if unknown.
   public var lag: UInt64?
   /// Whether a replica is connected to its primary.
   public var streaming: Bool?
-  /// For whom a primary's commits wait.
+  /// The standby that a primary's commits wait for.
   public var synchronousStandby: String?
   /// As in `DatabaseStatus.Server`; missing while the state is `unknown`.
   public var health: String?

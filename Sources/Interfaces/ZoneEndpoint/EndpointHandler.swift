@@ -4,10 +4,10 @@ import NIOCore
 import NIOHTTP1
 import ServerSupport
 
-/// One connection at the zone's door.
+/// Handles one connection to the zone endpoint.
 ///
-/// Requests are answered in the order they came, as HTTP asks, but not one after the other: a client that
-/// pipelines has all its purges in the same batch. Answers that are ready wait for those before them.
+/// Requests are processed concurrently, so that a client's pipelined purges share a batch. Responses are sent
+/// in request order, as HTTP requires.
 final class EndpointHandler: ChannelDuplexHandler {
   typealias InboundIn = HTTPServerRequestPart
   typealias OutboundIn = Never
@@ -23,20 +23,20 @@ final class EndpointHandler: ChannelDuplexHandler {
 
   private var reading: Reading?
   private var pending: Deque<Pending> = []
-  /// Bytes of the bodies of those in `pending`.
+  /// The total body size of the requests in `pending`.
   private var pendingBytes = 0
-  /// The number of the first in `pending`.
+  /// The sequence number of the first request in `pending`.
   private var firstPending: UInt64 = 0
   private var questions = 0
   /// Nothing more is read; the connection closes after the last answer.
   private var isClosing = false
   private var needsFlush = false
   private var wantsRead = false
-  /// When the last whole request came, or the connection.
+  /// When the last complete request arrived, or else when the connection was opened.
   private var lastRequest = NIODeadline.now()
   private var timer: Scheduled<Void>?
 
-  /// A request whose end has not come yet.
+  /// A request that is still being received.
   private struct Reading {
     let head: HTTPRequestHead
     var bodyBytes = 0
@@ -55,11 +55,12 @@ final class EndpointHandler: ChannelDuplexHandler {
     var response: EndpointResponse?
   }
 
-  /// Requests one connection may have waiting before no more is read from it.
+  /// Reading pauses while a connection has this many pending requests.
   private static let maximumPending = 1_024
-  /// Questions one connection may have looked into at the same time: an answer may be hundreds of times as long.
+  /// The limit on one connection's concurrent queries: a response may be hundreds of times larger than its
+  /// request.
   private static let maximumQuestions = 16
-  /// Bytes of bodies one connection may have waiting likewise: a batch and the next.
+  /// Reading also pauses at this many pending body bytes, which allows one batch and the next.
   private static let maximumPendingBytes = 1 << 20
 
   init(routes: EndpointRoutes, batcher: PurgeBatcher?) {
@@ -68,7 +69,7 @@ final class EndpointHandler: ChannelDuplexHandler {
     names = routes.names
   }
 
-  // MARK: The connection's life
+  // MARK: Connection lifecycle
 
   func handlerAdded(context: ChannelHandlerContext) {
     self.context = context
@@ -102,8 +103,9 @@ final class EndpointHandler: ChannelDuplexHandler {
     self.context = nil
   }
 
-  /// A connection has to bring whole requests; bytes that trickle in do not keep it open. The timer is set anew
-  /// only when it fires: to move it with each of thousands of requests a second would cost more than they do.
+  /// Enforces the idle timeout. Only complete requests keep a connection open; trickling bytes do not. The
+  /// timer is rescheduled only when it fires, because doing so for each of thousands of requests a second
+  /// would cost more than the requests.
   private func watch(_ channel: any Channel) {
     let configuration = routes.configuration
     let limit = isAllowed ? configuration.idleTimeout : configuration.unauthenticatedTimeout
@@ -115,7 +117,7 @@ final class EndpointHandler: ChannelDuplexHandler {
   }
 
   func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
-    // Who has hung up, or asks for nothing more, is answered and leaves its place.
+    // After a half-close or at shutdown, answer the pending requests and then close.
     if event is ChannelShouldQuiesceEvent || event as? ChannelEvent == .inputClosed {
       isClosing = true
       closeIfDone(context)
@@ -126,7 +128,8 @@ final class EndpointHandler: ChannelDuplexHandler {
   // MARK: Reading
 
   func read(context: ChannelHandlerContext) {
-    // What a refused client still sends is read and dropped: it would not read its answer before all is sent.
+    // Read and discard a refused client's remaining input: it may not read the response until it has sent
+    // everything.
     if isClosing { return context.read() }
     if hasRoom, context.channel.isWritable {
       context.read()
@@ -168,15 +171,15 @@ final class EndpointHandler: ChannelDuplexHandler {
       return refuse(head, .addressTooLong(routes.configuration))
     }
     let request = Reading(head: head)
-    // Nothing is held in memory for those who may not ask for it.
+    // Do not buffer the body of a client that may not purge.
     if request.isBatch, let refusal = refusal(of: head) { return refuse(head, refusal) }
     reading = request
   }
 
-  /// No request of the door but a batch needs a body; a small one is passed over.
+  /// Only batches need a body. Other requests may have a small one, which is discarded.
   private func take(_ bytes: ByteBuffer) {
     guard var request = reading else { return }
-    // Its only owner from here on: the body grows in place.
+    // Drop the second reference, so that the body grows in place without a copy.
     reading = nil
     let configuration = routes.configuration
     let limit = request.isBatch ? configuration.maximumBatchBytes : configuration.maximumBodyBytes
@@ -245,7 +248,7 @@ final class EndpointHandler: ChannelDuplexHandler {
       sites: routes.configuration.sites)
   }
 
-  /// What is not a purge needs the manager's view, which is fetched beside the event loop.
+  /// Answers on a separate task: these requests need the manager's view, which is fetched off the event loop.
   private func look(_ head: HTTPRequestHead, _ body: ByteBuffer, number: UInt64) {
     guard let context else { return }
     guard head.changesSomething || questions < Self.maximumQuestions else {
@@ -293,7 +296,7 @@ final class EndpointHandler: ChannelDuplexHandler {
 
   // MARK: Answering
 
-  /// Gives a request its answer. It is written once all before it are.
+  /// Stores a request's response. It is written after all earlier responses.
   func complete(_ number: UInt64, with response: EndpointResponse) {
     guard let context, number >= firstPending else { return }
     let place = Int(number - firstPending)
@@ -325,12 +328,12 @@ final class EndpointHandler: ChannelDuplexHandler {
 
   private func closeIfDone(_ context: ChannelHandlerContext) {
     guard isClosing, pending.isEmpty else { return }
-    // The client's unread bytes would turn a full close into a reset that can overtake the answer: end our
-    // side first, and give it a moment to hang up.
+    // With unread input, a full close sends a reset that can overtake the response. Close the output first,
+    // and give the client a moment to disconnect.
     let channel = context.channel
     timer?.cancel()
     guard isWritten(channel) else {
-      // What a slow reader has not got yet would be lost.
+      // Closing now would lose the output that a slow reader has not received yet.
       timer = channel.eventLoop.assumeIsolated().scheduleTask(in: .milliseconds(100)) { [weak self] in
         if let self, let context = self.context { self.closeIfDone(context) }
       }
@@ -342,7 +345,7 @@ final class EndpointHandler: ChannelDuplexHandler {
 }
 
 extension EndpointHandler {
-  /// Whether all answers have gone, or their reader has had its time.
+  /// Whether all responses were sent, or the idle timeout has passed.
   private func isWritten(_ channel: any Channel) -> Bool {
     let waiting = (try? channel.syncOptions?.getOption(.bufferedWritableBytes)) ?? 0
     return waiting == 0 || .now() >= lastRequest + routes.configuration.idleTimeout
@@ -350,10 +353,11 @@ extension EndpointHandler {
 }
 
 extension HTTPRequestHead {
-  /// Whether it is more than a question.
+  /// Whether the method can change state.
   fileprivate var changesSomething: Bool { method == .PURGE || method == .POST }
 
-  /// A header that proxies and caches leave on what they forward, or a browser on what somebody's page has it send.
+  /// The name of a header which shows that a proxy or cache forwarded the request, or that a web page made a
+  /// browser send it.
   fileprivate var traceOfProxy: String? {
     ["Origin", "Via", "X-Forwarded-For", "Forwarded", "X-Real-IP", "X-Varnish"].first {
       headers.contains(name: $0)
@@ -362,8 +366,8 @@ extension HTTPRequestHead {
 }
 
 extension EndpointResponse {
-  /// A proxy forwards what anybody sends, from an address that is allowed here: with it the whole internet could
-  /// purge. Its headers do not tell from where, for anybody can write them.
+  /// A proxy forwards anyone's requests from an allowed address, so the whole internet could purge through
+  /// it. Its headers cannot identify the client, because anyone can forge them.
   fileprivate static func cameThroughProxy(_ header: String) -> EndpointResponse {
     .text(
       .forbidden,

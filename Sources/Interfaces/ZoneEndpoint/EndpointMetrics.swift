@@ -5,7 +5,7 @@ import NIOHTTP1
 import ServerSupport
 import Support
 
-/// What the door counts of itself.
+/// The zone endpoint's own metrics.
 struct EndpointMetrics: Sendable {
   private let accepted: Counter
   private let commit: Histogram
@@ -52,14 +52,14 @@ struct EndpointMetrics: Sendable {
     commit.observe(Double(time.nanoseconds) / 1e9)
   }
 
-  /// Purges that the client has to bring again. That is never silent: it is counted, and told in the log.
+  /// Counts and logs purges that the client must retry.
   func refused(_ count: Int, _ error: GatewayError) {
     let counter = failures.first { $0.0 == error }?.1 ?? failures[failures.count - 1].1
     counter.add(UInt64(count))
     purgeNotice.tell("purges were refused for now", ["reason": "\(error)", "purges": "\(count)"])
   }
 
-  /// What came is no HTTP.
+  /// Logs input that is not HTTP.
   func garbage(from address: SocketAddress?, _ reason: any Error) {
     garbageNotice.tell(
       "what came to the door is no HTTP request",

@@ -1,13 +1,13 @@
 import NIOCore
 import NIOHTTP1
 
-/// What a client asks of the door beside a purge.
+/// A request to the zone endpoint other than `PURGE`.
 struct EndpointRequest: Sendable {
   let method: HTTPMethod
   let path: String
   /// Empty for all but batches.
   let body: ByteBuffer
-  /// Of repeated names the first counts; values are not percent-decoded, as no name of ours needs it.
+  /// The first of repeated names wins. Values are not percent-decoded, because no valid name needs it.
   private let query: [(name: Substring, value: Substring)]
 
   init(method: HTTPMethod, target: String, body: ByteBuffer = ByteBuffer()) {

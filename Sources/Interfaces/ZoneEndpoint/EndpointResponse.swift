@@ -2,7 +2,7 @@ import NIOCore
 import NIOHTTP1
 import ServerSupport
 
-/// An answer of the door: small, whole, known before it is written.
+/// A response of the zone endpoint. It is small and is built completely before it is written.
 struct EndpointResponse: Sendable {
   var status: HTTPResponseStatus
   var headers: [(name: String, value: String)] = []
@@ -10,7 +10,7 @@ struct EndpointResponse: Sendable {
 
   static let ok = EndpointResponse(status: .ok)
 
-  /// A sentence for people.
+  /// A plain-text message.
   static func text(
     _ status: HTTPResponseStatus, _ sentence: String, headers: [(name: String, value: String)] = []
   ) -> EndpointResponse {
@@ -21,7 +21,7 @@ struct EndpointResponse: Sendable {
 
   static func failure(_ error: GatewayError) -> EndpointResponse {
     if case .refused(let reason) = error { return .text(.conflict, reason) }
-    // 503 is what makes Plone's purger, and every load balancer, try again; 202 would not. Who is too fast is told so.
+    // 503 makes Plone's purger and load balancers retry; 202 would not. Overload gets 429.
     return .text(
       error == .overloaded ? .tooManyRequests : .serviceUnavailable, error.description,
       headers: [("retry-after", "1")])
@@ -31,8 +31,8 @@ struct EndpointResponse: Sendable {
     .text(.methodNotAllowed, "this path takes \(allowed)", headers: [("allow", allowed)])
   }
 
-  /// As it goes on the connection (RFC 9112, section 2.1), in one piece: through an encoder's head, body and end it costs
-  /// several times as much. No header holds anything that a client has sent.
+  /// The response's wire form (RFC 9112, section 2.1) in one buffer: sending head, body and end through an
+  /// encoder costs several times as much. No header contains client input.
   ///
   /// - Parameter version: the request's.
   func encoded(keepAlive: Bool, version: HTTPVersion, withBody: Bool) -> ByteBuffer {

@@ -5,7 +5,7 @@ import NIOHTTP1
 import ServerSupport
 
 extension EndpointRoutes {
-  /// `POST /v1/purge`: all of it stands in the log, or nothing of it.
+  /// `POST /v1/purge`: the batch is committed atomically.
   func take(_ request: EndpointRequest) async -> EndpointResponse {
     let batch: PurgeBatch
     do {

@@ -5,8 +5,8 @@ import NIOHTTP1
 import Raft
 import ServerSupport
 
-/// What all connections of the door share: its settings, the manager behind it, and the answers to everything
-/// but purges.
+/// The state that all connections of the zone endpoint share (settings and the manager), and the responses to
+/// all requests except `PURGE`.
 struct EndpointRoutes: Sendable {
   let configuration: ZoneEndpointServer.Configuration
   let names: EndpointNames
@@ -48,7 +48,7 @@ struct EndpointRoutes: Sendable {
       question, database: request.parameter("database"), maximumLag: request.parameter("lag"))
   }
 
-  /// Whether the manager does its part: it knows a leader, and its state is the cluster's.
+  /// The manager is healthy if it knows a leader and its state is current.
   private func health(_ reader: ViewReader) -> EndpointResponse {
     let leader = reader.leader
     let isHealthy = leader != nil && reader.view.isCurrent
@@ -70,7 +70,7 @@ struct EndpointRoutes: Sendable {
 public struct ManagerHealth: Hashable, Codable, Sendable {
   /// The manager that answered.
   public var node: String
-  /// It knows a leader, and its state is the cluster's. Status 200, otherwise 503.
+  /// The manager knows a leader and its state is current. Status 200, otherwise 503.
   public var healthy: Bool
   /// Missing while none is known.
   public var leader: String?

@@ -1,7 +1,7 @@
 import Glibc
 public import NIOCore
 
-/// The networks that may use the zone's door.
+/// The networks that may use the zone endpoint.
 public struct NetworkList: Hashable, Sendable {
   public let networks: [Network]
 
@@ -9,14 +9,14 @@ public struct NetworkList: Hashable, Sendable {
 
   /// Reads networks in CIDR form.
   ///
-  /// - Throws: `NetworkError` for the first that is none.
+  /// - Throws: `NetworkError` for the first invalid one.
   public init(parsing texts: [String]) throws(NetworkError) {
     var networks: [Network] = []
     for text in texts { networks.append(try Network(text)) }
     self.networks = networks
   }
 
-  /// Whether a peer with this address may come in. A Unix socket is guarded by its file's mode.
+  /// Whether a peer with this address is allowed. A Unix socket is guarded by its file's mode.
   public func allows(_ address: SocketAddress) -> Bool {
     guard let bytes = Network.bytes(of: address) else { return true }
     return networks.contains { $0.contains(bytes) }
@@ -24,7 +24,7 @@ public struct NetworkList: Hashable, Sendable {
 }
 
 extension NetworkList {
-  /// Of its networks the first that is not wholly within another list's.
+  /// The first network that is not contained in one of the other list's networks.
   public func firstOutside(_ other: NetworkList) -> Network? {
     networks.first { network in !other.networks.contains { $0.contains(network) } }
   }
@@ -37,10 +37,10 @@ public struct Network: Hashable, Sendable, CustomStringConvertible {
   private let prefixLength: Int
   public let description: String
 
-  /// Reads CIDR form; without a slash the address stands alone.
+  /// Reads CIDR form. Without a slash, the network is a single address.
   ///
-  /// - Throws: `NetworkError` when it is no address, the prefix is too long, or bits beyond it are set: that
-  ///   is more often a typing error than a wish.
+  /// - Throws: `NetworkError` if the address is invalid, the prefix is too long, or host bits are set, which
+  ///   is usually a typing error.
   public init(_ text: String) throws(NetworkError) {
     let parts = text.split(separator: "/", maxSplits: 1, omittingEmptySubsequences: false)
     guard let first = parts.first, let bytes = Network.bytes(ofIP: String(first)) else {
@@ -95,7 +95,7 @@ public struct Network: Hashable, Sendable, CustomStringConvertible {
   }
 }
 
-/// A text that names no network.
+/// A text that is not a valid network.
 public struct NetworkError: Error, Hashable, Sendable, CustomStringConvertible {
   public let text: String
   public let reason: String

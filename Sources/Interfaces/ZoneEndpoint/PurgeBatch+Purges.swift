@@ -2,12 +2,12 @@ import APIDocuments
 import Cluster
 
 extension PurgeBatch {
-  /// Why a batch is not taken.
+  /// The reason why a batch is refused.
   struct Refusal: Error, CustomStringConvertible {
     var description: String
   }
 
-  /// What it asks for.
+  /// The purges that the batch requests.
   func purges(names: EndpointNames, sites: PurgeSites) throws(Refusal) -> [Purge] {
     var purges: [Purge] = []
     for url in urls {

@@ -2,17 +2,17 @@ import Cluster
 import NIOCore
 import ServerSupport
 
-/// Collects the purges that one event loop read in one turn, from all of its connections, and hands them to
-/// the manager together: one call, one entry, one way back, however many clients there are.
+/// Collects the purges that one event loop reads in one tick, from all its connections, and passes them to
+/// the manager together: one call, one log entry and one callback for any number of clients.
 ///
-/// It belongs to its event loop and is used there alone.
+/// It must be used only on its event loop.
 final class PurgeBatcher {
   private let eventLoop: any EventLoop
   private let gateway: any ManagerGateway
   private let origin: String
   private let metrics: EndpointMetrics
   private var purges: [Purge] = []
-  /// Where each purge of the batch stands, so that equal ones are folded: they are in force together anyway.
+  /// The batch's purges as a set, to drop duplicates: they take effect together anyway.
   private var known: Set<Purge> = []
   private var bytes = 0
   private var waiting: [Waiting] = []
@@ -22,8 +22,8 @@ final class PurgeBatcher {
     let request: UInt64
   }
 
-  /// One entry should stay small beside the log's other traffic. A request that has more alone is sent alone, so that
-  /// none of its neighbours is refused for its size.
+  /// Keeps a log entry small relative to other log traffic. A request that exceeds the limit by itself is
+  /// sent alone, so that its size cannot get other requests refused.
   private static let capacity = 1_000
   private static let maximumBytes = 128 << 10
 
@@ -34,7 +34,7 @@ final class PurgeBatcher {
     self.metrics = metrics
   }
 
-  /// Takes a request's purges; it is answered when a majority has them, or cannot have them.
+  /// Adds a request's purges. The request is answered when they are committed or have failed.
   func add(_ requested: [Purge], for handler: EndpointHandler, request: UInt64) {
     eventLoop.preconditionInEventLoop()
     let size = requested.reduce(0) { $0 + $1.byteCount }
@@ -54,7 +54,7 @@ final class PurgeBatcher {
     let sent = purges
     let accepted = waiting.count
     let start = NIODeadline.now()
-    // Both are handed on: to keep their capacity would allocate the largest batch that there ever was, each time.
+    // Both arrays are handed on. Keeping their capacity would allocate the largest batch's size every time.
     purges = []
     waiting = []
     known.removeAll(keepingCapacity: true)

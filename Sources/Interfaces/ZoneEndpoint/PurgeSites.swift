@@ -1,11 +1,11 @@
 import Cluster
 
-/// The hosts that purges are for: Plone and other purgers send the name of the purger in place of the site's.
+/// Maps a purge's host to sites. Plone and other clients send the purger's name instead of the site's.
 public struct PurgeSites: Hashable, Sendable {
-  /// The sites that every purge without a site's host is for; none: it is purged under whatever host it is cached. A
-  /// host that is unknown may be a name of the purger: a purge with it is for that host and for all of these.
+  /// The sites for purges that name no site. If empty, such a purge applies to every host. An unknown host
+  /// may be a name of the purger, so a purge with it applies to that host and to all of these sites.
   public var all: [String]
-  /// The sites that a purge with a certain host is for, by the host in lower case.
+  /// The sites to purge for a given host, keyed by the host in lower case.
   public var byHost: [String: [String]]
 
   public init(all: [String] = [], byHost: [String: [String]] = [:]) {
@@ -28,7 +28,7 @@ public struct PurgeSites: Hashable, Sendable {
   }
 }
 
-/// The names by which clients reach the door itself. A `Host` that is one of them says nothing about the site.
+/// The zone endpoint's own names. A `Host` header with one of them does not identify a site.
 package struct EndpointNames: Sendable {
   private let names: Set<String>
   private let portSuffix: String
@@ -37,16 +37,17 @@ package struct EndpointNames: Sendable {
 
   /// - Parameters:
   ///   - names: host names and addresses, in any case.
-  ///   - port: the port the door listens on: no site is served on it, whatever name stands before it.
+  ///   - port: the zone endpoint's port. A host with this port is never a site.
   package init(_ names: [String], port: Int) {
     self.names = Set(names.map { $0.lowercased() })
     portSuffix = ":\(port)"
   }
 
-  /// The site's host, or nil when the header is missing or names the door.
+  /// The site's host, or nil if the header is missing or names the zone endpoint.
   func site(_ host: String?) -> String? {
     guard let host, !host.isEmpty, !host.hasSuffix(portSuffix) else { return nil }
-    // Nearly all have only digits, small letters, `-` and `.`; to take a text apart letter by letter is slow.
+    // Fast path: nearly all hosts have only digits, lower-case letters, `-` and `.`, and iterating over
+    // characters is slow.
     let isPlain = host.allBytes { (0x2D...0x39).contains($0) || (0x61...0x7A).contains($0) }
     let name = isPlain ? host : Self.withoutPort(host).lowercased()
     return names.contains(name) || name == local ? nil : host

@@ -1,25 +1,26 @@
 import APIDocuments
 package import Cluster
 
-/// What a PURGE request names: the addresses to forget, kept byte for byte as they were sent, or tags.
+/// Parses the target of a PURGE request: URLs, kept byte for byte as they were sent, or tags.
 package enum PurgeTarget {
   package enum Refusal: Error, Equatable {
     case notAnAddress
     case undecodable
-    /// A tag or an address that no cache takes, with a sentence for people.
+    /// A tag or URL that no cache accepts, with the error message.
     case unfit(String)
   }
 
   /// - Parameters:
-  ///   - target: the request line's target; the absolute form's own host counts before the header
-  ///     (RFC 9112, section 3.2.2).
+  ///   - target: the request line's target. The host of an absolute URL overrides the header (RFC 9112,
+  ///     section 3.2.2).
   ///   - host: the `Host` header.
-  ///   - names: the door's own names: purgers such as Plone send the name they connected to, not the site's.
-  ///   - sites: the hosts that are meant.
+  ///   - names: the zone endpoint's own names. Clients such as Plone send the name that they connected to,
+  ///     not the site's.
+  ///   - sites: the mapping from hosts to sites.
   package static func purges(
     target: String, host: String?, names: EndpointNames, sites: PurgeSites = PurgeSites()
   ) throws(Refusal) -> [Purge] {
-    // The decoder puts U+FFFD in place of bytes that are no UTF-8; purging such an address would purge another.
+    // The decoder replaces invalid UTF-8 with U+FFFD, so the wrong URL would be purged.
     guard !target.holdsReplacement, host?.holdsReplacement != true else { throw .undecodable }
     var (authority, path) = (host, target)
     if target.utf8.first != UInt8(ascii: "/") {
@@ -36,9 +37,9 @@ package enum PurgeTarget {
   private static func purges(path: String, hosts: [String?], isNamed: Bool) throws(Refusal) -> [Purge] {
     if let identity = identity(path) { return [try key(identity, soft: false)] }
     guard let site = VirtualHostPath(path) else { return hosts.map { .address(host: $0, path: path) } }
-    // Where Varnish stands behind whatever rewrites addresses, pages are cached under the long path; where it stands
-    // before it, under the public one. What rewrites may name Varnish itself as the host (nginx does, unless told
-    // otherwise): when nobody says under which, the long path is purged whatever its host.
+    // If Varnish is behind the proxy that rewrites URLs, pages are cached under the long path; if it is in
+    // front, under the public one. The proxy may send Varnish's own name as the host (nginx does by default),
+    // so without a known host the long path is purged for every host.
     let others = isNamed ? hosts : [nil]
     let inner = [site.host] + others.filter { $0?.lowercased() != site.host.lowercased() }
     let alike = site.otherSpellings.flatMap { spelling in
@@ -51,7 +52,7 @@ package enum PurgeTarget {
   /// The identity in `/@@purgebyid/IDENTITY` (collective.purgebyid), on whatever site's path.
   private static func identity(_ path: String) -> String? {
     let marker = "/@@purgebyid/"
-    // To look for a text costs more than all else here, and hardly any path has this one's beginning.
+    // Fast path: a substring search costs more than everything else here, and few paths contain `@`.
     guard path.hasByte(UInt8(ascii: "@")) else { return nil }
     guard let range = path.firstRange(of: marker) else { return nil }
     let rest = path[range.upperBound...].prefix { $0 != "/" && $0 != "?" }
@@ -72,8 +73,8 @@ package enum PurgeTarget {
 
   // MARK: Tags
 
-  /// The headers by which a PURGE names tags in the place of an address: those of `xkey`'s own examples, and that of
-  /// collective.purgebyid, whose identities stand between `#`.
+  /// The headers in which a PURGE names tags instead of a URL: those from the `xkey` examples, and that of
+  /// collective.purgebyid, whose IDs are enclosed in `#`.
   private static let tagHeaders = [
     ("xkey", false), ("xkey-purge", false), ("xkey-softpurge", true), ("x-ids-involved", false),
   ]
@@ -83,7 +84,7 @@ package enum PurgeTarget {
   package static func keys(_ values: (String) -> [String]) throws(Refusal) -> [Purge] {
     var purges: [Purge] = []
     for (name, soft) in tagHeaders {
-      // In other tags it is a letter as any.
+      // In other headers, `#` is an ordinary character.
       let separators = name == "x-ids-involved" ? " \t,#" : " \t,"
       for value in values(name) {
         guard !value.unicodeScalars.contains("\u{fffd}") else { throw .undecodable }
@@ -106,7 +107,7 @@ package enum PurgeTarget {
 }
 
 extension String {
-  /// Whether it holds U+FFFD, the first of whose bytes hardly any address has.
+  /// Whether it contains U+FFFD. Checking its first byte, which few URLs contain, is the fast path.
   fileprivate var holdsReplacement: Bool {
     hasByte(0xEF) && unicodeScalars.contains("\u{fffd}")
   }

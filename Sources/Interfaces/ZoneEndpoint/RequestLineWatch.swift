@@ -1,7 +1,7 @@
 import NIOCore
 
-/// Stands before the HTTP decoder and remembers how the line begins that is being received, so that a request whose
-/// head is too large can be told whether it is for its address or for its headers. It changes nothing.
+/// Precedes the HTTP decoder and keeps the start of the current line, so that the error for an oversized head
+/// can say whether the URL or the headers are too large. It only observes.
 final class RequestLineWatch: ChannelInboundHandler {
   typealias InboundIn = ByteBuffer
   typealias InboundOut = ByteBuffer

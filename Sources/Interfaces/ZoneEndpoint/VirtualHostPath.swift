@@ -1,17 +1,18 @@
 /// An address in Zope's form `/VirtualHostBase/SCHEME/HOST:PORT/INNER/VirtualHostRoot/_vh_OUTER/REST`: the site's
 /// public address is `SCHEME://HOST/OUTER/REST`, and the object is `/INNER/REST`.
 struct VirtualHostPath: Equatable {
-  /// Without a port that goes without saying.
+  /// Without the scheme's default port.
   let host: String
   let path: String
-  /// Other ways to write the long address. What rewrites addresses for Zope often names the usual port, which Zope leaves
-  /// out when it makes up the address to purge; and Volto's rules put `++api++` before the root, plone.restapi behind it.
+  /// Other spellings of the long path. Rewrite rules for Zope often include the default port, which Zope
+  /// omits in the URL that it purges. Volto's rules put `++api++` before the root, and plone.restapi puts it
+  /// after.
   let otherSpellings: [String]
 
   init?(_ path: String) {
     let marker = "/VirtualHostBase/"
     guard path.hasPrefix(marker) else { return nil }
-    // The root is looked for behind the marker: in `/VirtualHostBase/VirtualHostRoot` the two share a slash.
+    // Search for the root after the marker: in `/VirtualHostBase/VirtualHostRoot` the two share a slash.
     let base = path.dropFirst(marker.count)
     guard let root = base.firstRange(of: "/VirtualHostRoot") else { return nil }
     let parts = base[..<root.lowerBound].split(separator: "/", maxSplits: 2, omittingEmptySubsequences: false)

@@ -9,18 +9,18 @@ public import Raft
 public import ServerSupport
 public import ServiceLifecycle
 
-/// The zone's door: plain HTTP for the zone's own machines. It takes `PURGE` for any path, tells load
-/// balancers where a database can be written, and shows metrics. It runs until graceful shutdown.
+/// The zone endpoint: plain HTTP for the zone's own machines. It takes `PURGE` for any path, tells load
+/// balancers where a database is writable, and serves metrics. It runs until graceful shutdown.
 public struct ZoneEndpointServer: Service {
   public struct Configuration: Sendable {
     public var host: String
-    /// 0 takes any that is free.
+    /// 0 picks a free port.
     public var port: Int
     /// Clients from elsewhere get 403.
     public var allowed: NetworkList
-    /// Who may purge, of those who may come in; nil for all of them.
+    /// The allowed networks that may also purge; nil for all of them.
     public var purgers: NetworkList?
-    /// Names and addresses by which clients reach the door: a request's `Host` that is one of them names no
+    /// The zone endpoint's own names and addresses. A `Host` header with one of them does not identify a
     /// site.
     public var names: [String]
     /// This node's name.
@@ -29,13 +29,13 @@ public struct ZoneEndpointServer: Service {
     public var version: String
     /// Further connections wait in the listen queue.
     public var maximumConnections = 1_024
-    /// Of them, those from networks that may not come in; further ones are hung up on.
+    /// The limit for connections from networks that are not allowed; further ones are closed.
     public var maximumUnauthenticated = 64
-    /// How long such a client has for the request that it is told so.
+    /// How long such a client has to send its request and get the 403.
     public var unauthenticatedTimeout = TimeAmount.seconds(5)
-    /// A connection that brings no whole request for so long is closed.
+    /// A connection without a complete request for this long is closed.
     public var idleTimeout = TimeAmount.seconds(75)
-    /// At shutdown, how long a connection has for what it is doing.
+    /// How long a connection may take at shutdown to finish its pending requests.
     public var patienceAtShutdown = TimeAmount.seconds(5)
     /// Longer request targets get 414.
     public var maximumTargetBytes = 8_192
@@ -94,7 +94,7 @@ public struct ZoneEndpointServer: Service {
       logger.info("the door is open", metadata: ["address": "\(address.endpoint)"])
       onListening(address)
     }
-    // It ends with this scope.
+    // The task is cancelled when this scope ends.
     async let _: Void = LeaderWatch(gateway: gateway, registry: registry).run()
     try await withGracefulShutdownHandler {
       try await channel.closeFuture.get()
@@ -129,7 +129,7 @@ public struct ZoneEndpointServer: Service {
 }
 
 extension ZoneEndpointServer {
-  /// One an event loop, made at its first connection.
+  /// One batcher for each event loop, created at its first connection.
   private typealias Batchers = [ObjectIdentifier: NIOLoopBoundBox<PurgeBatcher?>]
 
   private func batchers() -> Batchers {
@@ -163,7 +163,7 @@ extension ZoneEndpointServer {
 extension ZoneEndpointServer.Configuration {
   func addHTTP(to pipeline: ChannelPipeline.SynchronousOperations) throws {
     var limits = NIOHTTPDecoderLimitConfiguration()
-    // Well above the longest target that is taken, so that a longer one can be told apart and gets its 414.
+    // Far above the longest accepted target, so that a longer one is still parsed and gets 414.
     limits.maxHeaderFieldSize = maximumTargetBytes * 8
     limits.maxHeaderListSize = maximumTargetBytes * 8
     limits.maxHeaderFieldCount = 100

@@ -129,7 +129,7 @@ struct OperatorClientTests {
       #expect(try await !message(ports).contains(hint))
       manager.fail(with: .noQuorum)
       #expect(try await message(ports).contains(hint))
-      // It says nothing at all.
+      // The manager does not answer.
       manager.hold()
       defer { manager.release() }
       #expect(try await message(ports + [("b", dead)]).contains(hint))
@@ -247,7 +247,7 @@ struct OperatorClientTests {
         }
         group.addTask {
           try await eventually { manager.watchers > 0 }
-          // Nothing of it is seen in the report.
+          // These entries do not change the report.
           for _ in 1...2 { manager.decide(.activate(node: "a")) }
           try await _Concurrency.Task.sleep(for: .seconds(60))
           return []
@@ -292,7 +292,7 @@ struct OperatorClientTests {
         #expect(try await reports.next()?.answeredBy == "a")
         cut.see { $0.unconfirmedFor = .seconds(6) }
         #expect(try await reports.next()?.answeredBy == "b")
-        // Nor does a stream begin there.
+        // A new stream does not start there either.
         var records = client.followHistory(after: 3).makeAsyncIterator()
         #expect(try await records.next()?.index == 4)
       }
@@ -340,7 +340,7 @@ struct OperatorClientTests {
     let (before, after) = (FakeManager(), FakeManager())
     before.setLogs(Self.lines(1...5))
     after.setLogs(Self.lines(1...8))
-    // One that nobody else takes between the two.
+    // A port that no other test takes during the restart.
     let ownPort = FreePorts.take()
     try await RunningServer.run { onListening in
       try cluster.server(before, name: "a", { $0.port = ownPort }, onListening: onListening)
@@ -368,7 +368,7 @@ struct OperatorClientTests {
     }
   }
 
-  /// Guards what a task has read against the test.
+  /// Guards the lines that a task has read against concurrent access by the test.
   private final class Seen: Sendable {
     let texts = Mutex<[String]>([])
   }
@@ -377,7 +377,7 @@ struct OperatorClientTests {
   func slowLogs() async throws {
     let cluster = try TestCluster()
     let manager = FakeManager()
-    // More than connections hold.
+    // More than the socket buffers hold.
     let count = 2_000
     let text = String(repeating: "long ", count: 2_000)
     manager.setLogs(

@@ -86,7 +86,7 @@ struct OperatorServerTests {
 
   private static let id = "00112233445566778899aabbccddeeff"
 
-  // MARK: Who may come in
+  // MARK: Authentication
 
   @Test("without a client certificate nobody comes in")
   func noCertificate() async throws {
@@ -291,7 +291,7 @@ struct OperatorServerTests {
       let answer = try await client.ask("/v1/history?after=yesterday")
       #expect(answer.status == 400 && answer.text.contains("after must be a whole number"))
       #expect(try await client.ask("/v1/logs/shop/-x").status == 400)
-      // Nanoseconds do not reach so far.
+      // These overflow in nanoseconds, or are negative.
       for since in ["9223372036854775807", "9223372036855", "-1"] {
         let answer = try await client.ask("/v1/logs/shop/web?since=\(since)")
         #expect(
@@ -458,7 +458,7 @@ struct OperatorServerTests {
       var parts = try await client.execute(request, timeout: .seconds(120)).body.makeAsyncIterator()
       _ = try await parts.next()
       await shutDown()
-      // Without the shutdown's word it would go on for ever.
+      // Only the shutdown ends this stream.
       while try await parts.next() != nil {}
       #expect(manager.watchers == 0)
       try await client.shutdown()

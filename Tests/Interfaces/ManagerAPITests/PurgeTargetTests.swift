@@ -126,7 +126,7 @@ struct PurgeTargetTests {
     #expect(named.prefix(3) == [both[0], .address(host: "inner", path: target), both[1]])
   }
 
-  /// What a rewriting nginx or Varnish asks Zope for, and what Plone makes of it to purge.
+  /// The URL that a rewriting nginx or Varnish requests from Zope, and the URL that Plone purges for it.
   @Test(
     "a long address is purged as what rewrites addresses may have written it",
     arguments: [

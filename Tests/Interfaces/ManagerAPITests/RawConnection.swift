@@ -4,12 +4,12 @@ import NIOCore
 import NIOPosix
 import Synchronization
 
-/// Bytes to and from a server, without any help of an HTTP library.
+/// A connection that sends and receives raw bytes, without an HTTP library.
 struct RawConnection: Sendable {
   private let channel: any Channel
   private let received: Received
 
-  /// Guards what the event loop has received against the test that reads it.
+  /// Guards the received bytes, which the event loop writes and the test reads.
   private final class Received: Sendable {
     let state = Mutex((bytes: [UInt8](), isClosed: false))
   }
@@ -65,7 +65,7 @@ struct RawConnection: Sendable {
 
   func send(_ text: String) async { await send(Array(text.utf8)) }
 
-  /// The server may have hung up before all was sent; what it answered tells.
+  /// The server may close before everything is sent; the test checks its response.
   func send(_ bytes: [UInt8]) async {
     try? await channel.writeAndFlush(ByteBuffer(bytes: bytes))
   }

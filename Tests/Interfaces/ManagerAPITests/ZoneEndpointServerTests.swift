@@ -178,7 +178,7 @@ struct ZoneEndpointServerTests {
       let connection = try await RawConnection.open(port)
       async let sending: Void = connection.send(String(repeating: batch, count: 12))
       try await eventually { manager.heldCount >= 1 }
-      // The event loop turns meanwhile.
+      // Lets the event loop run.
       for _ in 0..<50 { _ = try await Self.ask(port, "GET /healthz") }
       #expect(manager.heldCount <= 2)
       manager.release()
@@ -275,7 +275,7 @@ struct ZoneEndpointServerTests {
     }
   }
 
-  // MARK: Who and what is refused
+  // MARK: Refusals
 
   @Test("another network gets 403 and its purge counts for nothing")
   func otherNetwork() async throws {
@@ -298,7 +298,7 @@ struct ZoneEndpointServerTests {
       let request = "PURGE /x HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n"
       let answer = try await RawConnection.exchange(port, request, from: "127.0.0.2")
       #expect(answer.hasPrefix("HTTP/1.1 200 "))
-      // All others are hung up on; had they taken the places, they would have kept them for minutes.
+      // The rest are closed. Without the limit they would hold their slots for minutes.
       try await eventually { strangers.count { !$0.isClosed } <= 4 }
       for stranger in strangers { stranger.close() }
     }
@@ -450,11 +450,11 @@ struct ZoneEndpointServerTests {
     }
   }
 
-  // MARK: Ending
+  // MARK: Shutdown
 
   @Test("on shutdown idle connections end at once, however long busy ones may take")
   func shutdown() async throws {
-    // Later than anyone waits here.
+    // Longer than any wait in this test.
     try await Self.withEndpoint(FakeManager(), idleSeconds: 120, patienceAtShutdown: .minutes(2)) {
       port, shutDown async throws in
       let connection = try await RawConnection.open(port)
@@ -505,7 +505,8 @@ struct ZoneEndpointServerTests {
       #expect(
         try await Self.ask(port, "GET /metrics").contains(
           "tercet_cache_stale_seconds{cache=\"cache-a\",node=\"a\"} 30.001\n"))
-      // Another machine's clock has nothing to say of a cache that was seen whole just now, or long ago.
+      // Once this manager has seen the cache up to date, its own clock decides the age, not another
+      // machine's.
       manager.see { $0.cacheAges["cache-a"] = .seconds(1) }
       #expect(try await Self.ask(port, "GET /cache").hasPrefix("HTTP/1.1 200 "))
       manager.see { ($0.cacheAges["cache-a"], $0.wallClockMilliseconds) = (.seconds(31), proposed) }

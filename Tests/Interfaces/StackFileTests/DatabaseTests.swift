@@ -78,7 +78,7 @@ struct DatabaseTests {
       "hot_standby: off",
       "wal_level: minimal", "fsync: off", "full_page_writes: off", "synchronous_commit: local",
       "synchronous_commit: off", "recovery_target_time: now", "Shared_Buffers: 1GB", "a-b: c",
-      // What a server could do, and no promotion would.
+      // Settings that do not interfere with a promotion.
       "wal_level: logical", "fsync: on", "synchronous_commit: true", "max_wal_senders: 20", "ssl: on",
     ])
   func ownedParameters(_ parameter: String) {

@@ -23,7 +23,7 @@ func file(_ keys: String, rest: String = "") -> String {
   return "services:\n  web:\n    image: i\n" + indented.joined(separator: "\n") + "\n" + rest
 }
 
-/// All complaints about a file, whether it has errors or not.
+/// All diagnostics for a file, with or without errors.
 func diagnostics(_ text: String, variables: [String: String] = [:], files: [String: String] = [:])
   -> [Diagnostic]
 {

@@ -269,7 +269,7 @@ struct ServiceTests {
     #expect(
       try service("restart: always\ndeploy: {restart_policy: {condition: none}}").restart.condition
         == RestartPolicy.Condition.none)
-    // All of it: Docker does not mix the two.
+    // Entirely: Docker does not mix the two.
     #expect(
       try service("restart: on-failure:3\ndeploy: {restart_policy: {delay: 10s}}").restart
         == RestartPolicy(delay: .seconds(10)))

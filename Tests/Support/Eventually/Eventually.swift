@@ -5,7 +5,7 @@ package struct NotInTime: Error, CustomStringConvertible {
 
 /// Polls until a condition holds.
 ///
-/// - Throws: `NotInTime` with `what` and the caller's position, or what `condition` throws.
+/// - Throws: `NotInTime` with `what` and the caller's position, or the error of `condition`.
 package func eventually(
   _ what: @autoclosure () -> String = "the condition", within limit: Duration = .seconds(60),
   every interval: Duration = .milliseconds(5), file: String = #fileID, line: Int = #line,

@@ -2,10 +2,11 @@ public import Cluster
 import Manager
 public import Raft
 
-// Situations that tests begin with.
+// Starting states for tests.
 
 extension FakeManager {
-  /// Nodes a and b with containers, balancer, databases and a cache each; c only decides. All report.
+  /// Registers nodes a and b, each with containers, a balancer, databases and a cache, and the witness c. All
+  /// have reports.
   public func registerNodes(balanced: Bool = true) {
     for name in ["a", "b", "c"] {
       var description = NodeDescription(name: name, zone: "zone-\(name)", address: "10.0.0.\(name)")
@@ -23,7 +24,7 @@ extension FakeManager {
     }
   }
 
-  /// Replaces what a node says.
+  /// Replaces a node's report.
   public func report(_ report: Report, age: Duration = .milliseconds(100)) {
     see { view in
       view.reports.removeAll { $0.report.description.name == report.description.name }
@@ -32,7 +33,7 @@ extension FakeManager {
     }
   }
 
-  /// Changes what a node says.
+  /// Changes a node's report.
   public func updateReport(of node: String, _ change: (inout Report) -> Void) {
     see { view in
       guard let place = view.reports.firstIndex(where: { $0.report.description.name == node }) else { return }
@@ -48,7 +49,7 @@ extension FakeManager {
     }
   }
 
-  /// Places a service's wanted tasks, in turn on a and b, and removes all others.
+  /// Places a service's desired tasks alternately on a and b, and removes all others.
   public func place(_ name: ServiceName) async {
     let state = await view().state
     guard let service = state.services[name] else { return }
@@ -102,7 +103,7 @@ extension FakeManager {
     return manager
   }
 
-  /// Changes what a node says of its database server.
+  /// Changes a node's observation of its database server.
   public func updateServer(on node: String, _ change: (inout DatabaseObservation) -> Void) {
     updateReport(of: node) { change(&$0.databases[0]) }
   }

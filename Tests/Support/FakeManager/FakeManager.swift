@@ -1,5 +1,5 @@
-/// FakeManager: a manager without Raft. It applies what it is given to a real state at once, and sees what a
-/// test tells it to see.
+/// FakeManager: a manager without Raft. It applies intents to a real state at once, and tests control its
+/// view.
 public import APIDocuments
 public import Cluster
 public import Manager
@@ -47,7 +47,7 @@ public final class FakeManager: ManagerGateway {
     simulation.withLock { $0.failure = failure }
   }
 
-  /// What this manager learns when it has to be current.
+  /// Sets a closure that simulates catching up at a read barrier.
   public func setAtBarrier(_ catchUp: @escaping @Sendable () -> Void) {
     simulation.withLock { $0.atBarrier = catchUp }
   }
@@ -57,10 +57,10 @@ public final class FakeManager: ManagerGateway {
 
   public var origins: [String] { simulation.withLock { $0.origins } }
 
-  /// What each call of `purge` brought.
+  /// The purges of each call to `purge`.
   public var purgeCalls: [[Purge]] { simulation.withLock { $0.purgeCalls } }
 
-  /// What is asked for waits from now on until `release`: batches of purges, intents, and the end of logs.
+  /// Holds batches of purges, intents and the end of log streams until `release`.
   public func hold() { simulation.withLock { $0.isHolding = true } }
 
   public func release() {
@@ -72,7 +72,7 @@ public final class FakeManager: ManagerGateway {
     for continuation in held { continuation.resume() }
   }
 
-  /// How much waits.
+  /// The number of held calls.
   public var heldCount: Int { simulation.withLock { $0.held.count } }
 
   public func setLogs(_ lines: [LogLine]) { simulation.withLock { $0.logs = lines } }
@@ -118,7 +118,7 @@ public final class FakeManager: ManagerGateway {
     await waitWhileHeld()
     try check()
     simulation.withLock { $0.origins.append(origin) }
-    // What an entry brings comes after all entries before it.
+    // An entry is applied after all earlier entries.
     simulation.withLock { $0.atBarrier }?()
     return apply(Proposal(request: request, origin: origin, wallClockMilliseconds: 0, intent: intent))
   }
@@ -182,7 +182,7 @@ public final class FakeManager: ManagerGateway {
     return stream
   }
 
-  /// Whoever watches changes now.
+  /// The number of open change streams.
   public var watchers: Int { simulation.withLock { $0.watchers.count } }
 
   public func logs(

@@ -32,7 +32,7 @@ public struct TestCluster: Sendable {
       onListening: onListening)
   }
 
-  /// What an operator needs to reach managers on these ports.
+  /// A client configuration for managers on these ports.
   public func client(
     _ managers: [(name: String, port: Int)], operatorName: String = "ana", beginningWith first: String? = nil,
     _ change: (inout OperatorClient.Configuration) -> Void = { _ in }
@@ -41,7 +41,7 @@ public struct TestCluster: Sendable {
     var configuration = OperatorClient.Configuration(
       cluster: identity, managers: managers.map(Self.manager), authorityPEM: credentials.authorityPEM,
       certificatePEM: credentials.certificatePEM, keyPEM: credentials.keyPEM)
-    // The machine that runs the tests may be busy: who is asked first must not depend on it.
+    // The test machine may be busy, and that must not change which manager answers.
     configuration.connectTimeouts = [.seconds(5)]
     change(&configuration)
     return try OperatorClient(configuration, beginningWith: first)

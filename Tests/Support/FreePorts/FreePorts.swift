@@ -3,10 +3,9 @@ import Synchronization
 
 /// Ports of the loopback for the servers that tests start.
 ///
-/// They lie below the range from which the kernel takes ports for outgoing connections (32768 on, `ip(7)`): there,
-/// between the look at a port and the server's start, any connection of another test could take it; so could a client
-/// that tries to connect before its server listens, by being given the very port as its own. Each is handed out once
-/// in a process.
+/// They are below the kernel's ephemeral range (from 32768, `ip(7)`). In that range, another test's
+/// connection could take a port between the check and the server's start, and a client that connects early
+/// could be given the server's port as its own. Each port is handed out once per process.
 public enum FreePorts {
   private static let next = Mutex(Int(getpid()) % 1_000 * 10)
 

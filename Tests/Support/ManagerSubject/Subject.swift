@@ -4,7 +4,7 @@ package import Manager
 package import Raft
 import WireFormat
 
-/// One manager driven by hand: what others send it is written in the test, what it sends is read back.
+/// One manager driven step by step: the test supplies its inputs and reads its outputs.
 package struct Subject {
   package private(set) var manager: Manager
   package var now = Instant.origin + .seconds(100)
@@ -24,14 +24,14 @@ package struct Subject {
   package private(set) var performed: [(id: Manager.ActionID, action: Action)] = []
   private var finished = 0
   private var taken = 0
-  /// Where the snapshots stand that it made.
+  /// The indexes of the snapshots that it has made.
   package private(set) var snapshots: [Index] = []
   /// As it was last written.
   package private(set) var admission: Admission?
   /// Writes become durable at once; otherwise they wait for `flush`.
   package var writesAtOnce = true
   private var waitingWrites: [WriteID] = []
-  /// Who leads when intents are committed.
+  /// The leader that commits intents.
   package var leader: UInt64 = 3
   /// The leader that is heard while time passes.
   package var hears: UInt64?
@@ -42,8 +42,8 @@ package struct Subject {
 
   package static let names = ["a", "b", "c"]
 
-  /// Manager 1, named `a`, of a cluster of one or three. What it understands is least, so that nothing but what a test
-  /// asks for comes into its log.
+  /// Manager 1, named `a`, of a cluster of one or three. It supports the lowest feature level by default, so
+  /// that its log holds only the test's entries.
   package init(
     managers: Int = 3, node: NodeDescription = Subject.described("a"), admission: Admission? = Admission(),
     restored: Restored? = nil, understanding level: FeatureLevel = .first
@@ -75,12 +75,12 @@ package struct Subject {
     NodeDescription(name: name, zone: name, address: "10.0.0.1")
   }
 
-  /// What it reports of its own node.
+  /// Its report about its own node.
   package var report: Report? {
     manager.view(at: now).reports.first { $0.report.description.name == "a" }?.report
   }
 
-  // MARK: What happens
+  // MARK: Events
 
   package mutating func step(_ input: Manager.Input) {
     var effects: [Manager.Effect] = []
@@ -147,21 +147,21 @@ package struct Subject {
     step(.finished(id, result))
   }
 
-  /// Every action that is under way ends so.
+  /// Ends every running action with this result.
   package mutating func finishActions(_ result: ActionResult = .done) {
     let ending = performed[finished...]
     finished = performed.count
     for action in ending { step(.finished(action.id, result)) }
   }
 
-  /// All of them have to have ended.
+  /// All actions must have ended.
   package mutating func forgetActions() {
     performed = []
     finished = 0
     taken = 0
   }
 
-  /// Actions that were asked for and not yet taken note of by the test.
+  /// Requested actions that the test has not taken yet.
   package var actions: ArraySlice<(id: Manager.ActionID, action: Action)> { performed[taken...] }
 
   /// The actions asked for since the last call.
@@ -170,7 +170,7 @@ package struct Subject {
     return Array(actions)
   }
 
-  // MARK: Others
+  // MARK: Other managers
 
   /// The `number`th disk of a manager's machine.
   package static func disk(_ manager: UInt64, _ number: UInt64 = 1) -> Incarnation {
@@ -222,13 +222,13 @@ package struct Subject {
       token: token, request: RequestID(high: 1, low: token), origin: "operator/ana", intent: intent)
   }
 
-  // MARK: What it said
+  // MARK: Outputs
 
   private func lines(_ severity: ClusterEvent.Severity) -> [String] {
     events.filter { $0.severity == severity }.map(\.description)
   }
 
-  /// The commands it brought to a manager, in order.
+  /// The commands that it forwarded to a manager, in order.
   package func proposed(to peer: UInt64) -> [Proposal] {
     sent.flatMap { to, message -> [Proposal] in
       guard to == NodeID(peer), case .propose(let commands) = message else { return [] }

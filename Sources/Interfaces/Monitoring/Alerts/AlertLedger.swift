@@ -13,12 +13,12 @@ package struct AlertLedger: Sendable {
   package static let capacity = 100
   package static let quorumKind = "quorum_lost"
   private static let retentionMilliseconds: Int64 = 3_600_000
-  /// A condition has to be gone this long.
+  /// An alert is resolved once its condition has been absent this long.
   private static let resolveAfterMilliseconds: Int64 = 3_000
 
   /// Oldest first.
   package private(set) var alerts: [Alert] = []
-  /// By key: since when its finding has been there, or gone.
+  /// By key: since when the finding has been present, or absent.
   private var foundSince: [String: Int64] = [:]
   private var goneSince: [String: Int64] = [:]
 
@@ -84,7 +84,8 @@ package struct AlertLedger: Sendable {
   package static func notices(of alerts: [Alert], for receiver: String) -> [Notice] {
     alerts.flatMap { alert -> [Notice] in
       let (firing, resolved) = ("\(receiver):firing", "\(receiver):resolved")
-      // A manager that was cut off from the receiver too has no news: the others have reported its absence.
+      // If the manager could not reach the receiver either, send nothing: the other managers have already
+      // reported its absence.
       if alert.kind == quorumKind, alert.resolvedMilliseconds != nil, !alert.sent.contains(firing) {
         return []
       }

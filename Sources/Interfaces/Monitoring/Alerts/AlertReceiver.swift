@@ -62,7 +62,7 @@ private struct WebhookBody: Encodable {
     let alert = notice.alert
     (id, status, kind, group) = (alert.id, notice.status, alert.kind, notice.group)
     (cluster, summary) = (node.cluster, alert.summary)
-    // A container's last words must not become a mention or a link there.
+    // Escaped, so that a container's output cannot become a mention or a link there.
     text = notice.text.replacing("&", with: "&amp;").replacing("<", with: "&lt;").replacing(">", with: "&gt;")
     startedAt = timestamp(alert.startedMilliseconds)
     resolvedAt = notice.isResolution ? alert.resolvedMilliseconds.map(timestamp) : nil

@@ -6,7 +6,7 @@ package struct Finding: Hashable, Sendable {
   package var key: String
   package var kind: String
   package var summary: String
-  /// It has to last this long first.
+  /// The condition must last this long before the alert opens.
   package var holdMilliseconds: Int64
 
   package init(_ key: String, _ kind: String, _ summary: String, holdMilliseconds: Int64 = 0) {

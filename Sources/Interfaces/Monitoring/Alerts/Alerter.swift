@@ -114,7 +114,8 @@ actor Alerter {
     }
   }
 
-  /// A zone that returns reaches the receiver a moment before it hears the leader, and must not report its past then.
+  /// A reconnecting zone reaches the receiver just before it hears from the leader. It must not report the
+  /// quorum loss that has just ended.
   private func isStillWithoutQuorum(reaching receiver: AlertReceiver) async -> Bool {
     guard await HTTPSender.connects(to: receiver.url) else { return false }
     await peers.refresh()

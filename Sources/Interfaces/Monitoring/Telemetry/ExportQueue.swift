@@ -4,7 +4,8 @@ import Logging
 import Support
 import Synchronization
 
-/// The items of one OTLP signal that wait for the collector. Adding never blocks: when it is full, the oldest go.
+/// The items of one OTLP signal that wait for the collector. Adding never blocks: a full queue drops its
+/// oldest items.
 final class ExportQueue: Sendable {
   private struct Batch {
     /// The encoded items, by their encoded resource.
@@ -95,7 +96,7 @@ final class ExportQueue: Sendable {
     }
   }
 
-  /// One attempt for what is left when the manager stops.
+  /// Makes one attempt to send the remaining items when the manager stops.
   func flush(to collector: Receivers.Collector, by sender: HTTPSender) async {
     while let batch = take(), await send(batch, to: collector, by: sender).outcome == .accepted {}
   }

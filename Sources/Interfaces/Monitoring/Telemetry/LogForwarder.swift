@@ -45,7 +45,8 @@ actor LogForwarder {
           since = max(since, line.nanoseconds + 1)
         }
       } catch {
-        // The engine is away, or the container's log driver cannot be read. `tercet logs` reports either.
+        // The engine is unreachable, or the container's log driver cannot be read. `tercet logs` reports
+        // both.
       }
       await backoff.wait(atLeast: nil)
     } while await running.contains(container) && !_Concurrency.Task.isCancelled

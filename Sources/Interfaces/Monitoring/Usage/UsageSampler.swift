@@ -32,7 +32,8 @@ actor UsageSampler {
 
   // MARK: Failures
 
-  /// - Parameter state: from before the cluster could react, so a task that it lacks was stopped on purpose.
+  /// - Parameter state: from before the cluster could react, so a task that it lacks was stopped
+  ///   deliberately.
   func observe(_ observed: [ContainerObservation], in state: State) {
     failed.formIntersection(observed.map(\.container))
     for container in observed where container.hasExited || container.health == .unhealthy {

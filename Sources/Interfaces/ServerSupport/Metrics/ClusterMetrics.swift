@@ -3,8 +3,8 @@ import Cluster
 import Manager
 import Raft
 
-/// The cluster in Prometheus' format, as this manager sees it. Each manager shows the whole, so a scrape of
-/// any one suffices; what is true of the manager alone (`tercet_raft_…`) differs.
+/// The cluster's metrics in Prometheus format, as this manager sees them. Each manager exports the whole
+/// cluster, so scraping one is enough; only per-manager metrics (`tercet_raft_…`) differ.
 package struct ClusterMetrics {
   let reader: ViewReader
   let version: String

@@ -6,7 +6,7 @@ package struct LeaderWatch {
   private let gateway: any ManagerGateway
   private let changes: Counter
 
-  /// Leaders last for seconds at least; the view changes far more often.
+  /// Polling is enough: a leader lasts seconds at least, while the view changes far more often.
   private static let interval = Swift.Duration.seconds(1)
 
   package init(gateway: any ManagerGateway, registry: MetricsRegistry) {

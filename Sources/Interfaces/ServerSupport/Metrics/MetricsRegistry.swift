@@ -1,9 +1,10 @@
 import Synchronization
 
-/// The process's own counters and histograms, beside those that are read off the cluster's view.
+/// The process's own counters and histograms, as opposed to the metrics derived from the cluster view.
 ///
-/// Each instrument is made once and kept by whoever counts; counting takes no lock that a scrape could hold for
-/// long. Names follow Prometheus: `tercet_`, the thing, its unit, and `_total` for counters.
+/// Each instrument is created once and kept by its user. Updating it takes no lock that a scrape could hold
+/// for long. Names follow Prometheus conventions: `tercet_`, the subject, its unit, and `_total` for
+/// counters.
 public final class MetricsRegistry: Sendable {
   private let families = Mutex<[Family]>([])
   private let collectors = Mutex<[@Sendable () async -> [MetricFamily]]>([])
@@ -21,7 +22,7 @@ public final class MetricsRegistry: Sendable {
     return families
   }
 
-  /// A number that only rises.
+  /// Registers a counter.
   ///
   /// - Parameters:
   ///   - name: such as `tercet_proposals_total`.
@@ -33,7 +34,7 @@ public final class MetricsRegistry: Sendable {
     return counter
   }
 
-  /// How long, or how much, in buckets.
+  /// Registers a histogram.
   ///
   /// - Parameter bounds: the buckets' upper bounds, rising, in the unit that the name ends with.
   public func histogram(
@@ -44,7 +45,7 @@ public final class MetricsRegistry: Sendable {
     return histogram
   }
 
-  /// A number read when somebody asks.
+  /// Registers a gauge, which is read at each scrape.
   public func gauge(
     _ name: String, help: String, labels: [MetricLabel] = [], read: @escaping @Sendable () -> Double
   ) {
@@ -130,7 +131,7 @@ public final class Histogram: Sendable {
   private let values: Mutex<Values>
 
   private struct Values: Sendable {
-    /// One more than there are bounds: the last is beyond them all.
+    /// One count for each bound, plus one for `+Inf`.
     var counts: [UInt64]
     var sum = 0.0
   }

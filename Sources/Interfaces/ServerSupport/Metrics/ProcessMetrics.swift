@@ -1,6 +1,6 @@
 import Glibc
 
-/// The process itself, under the names that Prometheus' client libraries agreed on.
+/// Process metrics, under the standard names of Prometheus client libraries.
 package enum ProcessMetrics {
   package static func write(to text: inout PrometheusText) {
     if let bytes = residentBytes {

@@ -7,7 +7,7 @@ package struct PrometheusText {
   package static let contentType = "text/plain; version=0.0.4; charset=utf-8"
 
   package private(set) var text = ""
-  /// The same as values, for other formats.
+  /// The same metrics as structured values, for other formats.
   package private(set) var families: [MetricFamily] = []
   private var family = ""
 
@@ -39,7 +39,7 @@ package struct PrometheusText {
     sample(value, labels: labels)
   }
 
-  /// Whole numbers without a fraction, as people write them.
+  /// Formats whole numbers without a fraction.
   static func number(_ value: Double) -> String {
     if value == value.rounded(), abs(value) < 1e15 { return String(Int64(value)) }
     if value == .infinity { return "+Inf" }

@@ -1,6 +1,6 @@
 import APIDocuments
 
-/// What is wrong with a cluster, from its status document: the sentences with which `tercet status` begins.
+/// Derives a cluster's problems from its status document. `tercet status` prints them first.
 struct Diagnosis {
   private let status: ClusterStatus
 
@@ -106,7 +106,7 @@ struct Diagnosis {
     return nodes + caches + databases
   }
 
-  /// On a busy site some purges are always on their way.
+  /// A busy site always has some purges in flight.
   private static let noticeableLag = 1_000
 }
 

@@ -9,7 +9,7 @@ extension ViewReader {
 
   private func status(of cache: Cache) -> CacheStatus {
     let report = freshReport(of: cache.node)?.caches.first { $0.cache == cache.name }
-    // The node's own word runs ahead of the log's; a purge that is applied is applied.
+    // The node's report may be ahead of the position in the log, and applied purges stay applied.
     let position = max(cache.position, report?.position ?? 0)
     let mustForget = cache.isNew && (report?.position ?? 0) == 0
     let missing = mustForget ? (count: nil, oldest: nil) : state.purges.missing(after: position)
@@ -25,17 +25,20 @@ extension ViewReader {
       bans: report?.bans, counts: report?.counts)
   }
 
-  /// A purge that this manager has not heard of is missing too; only its own caches wait for it to hear of them.
+  /// The cache's staleness in milliseconds. Purges that this manager has not received count as missing too,
+  /// but only for its own caches, which depend on it.
   private func staleness(lacks: Bool, since oldest: Int64?, _ cache: Cache) -> Int {
-    // By the clock of the manager that took the purge, unless this one has seen the cache whole.
+    // Use the clock of the manager that accepted the purge, unless this manager has seen the cache up to
+    // date.
     let told = oldest.map { Self.milliseconds(from: $0, to: view.wallClockMilliseconds) } ?? 0
     let lacking = lacks ? view.cacheAges[cache.name]?.milliseconds ?? told : 0
     let unheard = view.unconfirmedFor.milliseconds
-    // An election is no reason to take a cache out of service, and heartbeats come ten times a second.
+    // Tolerate a short silence: an election must not take a cache out of service. Heartbeats come ten times a
+    // second.
     return cache.node == view.node && unheard > Self.usualSilence ? max(lacking, unheard) : lacking
   }
 
-  /// None when it is still to come; other managers' clocks may show anything.
+  /// Zero if `start` is in the future: other managers' clocks may be arbitrarily wrong.
   private static func milliseconds(from start: Int64, to end: Int64) -> Int {
     guard start < end else { return 0 }
     let (elapsed, overflow) = end.subtractingReportingOverflow(start)

@@ -1,14 +1,14 @@
 import Cluster
 import Raft
 
-// When a change has come to its end: what `tercet deploy` waits for.
+// Convergence: the condition that `tercet deploy` waits for.
 
 extension ViewReader {
-  /// Whether nothing is left to do for a service: as many tasks of its present revision as are wanted are
-  /// placed, each is at work by its node's own fresh word, no other task is left or on its way out, and no
-  /// rollout moves.
+  /// Whether a service has converged: the desired number of tasks of its current revision is placed, each is
+  /// ready according to a fresh report, no other task remains or is stopping, and no rollout is in progress.
   func isConverged(_ name: ServiceName, _ service: ServiceState) -> Bool {
-    // What runs everywhere waits for a lost node, and what is done stays where it was: neither is wanted there.
+    // A global service's task stays assigned to a lost node, and a finished task stays where it ran. Neither
+    // counts on a node where no task is desired.
     let tasks = state.tasks(of: name).filter { task in
       guard case .global = service.specification.mode, let node = state.nodes[task.node] else { return true }
       let isDesired = node.takesTasks && node.satisfies(service.specification.placement.constraints)
@@ -20,8 +20,8 @@ extension ViewReader {
       && !hasLeavingTasks(name)
   }
 
-  /// Whether a task does what it is there for: it gets traffic; or it is well and no traffic can be led to it;
-  /// or it was to run to its end and did.
+  /// Whether a task is ready: it gets traffic, or it is healthy and no traffic can be routed to it, or it was
+  /// meant to run to completion and did.
   func isReady(_ task: Task, _ service: ServiceState) -> Bool {
     if task.isDone { return !task.hasFailed && service.specification.isOver(succeeded: true) }
     guard let report = report(of: task.id) else { return false }

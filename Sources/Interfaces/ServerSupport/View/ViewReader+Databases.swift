@@ -8,7 +8,7 @@ extension ViewReader {
     state.databases.values.filter { stack == nil || $0.stack == stack }.map(status(of:))
   }
 
-  /// What a node's own server says of itself at present.
+  /// The latest fresh observation of a node's database server.
   package func observation(of database: String, on node: String) -> DatabaseObservation? {
     freshReport(of: node)?.databases.first { $0.database == database }
   }
@@ -137,7 +137,7 @@ extension DatabaseObservation {
     }
   }
 
-  /// Whether the server runs as a primary. One that is too overloaded to tell runs as its data directory says.
+  /// Whether the server runs as a primary. If it is too overloaded to answer, its data directory decides.
   package var runsAsPrimary: Bool {
     guard isTooOverloadedToTell, case .present(_, _, let standby, _) = data else { return server.isPrimary }
     return !standby
@@ -183,7 +183,7 @@ extension DatabaseObservation.Server {
 }
 
 extension Database.Mode {
-  /// The mode's name in the API, and the node that follows or is to.
+  /// The mode's name in the API, and the current or designated secondary.
   package var parts: (name: String, secondary: String?) {
     switch self {
     case .waiting: ("waiting", nil)

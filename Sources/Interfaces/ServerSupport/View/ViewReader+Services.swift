@@ -50,7 +50,7 @@ extension ViewReader {
     }
   }
 
-  /// The entry that placed the task stands in its identity, and the history remembers that entry's time.
+  /// A task's ID contains the index of the entry that placed it, and the history has that entry's time.
   private func placedMilliseconds(_ task: TaskID) -> Int64? {
     let index = task.placedAt
     let records = state.history.intents

@@ -2,7 +2,7 @@ package import Cluster
 package import Manager
 import Raft
 
-/// Reads a manager's view and turns it into the documents that operators are shown. Pure.
+/// Turns a manager's view into the API's documents. Pure.
 package struct ViewReader {
   package let view: ClusterView
   /// Whether the view is taken to be the cluster's present state.
@@ -11,7 +11,8 @@ package struct ViewReader {
   private let grant: Grant?
   private let taskReports: [TaskID: TaskReport]
   private let freshReports: [String: Report]
-  /// Running tasks that the log no longer wants: their nodes stop them, at once or when enough others serve.
+  /// Running tasks that were removed from the state. Their nodes stop them, at once or when enough others
+  /// serve.
   private let leavingTasks: [TaskReport]
 
   /// - Parameter lacksQuorum: a quorum was asked to confirm the view, and did not.
@@ -31,13 +32,14 @@ package struct ViewReader {
 
   package var state: State { view.state }
 
-  /// What a node says of the present; nil when it has not spoken lately.
+  /// A node's report; nil if there is no recent one.
   func freshReport(of node: String) -> Report? { freshReports[node] }
 
-  /// What a task's node says of it at present.
+  /// A task's entry in its node's fresh report.
   func report(of task: TaskID) -> TaskReport? { taskReports[task] }
 
-  /// Whether a container of the service still runs that the log no longer wants. Its name tells the service.
+  /// Whether a container of the service still runs although its task was removed. The container's name
+  /// identifies the service.
   func hasLeavingTasks(_ name: ServiceName) -> Bool {
     let prefix = "\(name.stack)_\(name.service)."
     return leavingTasks.contains { $0.name.hasPrefix(prefix) }

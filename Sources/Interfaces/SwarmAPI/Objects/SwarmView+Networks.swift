@@ -3,7 +3,7 @@ internal import Cluster
 // A stack network is a membership without a subnet of its own. Each is shown as an overlay with the cluster's range.
 
 extension SwarmView {
-  /// Those of services, and those that tasks of earlier revisions are still on.
+  /// The networks of services, and those that tasks of earlier revisions are still attached to.
   private var networkNames: [String] {
     let desired = state.services.flatMap { $1.specification.template.networks(inStack: $0.stack) }
     return Set(desired + (state.network?.attachments.values.flatMap(\.networks) ?? [])).sorted()

@@ -69,7 +69,7 @@ struct EngineRelay: Sendable {
     try await client.write(response.bytes)
     async let input: Void = {
       defer { engine.close() }
-      // If the engine stops reading, its remaining output is still wanted.
+      // If the engine stops reading, its remaining output must still be relayed.
       if await upload.value { try? await client.copyBody(.untilClose, to: engine) }
       engine.close(.output)
       try await client.waitUntilClosed()
