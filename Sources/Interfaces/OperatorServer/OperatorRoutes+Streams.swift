@@ -22,7 +22,7 @@ extension OperatorRoutes {
       if last?.isCurrent == false { return nil }
       if let last {
         let local = await self.reader(for: context).progress(ofStack: stack)
-        if last.says(theSameAs: local), !local.reaches(awaited, before: last) { return [] }
+        if last.isEquivalent(to: local), !local.reaches(awaited, before: last) { return [] }
       }
       let progress = await self.confirmedReader(for: context).progress(ofStack: stack)
       last = progress
@@ -78,7 +78,7 @@ extension OperatorRoutes {
   private func eventStream<Place: Sendable>(
     from start: Place, next: @escaping @Sendable (inout Place) async -> [ServerSentEvent]?
   ) async throws -> Response {
-    guard await hasChanges() else {
+    guard await hasRecentLeaderContact() else {
       throw APIFailure(
         .serviceUnavailable, .noQuorum, "it has heard no leader for some seconds, and knows nothing new",
         isTemporary: true)
@@ -89,7 +89,7 @@ extension OperatorRoutes {
       try await writer.write(contentsOf: (await next(&place) ?? []).map(\.buffer))
       let ticks = merge(await gateway.changes(), beats.map { _ in })
       for await _ in ticks.cancelOnGracefulShutdown() {
-        guard await hasChanges(), let events = await next(&place) else { break }
+        guard await hasRecentLeaderContact(), let events = await next(&place) else { break }
         try await writer.write(
           contentsOf: events.isEmpty ? [ServerSentEvent.keepAlive] : events.map(\.buffer))
         // Coalesces rapid changes: clients need the latest state, not every intermediate step.
@@ -98,7 +98,7 @@ extension OperatorRoutes {
     }
   }
 
-  private func hasChanges() async -> Bool {
+  private func hasRecentLeaderContact() async -> Bool {
     await gateway.view().unconfirmedFor.milliseconds <= ViewAge.toleratedMilliseconds
   }
 
@@ -109,19 +109,19 @@ extension OperatorRoutes {
       throw APIFailure(
         .serviceUnavailable, .overloaded, "too many streams are open at this manager", isTemporary: true)
     }
-    let seat = Seat(streams)
+    let slot = StreamSlot(streams)
     return Response(
       status: .ok, headers: [.contentType: contentType, .cacheControl: "no-store"],
       body: ResponseBody { writer in
         try await body(&writer)
         try await writer.finish(nil)
-        withExtendedLifetime(seat) {}
+        withExtendedLifetime(slot) {}
       })
   }
 }
 
 /// One slot of the stream limit. It is released with the response, even if the body is never written.
-private final class Seat: Sendable {
+private final class StreamSlot: Sendable {
   private let streams: StreamLimit
 
   init(_ streams: StreamLimit) { self.streams = streams }
@@ -131,7 +131,7 @@ private final class Seat: Sendable {
 
 extension ProgressReport {
   /// Whether only the applied index differs. Controller decisions and purges raise it constantly.
-  fileprivate func says(theSameAs other: ProgressReport) -> Bool {
+  fileprivate func isEquivalent(to other: ProgressReport) -> Bool {
     var other = other
     other.appliedIndex = appliedIndex
     return self == other

@@ -44,8 +44,8 @@ struct OperatorRoutes {
 
   @Sendable private func postIntent(_ request: Request, _ context: OperatorContext) async throws -> Response {
     let caller = try context.requireCaller()
-    let wish = try await body(IntentRequest.self, of: request)
-    let reply = IntentReply(try await submit(wish, of: caller))
+    let intentRequest = try await body(IntentRequest.self, of: request)
+    let reply = IntentReply(try await submit(intentRequest, of: caller))
     context.logger.info(
       "an operator's intent was applied",
       metadata: [

@@ -5,7 +5,7 @@ import Synchronization
 final class ConnectionSet: Sendable {
   private struct State {
     var channels: [ObjectIdentifier: any Channel] = [:]
-    var strangers: Set<ObjectIdentifier> = []
+    var unauthenticated: Set<ObjectIdentifier> = []
   }
 
   /// Guards the connections against the server's and their own event loops.
@@ -26,8 +26,8 @@ final class ConnectionSet: Sendable {
   func add(_ channel: any Channel, isUnauthenticated: Bool) -> Bool {
     state.withLock { state in
       if isUnauthenticated {
-        guard state.strangers.count < maximumUnauthenticated else { return false }
-        state.strangers.insert(ObjectIdentifier(channel))
+        guard state.unauthenticated.count < maximumUnauthenticated else { return false }
+        state.unauthenticated.insert(ObjectIdentifier(channel))
       }
       state.channels[ObjectIdentifier(channel)] = channel
       return true
@@ -37,7 +37,7 @@ final class ConnectionSet: Sendable {
   func remove(_ channel: any Channel) {
     state.withLock { state in
       state.channels.removeValue(forKey: ObjectIdentifier(channel))
-      state.strangers.remove(ObjectIdentifier(channel))
+      state.unauthenticated.remove(ObjectIdentifier(channel))
     }
   }
 

@@ -14,7 +14,7 @@ struct DatabaseHealth {
   let reader: ViewReader
 
   /// The kinds of health check; each has one or more paths.
-  enum Question: Equatable, Sendable {
+  enum Check: Equatable, Sendable {
     case primary, replica, readOnly, synchronous, asynchronous, health, liveness, readiness
 
     init?(path: String) {
@@ -35,7 +35,7 @@ struct DatabaseHealth {
   /// - Parameters:
   ///   - name: the database; may be nil if there is only one.
   ///   - maximumLag: the most bytes that a standby may lag, optionally with `kB`, `MB` or `GB`.
-  func answer(_ question: Question, database name: String?, maximumLag: String?) -> EndpointResponse {
+  func answer(_ check: Check, database name: String?, maximumLag: String?) -> EndpointResponse {
     let limit: UInt64?
     if let maximumLag {
       guard let bytes = Self.bytes(maximumLag) else {
@@ -49,7 +49,7 @@ struct DatabaseHealth {
     case .failure(let response): return response
     case .success(let database):
       let report = report(on: database)
-      let isConfirmed = confirms(question, report, database, maximumLag: limit)
+      let isConfirmed = confirms(check, report, database, maximumLag: limit)
       return .json(isConfirmed ? .ok : .serviceUnavailable, report)
     }
   }
@@ -121,7 +121,7 @@ struct DatabaseHealth {
   }
 
   private func confirms(
-    _ question: Question, _ report: DatabaseHealthReport, _ database: Database, maximumLag: UInt64?
+    _ check: Check, _ report: DatabaseHealthReport, _ database: Database, maximumLag: UInt64?
   ) -> Bool {
     let unusable: [DatabaseObservation.Health] = [.hung, .damaged]
     let isUp = report.state == "running" && !unusable.contains { $0.name == report.health }
@@ -129,7 +129,7 @@ struct DatabaseHealth {
       isUp && report.role == "replica" && reader.view.isCurrent && isWithin(maximumLag, report.lag)
     let own = reader.observation(of: report.database, on: report.node)
     let isSynchronous = database.mode.parts.name == "sync" && own?.promotionObstacle == nil
-    return switch question {
+    return switch check {
     case .primary: report.writable
     case .replica: isReplica
     case .readOnly: report.writable || isReplica

@@ -27,7 +27,7 @@ final class EndpointHandler: ChannelDuplexHandler {
   private var pendingBytes = 0
   /// The sequence number of the first request in `pending`.
   private var firstPending: UInt64 = 0
-  private var questions = 0
+  private var queries = 0
   /// Nothing more is read; the connection closes after the last answer.
   private var isClosing = false
   private var needsFlush = false
@@ -59,7 +59,7 @@ final class EndpointHandler: ChannelDuplexHandler {
   private static let maximumPending = 1_024
   /// The limit on one connection's concurrent queries: a response may be hundreds of times larger than its
   /// request.
-  private static let maximumQuestions = 16
+  private static let maximumQueries = 16
   /// Reading also pauses at this many pending body bytes, which allows one batch and the next.
   private static let maximumPendingBytes = 1 << 20
 
@@ -221,11 +221,11 @@ final class EndpointHandler: ChannelDuplexHandler {
   }
 
   private func answer(_ head: HTTPRequestHead, _ body: ByteBuffer, number: UInt64) {
-    if head.changesSomething, let refusal = refusal(of: head) {
+    if head.isMutating, let refusal = refusal(of: head) {
       complete(number, with: refusal)
       return flushIfNeeded()
     }
-    guard head.method == .PURGE, let batcher else { return look(head, body, number: number) }
+    guard head.method == .PURGE, let batcher else { return answerOffEventLoop(head, body, number: number) }
     do throws(PurgeTarget.Refusal) {
       batcher.add(try purges(head), for: self, request: number)
     } catch {
@@ -237,7 +237,7 @@ final class EndpointHandler: ChannelDuplexHandler {
   private func refusal(of head: HTTPRequestHead) -> EndpointResponse? {
     if routes.isPurger { return head.method == .PURGE ? nil : .methodNotAllowed("PURGE") }
     if !mayPurge { return .text(.forbidden, "this network may not purge; see door.purge in tercetd.yaml") }
-    return head.traceOfProxy.map(EndpointResponse.cameThroughProxy)
+    return head.proxyHeader.map(EndpointResponse.cameThroughProxy)
   }
 
   private func purges(_ head: HTTPRequestHead) throws(PurgeTarget.Refusal) -> [Purge] {
@@ -249,13 +249,13 @@ final class EndpointHandler: ChannelDuplexHandler {
   }
 
   /// Answers on a separate task: these requests need the manager's view, which is fetched off the event loop.
-  private func look(_ head: HTTPRequestHead, _ body: ByteBuffer, number: UInt64) {
+  private func answerOffEventLoop(_ head: HTTPRequestHead, _ body: ByteBuffer, number: UInt64) {
     guard let context else { return }
-    guard head.changesSomething || questions < Self.maximumQuestions else {
-      complete(number, with: .tooManyQuestions(Self.maximumQuestions))
+    guard head.isMutating || queries < Self.maximumQueries else {
+      complete(number, with: .tooManyQueries(Self.maximumQueries))
       return flushIfNeeded()
     }
-    questions += 1
+    queries += 1
     let eventLoop = context.eventLoop
     let handler = NIOLoopBound(self, eventLoop: eventLoop)
     let request = EndpointRequest(method: head.method, target: head.uri, body: body)
@@ -263,7 +263,7 @@ final class EndpointHandler: ChannelDuplexHandler {
       let response =
         routes.isPurger ? await routes.purgerResponse(to: head) : await routes.response(to: request)
       eventLoop.execute {
-        handler.value.questions -= 1
+        handler.value.queries -= 1
         handler.value.complete(number, with: response)
         handler.value.flushIfNeeded()
       }
@@ -354,11 +354,11 @@ extension EndpointHandler {
 
 extension HTTPRequestHead {
   /// Whether the method can change state.
-  fileprivate var changesSomething: Bool { method == .PURGE || method == .POST }
+  fileprivate var isMutating: Bool { method == .PURGE || method == .POST }
 
   /// The name of a header which shows that a proxy or cache forwarded the request, or that a web page made a
   /// browser send it.
-  fileprivate var traceOfProxy: String? {
+  fileprivate var proxyHeader: String? {
     ["Origin", "Via", "X-Forwarded-For", "Forwarded", "X-Real-IP", "X-Varnish"].first {
       headers.contains(name: $0)
     }
@@ -375,7 +375,7 @@ extension EndpointResponse {
     )
   }
 
-  fileprivate static func tooManyQuestions(_ limit: Int) -> EndpointResponse {
+  fileprivate static func tooManyQueries(_ limit: Int) -> EndpointResponse {
     .text(
       .tooManyRequests, "this connection has \(limit) questions open; read their answers before asking more",
       headers: [("retry-after", "1")])

@@ -22,14 +22,14 @@ extension EndpointRoutes {
       return .text(.badRequest, error.description)
     }
     do throws(GatewayError) {
-      return try await bring(purges, request: batch.requestID)
+      return try await submit(purges, request: batch.requestID)
     } catch {
       metrics.refused(purges.count, error)
       return .failure(error)
     }
   }
 
-  private func bring(_ purges: [Purge], request: RequestID?) async throws(GatewayError) -> EndpointResponse {
+  private func submit(_ purges: [Purge], request: RequestID?) async throws(GatewayError) -> EndpointResponse {
     let origin = "door/\(configuration.node)"
     guard let request else {
       try await gateway.purge(purges, origin: origin)

@@ -40,12 +40,12 @@ struct EndpointRoutes: Sendable {
     case Self.batchPath: return .methodNotAllowed("POST")
     default: break
     }
-    guard let question = DatabaseHealth.Question(path: request.path) else {
+    guard let check = DatabaseHealth.Check(path: request.path) else {
       return .text(.notFound, "there is nothing at this path; deploy/docs/commands.md lists what there is")
     }
     let health = DatabaseHealth(reader: ViewReader(await gateway.view()))
     return health.answer(
-      question, database: request.parameter("database"), maximumLag: request.parameter("lag"))
+      check, database: request.parameter("database"), maximumLag: request.parameter("lag"))
   }
 
   /// The manager is healthy if it knows a leader and its state is current.

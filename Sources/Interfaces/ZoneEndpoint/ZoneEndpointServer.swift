@@ -36,7 +36,7 @@ public struct ZoneEndpointServer: Service {
     /// A connection without a complete request for this long is closed.
     public var idleTimeout = TimeAmount.seconds(75)
     /// How long a connection may take at shutdown to finish its pending requests.
-    public var patienceAtShutdown = TimeAmount.seconds(5)
+    public var shutdownTimeout = TimeAmount.seconds(5)
     /// Longer request targets get 414.
     public var maximumTargetBytes = 8_192
     /// Longer bodies get 413.
@@ -101,7 +101,7 @@ public struct ZoneEndpointServer: Service {
     } onGracefulShutdown: {
       channel.close(promise: nil)
     }
-    await connections.quiesce(within: configuration.patienceAtShutdown, on: group.any())
+    await connections.quiesce(within: configuration.shutdownTimeout, on: group.any())
   }
 
   private func listen(_ connections: ConnectionSet) async throws -> any Channel {

@@ -97,7 +97,7 @@ struct DatabaseHealthTests {
   }
 
   @Test("a state left over from before a restart confirms no role")
-  func leftOverState() async throws {
+  func stateFromBeforeRestart() async throws {
     let manager = Self.scene(node: "a")
     manager.see { $0.isCurrent = false }
     #expect(try await Self.confirmed(manager) == ["/health", "/liveness"])

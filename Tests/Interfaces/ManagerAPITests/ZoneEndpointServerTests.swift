@@ -15,7 +15,7 @@ import ZoneEndpoint
 struct ZoneEndpointServerTests {
   static func withEndpoint<Value: Sendable>(
     _ manager: FakeManager, allow: [String] = ["127.0.0.0/8"], purge: [String]? = nil,
-    idleSeconds: Int64 = 30, places: Int = 1_024, patienceAtShutdown: TimeAmount = .seconds(5),
+    idleSeconds: Int64 = 30, places: Int = 1_024, shutdownTimeout: TimeAmount = .seconds(5),
     _ body: @escaping @Sendable (Int, @escaping @Sendable () async -> Void) async throws -> Value
   ) async throws -> Value {
     var configuration = ZoneEndpointServer.Configuration(
@@ -24,7 +24,7 @@ struct ZoneEndpointServerTests {
     configuration.purgers = try purge.map { try NetworkList(parsing: $0) }
     configuration.idleTimeout = .seconds(idleSeconds)
     configuration.maximumConnections = places
-    configuration.patienceAtShutdown = patienceAtShutdown
+    configuration.shutdownTimeout = shutdownTimeout
     configuration.maximumUnauthenticated = places / 4
     configuration.unauthenticatedTimeout = .minutes(10)
     return try await RunningServer.run { onListening in
@@ -293,14 +293,14 @@ struct ZoneEndpointServerTests {
   func manyUnauthenticated() async throws {
     let manager = FakeManager()
     try await Self.withEndpoint(manager, allow: ["127.0.0.2/32"], places: 16) { port, _ async throws in
-      var strangers: [RawConnection] = []
-      for _ in 0..<40 { strangers.append(try await RawConnection.open(port)) }
+      var refused: [RawConnection] = []
+      for _ in 0..<40 { refused.append(try await RawConnection.open(port)) }
       let request = "PURGE /x HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n"
       let answer = try await RawConnection.exchange(port, request, from: "127.0.0.2")
       #expect(answer.hasPrefix("HTTP/1.1 200 "))
       // The rest are closed. Without the limit they would hold their slots for minutes.
-      try await eventually { strangers.count { !$0.isClosed } <= 4 }
-      for stranger in strangers { stranger.close() }
+      try await eventually { refused.count { !$0.isClosed } <= 4 }
+      for connection in refused { connection.close() }
     }
   }
 
@@ -455,7 +455,7 @@ struct ZoneEndpointServerTests {
   @Test("on shutdown idle connections end at once, however long busy ones may take")
   func shutdown() async throws {
     // Longer than any wait in this test.
-    try await Self.withEndpoint(FakeManager(), idleSeconds: 120, patienceAtShutdown: .minutes(2)) {
+    try await Self.withEndpoint(FakeManager(), idleSeconds: 120, shutdownTimeout: .minutes(2)) {
       port, shutDown async throws in
       let connection = try await RawConnection.open(port)
       await connection.send("PURGE /x HTTP/1.1\r\nHost: a\r\n\r\n")

@@ -9,9 +9,9 @@ import Synchronization
 
 public final class FakeManager: ManagerGateway {
   /// Guards everything against the servers' tasks and the test's.
-  private let simulation: Mutex<ClusterSimulation>
+  private let storage: Mutex<Storage>
 
-  private struct ClusterSimulation: Sendable {
+  private struct Storage: Sendable {
     var view: ClusterView
     var failure: GatewayError?
     var watchers: [Int: AsyncStream<Void>.Continuation] = [:]
@@ -32,8 +32,8 @@ public final class FakeManager: ManagerGateway {
       ClusterView.ManagerStatus(
         id: NodeID(UInt64(ordinal + 1)), name: name, zone: "zone-\(name)", isReachable: true, appliedIndex: 0)
     }
-    simulation = Mutex(
-      ClusterSimulation(
+    storage = Mutex(
+      Storage(
         view: ClusterView(
           node: node, leadership: Leadership(term: 3, leader: NodeID(3), isLeader: node == "c"),
           commitIndex: 0,
@@ -44,44 +44,44 @@ public final class FakeManager: ManagerGateway {
 
   /// Every request fails with this until it is nil again.
   public func fail(with failure: GatewayError?) {
-    simulation.withLock { $0.failure = failure }
+    storage.withLock { $0.failure = failure }
   }
 
   /// Sets a closure that simulates catching up at a read barrier.
   public func setAtBarrier(_ catchUp: @escaping @Sendable () -> Void) {
-    simulation.withLock { $0.atBarrier = catchUp }
+    storage.withLock { $0.atBarrier = catchUp }
   }
 
   /// Barriers wait from now on until `release`, as they do at a manager that was just cut off.
-  public func stallBarriers() { simulation.withLock { ($0.isHolding, $0.stallsBarriers) = (true, true) } }
+  public func stallBarriers() { storage.withLock { ($0.isHolding, $0.stallsBarriers) = (true, true) } }
 
-  public var origins: [String] { simulation.withLock { $0.origins } }
+  public var origins: [String] { storage.withLock { $0.origins } }
 
   /// The purges of each call to `purge`.
-  public var purgeCalls: [[Purge]] { simulation.withLock { $0.purgeCalls } }
+  public var purgeCalls: [[Purge]] { storage.withLock { $0.purgeCalls } }
 
   /// Holds batches of purges, intents and the end of log streams until `release`.
-  public func hold() { simulation.withLock { $0.isHolding = true } }
+  public func hold() { storage.withLock { $0.isHolding = true } }
 
   public func release() {
-    let held = simulation.withLock { simulation in
-      defer { simulation.held = [] }
-      simulation.isHolding = false
-      return simulation.held
+    let held = storage.withLock { storage in
+      defer { storage.held = [] }
+      storage.isHolding = false
+      return storage.held
     }
     for continuation in held { continuation.resume() }
   }
 
   /// The number of held calls.
-  public var heldCount: Int { simulation.withLock { $0.held.count } }
+  public var heldCount: Int { storage.withLock { $0.held.count } }
 
-  public func setLogs(_ lines: [LogLine]) { simulation.withLock { $0.logs = lines } }
+  public func setLogs(_ lines: [LogLine]) { storage.withLock { $0.logs = lines } }
 
   /// Changes what this manager sees, and tells the watchers.
   public func see(_ change: (inout ClusterView) -> Void) {
-    let watchers = simulation.withLock { simulation in
-      change(&simulation.view)
-      return Array(simulation.watchers.values)
+    let watchers = storage.withLock { storage in
+      change(&storage.view)
+      return Array(storage.watchers.values)
     }
     for watcher in watchers { watcher.yield() }
   }
@@ -117,9 +117,9 @@ public final class FakeManager: ManagerGateway {
   ) async throws(GatewayError) -> Applied {
     await waitWhileHeld()
     try check()
-    simulation.withLock { $0.origins.append(origin) }
+    storage.withLock { $0.origins.append(origin) }
     // An entry is applied after all earlier entries.
-    simulation.withLock { $0.atBarrier }?()
+    storage.withLock { $0.atBarrier }?()
     return apply(Proposal(request: request, origin: origin, wallClockMilliseconds: 0, intent: intent))
   }
 
@@ -130,9 +130,9 @@ public final class FakeManager: ManagerGateway {
 
   private func waitWhileHeld() async {
     await withCheckedContinuation { continuation in
-      let isHeld = simulation.withLock { simulation in
-        if simulation.isHolding { simulation.held.append(continuation) }
-        return simulation.isHolding
+      let isHeld = storage.withLock { storage in
+        if storage.isHolding { storage.held.append(continuation) }
+        return storage.isHolding
       }
       if !isHeld { continuation.resume() }
     }
@@ -152,44 +152,44 @@ public final class FakeManager: ManagerGateway {
 
   private func take(_ purges: [Purge], origin: String) throws(GatewayError) {
     try check()
-    simulation.withLock { $0.purgeCalls.append(purges) }
+    storage.withLock { $0.purgeCalls.append(purges) }
     _ = apply(
       Proposal(request: nil, origin: origin, wallClockMilliseconds: 0, intent: .purge(purges)))
   }
 
   private func check() throws(GatewayError) {
-    if let failure = simulation.withLock({ $0.failure }) { throw failure }
+    if let failure = storage.withLock({ $0.failure }) { throw failure }
   }
 
   public func barrier() async throws(GatewayError) {
-    if simulation.withLock({ $0.stallsBarriers }) { await waitWhileHeld() }
+    if storage.withLock({ $0.stallsBarriers }) { await waitWhileHeld() }
     try check()
-    simulation.withLock { $0.atBarrier }?()
+    storage.withLock { $0.atBarrier }?()
   }
 
-  public func view() async -> ClusterView { simulation.withLock { $0.view } }
+  public func view() async -> ClusterView { storage.withLock { $0.view } }
 
   public func changes() async -> AsyncStream<Void> {
     let (stream, continuation) = AsyncStream<Void>.makeStream(bufferingPolicy: .bufferingNewest(1))
-    let number = simulation.withLock { simulation in
-      simulation.nextWatcher += 1
-      simulation.watchers[simulation.nextWatcher] = continuation
-      return simulation.nextWatcher
+    let number = storage.withLock { storage in
+      storage.nextWatcher += 1
+      storage.watchers[storage.nextWatcher] = continuation
+      return storage.nextWatcher
     }
     continuation.onTermination = { [weak self] _ in
-      self?.simulation.withLock { _ = $0.watchers.removeValue(forKey: number) }
+      self?.storage.withLock { _ = $0.watchers.removeValue(forKey: number) }
     }
     return stream
   }
 
   /// The number of open change streams.
-  public var watchers: Int { simulation.withLock { $0.watchers.count } }
+  public var watchers: Int { storage.withLock { $0.watchers.count } }
 
   public func logs(
     of service: ServiceName, tail: Int?, sinceMilliseconds: Int64?, follows: Bool
   ) async throws(GatewayError) -> AsyncThrowingStream<LogLine, any Error> {
     try check()
-    let all = simulation.withLock { $0.logs }.filter { $0.wallClockMilliseconds >= sinceMilliseconds ?? 0 }
+    let all = storage.withLock { $0.logs }.filter { $0.wallClockMilliseconds >= sinceMilliseconds ?? 0 }
     let lines = tail.map { all.suffix($0) } ?? all[...]
     return AsyncThrowingStream { continuation in
       for line in lines { continuation.yield(line) }
