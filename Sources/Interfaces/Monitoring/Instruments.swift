@@ -45,7 +45,7 @@ private struct RegistryFactory: MetricsFactory {
     "tercet_export_sent_total":
       "Log lines, spans, data points, alerts or heartbeats that a receiver accepted.",
     "tercet_export_dropped_total":
-      "Items that were given up, because a buffer was full or the receiver rejected them.",
+      "Items dropped because a buffer was full or the receiver rejected them.",
     "tercet_export_failures_total": "Requests to a receiver that failed.",
     "tercet_export_duration_seconds": "Time of a request to a receiver.",
   ]

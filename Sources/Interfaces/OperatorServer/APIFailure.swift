@@ -88,7 +88,7 @@ struct FailureMiddleware: RouterMiddleware {
       return APIFailure(error).response
     } catch {
       context.logger.error("a request failed unexpectedly", metadata: ["error": "\(error)"])
-      return APIFailure(.internalServerError, .internalError, "this should not happen: \(error)").response
+      return APIFailure(.internalServerError, .internalError, "internal error: \(error)").response
     }
   }
 }

@@ -105,7 +105,7 @@ extension OperatorContext {
       return
     }
     throw APIFailure.forbidden(
-      "\(caller.identity.name) is \(caller.grant?.summary ?? "no operator"), and may not use "
+      "\(caller.identity.name) is \(caller.grant?.summary ?? "not an operator"), and may not use "
         + (stack.map { "stack \($0.prefix(63))" } ?? "other stacks"))
   }
 }

@@ -127,7 +127,7 @@ final class Gatekeeper: Sendable {
         let old = connection.caller
         guard (try? caller(old.identity, old.certificate, in: view)) != old else { continue }
         logger.notice(
-          "a connection is closed: its rights have changed", metadata: ["origin": "\(old.origin)"])
+          "closing a connection because its permissions have changed", metadata: ["origin": "\(old.origin)"])
         // Closes below the TLS handler, which would wait for the client's close_notify.
         connection.channel.eventLoop.execute {
           try? connection.channel.pipeline.syncOperations.context(handlerType: NIOSSLServerHandler.self)

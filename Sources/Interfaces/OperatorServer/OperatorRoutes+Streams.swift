@@ -43,7 +43,7 @@ extension OperatorRoutes {
     let parts = (try context.parameters.require("stack"), try context.parameters.require("service"))
     try context.require(stack: parts.0)
     guard let service = ServiceName("\(parts.0)/\(parts.1)") else {
-      throw APIFailure(.badRequest, .badRequest, "\(parts.0)/\(parts.1) is no name of a service")
+      throw APIFailure(.badRequest, .badRequest, "\(parts.0)/\(parts.1) is not a valid service name")
     }
     let follows = request.flag("follow")
     let lines = try await gateway.logs(
@@ -80,7 +80,7 @@ extension OperatorRoutes {
   ) async throws -> Response {
     guard await hasRecentLeaderContact() else {
       throw APIFailure(
-        .serviceUnavailable, .noQuorum, "it has heard no leader for some seconds, and knows nothing new",
+        .serviceUnavailable, .noQuorum, "it has not heard from a leader for several seconds",
         isTemporary: true)
     }
     guard await confirmedReader().isCurrent else { throw GatewayError.noQuorum }

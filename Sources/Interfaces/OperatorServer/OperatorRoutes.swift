@@ -95,7 +95,7 @@ struct OperatorRoutes {
         try await request.body.collect(upTo: limit)
       }
     } catch is DeadlineExceeded {
-      throw APIFailure(.requestTimeout, .badRequest, "the body did not come in time")
+      throw APIFailure(.requestTimeout, .badRequest, "the request body was not received in time")
     } catch is NIOTooManyBytesError {
       throw APIFailure(.contentTooLarge, .tooLarge, "the body may have at most \(limit) bytes")
     }

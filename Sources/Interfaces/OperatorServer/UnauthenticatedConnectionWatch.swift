@@ -24,7 +24,7 @@ final class UnauthenticatedConnectionWatch: ChannelInboundHandler, RemovableChan
         [
           "address": "\(address ?? "unknown")",
           "reason": "\(ConnectionTrouble.words(for: error))",
-          "remedy": "speak HTTPS with TLS 1.3 and an operator's certificate of this cluster, as tercet does",
+          "remedy": "use HTTPS with TLS 1.3 and an operator's certificate of this cluster, as tercet does",
         ])
     }
     context.fireErrorCaught(error)

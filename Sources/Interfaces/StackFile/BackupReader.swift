@@ -86,7 +86,7 @@ enum BackupReader {
       let host = text.trimmingPrefix("https://").split(separator: "/")
       if host.count != 1 {
         endpoint.error(
-          "the endpoint is no host name", remedy: "write HOST or HOST:PORT; pgBackRest needs HTTPS")
+          "the endpoint is not a host name", remedy: "write HOST or HOST:PORT; pgBackRest needs HTTPS")
       }
       settings.endpoint = host.joined()
     }
@@ -119,7 +119,7 @@ enum BackupReader {
     guard let text = element.text() else { return nil }
     if text.hasSuffix("d"), let days = Int(text.dropLast()), range.contains(days) { return days }
     element.error(
-      "`\(text)` is no number of days from \(range.lowerBound) to \(range.upperBound)",
+      "`\(text)` is not a number of days from \(range.lowerBound) to \(range.upperBound)",
       remedy: "write one such as `7d`")
     return nil
   }

@@ -65,9 +65,9 @@ enum DatabaseReader {
 
   private static func readZones(_ element: Element) -> [String] {
     let zones = element.texts()
-    for zone in zones where !isValidName(zone) { element.error("`\(zone)` is no valid name of a zone") }
+    for zone in zones where !isValidName(zone) { element.error("`\(zone)` is not a valid zone name") }
     if !(1...2).contains(zones.count) {
-      element.error("a database lives in one or two zones, not in \(zones.count)")
+      element.error("a database needs one or two zones, not \(zones.count)")
     } else if Set(zones).count < zones.count {
       element.error("the two zones are the same", remedy: "name two different zones, or one")
     }
@@ -89,7 +89,7 @@ enum DatabaseReader {
     (element.list() ?? []).compactMap { item in
       guard let text = item.text() else { return nil }
       guard isNetwork(text) else {
-        item.error("`\(text)` is no network in CIDR form", remedy: "write it as 10.0.0.0/8 or fd00::/8")
+        item.error("`\(text)` is not a network in CIDR form", remedy: "write it as 10.0.0.0/8 or fd00::/8")
         return nil
       }
       return text
@@ -102,7 +102,7 @@ enum DatabaseReader {
     guard let duration = element.duration() else { return nil }
     if duration <= .zero {
       element.error(
-        "the primary cannot go on alone at once", remedy: "write a duration such as 5s, or `never`")
+        "the duration must be greater than zero", remedy: "write a duration such as 5s, or `never`")
     }
     return duration
   }

@@ -17,7 +17,7 @@ enum DatabaseTuning {
         database.parameters = (explicit + derived).sorted()
       } else {
         element.error(
-          "a database's memory lies between 128MB and 4TB", remedy: "write it with a unit, such as 8GB")
+          "a database's memory must be between 128MB and 4TB", remedy: "write it with a unit, such as 8GB")
       }
     }
     database.profile = record["profile"]?.choice(["relstorage": DatabaseProfile.relstorage])

@@ -11,18 +11,18 @@ extension DeployReader {
   private static func constraint(_ element: Element) -> Constraint? {
     guard let text = element.nonEmptyText() else { return nil }
     guard let comparison = text.firstRange(of: "==") ?? text.firstRange(of: "!=") else {
-      element.error("`\(text)` is no constraint", remedy: "write it as node.labels.name == value, or with !=")
+      element.error("`\(text)` is not a constraint", remedy: "write it as node.labels.name == value, or with !=")
       return nil
     }
     let name = trimmed(text[..<comparison.lowerBound])
     var value = trimmed(text[comparison.upperBound...])
     guard !value.isEmpty else {
-      element.error("the constraint compares `\(name)` with nothing")
+      element.error("the constraint on `\(name)` has no value")
       return nil
     }
     guard let attribute = attribute(name) else {
       element.error(
-        "`\(name)` is nothing that a node is known by",
+        "`\(name)` is not a node attribute",
         remedy:
           "use node.id, node.hostname, node.ip, node.role, node.zone, node.labels.…, node.platform.os or .arch"
       )
@@ -36,7 +36,7 @@ extension DeployReader {
     if attribute == .role, !["manager", "worker"].contains(value) {
       element.error("`\(value)` is neither `manager` nor `worker`")
     } else if attribute == .role, (value == "manager") != (text[comparison] == "==") {
-      element.warning("no node fits: each is a manager", remedy: "leave the constraint out")
+      element.warning("only workers match this constraint", remedy: "remove it unless the cluster has workers")
     }
     return Constraint(attribute: attribute, isEqual: text[comparison] == "==", value: value)
   }

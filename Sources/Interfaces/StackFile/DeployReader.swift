@@ -30,7 +30,7 @@ enum DeployReader {
     }
     guard label.name == Service.cacheLabel, Service.cachePort(of: label.value) == nil else { return }
     element.error(
-      "`\(label.value)` is no port of Varnish's command line",
+      "`\(label.value)` is not a valid Varnish CLI port",
       remedy: "write a port from 1 to 65535, or `true` for 6082, or leave the label out")
   }
 
@@ -41,7 +41,7 @@ enum DeployReader {
     case "global", "global-job":
       if replicas != nil {
         record.keyElement("replicas")?.error(
-          "a global service has one task a node", remedy: "leave out `replicas`, or `mode: global`")
+          "a global service has one task per node", remedy: "leave out `replicas`, or `mode: global`")
       }
       return .global
     case "replicated", "replicated-job", nil: break
@@ -92,7 +92,7 @@ enum DeployReader {
     if let window = record["window"]?.duration() { policy.window = window }
     if policy.condition != .none, policy.delay > max(policy.window, .seconds(60)) {
       record.keyElement("delay")?.warning(
-        "it is no period: a task is started again at once when it ends for the first time, or has run for `window`",
+        "the delay is not a schedule: a task restarts at once after its first exit, or if it has run for `window`",
         remedy: "to run it on a schedule, use the label `swarm.cronjob.schedule`")
     }
   }
@@ -118,7 +118,7 @@ enum DeployReader {
       (resources.limitNanoCPUs, resources.reservedNanoCPUs, "cpus"),
       (resources.limitMemoryBytes, resources.reservedMemoryBytes, "memory"),
     ] where limit > 0 && reserved > limit {
-      element.error("more \(name) is reserved than the limit allows")
+      element.error("the \(name) reservation exceeds the limit")
     }
   }
 }

@@ -43,7 +43,7 @@ extension Element {
       let bounds =
         range.upperBound == .max
         ? "of \(range.lowerBound) or more" : "from \(range.lowerBound) to \(range.upperBound)"
-      error("`\(text)` is no whole number \(bounds)")
+      error("`\(text)` is not a whole number \(bounds)")
       return nil
     }
     return value
@@ -54,7 +54,7 @@ extension Element {
   func duration() -> Duration? {
     guard let duration = quantity(Quantity.duration) else { return nil }
     guard duration <= Service.maximumDuration else {
-      error("a duration is no longer than a year")
+      error("a duration must not be longer than a year")
       return nil
     }
     return duration
@@ -76,7 +76,7 @@ extension Element {
     }
     guard let parts else { return nil }
     guard parts <= 1000 else {
-      error("a ratio lies between 0 and 1")
+      error("a ratio must be between 0 and 1")
       return nil
     }
     return Int(parts)
@@ -97,7 +97,7 @@ extension Element {
     if let choice = choices.first(where: { spellings.contains($0.key) }) { return choice.value }
     let near = Suggestion.nearest(to: text, among: choices.map(\.key))
     error(
-      "`\(text)` is none of \(choices.map { "`\($0.key)`" }.joined(separator: ", "))",
+      "`\(text)` is not one of \(choices.map { "`\($0.key)`" }.joined(separator: ", "))",
       remedy: near.map { "did you mean `\($0)`?" })
     return nil
   }

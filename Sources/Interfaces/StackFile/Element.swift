@@ -88,7 +88,7 @@ struct Element {
     do {
       let text = try Interpolation.expand(raw, variables: countedVariables()) { name in
         warning(
-          "the variable `\(name)` is not set and stands for an empty text",
+          "the variable `\(name)` is not set and expands to an empty string",
           remedy: "set it, or write a default: ${\(name):-value}")
       }
       if let docker = SwarmInterpolation.expand(raw, variables: countedVariables()), docker != text {

@@ -60,7 +60,7 @@ enum EnvironmentReader {
     if value.count > 1, value.first == value.last, value.first == "\"" || value.first == "'" {
       return "its quotes"
     }
-    if value.contains(" #") { return "what looks like a comment" }
+    if value.contains(" #") { return "text that resembles a comment" }
     return value.last?.isWhitespace == true ? "the spaces at its end" : nil
   }
 
@@ -85,7 +85,7 @@ enum EnvironmentReader {
     guard let path = file.nonEmptyText() else { return [] }
     guard let bytes = file.reading.surroundings.readFile(path) else {
       guard isRequired else { return [] }
-      file.error("the file `\(path)` cannot be read", remedy: "its path starts from the stack file's folder")
+      file.error("the file `\(path)` cannot be read", remedy: "its path starts from the stack file's directory")
       return []
     }
     guard file.expands(by: bytes.count) else { return [] }

@@ -73,7 +73,7 @@ private struct Expander {
 
   private mutating func bracedVariable(isUsed: Bool, depth: Int) throws(Failure) -> String {
     guard depth < Self.maximumDepth else {
-      throw Failure(message: "variables stand inside one another too deeply", remedy: nil)
+      throw Failure(message: "variables are nested too deeply", remedy: nil)
     }
     guard let name = name() else {
       throw Failure(message: "`${` is not followed by a variable's name", remedy: "write $${ for the text ${")
@@ -83,7 +83,7 @@ private struct Expander {
     if countsEmpty { position += 1 }
     guard let operation = peek(), "-?+".utf8.contains(operation) else {
       throw Failure(
-        message: "`${\(name)` is followed by something unknown",
+        message: "`${\(name)` is followed by an unknown operator",
         remedy: "the forms are ${\(name)}, ${\(name):-default}, ${\(name):?message} and ${\(name):+instead}")
     }
     position += 1

@@ -39,7 +39,7 @@ struct MountReader {
     guard let text = element.nonEmptyText() else { return nil }
     let parts = text.split(separator: ":", omittingEmptySubsequences: false).map(String.init)
     guard parts.count <= 3, !parts.contains("") else {
-      element.error("`\(text)` is no mount", remedy: "write it as source:/path or source:/path:ro")
+      element.error("`\(text)` is not a valid mount", remedy: "write it as source:/path or source:/path:ro")
       return nil
     }
     guard parts.count > 1 else { return Request(kind: .volume, target: text) }
@@ -77,7 +77,7 @@ struct MountReader {
 
   private static let volumeKeys = Keys(
     known: ["nocopy"], ignored: ["labels": "write them under the top-level `volumes`"],
-    unsupported: ["subpath": "give the service a volume of its own: this one would be mounted whole"])
+    unsupported: ["subpath": "give the service its own volume: this one would be mounted whole"])
 
   private func long(_ element: Element) -> Request? {
     guard let record = Record(element, Self.keys) else { return nil }

@@ -8,7 +8,7 @@ struct NetworkDefinitions {
   private static let keys = Keys(
     known: ["name", "driver", "external", "attachable", "internal"],
     ignored: [
-      "driver_opts": "all networks share the cluster network, which is not encrypted",
+      "driver_opts": "all networks share the cluster network; `tercet network encrypt` encrypts it",
       "ipam": "addresses come from the cluster network's range",
       "labels": "the network has Tercet's own labels",
       "enable_ipv6": "containers have IPv4 addresses",

@@ -20,7 +20,7 @@ enum Quantity {
         throw Malformed(
           message: unit.isEmpty && !number.isEmpty
             ? "`\(text)` has no unit; write \(text)s for seconds"
-            : "`\(text)` is no duration such as 30s, 1m30s or 500ms")
+            : "`\(text)` is not a duration such as 30s, 1m30s or 500ms")
       }
       let part = try scaled(number, by: factor, dropsRemainder: true, what: text)
       let (sum, overflow) = nanoseconds.addingReportingOverflow(part)
@@ -47,7 +47,7 @@ enum Quantity {
     }
     let shifts: [Substring: Int64] = ["": 0, "b": 0, "k": 10, "m": 20, "g": 30, "t": 40, "p": 50]
     guard !number.isEmpty, let shift = shifts[unit] else {
-      throw Malformed(message: "`\(text)` is no size such as 512m or 1gb")
+      throw Malformed(message: "`\(text)` is not a size such as 512m or 1gb")
     }
     // 1.2g is not a whole number of bytes.
     return try scaled(number, by: 1 << shift, dropsRemainder: true, what: text)
@@ -86,7 +86,7 @@ enum Quantity {
     let fraction = parts.count == 2 ? parts[1] : ""
     guard !number.isEmpty, parts.allSatisfy({ $0.utf8.allSatisfy { (0x30...0x39).contains($0) } }),
       !(parts[0].isEmpty && fraction.isEmpty)
-    else { throw Malformed(message: "`\(text)` is no number") }
+    else { throw Malformed(message: "`\(text)` is not a number") }
     var digits = fraction
     while digits.last == "0" { digits = digits.dropLast() }
     if dropsRemainder { digits = digits.prefix(18) }
@@ -96,7 +96,7 @@ enum Quantity {
     let divisor = (0..<digits.count).reduce(Int64(1)) { power, _ in power * 10 }
     let (part, remainder) = divisor.dividingFullWidth((Int64(digits) ?? 0).multipliedFullWidth(by: factor))
     guard remainder == 0 || dropsRemainder else {
-      throw Malformed(message: "`\(text)` is finer than can be told apart")
+      throw Malformed(message: "`\(text)` has too many decimal places")
     }
     let (product, overflow) = whole.multipliedReportingOverflow(by: factor)
     let (sum, overflowed) = product.addingReportingOverflow(part)

@@ -12,13 +12,13 @@ enum ServiceKeys {
       "restart", "depends_on", "deploy", "secrets", "configs",
     ],
     ignored: [
-      "attach": "it is a matter of `docker compose up`",
+      "attach": "it applies only to `docker compose up`",
       "build": "Docker's stacks ignore it too: build and push the image first",
       "cgroup_parent": "Docker's stacks ignore it too",
       "cgroupns_mode": "Docker's stacks ignore it too",
       "container_name": "a container's name is made of stack, service, slot and task",
       "credential_spec": "it is for Windows, and nodes run Linux",
-      "develop": "it is a matter of `docker compose watch`",
+      "develop": "it applies only to `docker compose watch`",
       "devices": "Docker's stacks ignore it too",
       "domainname": "Docker's stacks ignore it too",
       "expose": "containers of one network reach each other on every port",
@@ -28,7 +28,7 @@ enum ServiceKeys {
       "mac_address": "Docker's stacks ignore it too",
       "network_mode": "Docker's stacks ignore it too",
       "pid": "Docker's stacks ignore it too",
-      "platform": "a node pulls the image for its own",
+      "platform": "each node pulls the image for its own platform",
       "privileged": "Docker's stacks ignore it too: add what is needed with `cap_add`",
       "pull_policy": "an image is pulled when the node has none of its name",
       "userns_mode": "Docker's stacks ignore it too",
@@ -51,7 +51,7 @@ enum ServiceKeys {
 
   static let healthcheck = Keys(
     known: ["test", "interval", "timeout", "start_period", "retries", "disable"],
-    ignored: ["start_interval": "checks during the start come at `interval`"])
+    ignored: ["start_interval": "checks during the start period run at `interval`"])
 
   static let network = Keys(
     known: ["aliases"],

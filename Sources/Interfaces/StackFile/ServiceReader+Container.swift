@@ -21,7 +21,7 @@ extension ServiceReader {
   private static func checkLabel(_ element: Element, _ label: Setting) {
     guard label.name == Service.cacheLabel else { return }
     element.error(
-      "a label of the containers makes no cache of the service", remedy: "write it under `deploy.labels`")
+      "a container label does not make the service a cache", remedy: "write it under `deploy.labels`")
   }
 
   private func readProcess(_ record: Record, into template: inout TaskTemplate) {
@@ -102,7 +102,7 @@ extension ServiceReader {
       ? Healthcheck(test: [], interval: .zero, timeout: .zero, retries: 0) : Healthcheck(test: test)
     for time in ["interval", "timeout", "start_period"].compactMap({ record[$0] }) {
       guard let duration = time.duration(), duration > .zero, duration < .milliseconds(1) else { continue }
-      time.error("a time of a health check is at least 1ms")
+      time.error("a health check duration must be at least 1ms")
     }
     if let interval = record["interval"]?.duration() { check.interval = interval }
     if let timeout = record["timeout"]?.duration() { check.timeout = timeout }
@@ -203,9 +203,9 @@ extension ServiceReader {
           remedy: "use fewer of them, or smaller labels")
       } else {
         place.error(
-          "nothing can be put in the place of a placeholder in this value",
+          "this value has an unknown placeholder",
           remedy:
-            "known are \(TaskTemplate.placeholders.joined(separator: ", ")); write {{\"{{\"}} for the text {{"
+            "use one of \(TaskTemplate.placeholders.joined(separator: ", ")); write {{\"{{\"}} for the text {{"
         )
       }
     }
@@ -217,7 +217,7 @@ extension ServiceReader {
     for target in template.mounts.map(\.target) + temporary
     where !targets.insert(EngineRules.cleaned(target)).inserted {
       (record.keyElement("volumes") ?? record.keyElement("tmpfs"))?.error(
-        "two mounts have the same place in the container: \(target)")
+        "two mounts have the same target: \(target)")
     }
   }
 }

@@ -47,12 +47,12 @@ struct ServiceReader {
       policy.condition = .onFailure
       guard parts.count == 2 else { return }
       guard let attempts = Int(parts[1]), attempts >= 0 else {
-        element.error("`\(parts[1])` is no number of attempts")
+        element.error("`\(parts[1])` is not a number of attempts")
         return
       }
       policy.maximumAttempts = attempts
     default:
-      element.error("`\(text)` is none of `no`, `always`, `unless-stopped`, `on-failure`, `on-failure:3`")
+      element.error("`\(text)` is not one of `no`, `always`, `unless-stopped`, `on-failure`, `on-failure:3`")
     }
   }
 }

@@ -19,7 +19,7 @@ struct StackReader {
       root.error("the stack has no name", remedy: "add `name:` to the file, or name it with --stack")
     } else if !isValidName(stackName) {
       root.error(
-        "`\(stackName)` cannot name a stack",
+        "`\(stackName)` is not a valid stack name",
         remedy:
           "use 1 to 63 letters, digits, `-`, `_` or `.`, the first a letter or digit, or name it with --stack"
       )
@@ -82,7 +82,7 @@ struct StackReader {
       guard !reading.isAbandoned else { return nil }
       guard isValidName(field.key) else {
         field.keyElement.error(
-          "`\(field.key)` is no valid name",
+          "`\(field.key)` is not a valid name",
           remedy: "use 1 to 63 letters, digits, `-`, `_` or `.`, the first a letter or digit")
         return nil
       }

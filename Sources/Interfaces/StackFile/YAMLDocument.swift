@@ -28,14 +28,14 @@ enum YAMLDocument {
         "check that this is the file you mean"
       )
     case .aliasAsKey: return (failure.description, "write the key out, or merge with `<<: *name`")
-    case .tooManyAliases: return (failure.description, "write out what they stand for, or split the stack")
+    case .tooManyAliases: return (failure.description, "write the values out, or split the stack")
     case .syntax(let problem, let context):
-      message = "no valid YAML: \(problem)" + (context.map { " \($0)" } ?? "")
-    case .badCharacter(let problem): message = "no valid YAML: \(problem)"
+      message = "invalid YAML: \(problem)" + (context.map { " \($0)" } ?? "")
+    case .badCharacter(let problem): message = "invalid YAML: \(problem)"
     case .duplicateKeys(let keys):
       let names = keys.map { "`\($0)`" }.joined(separator: ", ")
-      message = "the key \(names) stands more than once in one mapping; here is the first"
-    case .other: message = "no valid YAML: \(failure)"
+      message = "the key \(names) appears more than once in one mapping; this is the first"
+    case .other: message = "invalid YAML: \(failure)"
     }
     return (message, nil)
   }

@@ -105,10 +105,10 @@ struct EventScan {
     } else if aliases > YAML.maximumAliases {
       fail(.tooManyAliases, "the file has more than \(YAML.maximumAliases) aliases")
     } else if expanded.values > YAML.maximumAliasedValues {
-      fail(.tooManyAliases, "the aliases up to here stand for more than \(YAML.maximumAliasedValues) values")
+      fail(.tooManyAliases, "the aliases up to here expand to more than \(YAML.maximumAliasedValues) values")
     } else if expanded.bytes > YAML.maximumAliasedBytes {
       fail(
-        .tooManyAliases, "the aliases up to here stand for more than \(YAML.maximumAliasedBytes >> 20) MiB")
+        .tooManyAliases, "the aliases up to here expand to more than \(YAML.maximumAliasedBytes >> 20) MiB")
     }
     add(size, anchor: nil)
   }

@@ -39,7 +39,7 @@ struct DatabaseHealth {
     let limit: UInt64?
     if let maximumLag {
       guard let bytes = Self.bytes(maximumLag) else {
-        return .text(.badRequest, "lag is a number of bytes, such as 1048576 or 1MB")
+        return .text(.badRequest, "lag must be a number of bytes, such as 1048576 or 1MB")
       }
       limit = bytes
     } else {
@@ -71,7 +71,7 @@ struct DatabaseHealth {
     default:
       return .failure(
         .text(
-          .badRequest, "name one: ?database= and one of \(databases.keys.joined(separator: ", "))"))
+          .badRequest, "there are several databases; set ?database= to one of \(databases.keys.joined(separator: ", "))"))
     }
   }
 

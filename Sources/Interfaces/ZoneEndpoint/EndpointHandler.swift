@@ -165,7 +165,7 @@ final class EndpointHandler: ChannelDuplexHandler {
   private func begin(_ head: HTTPRequestHead) {
     guard isAllowed else {
       return refuse(
-        head, .text(.forbidden, "this network may not use the door; see door.allow in tercetd.yaml"))
+        head, .text(.forbidden, "this network may not use the zone endpoint; see door.allow in tercetd.yaml"))
     }
     guard head.uri.utf8.count <= routes.configuration.maximumTargetBytes else {
       return refuse(head, .addressTooLong(routes.configuration))
@@ -186,7 +186,7 @@ final class EndpointHandler: ChannelDuplexHandler {
     request.bodyBytes += bytes.readableBytes
     guard request.bodyBytes <= limit else {
       let sentence =
-        request.isBatch ? "a batch may have at most \(limit) bytes" : "requests to the door have no body"
+        request.isBatch ? "a batch may have at most \(limit) bytes" : "this request must not have a body"
       return refuse(request.head, .text(.payloadTooLarge, sentence))
     }
     if request.isBatch { request.body.writeImmutableBuffer(bytes) }
@@ -279,13 +279,13 @@ final class EndpointHandler: ChannelDuplexHandler {
     reading = nil
     let response: EndpointResponse =
       if !isAllowed {
-        .text(.forbidden, "this network may not use the door; see door.allow in tercetd.yaml")
+        .text(.forbidden, "this network may not use the zone endpoint; see door.allow in tercetd.yaml")
       } else if parserError == .headerOverflow, isRequestLine(context) {
         .addressTooLong(routes.configuration)
       } else if parserError == .headerOverflow {
-        .text(.requestHeaderFieldsTooLarge, "the request's address and headers are too large")
+        .text(.requestHeaderFieldsTooLarge, "the request's URL and headers are too large")
       } else {
-        .text(.badRequest, "this is no HTTP request: \(parserError)")
+        .text(.badRequest, "this is not an HTTP request: \(parserError)")
       }
     refuse(head, response)
   }
@@ -371,20 +371,20 @@ extension EndpointResponse {
   fileprivate static func cameThroughProxy(_ header: String) -> EndpointResponse {
     .text(
       .forbidden,
-      "this came through a proxy or a browser (\(header)), which may bring anybody's; purge at the door itself"
+      "this came through a proxy or a browser (\(header)), so anyone may have sent it; send purges directly to the zone endpoint"
     )
   }
 
   fileprivate static func tooManyQueries(_ limit: Int) -> EndpointResponse {
     .text(
-      .tooManyRequests, "this connection has \(limit) questions open; read their answers before asking more",
+      .tooManyRequests, "this connection has \(limit) requests pending; read their responses before sending more",
       headers: [("retry-after", "1")])
   }
 
   fileprivate static func addressTooLong(_ configuration: ZoneEndpointServer.Configuration)
     -> EndpointResponse
   {
-    .text(.uriTooLong, "an address may have at most \(configuration.maximumTargetBytes) bytes")
+    .text(.uriTooLong, "a URL may have at most \(configuration.maximumTargetBytes) bytes")
   }
 }
 
@@ -392,9 +392,9 @@ extension PurgeTarget.Refusal {
   var response: EndpointResponse {
     switch self {
     case .notAnAddress:
-      .text(.badRequest, "PURGE takes a path that begins with / or a whole http:// address")
+      .text(.badRequest, "PURGE takes a path that begins with / or an absolute http:// URL")
     case .undecodable:
-      .text(.badRequest, "the address, host or tags hold bytes that are no UTF-8; percent-encode them")
+      .text(.badRequest, "the URL, host or tags are not valid UTF-8; percent-encode them")
     case .unfit(let diagnostic):
       .text(.badRequest, diagnostic)
     }

@@ -26,14 +26,14 @@ struct EndpointMetrics: Sendable {
     func refused(_ reason: String) -> Counter {
       registry.counter(
         "tercet_purges_refused_total",
-        help: "PURGE requests that were told to come again, as no majority or too much else waited.",
+        help: "PURGE requests that the client must retry, by reason, such as no quorum or overload.",
         labels: [MetricLabel("reason", reason)] + labels)
     }
     failures = [
       (.overloaded, refused("overloaded")), (.noQuorum, refused("noQuorum")), (nil, refused("other")),
     ]
     accepted = registry.counter(
-      "tercet_purges_accepted_total", help: "PURGE requests that a majority of the managers has taken.",
+      "tercet_purges_accepted_total", help: "PURGE requests committed by a majority of the managers.",
       labels: labels)
     commit = registry.histogram(
       "tercet_purge_commit_seconds", help: "Time from reading a batch of purges to its commit.",
@@ -62,10 +62,10 @@ struct EndpointMetrics: Sendable {
   /// Logs input that is not HTTP.
   func garbage(from address: SocketAddress?, _ reason: any Error) {
     garbageNotice.tell(
-      "what came to the door is no HTTP request",
+      "the zone endpoint received an invalid HTTP request",
       [
         "address": "\(address?.endpoint ?? "unknown")", "reason": "\(reason)",
-        "remedy": "the door speaks plain HTTP; see what runs there, and door.allow in tercetd.yaml",
+        "remedy": "the zone endpoint uses plain HTTP; check the client at that address, and door.allow in tercetd.yaml",
       ])
   }
 

@@ -41,7 +41,7 @@ struct EndpointRoutes: Sendable {
     default: break
     }
     guard let check = DatabaseHealth.Check(path: request.path) else {
-      return .text(.notFound, "there is nothing at this path; deploy/docs/commands.md lists what there is")
+      return .text(.notFound, "there is nothing at this path; deploy/docs/commands.md lists the paths")
     }
     let health = DatabaseHealth(reader: ViewReader(await gateway.view()))
     return health.answer(

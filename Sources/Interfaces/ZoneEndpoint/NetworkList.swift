@@ -44,7 +44,7 @@ public struct Network: Hashable, Sendable, CustomStringConvertible {
   public init(_ text: String) throws(NetworkError) {
     let parts = text.split(separator: "/", maxSplits: 1, omittingEmptySubsequences: false)
     guard let first = parts.first, let bytes = Network.bytes(ofIP: String(first)) else {
-      throw NetworkError(text: text, reason: "it is no IP address")
+      throw NetworkError(text: text, reason: "it is not an IP address")
     }
     let bits = bytes.count * 8
     var length = bits
@@ -101,6 +101,6 @@ public struct NetworkError: Error, Hashable, Sendable, CustomStringConvertible {
   public let reason: String
 
   public var description: String {
-    "'\(text)' is no network: \(reason); write it like 10.0.0.0/8, fd00::/8 or 10.0.0.4"
+    "'\(text)' is not a network: \(reason); write it like 10.0.0.0/8, fd00::/8 or 10.0.0.4"
   }
 }

@@ -91,7 +91,7 @@ public struct ZoneEndpointServer: Service {
       maximum: configuration.maximumConnections, maximumUnauthenticated: configuration.maximumUnauthenticated)
     let channel = try await listen(connections)
     if let address = channel.localAddress {
-      logger.info("the door is open", metadata: ["address": "\(address.endpoint)"])
+      logger.info("the zone endpoint is listening", metadata: ["address": "\(address.endpoint)"])
       onListening(address)
     }
     // The task is cancelled when this scope ends.

@@ -60,7 +60,7 @@ struct DatabaseHealthTests {
     #expect(try await Self.confirmed(manager) == ["/health", "/liveness"])
   }
 
-  @Test("the log's word is not enough while the server still follows: a promotion has to have ended")
+  @Test("the committed role is not enough while the server is a standby: promotion must have ended")
   func unfinishedPromotion() async throws {
     let manager = Self.scene(node: "b")
     for (epoch, mode) in [
@@ -96,7 +96,7 @@ struct DatabaseHealthTests {
     #expect(try await Self.confirmed(manager) == Self.primaryPaths)
   }
 
-  @Test("a state left over from before a restart confirms no role")
+  @Test("a state from before a restart confirms no role")
   func stateFromBeforeRestart() async throws {
     let manager = Self.scene(node: "a")
     manager.see { $0.isCurrent = false }

@@ -60,7 +60,7 @@ struct DiagnosisTests {
       .withDatabase(), notes: ["cache cache-a does not answer; its pages may be stale"])
     #expect(
       status.problems.filter { $0.contains("cache-a") } == [
-        "cache cache-a is not reachable; it lacks no purge"
+        "cache cache-a is unreachable (no purges pending)"
       ])
   }
 

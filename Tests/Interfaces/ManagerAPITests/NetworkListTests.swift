@@ -36,7 +36,7 @@ struct NetworkListTests {
   }
 
   @Test(
-    "what is no network is refused with the reason",
+    "an invalid network is refused with the reason",
     arguments: [
       ("", "no IP address"), ("example.org", "no IP address"), ("10.0.0/8", "no IP address"),
       ("10.0.0.0/33", "0 to 32"), ("10.0.0.0/", "0 to 32"), ("10.0.0.0/-1", "0 to 32"),

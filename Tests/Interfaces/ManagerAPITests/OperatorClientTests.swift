@@ -106,7 +106,7 @@ struct OperatorClientTests {
     }
   }
 
-  @Test("of a change that a manager may have taken, it is said that it may yet be applied, and of no other")
+  @Test("only a change that a manager may have accepted is reported as possibly applied")
   func open() async throws {
     let manager = FakeManager()
     let dead = try await Self.deadPort()
@@ -230,7 +230,7 @@ struct OperatorClientTests {
     }
   }
 
-  @Test("who waits for an entry gets the first report that shows it, though nothing else is new in that")
+  @Test("a client that waits for an entry gets the first report with it, even if nothing else changed")
   func progressUntilEntry() async throws {
     let manager = FakeManager()
     manager.registerNodes()
@@ -373,7 +373,7 @@ struct OperatorClientTests {
     let texts = Mutex<[String]>([])
   }
 
-  @Test("a manager that looks for lines for long, and a reader that takes its time, break no stream")
+  @Test("neither a slow manager nor a slow reader breaks a log stream")
   func slowLogs() async throws {
     let cluster = try TestCluster()
     let manager = FakeManager()

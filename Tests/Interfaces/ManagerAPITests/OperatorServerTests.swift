@@ -88,7 +88,7 @@ struct OperatorServerTests {
 
   // MARK: Authentication
 
-  @Test("without a client certificate nobody comes in")
+  @Test("a client without a certificate is refused")
   func noCertificate() async throws {
     let manager = FakeManager()
     try await Self.withServer(manager, cluster: try TestCluster(), credentials: nil) { client async throws in
@@ -96,7 +96,7 @@ struct OperatorServerTests {
     }
   }
 
-  @Test("another authority's operator does not come in, whatever its certificate says")
+  @Test("another authority's operator is refused, whatever its certificate says")
   func foreignCertificate() async throws {
     let foreign = try TestCluster().authority.issueOperator(name: "ana")
     try await Self.withServer(FakeManager(), cluster: try TestCluster(), credentials: foreign) {
@@ -118,7 +118,7 @@ struct OperatorServerTests {
     }
   }
 
-  @Test("managers may look, and only operators may want something, or see what may hold passwords")
+  @Test("managers may read; only operators may submit intents or read documents that may hold passwords")
   func managers() async throws {
     let cluster = try TestCluster()
     let credentials = try cluster.authority.issueManager(name: "b", id: 2, addresses: ["127.0.0.1"])
@@ -317,7 +317,7 @@ struct OperatorServerTests {
     }
   }
 
-  @Test("silent connections that take all places do not keep an operator out, and who is in stays in")
+  @Test("idle connections at the limit neither block an operator nor displace a connected one")
   func silence() async throws {
     let manager = FakeManager()
     try await Self.withOperator(manager) {
@@ -360,9 +360,9 @@ struct OperatorServerTests {
       let problems = try #require(root["problems"] as? [String])
       #expect(
         problems == [
-          "manager b in zone zone-b is not reachable from a", "service shop/web: 0 of 2 tasks at work",
-          "cache cache-a is not reachable; it lacks no purge",
-          "cache cache-b is not reachable; it lacks no purge",
+          "manager b in zone zone-b is not reachable from a", "service shop/web: 0 of 2 tasks ready",
+          "cache cache-a is unreachable (no purges pending)",
+          "cache cache-b is unreachable (no purges pending)",
         ])
     }
   }
@@ -410,7 +410,7 @@ struct OperatorServerTests {
     }
   }
 
-  @Test("the history tells who wanted what and what became of it")
+  @Test("the history shows each intent with its origin and outcome")
   func history() async throws {
     let manager = FakeManager()
     try await Self.withOperator(manager) { client async throws in

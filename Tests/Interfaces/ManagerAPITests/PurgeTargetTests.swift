@@ -2,7 +2,7 @@ import Cluster
 import Testing
 import ZoneEndpoint
 
-@Suite("What a PURGE names")
+@Suite("PURGE targets")
 struct PurgeTargetTests {
   private static func names() -> EndpointNames {
     var names = EndpointNames(["a", "10.0.0.11", "localhost", "Purger"], port: 7_480)
@@ -25,7 +25,7 @@ struct PurgeTargetTests {
   }
 
   @Test(
-    "a Host that names the door itself says nothing about the site",
+    "a Host that names the zone endpoint does not identify a site",
     arguments: [
       ("a", nil), ("A", nil), ("10.0.0.11", nil), ("10.0.0.12", nil), ("localhost:80", nil), ("purger", nil),
       ("whatever.example.org:7480", nil), ("[fd00::1]:7480", nil), ("", nil), (nil, nil),
@@ -48,7 +48,7 @@ struct PurgeTargetTests {
     #expect(purge == [.address(host: host, path: path)])
   }
 
-  @Test("what is no address is refused", arguments: ["*", "", "news", "ftp://e.org/x", "http:///x"])
+  @Test("a target that is not a URL is refused", arguments: ["*", "", "news", "ftp://e.org/x", "http:///x"])
   func noAddress(target: String) {
     #expect(throws: PurgeTarget.Refusal.notAnAddress) {
       try PurgeTarget.purges(target: target, host: nil, names: Self.names())
@@ -144,7 +144,7 @@ struct PurgeTargetTests {
     #expect(purges.count == Set(purges).count)
   }
 
-  @Test("a name that the configuration gives sites means these, also one of the door's own, with its port")
+  @Test("a host that is mapped to sites purges those, even the zone endpoint's own name with its port")
   func namedSites() throws {
     let sites = PurgeSites(all: ["www.a.org"], byHost: ["a": ["www.b.org"]])
     for host in ["a", "A:7480", "a:80"] {

@@ -11,7 +11,7 @@ import ServerSupport
 import Testing
 import ZoneEndpoint
 
-@Suite("The zone's door")
+@Suite("The zone endpoint")
 struct ZoneEndpointServerTests {
   static func withEndpoint<Value: Sendable>(
     _ manager: FakeManager, allow: [String] = ["127.0.0.0/8"], purge: [String]? = nil,
@@ -66,7 +66,7 @@ struct ZoneEndpointServerTests {
     }
   }
 
-  @Test("who is too fast is told so with 429, in the metrics and in the log, never silently")
+  @Test("overload gets 429, and is counted and logged")
   func overloaded() async throws {
     let manager = FakeManager()
     manager.fail(with: .overloaded)
@@ -207,7 +207,7 @@ struct ZoneEndpointServerTests {
     }
   }
 
-  @Test("what the manager refuses for good is 409, and not to be tried again")
+  @Test("a permanent refusal is 409 and is not to be retried")
   func refusedForGood() async throws {
     let manager = FakeManager()
     manager.fail(with: .refused(reason: "it takes too many bytes"))
@@ -289,7 +289,7 @@ struct ZoneEndpointServerTests {
     }
   }
 
-  @Test("those who may not come in take few places, and keep nobody out")
+  @Test("clients from other networks have a small connection limit and block nobody")
   func manyUnauthenticated() async throws {
     let manager = FakeManager()
     try await Self.withEndpoint(manager, allow: ["127.0.0.2/32"], places: 16) { port, _ async throws in
@@ -304,7 +304,7 @@ struct ZoneEndpointServerTests {
     }
   }
 
-  @Test("a client that has hung up leaves its place at once")
+  @Test("a client that disconnects frees its slot at once")
   func hungUp() async throws {
     try await Self.withEndpoint(FakeManager(), places: 4) { port, _ async throws in
       for _ in 0..<20 {
@@ -316,7 +316,7 @@ struct ZoneEndpointServerTests {
     }
   }
 
-  @Test("who may come in and not purge gets 403 for purges and batches, and answers to questions")
+  @Test("an allowed client that may not purge gets 403 for purges and batches, and can still read")
   func purgers() async throws {
     let manager = FakeManager()
     try await Self.withEndpoint(manager, purge: ["127.0.0.2/32"]) { port, _ async throws in
@@ -330,7 +330,7 @@ struct ZoneEndpointServerTests {
     }
   }
 
-  @Test("an address of 10 MB is refused, and the door goes on", arguments: ["PURGE", "GET"])
+  @Test("an address of 10 MB is refused, and the server keeps running", arguments: ["PURGE", "GET"])
   func hugeAddress(method: String) async throws {
     let manager = FakeManager()
     try await Self.withEndpoint(manager) { port, _ async throws in
@@ -400,7 +400,7 @@ struct ZoneEndpointServerTests {
     }
   }
 
-  @Test("bytes that are no UTF-8 are refused rather than purged as another address")
+  @Test("bytes that are not UTF-8 are refused rather than purged as another address")
   func undecodable() async throws {
     let manager = FakeManager()
     try await Self.withEndpoint(manager) { port, _ async throws in
@@ -426,7 +426,7 @@ struct ZoneEndpointServerTests {
         await connection.send("x")
         return connection.isClosed
       }
-      #expect(connection.text.isEmpty, "it was given up, not answered")
+      #expect(connection.text.isEmpty, "it was closed without a response")
     }
   }
 

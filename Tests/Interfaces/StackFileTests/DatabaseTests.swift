@@ -46,22 +46,22 @@ struct DatabaseTests {
     "what cannot be is told at its line",
     arguments: [
       ("port: 1", "x-databases.d: the database has no zones"),
-      ("zones: []", "x-databases.d.zones: a database lives in one or two zones, not in 0"),
-      ("zones: [a, b, c]", "x-databases.d.zones: a database lives in one or two zones, not in 3"),
+      ("zones: []", "x-databases.d.zones: a database needs one or two zones, not 0"),
+      ("zones: [a, b, c]", "x-databases.d.zones: a database needs one or two zones, not 3"),
       ("zones: [a, a]", "x-databases.d.zones: the two zones are the same"),
-      ("zones: [a b]", "x-databases.d.zones: `a b` is no valid name of a zone"),
+      ("zones: [a b]", "x-databases.d.zones: `a b` is not a valid zone name"),
       ("zones: [a]\nreplicas: 2", "x-databases.d.replicas: unknown key"),
-      ("zones: [a]\nport: 70000", "x-databases.d.port: `70000` is no whole number from 1 to 65535"),
+      ("zones: [a]\nport: 70000", "x-databases.d.port: `70000` is not a whole number from 1 to 65535"),
       ("zones: [a]\nowner: postgres", "x-databases.d.owner: `postgres` cannot own a database"),
-      ("zones: [a]\nclients: [10.0.0.0]", "x-databases.d.clients[0]: `10.0.0.0` is no network in CIDR form"),
+      ("zones: [a]\nclients: [10.0.0.0]", "x-databases.d.clients[0]: `10.0.0.0` is not a network in CIDR form"),
       (
         "zones: [a]\nclients: [10.0.0.0/33]",
-        "x-databases.d.clients[0]: `10.0.0.0/33` is no network in CIDR form"
+        "x-databases.d.clients[0]: `10.0.0.0/33` is not a network in CIDR form"
       ),
-      ("zones: [a]\nrelax_after: 0s", "x-databases.d.relax_after: the primary cannot go on alone at once"),
+      ("zones: [a]\nrelax_after: 0s", "x-databases.d.relax_after: the duration must be greater than zero"),
       (
         "zones: [a]\nrelax_after: soon",
-        "x-databases.d.relax_after: `soon` is no duration such as 30s, 1m30s or 500ms"
+        "x-databases.d.relax_after: `soon` is not a duration such as 30s, 1m30s or 500ms"
       ),
     ])
   func mistakes(_ keys: String, _ expected: String) {

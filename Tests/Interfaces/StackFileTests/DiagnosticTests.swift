@@ -2,9 +2,9 @@ import Foundation
 import StackFile
 import Testing
 
-@Suite("complaints")
+@Suite("diagnostics")
 struct DiagnosticTests {
-  @Test("all complaints of a file come at once, in the order of lines, each in the form of a compiler's")
+  @Test("all diagnostics of a file are reported at once, in line order and compiler format")
   func allAtOnce() throws {
     let text = """
       version: "3.8"
@@ -24,11 +24,11 @@ struct DiagnosticTests {
         shop.yml:5:5: error: services.web.replcas: unknown key
         shop.yml:6:5: warning: services.web.container_name: the key has no effect; \
         a container's name is made of stack, service, slot and task
-        shop.yml:7:13: error: services.web.ports[0]: `80:http` is no port mapping; \
+        shop.yml:7:13: error: services.web.ports[0]: `80:http` is not a port mapping; \
         write it as published:target, such as 8080:80
         shop.yml:9:5: error: services.db: the service has no image; build the image, push it where the nodes \
         reach it, and name it here
-        shop.yml:9:24: error: services.db.deploy.replicas: `two` is no whole number from 0 to 1000
+        shop.yml:9:24: error: services.db.deploy.replicas: `two` is not a whole number from 0 to 1000
         shop.yml:10:11: error: secrets.token: the secret needs exactly one source; \
         write `file`, `environment`, `content` or `external: true`
         """)
@@ -40,22 +40,22 @@ struct DiagnosticTests {
       ("imge: x", "unknown key; did you mean `image`?"),
       (
         "deploy: {labels: {tercet.cache: yes}}",
-        "`yes` is no port of Varnish's command line; write a port from"
+        "`yes` is not a valid Varnish CLI port; write a port from"
       ),
-      ("deploy: {labels: ['a=b', tercet.cache=0]}", "`0` is no port of Varnish's command line"),
-      ("deploy: {labels: {tercet.cache: 70000}}", "`70000` is no port of Varnish's command line"),
-      ("labels: {tercet.cache: 6082}", "makes no cache of the service; write it under `deploy.labels`"),
+      ("deploy: {labels: ['a=b', tercet.cache=0]}", "`0` is not a valid Varnish CLI port"),
+      ("deploy: {labels: {tercet.cache: 70000}}", "`70000` is not a valid Varnish CLI port"),
+      ("labels: {tercet.cache: 6082}", "does not make the service a cache; write it under `deploy.labels`"),
       ("enviroment: {}", "unknown key; did you mean `environment`?"),
       ("deploy: {update_config: {paralelism: 1}}", "unknown key; did you mean `parallelism`?"),
       ("deploy: {update_config: {order: start-frist}}", "did you mean `start-first`?"),
       ("deploy: {mode: job}", "is neither `replicated` nor `global`"),
       ("deploy: {mode: global, replicas: 2}", "a global service has one task a node"),
-      ("deploy: {replicas: -1}", "`-1` is no whole number from 0 to 1000"),
-      ("deploy: {placement: {constraints: [node.labels.a = b]}}", "is no constraint"),
-      ("deploy: {placement: {constraints: [node.colour == b]}}", "nothing that a node is known by"),
+      ("deploy: {replicas: -1}", "`-1` is not a whole number from 0 to 1000"),
+      ("deploy: {placement: {constraints: [node.labels.a = b]}}", "is not a constraint"),
+      ("deploy: {placement: {constraints: [node.colour == b]}}", "is not a node attribute"),
       ("deploy: {placement: {constraints: [node.role == boss]}}", "neither `manager` nor `worker`"),
-      ("deploy: {resources: {limits: {cpus: '0.0000000001'}}}", "finer than can be told apart"),
-      ("deploy: {resources: {limits: {memory: lots}}}", "`lots` is no size such as 512m or 1gb"),
+      ("deploy: {resources: {limits: {cpus: '0.0000000001'}}}", "too many decimal places"),
+      ("deploy: {resources: {limits: {memory: lots}}}", "`lots` is not a size such as 512m or 1gb"),
       (
         "deploy: {resources: {limits: {memory: 10m}, reservations: {memory: 20m}}}", "more memory is reserved"
       ),
@@ -63,11 +63,11 @@ struct DiagnosticTests {
       ("deploy: [a]", "expected a mapping of keys to values, found a list"),
       ("deploy: {update_config: {max_failure_ratio: 1.5}}", "a ratio lies between 0 and 1"),
       ("stop_grace_period: 30", "`30` has no unit; write 30s for seconds"),
-      ("stop_grace_period: -5s", "is no duration"), ("stop_grace_period: 9999999999h", "too large"),
+      ("stop_grace_period: -5s", "is not a duration"), ("stop_grace_period: 9999999999h", "too large"),
       ("command: 'unclosed \"quote'", "a quote in the command is not closed"),
       ("stop_grace_period: 9000h", "a duration is no longer than a year"),
       ("ports: ['10000-11000:10000-11000']", "a service publishes no more than 1000 ports"),
-      ("hostname: '{{.Node.Nmae}}'", "nothing can be put in the place of a placeholder"),
+      ("hostname: '{{.Node.Nmae}}'", "has an unknown placeholder"),
       ("environment: {A: '{{.Task}}'}", "known are {{.Node.Hostname}}"),
       ("env_file: lost.env", "line 1 of `lost.env` is not NAME=value"),
       ("environment: yes", "expected a mapping of keys to values, found a single value"),
@@ -85,7 +85,7 @@ struct DiagnosticTests {
       ("volumes: [{type: volume, source: v, target: /b, volume: {subpath: media}}]", "a volume of its own"),
       ("volumes: ['/a:/b:ro,nocopy']", "`nocopy` is only for volumes"),
       ("volumes: ['/a:/b', '/c:/b']", "the same place"),
-      ("ports: ['8080:http']", "is no port mapping"), ("ports: ['80:0']", "is no port mapping"),
+      ("ports: ['8080:http']", "is not a port mapping"), ("ports: ['80:0']", "is not a port mapping"),
       ("ports: ['8080-8090:80-81']", "have different lengths"),
       ("ports: ['1:1', '1:2']", "port 1 is published twice"),
       ("ports: ['1:1/quic']", "unknown protocol"), ("ports: [{published: 80}]", "the port has no `target`"),
@@ -93,7 +93,7 @@ struct DiagnosticTests {
       ("configs: [a]", "the config `a` is not defined"),
       ("cpus: 2", "write it as deploy.resources.limits.cpus"),
       ("ulimits: {nofile: {soft: 1}}", "needs both `soft` and `hard`"),
-      ("restart: sometimes", "is none of `no`"), ("extra_hosts: ['a:b']", "is not a name with an IP address"),
+      ("restart: sometimes", "is not one of `no`"), ("extra_hosts: ['a:b']", "is not a name with an IP address"),
     ])
   func mistakes(_ keys: String, _ message: String) throws {
     let found = diagnostics(
@@ -115,7 +115,7 @@ struct DiagnosticTests {
   }
 
   @Test(
-    "keys that Docker's stacks ignore warn and are no errors",
+    "keys that Docker's stacks ignore warn and are not errors",
     arguments: [
       "build: .", "links: [a]", "network_mode: host", "privileged: true", "container_name: a", "expose: [80]",
       "ports: ['127.0.0.1:80:80']", "extra_hosts: [a]", "volumes: ['/a:/b:rx']", "entrypoint: ''",
@@ -144,7 +144,7 @@ struct DiagnosticTests {
     #expect(found.map { "\($0.line) \($0.message)" } == ["3 port 80 is published by `a` already"])
   }
 
-  @Test("a complaint about the environment never tells its values")
+  @Test("a diagnostic about the environment never shows its values")
   func secrets() {
     let found = diagnostics(file("environment: ['=s3cret', 'A=${X:?}s3cret']\nstop_grace_period: x"))
     #expect(found.count == 3)

@@ -23,7 +23,7 @@ struct EngineRuleTests {
       ("oom_score_adj: 2000", "from -1000 to 1000"),
       ("volumes: ['/a:/']", "container's root"), ("volumes: ['/a:/b', '/c:/b/']", "the same place"),
       ("volumes: [{type: volume, target: /a, read_only: true}]", "anonymous volume"),
-      ("healthcheck: {interval: 5us}", "at least 1ms"), ("isolation: hyperv", "is none of `default`"),
+      ("healthcheck: {interval: 5us}", "at least 1ms"), ("isolation: hyperv", "is not one of `default`"),
     ])
   func refused(_ keys: String, _ message: String) {
     let found = diagnostics(file(keys))

@@ -50,7 +50,7 @@ struct ExpansionTests {
         + file("hostname: '{{x}}'\nenvironment: *a\(links)")
     }
     #expect(errors(text(links: 2)).first == "3: expected a single value, found a list")
-    #expect(errors(text(links: 40)) == ["4: no valid YAML: values are nested more than 200 levels deep"])
+    #expect(errors(text(links: 40)) == ["4: invalid YAML: values are nested more than 200 levels deep"])
   }
 
   @Test("a value that is read several times counts once")

@@ -3,7 +3,7 @@ import Foundation
 import StackFile
 import Testing
 
-@Suite("files that are no stack files")
+@Suite("malformed files")
 struct HostileFileTests {
   @Test(
     "a clear error at the line",
@@ -12,12 +12,12 @@ struct HostileFileTests {
       ("just text", 1, "expected a mapping"), ("- a\n- b\n", 1, "expected a mapping"),
       ("services:\n", 1, "neither services nor databases"),
       ("services: {}\n", 1, "neither services nor databases"),
-      ("services:\n  web: [\n", 3, "no valid YAML"), ("services: }\n", 1, "no valid YAML"),
+      ("services:\n  web: [\n", 3, "invalid YAML"), ("services: }\n", 1, "invalid YAML"),
       ("services:\n\tweb: {image: i}\n", 2, "YAML is indented with spaces, this line has a tab"),
       ("services:\r\n\tweb: {image: i}\r\n", 2, "YAML is indented with spaces, this line has a tab"),
-      ("services:\n  web: {image: i}\n  web: {image: i}\n", 2, "`web` stands more than once"),
+      ("services:\n  web: {image: i}\n  web: {image: i}\n", 2, "`web` appears more than once"),
       ("services: {web: *gone}\n", 1, "undefined alias"), ("a: 1\n---\nb: 2\n", 3, "another document"),
-      ("services:\n  web: {image: \u{1}}\n", 2, "no valid YAML"),
+      ("services:\n  web: {image: \u{1}}\n", 2, "invalid YAML"),
       ("```yaml\nservices: {}\n```\n", 1, "Markdown code fence"),
       ("x: &x [i]\nservices:\n  *x : {image: i}\n", 3, "cannot be a key"),
       ("x: &x [i]\nservices: {'a': 1, [*x]: {image: i}}\n", 2, "cannot be a key"),
@@ -28,7 +28,7 @@ struct HostileFileTests {
       ("services:\n  web:\n    image: i\n  \u{a0} user: u\n    init: true\n", 4, "a no-break space"),
       ("services:\n  web:\n    image: i\n    dns:\n      -\u{202f}1.1.1.1\n", 5, "(U+202F)"),
       ("services:\n  [a, b]: {image: i}\n", 2, "a key must be a single word"),
-      ("services:\n  a b: {image: i}\n", 2, "`a b` is no valid name"),
+      ("services:\n  a b: {image: i}\n", 2, "`a b` is not a valid name"),
       ("services:\n  web:\n    <<: text\n    image: i\n", 3, "only a mapping"),
     ])
   func clearErrors(_ text: String, _ line: Int, _ message: String) {
@@ -103,7 +103,7 @@ struct HostileFileTests {
   @Test("chains, nests and repetitions end in an error, not in a crash", .timeLimit(.minutes(3)))
   func depth() {
     #expect(
-      diagnostics(String(repeating: "[", count: 100_000)).first?.message.contains("no valid YAML") == true)
+      diagnostics(String(repeating: "[", count: 100_000)).first?.message.contains("invalid YAML") == true)
     let nested = String(repeating: "${A:-", count: 100_000)
     #expect(diagnostics(file("hostname: '\(nested)'")).first?.message.contains("too deeply") == true)
     let aliases = "x: &x i\nx-many: [" + String(repeating: "*x, ", count: 2000) + "]\n"
@@ -121,10 +121,10 @@ struct HostileFileTests {
     let error = #expect(throws: StackFileError.self) {
       try StackFile.parse(text: "services: {web: {image: i}}", fileName: "f.yml", stackName: "-a/b")
     }
-    #expect(error?.diagnostics.first?.message == "`-a/b` cannot name a stack")
+    #expect(error?.diagnostics.first?.message == "`-a/b` is not a valid stack name")
   }
 
-  @Test("the stack's name is looked for only in a file that may be parsed")
+  @Test("the stack's name is read only in a file that may be parsed")
   func nameOfAHostileFile() throws {
     func diagnostics(_ text: String) -> [String] {
       do {
@@ -139,7 +139,7 @@ struct HostileFileTests {
     #expect(diagnostics(long).first?.contains("a stack file has at most") == true)
   }
 
-  @Test("a stack has the name that is told, else its file's, else its folder's")
+  @Test("a stack has the given name, else its file's, else its directory's")
   func names() throws {
     func name(_ told: String?, _ first: String, directory: String?) throws -> String {
       let surroundings = StackFile.Surroundings(variables: { $0 == "X" ? "site" : nil }, directory: directory)

@@ -30,7 +30,7 @@ struct InterpolationTests {
     #expect(stack.services[0].template.labels["l"] == "ab")
     #expect(
       diagnostics.map(\.description) == [
-        "shop.yml:5:17: warning: services.web.labels.l: the variable `GONE` is not set and stands for an empty text; "
+        "shop.yml:5:17: warning: services.web.labels.l: the variable `GONE` is not set and expands to an empty string; "
           + "set it, or write a default: ${GONE:-value}"
       ])
   }
@@ -52,7 +52,7 @@ struct InterpolationTests {
     #expect(found.map(\.line) == [4] && found.map(\.severity) == [.error])
   }
 
-  @Test("what nobody reads is not looked up: comments, extensions, ignored keys")
+  @Test("unread values are not interpolated: comments, extensions, ignored keys")
   func unread() {
     #expect(diagnostics(file("x-note: $5\n# $5", rest: "x-more: [$GONE]\n")).isEmpty)
   }

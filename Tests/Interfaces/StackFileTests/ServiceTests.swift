@@ -5,7 +5,7 @@ import Testing
 
 @Suite("a service's keys")
 struct ServiceTests {
-  @Test("what a file leaves open is as in Swarm")
+  @Test("defaults are Swarm's")
   func defaults() throws {
     let service = try service("")
     var template = TaskTemplate(image: "i")
@@ -75,7 +75,7 @@ struct ServiceTests {
     #expect(stack.services[0].template.environment == settings(["A": "1", "B": "2"]) && diagnostics.isEmpty)
   }
 
-  @Test("of a size that is no whole number of bytes the rest is dropped, as by Docker")
+  @Test("a size is rounded down to whole bytes, as by Docker")
   func unevenSize() throws {
     let resources = try service("deploy: {resources: {limits: {memory: 1.2g}}}").template.resources
     #expect(resources.limitMemoryBytes == 1_288_490_188)

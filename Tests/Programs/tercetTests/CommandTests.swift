@@ -500,7 +500,7 @@ struct CommandTests {
       let lines = tool.output.split(separator: "\n", omittingEmptySubsequences: false)
       try #require(lines.count > 2, "\(tool)")
       #expect(lines[0] == "lab-1f2e3d4c, led by c (zone zone-c), term 3, index 9")
-      #expect(lines[1] == "! service shop/web: 0 of 2 tasks at work")
+      #expect(lines[1] == "! service shop/web: 0 of 2 tasks ready")
       #expect(lines.allSatisfy { $0.count <= 80 })
       for word in ["MANAGER", "shop/web", "0/2", "plone", "sync", "cache-a"] {
         #expect(tool.output.contains(word))

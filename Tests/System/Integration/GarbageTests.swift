@@ -146,7 +146,7 @@ extension ThreeZones {
         func isTold(_ words: String) -> Bool {
           lines.contains { $0.contains(words) && $0.contains(Lab.Zone.c.address) && $0.contains("reason=") }
         }
-        return isTold("what came to the door is no HTTP request")
+        return isTold("the zone endpoint received an invalid HTTP request")
           && isTold("a connection to the operators' port was refused")
       }
     }

@@ -102,9 +102,9 @@ actor Alerter {
         counters.sent.increment()
       case .rejected(let reason):
         counters.dropped.increment()
-        logger.error("an alert is dropped: \(reason); check monitoring.\(receiver.name)")
+        logger.error("an alert was dropped: \(reason); check monitoring.\(receiver.name)")
       case .postponed(let reason):
-        warning.tell("an alert waits for monitoring.\(receiver.name): \(reason)")
+        warning.tell("cannot send an alert to monitoring.\(receiver.name), retrying: \(reason)")
         await backoff.wait(atLeast: delivery.delay)
         continue
       }

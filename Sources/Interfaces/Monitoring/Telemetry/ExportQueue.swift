@@ -87,7 +87,7 @@ final class ExportQueue: Sendable {
         case .rejected(let reason):
           notice.tell("the collector rejects \(signal): \(reason); check monitoring.otlp")
         case .postponed(let reason):
-          if !Task.isCancelled { notice.tell("\(signal) wait for the collector: \(reason)") }
+          if !Task.isCancelled { notice.tell("cannot send \(signal) to the collector, retrying: \(reason)") }
           await backoff.wait(atLeast: delivery.delay)
           continue
         }

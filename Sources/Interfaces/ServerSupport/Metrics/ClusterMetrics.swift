@@ -27,7 +27,7 @@ package struct ClusterMetrics {
 
   private func writeBuild(to text: inout PrometheusText) {
     text.single(
-      "tercet_build_info", .gauge, help: "Always 1; the labels tell version, cluster and node.", 1,
+      "tercet_build_info", .gauge, help: "Always 1; the labels give the version, cluster and node.", 1,
       labels: [
         MetricLabel("version", version), MetricLabel("cluster", reader.state.cluster),
         MetricLabel("node", reader.view.node),
@@ -44,7 +44,7 @@ package struct ClusterMetrics {
       "tercet_raft_applied_index", .gauge, help: "Entries up to this index are applied here.",
       Double(reader.state.appliedIndex))
     text.single(
-      "tercet_raft_is_leader", .gauge, help: "1 if this manager leads.", leadership.isLeader ? 1 : 0)
+      "tercet_raft_is_leader", .gauge, help: "1 if this manager is the leader.", leadership.isLeader ? 1 : 0)
     text.single(
       "tercet_raft_has_leader", .gauge, help: "1 if this manager knows a leader.",
       leadership.leader == nil ? 0 : 1)
@@ -52,7 +52,7 @@ package struct ClusterMetrics {
 
   private func writeManagers(to text: inout PrometheusText) {
     text.family(
-      "tercet_manager_reachable", .gauge, help: "1 if this manager has lately heard from that one.")
+      "tercet_manager_reachable", .gauge, help: "1 if this manager has recently heard from the labelled one.")
     for manager in reader.view.managers {
       text.sample(
         manager.isReachable ? 1 : 0,
@@ -72,7 +72,7 @@ package struct ClusterMetrics {
     }
     text.family(
       "tercet_node_problems", .gauge,
-      help: "What does not work on the node, or was done in another way within the hour; see tercet status.")
+      help: "Problems of the node, including fallbacks used in the last hour; see tercet status.")
     for received in reader.view.reports {
       text.sample(
         Double(received.report.problems.count),
@@ -83,12 +83,12 @@ package struct ClusterMetrics {
   private func writeServices(to text: inout PrometheusText) {
     let services = reader.services()
     func labels(_ service: ServiceStatus) -> [MetricLabel] { [MetricLabel("service", service.name)] }
-    text.family("tercet_service_tasks_wanted", .gauge, help: "Tasks that the service should have.")
+    text.family("tercet_service_tasks_wanted", .gauge, help: "Desired tasks of the service.")
     for service in services { text.sample(Double(service.desired), labels: labels(service)) }
-    text.family("tercet_service_tasks_serving", .gauge, help: "Tasks of the service that are at work.")
+    text.family("tercet_service_tasks_serving", .gauge, help: "Tasks of the service that are ready.")
     for service in services { text.sample(Double(service.serving), labels: labels(service)) }
     text.family(
-      "tercet_service_converged", .gauge, help: "1 if nothing is left to do for the service.")
+      "tercet_service_converged", .gauge, help: "1 if the service has reached its desired state.")
     for service in services { text.sample(service.converged ? 1 : 0, labels: labels(service)) }
     text.family(
       "tercet_service_rollout_failures", .gauge, help: "Tasks that failed in the service's last rollout.")
@@ -101,20 +101,20 @@ package struct ClusterMetrics {
     let databases = reader.databases()
     func labels(_ database: DatabaseStatus) -> [MetricLabel] { [MetricLabel("database", database.name)] }
     text.family(
-      "tercet_database_mode", .gauge, help: "Always 1; the label tells the mode that the log gives.")
+      "tercet_database_mode", .gauge, help: "Always 1; the label gives the database's committed mode.")
     for database in databases {
       text.sample(1, labels: labels(database) + [MetricLabel("mode", database.mode)])
     }
-    text.family("tercet_database_epoch", .gauge, help: "Rises with each step of the database.")
+    text.family("tercet_database_epoch", .gauge, help: "Increases with each state transition of the database.")
     for database in databases { text.sample(Double(database.epoch), labels: labels(database)) }
-    text.family("tercet_database_writable", .gauge, help: "1 if the primary's server says it takes writes.")
+    text.family("tercet_database_writable", .gauge, help: "1 if the primary's server reports that it accepts writes.")
     for database in databases { text.sample(database.writable ? 1 : 0, labels: labels(database)) }
     text.family(
       "tercet_database_replicated", .gauge, help: "1 if every acknowledged commit is on two nodes.")
     for database in databases { text.sample(database.replicated ? 1 : 0, labels: labels(database)) }
     text.family(
       "tercet_database_standby_lag_bytes", .gauge,
-      help: "Bytes of the primary's log that the standby has not replayed.")
+      help: "Bytes of the primary's WAL that the standby has not replayed.")
     for database in databases {
       for server in database.servers {
         guard let lag = server.lagBytes else { continue }
@@ -135,7 +135,7 @@ package struct ClusterMetrics {
     for cache in caches { text.sample(Double(cache.position), labels: labels(cache)) }
     text.family(
       "tercet_cache_pending_purges", .gauge,
-      help: "Purges the cache still lacks; missing when it must forget everything.")
+      help: "Purges pending for the cache; missing when it needs a full flush.")
     for cache in caches {
       guard let lag = cache.lag else { continue }
       text.sample(Double(lag), labels: labels(cache))
@@ -147,7 +147,7 @@ package struct ClusterMetrics {
     }
     text.family(
       "tercet_cache_stale_seconds", .gauge,
-      help: "Age of the oldest purge the cache lacks; missing when that is not known.")
+      help: "Age of the cache's oldest pending purge; missing when unknown.")
     for cache in caches {
       guard let stale = cache.staleMilliseconds else { continue }
       text.sample(Double(stale) / 1_000, labels: labels(cache))
@@ -162,8 +162,8 @@ package struct ClusterMetrics {
   ) {
     let families: [(String, PrometheusText.MetricType, String, KeyPath<CacheCounts, UInt64>)] = [
       ("tercet_cache_objects", .gauge, "Objects the cache holds.", \.objects),
-      ("tercet_cache_hits_total", .counter, "Requests the cache answered from what it holds.", \.hits),
-      ("tercet_cache_misses_total", .counter, "Requests for which the cache had to ask.", \.misses),
+      ("tercet_cache_hits_total", .counter, "Requests served from the cache.", \.hits),
+      ("tercet_cache_misses_total", .counter, "Requests that the cache fetched from the backend.", \.misses),
     ]
     for (name, type, help, path) in families {
       text.family(name, type, help: help)

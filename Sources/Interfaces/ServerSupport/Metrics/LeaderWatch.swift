@@ -12,7 +12,7 @@ package struct LeaderWatch {
   package init(gateway: any ManagerGateway, registry: MetricsRegistry) {
     self.gateway = gateway
     changes = registry.counter(
-      "tercet_raft_leader_changes_total", help: "Times that this manager has seen another leader than before."
+      "tercet_raft_leader_changes_total", help: "Leader changes that this manager has seen."
     )
   }
 

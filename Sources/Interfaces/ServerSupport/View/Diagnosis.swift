@@ -25,7 +25,7 @@ struct Diagnosis {
     if status.leader == nil { problems.append("no leader is known: nothing can be changed") }
     if status.takesPart == false {
       problems.append(
-        "\(status.answeredBy) takes no part, or has not heard from a leader since it started: this may be old"
+        "\(status.answeredBy) is quarantined, or has not heard from a leader since it started: this status may be stale"
       )
     } else if let warning = status.freshness.warning {
       problems.append(warning)
@@ -57,7 +57,7 @@ struct Diagnosis {
     status.services.flatMap { service -> [String] in
       var problems: [String] = []
       if service.serving < service.desired {
-        problems.append("service \(service.name): \(service.serving) of \(service.desired) tasks at work")
+        problems.append("service \(service.name): \(service.serving) of \(service.desired) tasks ready")
       }
       if let pin = service.pin, pin.waiting != nil {
         problems.append(
@@ -76,7 +76,7 @@ struct Diagnosis {
 
   private var caches: [String] {
     status.caches.flatMap { cache -> [String] in
-      if !cache.reachable { return ["cache \(cache.name) is not reachable; \(cache.backlog)"] }
+      if !cache.reachable { return ["cache \(cache.name) is unreachable (\(cache.backlog))"] }
       guard let lag = cache.lag, lag < Self.noticeableLag else {
         return ["cache \(cache.name): \(cache.backlog)"]
       }
@@ -122,10 +122,10 @@ extension CacheStatus {
   fileprivate var backlog: String {
     switch lag {
     case nil:
-      "it missed more purges than are kept, or was never purged, and will be emptied on its return\(age)"
-    case 0: "it lacks no purge"
-    case 1: "it lacks 1 purge\(age)"
-    case let count?: "it lacks \(count) purges\(age)"
+      "a full flush is pending: it missed more purges than are kept, or was never purged\(age)"
+    case 0: "no purges pending"
+    case 1: "1 purge pending\(age)"
+    case let count?: "\(count) purges pending\(age)"
     }
   }
   private var age: String {

@@ -41,7 +41,7 @@ extension ViewReader {
     case .stopping: return "stopping the services of stack \(database.stack)"
     case .opening:
       return run.request.copy.map { "starting database \($0)" }
-        ?? "setting the old data aside and starting the restored data"
+        ?? "moving the old data directory away and starting the restored database"
     }
   }
 }

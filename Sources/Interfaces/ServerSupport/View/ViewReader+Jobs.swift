@@ -53,7 +53,7 @@ extension ViewReader {
       if let task = run.tasks.first(where: { $0.phase == .running && state.nodes[$0.node, \.health] == .lost }
       ) {
         problems.append(
-          "run \(run.number) counts as running on the lost node \(task.node); `tercet job stop` gives it up")
+          "run \(run.number) counts as running on the lost node \(task.node); `tercet job stop` abandons it")
       }
       if let task = run.tasks.last(where: { $0.phase == .failed }) {
         let message = ContainerObservation.withoutOutput(task.message)
