@@ -38,7 +38,7 @@ struct NetworkListTests {
   @Test(
     "an invalid network is refused with the reason",
     arguments: [
-      ("", "no IP address"), ("example.org", "no IP address"), ("10.0.0/8", "no IP address"),
+      ("", "not an IP address"), ("example.org", "not an IP address"), ("10.0.0/8", "not an IP address"),
       ("10.0.0.0/33", "0 to 32"), ("10.0.0.0/", "0 to 32"), ("10.0.0.0/-1", "0 to 32"),
       ("10.0.0.0/+8", "0 to 32"), ("fd00::/129", "0 to 128"), ("10.0.0.1/8", "beyond the prefix"),
       ("fd00::1/64", "beyond the prefix"), ("10.0.0.0/8/9", "0 to 32"),

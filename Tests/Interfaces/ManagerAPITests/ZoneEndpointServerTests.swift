@@ -389,7 +389,7 @@ struct ZoneEndpointServerTests {
   }
 
   @Test(
-    "requests beyond the limits, and what is no HTTP, get their 4xx and the end of the connection",
+    "requests beyond the limits, and input that is not HTTP, get a 4xx and a closed connection",
     arguments: BadRequest.all)
   func limits(request: BadRequest) async throws {
     let manager = FakeManager()

@@ -89,7 +89,7 @@ struct HostileFileTests {
     #expect(diagnostics(text + "services: {web: {image: i}}").map(\.line) == [6])
     let long =
       "x-a: &a \(String(repeating: "x", count: 500_000))\nx-b: [\(String(repeating: "*a, ", count: 40))]"
-    #expect(diagnostics(long).map(\.message) == ["the aliases up to here stand for more than 16 MiB"])
+    #expect(diagnostics(long).map(\.message) == ["the aliases up to here expand to more than 16 MiB"])
 
     text = "x-0: &a0 {k: v}\n"
     for level in 1...9 {

@@ -36,14 +36,14 @@ struct InterpolationTests {
   }
 
   @Test(
-    "what is no variable is an error at its line",
+    "an invalid variable reference is an error at its line",
     arguments: [
       ("${UNSET:?tell me}", "the variable `UNSET` is required: tell me"),
       ("${EMPTY:?}", "the variable `EMPTY` is required: "),
       ("costs 5$", "a dollar sign is not followed by a variable's name"),
       ("$1", "a dollar sign is not followed by a variable's name"),
       ("${SET", "`${SET` is not closed"), ("${SET:-a", "`${SET` is not closed"),
-      ("${SET!}", "`${SET` is followed by something unknown"),
+      ("${SET!}", "`${SET` is followed by an unknown operator"),
       ("${}", "`${` is not followed by a variable's name"),
     ])
   func errors(_ text: String, _ message: String) {

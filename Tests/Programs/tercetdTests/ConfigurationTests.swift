@@ -193,7 +193,7 @@ struct ConfigurationTests {
     Mistake(
       "a trusted proxy by name", "docker: {socket: /var/run/docker.sock}",
       "haproxy: {configuration: h, masterSocket: m, adminSocket: a, trustedProxies: [cdn]}", line: 15,
-      says: "haproxy.trustedProxies: 'cdn' is no network"),
+      says: "haproxy.trustedProxies: 'cdn' is not a network"),
     Mistake(
       "an access log with options", "docker: {socket: /var/run/docker.sock}",
       "haproxy: {configuration: h, masterSocket: m, adminSocket: a, accessLog: /dev/log local1}", line: 15,

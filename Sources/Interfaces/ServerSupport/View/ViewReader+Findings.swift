@@ -28,7 +28,7 @@ extension ViewReader {
       findings.append(
         ServerFinding(
           .setting,
-          "the parameter lc_messages is ignored, because Tercet reads the server's log in English; remove it from "
+          "the parameter lc_messages is ignored, because Tercet parses Postgres' messages in English; remove it from "
             + "the stack file"))
     }
     return findings
