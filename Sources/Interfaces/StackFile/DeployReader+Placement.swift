@@ -11,7 +11,8 @@ extension DeployReader {
   private static func constraint(_ element: Element) -> Constraint? {
     guard let text = element.nonEmptyText() else { return nil }
     guard let comparison = text.firstRange(of: "==") ?? text.firstRange(of: "!=") else {
-      element.error("`\(text)` is not a constraint", remedy: "write it as node.labels.name == value, or with !=")
+      element.error(
+        "`\(text)` is not a constraint", remedy: "write it as node.labels.name == value, or with !=")
       return nil
     }
     let name = trimmed(text[..<comparison.lowerBound])
@@ -36,7 +37,8 @@ extension DeployReader {
     if attribute == .role, !["manager", "worker"].contains(value) {
       element.error("`\(value)` is neither `manager` nor `worker`")
     } else if attribute == .role, (value == "manager") != (text[comparison] == "==") {
-      element.warning("only workers match this constraint", remedy: "remove it unless the cluster has workers")
+      element.warning(
+        "only workers match this constraint", remedy: "remove it unless the cluster has workers")
     }
     return Constraint(attribute: attribute, isEqual: text[comparison] == "==", value: value)
   }

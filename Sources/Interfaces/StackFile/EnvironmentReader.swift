@@ -85,7 +85,8 @@ enum EnvironmentReader {
     guard let path = file.nonEmptyText() else { return [] }
     guard let bytes = file.reading.surroundings.readFile(path) else {
       guard isRequired else { return [] }
-      file.error("the file `\(path)` cannot be read", remedy: "its path starts from the stack file's directory")
+      file.error(
+        "the file `\(path)` cannot be read", remedy: "its path starts from the stack file's directory")
       return []
     }
     guard file.expands(by: bytes.count) else { return [] }

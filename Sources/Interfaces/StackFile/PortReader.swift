@@ -77,7 +77,8 @@ enum PortReader {
     guard let target = range(parts[parts.count - 1]), target.lowerBound > 0,
       let published = outer.isEmpty ? 0...0 : range(outer)
     else {
-      element.error("`\(text)` is not a port mapping", remedy: "write it as published:target, such as 8080:80")
+      element.error(
+        "`\(text)` is not a port mapping", remedy: "write it as published:target, such as 8080:80")
       return []
     }
     // An IPv6 address has colons of its own: everything before the last two parts is the address.

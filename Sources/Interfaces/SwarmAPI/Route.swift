@@ -46,10 +46,13 @@ enum Route: Equatable {
           remedy: "use `tercet remove` for a stack, or `tercet deploy --prune` for one of its services")
       case .services, .tasks: .unsupported(remedy: "use `tercet deploy` or `tercet scale`")
       case .nodes where request.method == "DELETE": .unsupported(remedy: "use `tercet forget`")
-      case .nodes: .unsupported(remedy: "use `tercet drain` or `tercet activate`; set labels with `tercet node label`")
+      case .nodes:
+        .unsupported(remedy: "use `tercet drain` or `tercet activate`; set labels with `tercet node label`")
       case .secrets, .configs:
         .unsupported(
-          remedy: "declare \(collection) in the stack file and use `tercet deploy`, or use `tercet \(collection.singular)`")
+          remedy:
+            "declare \(collection) in the stack file and use `tercet deploy`, or use `tercet \(collection.singular)`"
+        )
       }
   }
 }

@@ -71,7 +71,8 @@ struct DatabaseHealth {
     default:
       return .failure(
         .text(
-          .badRequest, "there are several databases; set ?database= to one of \(databases.keys.joined(separator: ", "))"))
+          .badRequest,
+          "there are several databases; set ?database= to one of \(databases.keys.joined(separator: ", "))"))
     }
   }
 

@@ -377,7 +377,8 @@ extension EndpointResponse {
 
   fileprivate static func tooManyQueries(_ limit: Int) -> EndpointResponse {
     .text(
-      .tooManyRequests, "this connection has \(limit) requests pending; read their responses before sending more",
+      .tooManyRequests,
+      "this connection has \(limit) requests pending; read their responses before sending more",
       headers: [("retry-after", "1")])
   }
 

@@ -65,7 +65,8 @@ struct EndpointMetrics: Sendable {
       "the zone endpoint received an invalid HTTP request",
       [
         "address": "\(address?.endpoint ?? "unknown")", "reason": "\(reason)",
-        "remedy": "the zone endpoint uses plain HTTP; check the client at that address, and door.allow in tercetd.yaml",
+        "remedy":
+          "the zone endpoint uses plain HTTP; check the client at that address, and door.allow in tercetd.yaml",
       ])
   }
 

@@ -53,7 +53,10 @@ struct DatabaseTests {
       ("zones: [a]\nreplicas: 2", "x-databases.d.replicas: unknown key"),
       ("zones: [a]\nport: 70000", "x-databases.d.port: `70000` is not a whole number from 1 to 65535"),
       ("zones: [a]\nowner: postgres", "x-databases.d.owner: `postgres` cannot own a database"),
-      ("zones: [a]\nclients: [10.0.0.0]", "x-databases.d.clients[0]: `10.0.0.0` is not a network in CIDR form"),
+      (
+        "zones: [a]\nclients: [10.0.0.0]",
+        "x-databases.d.clients[0]: `10.0.0.0` is not a network in CIDR form"
+      ),
       (
         "zones: [a]\nclients: [10.0.0.0/33]",
         "x-databases.d.clients[0]: `10.0.0.0/33` is not a network in CIDR form"

@@ -93,7 +93,8 @@ struct DiagnosticTests {
       ("configs: [a]", "the config `a` is not defined"),
       ("cpus: 2", "write it as deploy.resources.limits.cpus"),
       ("ulimits: {nofile: {soft: 1}}", "needs both `soft` and `hard`"),
-      ("restart: sometimes", "is not one of `no`"), ("extra_hosts: ['a:b']", "is not a name with an IP address"),
+      ("restart: sometimes", "is not one of `no`"),
+      ("extra_hosts: ['a:b']", "is not a name with an IP address"),
     ])
   func mistakes(_ keys: String, _ message: String) throws {
     let found = diagnostics(

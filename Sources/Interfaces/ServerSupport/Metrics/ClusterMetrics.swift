@@ -105,9 +105,11 @@ package struct ClusterMetrics {
     for database in databases {
       text.sample(1, labels: labels(database) + [MetricLabel("mode", database.mode)])
     }
-    text.family("tercet_database_epoch", .gauge, help: "Increases with each state transition of the database.")
+    text.family(
+      "tercet_database_epoch", .gauge, help: "Increases with each state transition of the database.")
     for database in databases { text.sample(Double(database.epoch), labels: labels(database)) }
-    text.family("tercet_database_writable", .gauge, help: "1 if the primary's server reports that it accepts writes.")
+    text.family(
+      "tercet_database_writable", .gauge, help: "1 if the primary's server reports that it accepts writes.")
     for database in databases { text.sample(database.writable ? 1 : 0, labels: labels(database)) }
     text.family(
       "tercet_database_replicated", .gauge, help: "1 if every acknowledged commit is on two nodes.")
