@@ -1,7 +1,7 @@
 internal import Cluster
 internal import Raft
 
-/// Scalars with a meaning. Each answers nil after a complaint at its own place.
+/// Typed scalars. Each reader returns nil after reporting an error at the element.
 extension Element {
   func nonEmptyText() -> String? {
     guard let text = text() else { return nil }
@@ -43,7 +43,7 @@ extension Element {
       let bounds =
         range.upperBound == .max
         ? "of \(range.lowerBound) or more" : "from \(range.lowerBound) to \(range.upperBound)"
-      error("`\(text)` is no whole number \(bounds)")
+      error("`\(text)` is not a whole number \(bounds)")
       return nil
     }
     return value
@@ -54,7 +54,7 @@ extension Element {
   func duration() -> Duration? {
     guard let duration = quantity(Quantity.duration) else { return nil }
     guard duration <= Service.maximumDuration else {
-      error("a duration is no longer than a year")
+      error("a duration must not be longer than a year")
       return nil
     }
     return duration
@@ -76,7 +76,7 @@ extension Element {
     }
     guard let parts else { return nil }
     guard parts <= 1000 else {
-      error("a ratio lies between 0 and 1")
+      error("a ratio must be between 0 and 1")
       return nil
     }
     return Int(parts)
@@ -97,13 +97,13 @@ extension Element {
     if let choice = choices.first(where: { spellings.contains($0.key) }) { return choice.value }
     let near = Suggestion.nearest(to: text, among: choices.map(\.key))
     error(
-      "`\(text)` is none of \(choices.map { "`\($0.key)`" }.joined(separator: ", "))",
+      "`\(text)` is not one of \(choices.map { "`\($0.key)`" }.joined(separator: ", "))",
       remedy: near.map { "did you mean `\($0)`?" })
     return nil
   }
 }
 
-/// Lists and mappings with a meaning.
+/// Typed lists and mappings.
 extension Element {
   /// The scalars below, or this one.
   var scalars: [Element] {
@@ -125,7 +125,8 @@ extension Element {
   /// One text, or a list of them.
   func oneOrMoreTexts() -> [String] { isList ? texts() : text().map { [$0] } ?? [] }
 
-  /// A command: a list as it is, or one line split as a shell would. Nil when it is empty: the image's own stays.
+  /// A command: a list as it is, or one line split as a shell would. Nil if it is empty, which keeps the
+  /// image's command.
   func command() -> [String]? {
     if isList {
       let words = texts()
@@ -149,10 +150,10 @@ extension Element {
     return split.words.isEmpty ? nil : split.words
   }
 
-  /// Names with values, from a mapping or a list of `NAME=value`; sorted by name, the last of a name wins.
+  /// Names with values, from a mapping or a list of `NAME=value`. Sorted by name; the last duplicate wins.
   /// - Parameters:
-  ///   - missing: the value of a name that stands alone; nil leaves it out.
-  ///   - check: complains of a setting, at its place.
+  ///   - missing: the value for a name without one; nil omits the setting.
+  ///   - check: validates a setting and reports at its element.
   ///   - value: reads a value of a mapping.
   func settings(
     missing: (Element, String) -> String? = { _, _ in "" },

@@ -19,7 +19,7 @@ struct StackReader {
       root.error("the stack has no name", remedy: "add `name:` to the file, or name it with --stack")
     } else if !isValidName(stackName) {
       root.error(
-        "`\(stackName)` cannot name a stack",
+        "`\(stackName)` is not a valid stack name",
         remedy:
           "use 1 to 63 letters, digits, `-`, `_` or `.`, the first a letter or digit, or name it with --stack"
       )
@@ -60,7 +60,7 @@ struct StackReader {
     return stack
   }
 
-  /// What a file names at its top level for its services.
+  /// The top-level definitions that services refer to.
   struct Definitions {
     let networks: NetworkDefinitions
     let volumes: VolumeDefinitions
@@ -82,7 +82,7 @@ struct StackReader {
       guard !reading.isAbandoned else { return nil }
       guard isValidName(field.key) else {
         field.keyElement.error(
-          "`\(field.key)` is no valid name",
+          "`\(field.key)` is not a valid name",
           remedy: "use 1 to 63 letters, digits, `-`, `_` or `.`, the first a letter or digit")
         return nil
       }
@@ -90,8 +90,8 @@ struct StackReader {
     }
   }
 
-  /// A published port belongs to one service in the cluster: which of a node's containers has it must not depend on
-  /// where the tasks are put.
+  /// A published port belongs to one service in the cluster, so that its owner on a node does not depend on
+  /// task placement.
   private func checkPorts(_ services: [Placed<Service>]) {
     var owners: [PublishedPort: String] = [:]
     for service in services {

@@ -1,6 +1,6 @@
 internal import YAMLReader
 
-/// From a file's text to its root node, or a complaint at the line where the text is no YAML.
+/// Parses a file's text into its root node, or reports the line where it is not valid YAML.
 enum YAMLDocument {
   static func root(of text: String, reading: Reading) -> Element? {
     func refuse(_ place: YAMLPosition, _ message: String, remedy: String?) {
@@ -28,19 +28,19 @@ enum YAMLDocument {
         "check that this is the file you mean"
       )
     case .aliasAsKey: return (failure.description, "write the key out, or merge with `<<: *name`")
-    case .tooManyAliases: return (failure.description, "write out what they stand for, or split the stack")
+    case .tooManyAliases: return (failure.description, "write the values out, or split the stack")
     case .syntax(let problem, let context):
-      message = "no valid YAML: \(problem)" + (context.map { " \($0)" } ?? "")
-    case .badCharacter(let problem): message = "no valid YAML: \(problem)"
+      message = "invalid YAML: \(problem)" + (context.map { " \($0)" } ?? "")
+    case .badCharacter(let problem): message = "invalid YAML: \(problem)"
     case .duplicateKeys(let keys):
       let names = keys.map { "`\($0)`" }.joined(separator: ", ")
-      message = "the key \(names) stands more than once in one mapping; here is the first"
-    case .other: message = "no valid YAML: \(failure)"
+      message = "the key \(names) appears more than once in one mapping; this is the first"
+    case .other: message = "invalid YAML: \(failure)"
     }
     return (message, nil)
   }
 
-  /// Where the first line that is not UTF-8 is.
+  /// An error at the first line that is not UTF-8.
   static func encodingDiagnostic(_ bytes: [UInt8], fileName: String) -> Diagnostic {
     let isUTF16 =
       bytes.starts(with: [0xff, 0xfe]) || bytes.starts(with: [0xfe, 0xff])

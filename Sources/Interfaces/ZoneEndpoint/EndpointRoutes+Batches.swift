@@ -5,7 +5,7 @@ import NIOHTTP1
 import ServerSupport
 
 extension EndpointRoutes {
-  /// `POST /v1/purge`: all of it stands in the log, or nothing of it.
+  /// `POST /v1/purge`: the batch is committed atomically.
   func take(_ request: EndpointRequest) async -> EndpointResponse {
     let batch: PurgeBatch
     do {
@@ -22,14 +22,14 @@ extension EndpointRoutes {
       return .text(.badRequest, error.description)
     }
     do throws(GatewayError) {
-      return try await bring(purges, request: batch.requestID)
+      return try await submit(purges, request: batch.requestID)
     } catch {
       metrics.refused(purges.count, error)
       return .failure(error)
     }
   }
 
-  private func bring(_ purges: [Purge], request: RequestID?) async throws(GatewayError) -> EndpointResponse {
+  private func submit(_ purges: [Purge], request: RequestID?) async throws(GatewayError) -> EndpointResponse {
     let origin = "door/\(configuration.node)"
     guard let request else {
       try await gateway.purge(purges, origin: origin)

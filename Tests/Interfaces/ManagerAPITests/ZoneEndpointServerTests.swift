@@ -11,11 +11,11 @@ import ServerSupport
 import Testing
 import ZoneEndpoint
 
-@Suite("The zone's door")
+@Suite("The zone endpoint")
 struct ZoneEndpointServerTests {
   static func withEndpoint<Value: Sendable>(
     _ manager: FakeManager, allow: [String] = ["127.0.0.0/8"], purge: [String]? = nil,
-    idleSeconds: Int64 = 30, places: Int = 1_024, patienceAtShutdown: TimeAmount = .seconds(5),
+    idleSeconds: Int64 = 30, places: Int = 1_024, shutdownTimeout: TimeAmount = .seconds(5),
     _ body: @escaping @Sendable (Int, @escaping @Sendable () async -> Void) async throws -> Value
   ) async throws -> Value {
     var configuration = ZoneEndpointServer.Configuration(
@@ -24,7 +24,7 @@ struct ZoneEndpointServerTests {
     configuration.purgers = try purge.map { try NetworkList(parsing: $0) }
     configuration.idleTimeout = .seconds(idleSeconds)
     configuration.maximumConnections = places
-    configuration.patienceAtShutdown = patienceAtShutdown
+    configuration.shutdownTimeout = shutdownTimeout
     configuration.maximumUnauthenticated = places / 4
     configuration.unauthenticatedTimeout = .minutes(10)
     return try await RunningServer.run { onListening in
@@ -66,7 +66,7 @@ struct ZoneEndpointServerTests {
     }
   }
 
-  @Test("who is too fast is told so with 429, in the metrics and in the log, never silently")
+  @Test("overload gets 429, and is counted and logged")
   func overloaded() async throws {
     let manager = FakeManager()
     manager.fail(with: .overloaded)
@@ -178,7 +178,7 @@ struct ZoneEndpointServerTests {
       let connection = try await RawConnection.open(port)
       async let sending: Void = connection.send(String(repeating: batch, count: 12))
       try await eventually { manager.heldCount >= 1 }
-      // The event loop turns meanwhile.
+      // Lets the event loop run.
       for _ in 0..<50 { _ = try await Self.ask(port, "GET /healthz") }
       #expect(manager.heldCount <= 2)
       manager.release()
@@ -207,7 +207,7 @@ struct ZoneEndpointServerTests {
     }
   }
 
-  @Test("what the manager refuses for good is 409, and not to be tried again")
+  @Test("a permanent refusal is 409 and is not to be retried")
   func refusedForGood() async throws {
     let manager = FakeManager()
     manager.fail(with: .refused(reason: "it takes too many bytes"))
@@ -275,7 +275,7 @@ struct ZoneEndpointServerTests {
     }
   }
 
-  // MARK: Who and what is refused
+  // MARK: Refusals
 
   @Test("another network gets 403 and its purge counts for nothing")
   func otherNetwork() async throws {
@@ -289,22 +289,22 @@ struct ZoneEndpointServerTests {
     }
   }
 
-  @Test("those who may not come in take few places, and keep nobody out")
+  @Test("clients from other networks have a small connection limit and block nobody")
   func manyUnauthenticated() async throws {
     let manager = FakeManager()
     try await Self.withEndpoint(manager, allow: ["127.0.0.2/32"], places: 16) { port, _ async throws in
-      var strangers: [RawConnection] = []
-      for _ in 0..<40 { strangers.append(try await RawConnection.open(port)) }
+      var refused: [RawConnection] = []
+      for _ in 0..<40 { refused.append(try await RawConnection.open(port)) }
       let request = "PURGE /x HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n"
       let answer = try await RawConnection.exchange(port, request, from: "127.0.0.2")
       #expect(answer.hasPrefix("HTTP/1.1 200 "))
-      // All others are hung up on; had they taken the places, they would have kept them for minutes.
-      try await eventually { strangers.count { !$0.isClosed } <= 4 }
-      for stranger in strangers { stranger.close() }
+      // The rest are closed. Without the limit they would hold their slots for minutes.
+      try await eventually { refused.count { !$0.isClosed } <= 4 }
+      for connection in refused { connection.close() }
     }
   }
 
-  @Test("a client that has hung up leaves its place at once")
+  @Test("a client that disconnects frees its slot at once")
   func hungUp() async throws {
     try await Self.withEndpoint(FakeManager(), places: 4) { port, _ async throws in
       for _ in 0..<20 {
@@ -316,7 +316,7 @@ struct ZoneEndpointServerTests {
     }
   }
 
-  @Test("who may come in and not purge gets 403 for purges and batches, and answers to questions")
+  @Test("an allowed client that may not purge gets 403 for purges and batches, and can still read")
   func purgers() async throws {
     let manager = FakeManager()
     try await Self.withEndpoint(manager, purge: ["127.0.0.2/32"]) { port, _ async throws in
@@ -330,7 +330,7 @@ struct ZoneEndpointServerTests {
     }
   }
 
-  @Test("an address of 10 MB is refused, and the door goes on", arguments: ["PURGE", "GET"])
+  @Test("an address of 10 MB is refused, and the server keeps running", arguments: ["PURGE", "GET"])
   func hugeAddress(method: String) async throws {
     let manager = FakeManager()
     try await Self.withEndpoint(manager) { port, _ async throws in
@@ -389,7 +389,7 @@ struct ZoneEndpointServerTests {
   }
 
   @Test(
-    "requests beyond the limits, and what is no HTTP, get their 4xx and the end of the connection",
+    "requests beyond the limits, and input that is not HTTP, get a 4xx and a closed connection",
     arguments: BadRequest.all)
   func limits(request: BadRequest) async throws {
     let manager = FakeManager()
@@ -400,7 +400,7 @@ struct ZoneEndpointServerTests {
     }
   }
 
-  @Test("bytes that are no UTF-8 are refused rather than purged as another address")
+  @Test("bytes that are not UTF-8 are refused rather than purged as another address")
   func undecodable() async throws {
     let manager = FakeManager()
     try await Self.withEndpoint(manager) { port, _ async throws in
@@ -426,7 +426,7 @@ struct ZoneEndpointServerTests {
         await connection.send("x")
         return connection.isClosed
       }
-      #expect(connection.text.isEmpty, "it was given up, not answered")
+      #expect(connection.text.isEmpty, "it was closed without a response")
     }
   }
 
@@ -450,12 +450,12 @@ struct ZoneEndpointServerTests {
     }
   }
 
-  // MARK: Ending
+  // MARK: Shutdown
 
   @Test("on shutdown idle connections end at once, however long busy ones may take")
   func shutdown() async throws {
-    // Later than anyone waits here.
-    try await Self.withEndpoint(FakeManager(), idleSeconds: 120, patienceAtShutdown: .minutes(2)) {
+    // Longer than any wait in this test.
+    try await Self.withEndpoint(FakeManager(), idleSeconds: 120, shutdownTimeout: .minutes(2)) {
       port, shutDown async throws in
       let connection = try await RawConnection.open(port)
       await connection.send("PURGE /x HTTP/1.1\r\nHost: a\r\n\r\n")
@@ -505,7 +505,8 @@ struct ZoneEndpointServerTests {
       #expect(
         try await Self.ask(port, "GET /metrics").contains(
           "tercet_cache_stale_seconds{cache=\"cache-a\",node=\"a\"} 30.001\n"))
-      // Another machine's clock has nothing to say of a cache that was seen whole just now, or long ago.
+      // Once this manager has seen the cache up to date, its own clock decides the age, not another
+      // machine's.
       manager.see { $0.cacheAges["cache-a"] = .seconds(1) }
       #expect(try await Self.ask(port, "GET /cache").hasPrefix("HTTP/1.1 200 "))
       manager.see { ($0.cacheAges["cache-a"], $0.wallClockMilliseconds) = (.seconds(31), proposed) }

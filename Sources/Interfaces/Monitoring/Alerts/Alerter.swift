@@ -102,9 +102,9 @@ actor Alerter {
         counters.sent.increment()
       case .rejected(let reason):
         counters.dropped.increment()
-        logger.error("an alert is dropped: \(reason); check monitoring.\(receiver.name)")
+        logger.error("an alert was dropped: \(reason); check monitoring.\(receiver.name)")
       case .postponed(let reason):
-        warning.tell("an alert waits for monitoring.\(receiver.name): \(reason)")
+        warning.tell("cannot send an alert to monitoring.\(receiver.name), retrying: \(reason)")
         await backoff.wait(atLeast: delivery.delay)
         continue
       }
@@ -114,7 +114,8 @@ actor Alerter {
     }
   }
 
-  /// A zone that returns reaches the receiver a moment before it hears the leader, and must not report its past then.
+  /// A reconnecting zone reaches the receiver just before it hears from the leader. It must not report the
+  /// quorum loss that has just ended.
   private func isStillWithoutQuorum(reaching receiver: AlertReceiver) async -> Bool {
     guard await HTTPSender.connects(to: receiver.url) else { return false }
     await peers.refresh()

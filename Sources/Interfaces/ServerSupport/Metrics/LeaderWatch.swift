@@ -6,13 +6,13 @@ package struct LeaderWatch {
   private let gateway: any ManagerGateway
   private let changes: Counter
 
-  /// Leaders last for seconds at least; the view changes far more often.
+  /// Polling is enough: a leader lasts seconds at least, while the view changes far more often.
   private static let interval = Swift.Duration.seconds(1)
 
   package init(gateway: any ManagerGateway, registry: MetricsRegistry) {
     self.gateway = gateway
     changes = registry.counter(
-      "tercet_raft_leader_changes_total", help: "Times that this manager has seen another leader than before."
+      "tercet_raft_leader_changes_total", help: "Leader changes that this manager has seen."
     )
   }
 
