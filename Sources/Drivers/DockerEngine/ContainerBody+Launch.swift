@@ -26,7 +26,7 @@ extension ContainerBody {
 extension TaskLaunch {
   /// The names that resolve to the task on its networks: those of Swarm, and the task's own hostname.
   var aliases: [String] {
-    // They would hide the service address from the node's other tasks.
+    // Aliases would hide the service address from the node's other tasks.
     guard network?.isTransitional != false else { return [] }
     let service = task.service
     let names = [service.service, "\(service.stack)_\(service.service)", "tasks.\(service.service)"]
@@ -110,7 +110,7 @@ extension Port {
 }
 
 extension Duration {
-  /// Rounded up: a grace period is a promise of at least so long.
+  /// Rounded up, because a grace period is a minimum.
   var wholeSeconds: Int { Int((nanoseconds + 999_999_999) / 1_000_000_000) }
 }
 

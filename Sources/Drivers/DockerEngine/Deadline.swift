@@ -1,10 +1,10 @@
 internal import Raft
 internal import Support
 
-/// Runs an operation that is cancelled when it takes too long.
+/// Runs an operation and cancels it when it takes too long.
 ///
-/// - Parameter pulse: what the operation shows its progress with: the time counts anew from each beat.
-/// - Throws: `DockerError.timedOut`, or what the operation throws.
+/// - Parameter pulse: the operation's heartbeat; each beat restarts the timeout.
+/// - Throws: `DockerError.timedOut`, or the operation's error.
 func withDeadline<Value: Sendable>(
   _ timeout: Duration, after pulse: Pulse = Pulse(), what: String,
   _ operation: @escaping @Sendable () async throws -> Value
@@ -18,8 +18,8 @@ func sleep(_ duration: Duration) async throws {
   try await _Concurrency.Task.sleep(for: .nanoseconds(duration.nanoseconds))
 }
 
-/// Runs one operation a key at a time; who asks meanwhile gets the result of the one that runs. The engine itself
-/// would make two networks of one name, and pull an image twice.
+/// Runs at most one operation per key; concurrent callers share its result. Otherwise the engine would create
+/// two networks with the same name, or pull an image twice.
 actor SingleFlight {
   private var running: [String: _Concurrency.Task<Void, any Error>] = [:]
 

@@ -20,7 +20,7 @@ package struct StoredImage: Sendable {
 // MARK: Loading, listing and pruning images
 
 extension DockerEngine {
-  /// For an upload and the unpacking after it. A client that stalls is dropped much sooner by the server.
+  /// Covers the upload and the unpacking. The server drops a stalled client much sooner.
   private static let loadLimit = Duration.seconds(6 * 3_600)
 
   func allImages() async throws -> [ImageDetails] {

@@ -7,7 +7,7 @@ package import Raft
 // MARK: Getting the image of a task
 
 extension DockerEngine {
-  /// Gets an image for containers that are to come.
+  /// Fetches an image ahead of the containers that need it.
   public func perform(fetchImage image: ImageRequest) async -> ActionResult {
     do {
       _ = try await ensureImage(image)
@@ -44,7 +44,7 @@ extension DockerEngine {
   private func localImage(_ name: String, _ pin: ImagePin) async throws -> String? {
     let own = pin.ids[node]
     let ids = own.map { [$0] } ?? pin.distinctIDs
-    // The name while it fits, so that `docker ps` shows it.
+    // Prefer the name while it refers to the pinned build, so that `docker ps` shows it.
     if let named = try await image(name), ids.contains(named.id) { return name }
     for id in ids where try await image(id) != nil { return id }
     guard own == nil, !pin.isPushed else {
@@ -53,8 +53,8 @@ extension DockerEngine {
     return nil
   }
 
-  /// However long it takes: an engine that is left throws away what it has got so far (moby/moby#26146). It tells of its
-  /// progress several times a second.
+  /// The idle timeout of a pull. There is no total limit, because the engine discards a partial pull when its
+  /// client disconnects (moby/moby#26146). It reports progress several times a second.
   private static let pullSilence = Duration.seconds(300)
 
   private func pull(_ image: String, login: RegistryLogin?) async throws {
@@ -67,7 +67,7 @@ extension DockerEngine {
       ).timeout(Self.pullSilence)
       request.headers = header
       let answer = try await client.follow(request) { line in
-        // The status was sent before the pull began: a failure is a line of the answer.
+        // The status was sent before the pull began, so a failure arrives as a line of the body.
         if let error = try? JSONDecoder().decode(PullLine.self, from: Data(line)).error {
           throw Self.refusal(image, error, login)
         }
@@ -114,7 +114,7 @@ extension DockerEngine {
   }
 
   private static func refusal(_ image: String, _ reason: String, _ login: RegistryLogin?) -> DockerError {
-    // The words are the registry's, which has seen the password.
+    // The text comes from the registry, which may echo the password.
     let reason = login.map { $0.secret.isEmpty ? reason : reason.replacing($0.secret, with: "***") } ?? reason
     let lowered = reason.lowercased()
     if lowered.contains("no space left on device") {
@@ -128,7 +128,7 @@ extension DockerEngine {
       ? .imageNotFound(image: image, reason: reason) : .pullFailed(image: image, reason: reason)
   }
 
-  /// A name without a tag means `latest` to people, and all tags to the engine.
+  /// Users mean `latest` by a name without a tag, but the engine would pull all tags.
   package static func withTag(_ image: String) -> String {
     let name = ImageName(image)
     return name.tag != nil || name.digest != nil ? image : image + ":latest"

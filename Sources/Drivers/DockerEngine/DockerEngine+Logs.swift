@@ -4,9 +4,9 @@ internal import NIOCore
 internal import Raft
 
 extension DockerEngine {
-  /// How often a followed service is looked at for new tasks.
+  /// How often a followed service is polled for new tasks.
   private static let newTaskPollInterval = Duration.seconds(1)
-  /// So many lines may wait for a reader before the engine has to.
+  /// The number of lines buffered for a reader before backpressure reaches the engine.
   private static let waitingLines = 1024
 
   /// The lines of a task's, a service's or a stack's containers on this node. Lines of one container keep their order,
@@ -16,7 +16,7 @@ extension DockerEngine {
   ///   query does not follow.
   public func logs(_ query: LogQuery) -> AsyncThrowingStream<LogLine, any Error> { logs(query) { $0 } }
 
-  /// The same in the reader's words: a stream of its own around this one would have to hold what nobody reads.
+  /// Like `logs(_:)`, but maps each line. Wrapping the stream in another one would lose its backpressure.
   public func logs<Line: Sendable>(
     _ query: LogQuery, as words: @escaping @Sendable (LogLine) -> Line
   ) -> AsyncThrowingStream<Line, any Error> {
@@ -34,7 +34,7 @@ extension DockerEngine {
     return lines
   }
 
-  /// The last lines of a task's output, for messages about it; secrets are not taken out.
+  /// The last lines of a task's output, for messages about it. Secrets are not redacted.
   public func lastLogLines(of task: TaskID, count: Int) async throws -> [String] {
     var lines: [String] = []
     for try await line in logs(LogQuery(scope: .task(task), tail: count)) { lines.append(line.text) }
@@ -54,7 +54,7 @@ extension DockerEngine {
     func append(_ text: String) { texts.append(text) }
   }
 
-  /// A slow reader slows the engine down: a line that finds no room is offered again.
+  /// Applies backpressure: retries a line while the buffer is full.
   private static func deliver<Line: Sendable>(
     _ line: Line, to continuation: AsyncThrowingStream<Line, any Error>.Continuation
   ) async throws {
@@ -68,7 +68,7 @@ extension DockerEngine {
     try await withThrowingTaskGroup(of: Void.self) { group in
       var known: Set<String> = []
       while true {
-        // What is being made has no log yet, and what is being removed has none any more.
+        // A container has no log while it is being created or removed.
         for container in try await containers(labels: labels)
         where !["created", "removing", "dead"].contains(container.state)
           && known.insert(container.id).inserted
@@ -131,7 +131,7 @@ extension DockerEngine {
   }
 }
 
-/// Which lines of a container.
+/// The range of a container's log to read.
 private struct LogSpan {
   var tail: Int?
   var sinceNanoseconds: Int64?

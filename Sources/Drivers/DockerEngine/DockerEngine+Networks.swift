@@ -14,7 +14,7 @@ extension DockerEngine {
     let suspects = networkGate.replaceSuspects(with: unused.map(\.id))
     var failure: (any Error)?
     for network in unused where suspects.contains(network.id) {
-      // One that the engine cannot remove must not keep the others.
+      // Keep going if the engine cannot remove one of them.
       do {
         try await remove(network, of: network.labels[Labels.stack] ?? "")
       } catch {
@@ -35,7 +35,7 @@ extension DockerEngine {
     defer { networkGate.endRemoval(stack) }
     let request = EngineRequest(
       .delete, "/networks/\(network.id)", what: "remove the network \(network.name)")
-    // 403: something of another owner is connected to it. 404: somebody was faster.
+    // 403: another owner's container is connected to it. 404: it is already removed.
     let answer = try await client.send(request).accept(403, 404)
     if answer.isSuccess { logger.info("removed the network \(network.name), which nothing uses any more") }
   }
@@ -48,7 +48,7 @@ extension DockerEngine {
   }
 }
 
-/// Keeps launches and removals of networks apart, stack by stack.
+/// Makes launches and network removals mutually exclusive within each stack.
 final class NetworkGate: Sendable {
   private struct Guarded {
     var launches: [String: Int] = [:]
@@ -59,7 +59,7 @@ final class NetworkGate: Sendable {
 
   private let guarded = Mutex(Guarded())
 
-  /// Returns those of the last sweep.
+  /// Returns the suspects of the previous sweep.
   func replaceSuspects(with networks: [String]) -> Set<String> {
     guarded.withLock { guarded in
       defer { guarded.suspects = Set(networks) }

@@ -4,7 +4,7 @@ internal import Raft
 
 extension DockerEngine {
   private static let maximumMessage = 300
-  /// While one hangs, news of the others are so late.
+  /// The longest that a hung container delays reports about the others.
   private static let inspectLimit = Duration.seconds(3)
 
   /// Nil when the container is gone, or about to be.
@@ -48,7 +48,7 @@ extension DockerEngine {
     let redaction = Redaction(environment)
     let causes = [state.isOutOfMemory ? "out of memory" : "", redaction.apply(to: state.error)]
     var output = ""
-    // Output that cannot be read, or cannot be masked, is left out: the exit code still tells something.
+    // Output that cannot be read or masked is omitted; the exit code is still reported.
     if state.exitCode != 0 || state.isOutOfMemory, let files = secrets.contents(mountedBy: details),
       let lines = try? await lastLines(of: details, count: 2)
     {
@@ -62,23 +62,23 @@ extension DockerEngine {
 }
 
 extension DockerEngine {
-  /// When the engine was started, or its machine, milliseconds since 1970: what was started before has ended with it at
-  /// the latest. Told to end, it may have said that all is well, and has to run again. What was a job that had done its
-  /// work stands in the log as done. When it ended would tell less: an engine may say that it was just now
-  /// (moby/moby#45788).
+  /// When the engine or its machine started, in milliseconds since 1970. A container that started earlier was
+  /// stopped with the engine at the latest. It may have exited with 0 on the stop signal, and still has to
+  /// run again; a job that really completed is recorded as done in the Raft log. The container's finish time
+  /// is no substitute, because the engine may report the present time for it (moby/moby#45788).
   private func start() async throws -> Int64 {
-    // Made anew each time that the engine starts, unless containers have run on meanwhile.
+    // The engine recreates this network at each start, unless containers kept running.
     let request = EngineRequest(.get, "/networks/bridge", what: "look at the default network")
       .timeout(Self.inspectLimit)
     let answer = try await client.send(request)
     guard answer.status != 404 else { return Self.machineStart }
     let bridge = try answer.decode(NetworkSummary.self)
-    // A clock that went back since then says nothing.
+    // Ignore a creation time in the future: the clock has been set back.
     let created = Timestamp.milliseconds(bridge.created).flatMap { $0 <= Self.now(CLOCK_REALTIME) ? $0 : nil }
     return max(Self.machineStart, created ?? 0)
   }
 
-  /// By the clock as it is now.
+  /// The boot time according to the current system clock.
   private static var machineStart: Int64 { now(CLOCK_REALTIME) - now(CLOCK_BOOTTIME) }
 
   /// Milliseconds.

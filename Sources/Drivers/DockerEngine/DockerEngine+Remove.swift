@@ -2,13 +2,13 @@ public import Cluster
 public import Raft
 
 extension DockerEngine {
-  /// Stops a task's container with its grace period and removes it with its anonymous volumes. A container that is
-  /// gone already is done; only containers with this cluster's and the task's label are touched.
+  /// Stops a task's container with its grace period and removes it with its anonymous volumes. Succeeds if
+  /// the container is already gone. Only containers with this cluster's and the task's labels are touched.
   ///
   /// - Parameters:
   ///   - containerName: for messages.
-  ///   - stopGracePeriod: from the stop signal to the kill, rounded up to seconds; what the container was made with, if that
-  ///     is more: who asks may have forgotten it.
+  ///   - stopGracePeriod: the time from the stop signal to the kill, rounded up to seconds. The container's
+  ///     own value applies if it is longer, because the caller may no longer know it.
   public func perform(removeTask task: TaskID, containerName: String, stopGracePeriod: Duration) async
     -> ActionResult
   {

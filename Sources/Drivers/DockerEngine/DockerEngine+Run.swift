@@ -2,15 +2,15 @@ public import Cluster
 internal import Raft
 
 extension DockerEngine {
-  /// A new volume is filled with what the image has at its place while the container is made, and a disk that is busy after
-  /// a reboot holds up a start: who goes away too early finds the volume half filled.
+  /// Creating a container fills new volumes from the image, and a busy disk after a reboot delays a start.
+  /// Disconnecting too early would leave a volume half filled.
   private static let launchLimit = Duration.seconds(300)
 
-  /// Makes and starts a task's container, with its image, networks and volumes, whatever of it exists already. A
-  /// container of the task that has run and ended is left as it is: a task runs once.
+  /// Creates and starts a task's container with its image, networks and volumes, reusing any that exist. A
+  /// container of the task that has exited is left alone, because a task runs only once.
   ///
-  /// - Returns: a failure in words without the task's environment. What was made until then stays, and the next
-  ///   attempt goes on from there.
+  /// - Returns: on failure, a message with the task's environment redacted. Nothing is rolled back; the next
+  ///   attempt resumes from there.
   public func perform(runTask launch: TaskLaunch) async -> ActionResult {
     do {
       try await runThroughRestart(launch)
@@ -20,8 +20,8 @@ extension DockerEngine {
     }
   }
 
-  /// An engine that is upgraded is soon back: a launch that this interrupted, after minutes of pulling perhaps, has not
-  /// failed.
+  /// Retries while the engine is down. An engine that is being upgraded returns soon, and that should not
+  /// fail a launch, which may have spent minutes pulling.
   private func runThroughRestart(_ launch: TaskLaunch) async throws {
     var deadline: ContinuousClock.Instant?
     while true {
@@ -38,12 +38,12 @@ extension DockerEngine {
 
   private func run(_ launch: TaskLaunch) async throws {
     let name = launch.task.containerName
-    // The engine does not answer while it starts it, perhaps for a manager that has ended since.
+    // The engine blocks this request while it starts the container, perhaps for an earlier manager process.
     if let container = try await details(of: name, within: Self.launchLimit) {
       // A reboot since its creation has emptied the tmpfs.
       if container.state.status == "created" { _ = try secrets.provide(for: launch) }
       guard container.state.status == "removing" else { return try await start(container, launch) }
-      // Somebody removes it by hand: the task goes on in another one.
+      // The container is being removed by hand; the task gets a new one.
       try await waitUntilGone(container.id, named: name)
     }
     var launch = launch
@@ -54,8 +54,8 @@ extension DockerEngine {
     }
   }
 
-  /// Makes the container, or waits until it is made: a name that is taken and shows nothing is one that the engine is still
-  /// making for a manager that has ended since.
+  /// Creates the container, or waits for its creation. If the name is taken but cannot be inspected, the
+  /// engine is still creating it for an earlier manager process.
   private func made(_ launch: TaskLaunch) async throws -> ContainerDetails {
     let name = launch.task.containerName
     let deadline = ContinuousClock.now + .nanoseconds(Self.launchLimit.nanoseconds)
@@ -70,7 +70,7 @@ extension DockerEngine {
     }
   }
 
-  /// Goes on with a container that exists, wherever an earlier attempt ended.
+  /// Starts an existing container, resuming where an earlier attempt stopped.
   private func start(_ container: ContainerDetails, _ launch: TaskLaunch) async throws {
     let name = launch.task.containerName
     guard container.label(Labels.cluster) == launch.cluster,
@@ -93,7 +93,7 @@ extension DockerEngine {
     let request = try EngineRequest(
       .post, "/containers/create", query: ["name": name], what: "make the container \(name)"
     ).body(ContainerBody(substitutingSwarmSocket(in: launch))).timeout(Self.launchLimit)
-    // 409: another attempt was faster; what it made is looked at next.
+    // 409: another attempt created it first. The caller inspects that container.
     try await client.send(request).accept(409)
   }
 
@@ -116,7 +116,7 @@ extension DockerEngine {
       what: "connect the container \(launch.task.containerName) to the network \(network)"
     ).body(ConnectBody(container: container.id, endpoint: EndpointBody(aliases: launch.aliases)))
     let answer = try await client.send(request)
-    // Another attempt was faster: the engine answers 403 and says so.
+    // 403 with this text: another attempt connected it first.
     if !answer.reason.contains("already exists in network") { try answer.accept() }
   }
 }

@@ -1,6 +1,6 @@
 internal import Raft
 
-/// What a running container uses.
+/// The resource usage of a running container.
 package struct ContainerStatistics: Sendable {
   package var cpuNanoseconds: UInt64
   /// Without the page cache that the kernel would reclaim first.

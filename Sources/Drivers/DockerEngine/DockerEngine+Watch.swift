@@ -7,15 +7,15 @@ internal import Raft
 internal import Synchronization
 
 extension DockerEngine {
-  /// After an event the engine often has more to tell at once.
+  /// Events often come in bursts.
   private static let debounce = Duration.milliseconds(20)
-  /// Events can be lost with the engine's patience; a look at everything cannot.
+  /// The engine drops events for a slow reader; a periodic full scan catches up.
   private static let fullScanInterval = Duration.seconds(10)
   private static let shortestPause = Duration.milliseconds(100)
   private static let longestPause = Duration.seconds(2)
 
-  /// Reports all containers of the cluster, at the start and whenever something about them changed, and that the
-  /// engine is away, once for each reason. Ends when the calling task is cancelled.
+  /// Reports all containers of the cluster at the start and after each change. An unavailable engine is
+  /// reported once for each reason. Runs until the calling task is cancelled.
   ///
   /// - Parameter report: called from one task at a time.
   public func run(_ report: @escaping @Sendable (Observation) -> Void) async {
@@ -67,7 +67,7 @@ extension DockerEngine {
           do {
             try await sweepNetworks()
           } catch {
-            // Nothing waits for it: the next look tries again.
+            // Nothing depends on it, and the next sweep retries.
             logger.debug("unused networks stay for now", metadata: ["reason": "\(error)"])
           }
         }
@@ -93,17 +93,17 @@ extension DockerEngine {
   }
 }
 
-/// What the engine has of the cluster, as last seen. Guards its memory of each container, so that a change of one
-/// does not ask for all.
+/// The cluster's containers on this engine, as last seen. The actor guards a cache of observations, so that a
+/// change to one container does not require inspecting all.
 actor Inventory {
   private struct Seen {
     let condition: String
     let observation: ContainerObservation
-    /// The engine did not answer when it was asked for more than the list tells.
+    /// The inspection failed, so the observation rests on the container list alone.
     var isGuessed = false
   }
 
-  /// The others wait only for the slowest, unless so many hang.
+  /// Hung containers time out in parallel, up to this many.
   private static let concurrentInspections = 32
 
   private let engine: DockerEngine
@@ -116,7 +116,7 @@ actor Inventory {
 
   var hasReported: Bool { reported != nil }
 
-  /// The next look asks for this container anew, or for all that have not ended.
+  /// Makes the next refresh inspect this container again; nil means all that have not exited.
   func invalidate(_ container: String?) {
     if let container { staleContainers.insert(container) } else { isAllStale = true }
   }
@@ -160,7 +160,8 @@ actor Inventory {
         .map { Seen(condition: summary.condition, observation: $0) }
     } catch {
       try _Concurrency.Task.checkCancellation()
-      // While one hangs, as in its start on a network disk that is gone, the engine answers for all others.
+      // One container can hang, as when it starts on a lost network disk, while the engine answers for the
+      // others.
       let known = seen[summary.id].flatMap { $0.condition == summary.condition ? $0.observation : nil }
       return Seen(condition: summary.condition, observation: known ?? summary.outline(task), isGuessed: true)
     }

@@ -1,13 +1,13 @@
-/// DockerEngine: carries out a node's container actions on its Docker engine, and reports what it sees there. No
-/// policy: which container should run where is decided elsewhere.
+/// DockerEngine: carries out a node's container actions on its Docker engine and reports the containers'
+/// state. Placement is decided elsewhere.
 
 internal import Cluster
 public import Logging
 package import Raft
 internal import Synchronization
 
-/// One Docker engine, through its unix socket. Containers of other owners are never touched: what is this cluster's
-/// is known by its labels and its name.
+/// One Docker engine, reached through its unix socket. The cluster's containers are identified by their
+/// labels and names; no others are touched.
 public final class DockerEngine: Sendable {
   package let client: EngineClient
   let cluster: String
@@ -43,7 +43,7 @@ public final class DockerEngine: Sendable {
   /// Closes all connections. Must be called once, after everything else has ended.
   public func shutdown() async throws { try await client.shutdown() }
 
-  // MARK: Questions to the engine
+  // MARK: Queries
 
   /// Nil when there is no such container.
   package func details(of container: String, within limit: Duration = .seconds(10)) async throws
@@ -56,7 +56,7 @@ public final class DockerEngine: Sendable {
     return answer.status == 404 ? nil : try answer.decode(ContainerDetails.self)
   }
 
-  /// All containers of the cluster with the given labels, running or not; copies that somebody made are no part of it.
+  /// All containers of the cluster with the given labels, running or not. Manual copies are excluded.
   package func containers(labels: [String: String] = [:]) async throws -> [ContainerSummary] {
     let desired = labels.merging([Labels.cluster: cluster]) { own, _ in own }
     let filter = filters(["label": desired.map { "\($0.key)=\($0.value)" }.sorted()])

@@ -1,4 +1,5 @@
-/// Why the engine did not do what was asked: what happened, where, and what to do. Never tells an environment.
+/// A failed engine operation. The description gives the cause, the place and the remedy, and never contains a
+/// task's environment.
 public enum DockerError: Error, Hashable, Sendable, CustomStringConvertible {
   /// No socket at this path.
   case socketMissing(path: String)
@@ -6,7 +7,7 @@ public enum DockerError: Error, Hashable, Sendable, CustomStringConvertible {
   /// The engine does not answer, or ended the connection.
   case unavailable(path: String, reason: String)
   case timedOut(what: String, seconds: Int)
-  /// The engine speaks only versions of its interface that this driver does not.
+  /// The engine's API version is too old.
   case unsupportedVersion(String)
   case imageNotFound(image: String, reason: String)
   case pullFailed(image: String, reason: String)
@@ -19,9 +20,9 @@ public enum DockerError: Error, Hashable, Sendable, CustomStringConvertible {
   case swarmSocketMissing
   case secrets(String)
   case staleSwarmSocket(container: String, reason: String)
-  /// Any other answer that is not success, with the engine's own words.
+  /// Any other unsuccessful response, with the engine's message.
   case refused(what: String, status: Int, reason: String)
-  /// The engine's answer has another form than its documentation says.
+  /// The response does not have the documented format.
   case unexpectedAnswer(what: String, reason: String)
 
   public var description: String {
@@ -61,7 +62,7 @@ public enum DockerError: Error, Hashable, Sendable, CustomStringConvertible {
     }
   }
 
-  /// Whether the engine itself is away.
+  /// Whether the engine itself is down.
   var isAbsence: Bool {
     switch self {
     case .socketMissing, .unavailable: true
@@ -69,7 +70,7 @@ public enum DockerError: Error, Hashable, Sendable, CustomStringConvertible {
     }
   }
 
-  /// Reads the engine's words, which are all it tells beside the status.
+  /// Classifies a failure by the engine's message, since the status is not specific enough.
   package static func refusal(what: String, status: Int, reason: String) -> DockerError {
     let lowered = reason.lowercased()
     if lowered.contains("no space left on device") { return .noSpace(what: what, reason: reason) }

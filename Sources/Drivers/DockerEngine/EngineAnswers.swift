@@ -1,6 +1,6 @@
 internal import Cluster
 
-/// What is read of the engine's answers; the names are those of its interface.
+/// The parts of the engine's responses that the driver reads. The keys are those of the Engine API.
 
 struct VersionAnswer: Decodable {
   let newest: String
@@ -52,7 +52,7 @@ package struct ContainerSummary: Decodable, Hashable, Sendable {
     case mounts = "Mounts"
   }
 
-  /// What changes when the container does, as far as a list tells.
+  /// The state and health from the container list, used to detect changes.
   var condition: String {
     let health = status.lastIndex(of: "(").map { String(status[$0...]) } ?? ""
     return state == "running" ? state + health : state
@@ -64,7 +64,8 @@ package struct ContainerSummary: Decodable, Hashable, Sendable {
     return status.hasSuffix("(health: starting)") ? .starting : .unchecked
   }
 
-  /// As much as a list tells of a container that cannot be looked at: all but when it was started, and its last words.
+  /// An observation from the list alone, for a container that cannot be inspected. It lacks the start time
+  /// and the last output.
   func outline(_ task: TaskID) -> ContainerObservation {
     let condition: ContainerObservation.Condition =
       switch state {
@@ -105,7 +106,7 @@ package struct NetworkSummary: Decodable, Sendable {
 /// `GET /containers/{id}/json`
 package struct ContainerDetails: Decodable, Sendable {
   package let id: String
-  /// With a slash before it.
+  /// Begins with a slash.
   let name: String
   package let state: State
   package let config: Config
@@ -169,7 +170,7 @@ package struct ContainerDetails: Decodable, Sendable {
 
     enum CodingKeys: String, CodingKey { case networks = "Networks" }
 
-    /// In the network the container was made in, which the node routes to; in any other when that has no address.
+    /// The address in the container's first network, which the node routes to, or else in any other.
     func address(in first: String?) -> String? {
       let networks = networks ?? [:]
       let own = first.flatMap { networks[$0] }.map { [$0] } ?? []
@@ -203,7 +204,7 @@ struct EventLine: Decodable {
   enum CodingKeys: String, CodingKey { case actor = "Actor" }
 }
 
-/// A line of `POST /images/create`: progress, or why the pull failed, which the status does not tell.
+/// A line of `POST /images/create`: progress, or an error that the HTTP status does not show.
 struct PullLine: Decodable {
   let error: String?
 }

@@ -1,5 +1,5 @@
-/// What is sent to the engine; the names are those of its interface. Values that are nil are left out, so that the
-/// engine's or the image's own apply.
+/// Request bodies. The keys are those of the Engine API. Nil values are omitted, so that the engine's or the
+/// image's defaults apply.
 
 /// `POST /containers/create`
 package struct ContainerBody: Encodable {

@@ -9,15 +9,15 @@ internal import Synchronization
 
 /// HTTP over the engine's unix socket: requests with a deadline, answers in JSON, streams.
 package final class EngineClient: Sendable {
-  /// The version whose answers this driver knows: that of Docker 20.10. A newer engine that no longer speaks it is
-  /// asked in the oldest version it does speak; what is read here has not changed since.
+  /// The API version that this driver is written for, that of Docker 20.10. With an engine that has dropped
+  /// it, the driver uses the oldest supported version; the fields read here are unchanged.
   private static let preferredVersion = EngineVersion(major: 1, minor: 41)
   private static let oldestVersion = EngineVersion(major: 1, minor: 40)
   private static let maximumAnswerBytes = 64 << 20
 
   let socket: String
   private let http: HTTPClient
-  /// Agreed with the engine that answered last.
+  /// Negotiated with the engine that answered last.
   private let version = Mutex<EngineVersion?>(nil)
 
   init(socket: String) {
@@ -25,7 +25,7 @@ package final class EngineClient: Sendable {
     var configuration = HTTPClient.Configuration()
     configuration.timeout.connect = .seconds(1)
     configuration.decompression = .disabled
-    // A request fails at once when the engine is away; who asks decides when to try again.
+    // Fail at once when the engine is down; the caller decides when to retry.
     configuration.connectionPool.retryConnectionEstablishment = false
     // Streams of events and logs and waits for stopping containers hold a connection each.
     configuration.connectionPool.concurrentHTTP1ConnectionsPerHostSoftLimit = 512
@@ -34,7 +34,7 @@ package final class EngineClient: Sendable {
 
   func shutdown() async throws { try await http.shutdown() }
 
-  /// After the engine was away it may come back as another version.
+  /// The engine may come back from an outage with another version.
   func forgetVersion() { version.withLock { $0 = nil } }
 
   /// Sends a request and waits for the whole answer, whatever its status.
@@ -46,10 +46,10 @@ package final class EngineClient: Sendable {
     }
   }
 
-  /// Sends a request that the engine works on for long, telling of it line by line.
+  /// Sends a long-running request whose response reports progress line by line.
   ///
-  /// - Returns: the answer, whose body has no more than why the engine refuses.
-  /// - Throws: what `take` throws, and `DockerError.timedOut` when nothing comes for the request's time.
+  /// - Returns: the response, whose body is empty unless the engine refused.
+  /// - Throws: the error of `take`, or `DockerError.timedOut` when nothing arrives for the request's timeout.
   package func follow(
     _ request: EngineRequest, _ take: @escaping @Sendable ([UInt8]) throws -> Void
   ) async throws -> EngineAnswer {
@@ -73,8 +73,8 @@ package final class EngineClient: Sendable {
     }
   }
 
-  /// Sends a request and answers as soon as the body begins; only the beginning has the request's deadline.
-  /// - Throws: an error for every status but success.
+  /// Sends a request and returns as soon as the body begins. The timeout applies only until then.
+  /// - Throws: an error for every unsuccessful status.
   func stream(_ request: EngineRequest) async throws -> HTTPClientResponse.Body {
     let response = try await withDeadline(request.timeout, what: request.what) {
       try await self.execute(request)
@@ -84,7 +84,7 @@ package final class EngineClient: Sendable {
     throw EngineAnswer(request: request, status: Int(response.status.code), body: body).refusal
   }
 
-  /// Turns what the HTTP client throws into words about the engine.
+  /// Converts the HTTP client's errors to `DockerError`.
   func translated<Value>(_ operation: () async throws -> Value) async throws -> Value {
     do { return try await operation() } catch { throw explain(error) }
   }

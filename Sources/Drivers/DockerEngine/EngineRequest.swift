@@ -15,7 +15,7 @@ package struct EngineRequest: Sendable {
   var method: Method
   /// The path and query, percent-encoded, without the version.
   var target: String
-  /// What it is for, as it goes after "cannot": `start the container example_web.1.a3f`.
+  /// The operation, phrased to follow "cannot": `start the container example_web.1.a3f`.
   var what: String
   var body: Data?
   /// In place of `body`; it can be sent once.
@@ -60,7 +60,7 @@ package struct EngineAnswer {
 
   var isSuccess: Bool { (200..<300).contains(status) }
 
-  /// What the engine says to a failure: a JSON object with a message.
+  /// The engine's error message, taken from its JSON response.
   var reason: String {
     let message = try? JSONDecoder().decode(MessageAnswer.self, from: body).message
     return String((message ?? String(buffer: body)).prefix(Self.maximumReason))

@@ -27,13 +27,13 @@ package enum Labels {
     return labels
   }
 
-  /// What a container with these labels was named (`Task.containerName`). One that was copied by hand, as with `docker
-  /// commit`, has them too, and another name.
+  /// The name that Tercet gave a container with these labels (`Task.containerName`). A manual copy, as from
+  /// `docker commit`, has the same labels but another name.
   static func containerName(_ labels: [String: String]) -> String {
     "\(labels[stack] ?? "")_\(labels[service] ?? "").\(labels[slot] ?? "").\(labels[task] ?? "")"
   }
 
-  /// What outlives one container: networks and volumes.
+  /// The labels of networks and volumes, which outlive a container.
   static func shared(_ launch: TaskLaunch) -> [String: String] {
     [cluster: launch.cluster, stack: launch.task.service.stack]
   }

@@ -18,7 +18,7 @@ package struct LineSplitter {
     return lines
   }
 
-  /// What came after the last newline.
+  /// The bytes after the last newline.
   package mutating func finish() -> [UInt8] {
     defer { rest = [] }
     return rest

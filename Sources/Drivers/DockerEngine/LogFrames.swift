@@ -13,7 +13,7 @@ package struct LogFrames {
 
   package struct Malformed: Error {}
 
-  /// The engine cuts longer messages at 16 KiB; more than this is no frame.
+  /// The engine splits messages at 16 KiB; a frame above this length is malformed.
   private static let maximumLength = 1 << 24
   private var buffer: [UInt8] = []
 

@@ -28,7 +28,7 @@ public struct LogLine: Hashable, Sendable {
   }
 }
 
-/// Whose lines, and which of them.
+/// Selects containers and a range of their logs.
 public struct LogQuery: Hashable, Sendable {
   public enum Scope: Hashable, Sendable {
     case task(TaskID)
@@ -38,11 +38,11 @@ public struct LogQuery: Hashable, Sendable {
   }
 
   public var scope: Scope
-  /// So many last lines of each container; nil for all there are.
+  /// The number of last lines of each container; nil for all.
   public var tail: Int?
   /// Only lines from this time on: nanoseconds since 1970.
   public var sinceNanoseconds: Int64?
-  /// Goes on with lines to come: for one task until it ends, otherwise until the reader stops, new tasks included.
+  /// Streams new lines: for one task until it ends, otherwise until the reader stops, new tasks included.
   public var follows: Bool
 
   public init(scope: Scope, tail: Int? = nil, sinceNanoseconds: Int64? = nil, follows: Bool = false) {

@@ -13,7 +13,7 @@ package struct LogLines {
     }
   }
 
-  /// A longer line is cut, so that an output without newlines needs no memory without bound.
+  /// Longer lines are split, which bounds the memory for output without newlines.
   private static let maximumLineBytes = 256 << 10
 
   private struct Open {

@@ -1,8 +1,9 @@
 internal import Cluster
 
 extension Redaction {
-  /// Masks the environment's secrets in a command, and what looks like one: `--password=VALUE`, `--password VALUE`,
-  /// `PGPASSWORD=VALUE` and `scheme://user:VALUE@host`. An argument may be a whole shell line.
+  /// Masks the environment's secrets in a command, and likely secrets of the forms `--password=VALUE`,
+  /// `--password VALUE`, `PGPASSWORD=VALUE` and `scheme://user:VALUE@host`. An argument may be a whole shell
+  /// line.
   package func apply(toCommand arguments: [String]) -> [String] {
     var followsSecretOption = false
     return arguments.map { argument in

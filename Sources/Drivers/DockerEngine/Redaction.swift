@@ -1,14 +1,13 @@
 package import Cluster
 
-/// Takes the secrets of an environment out of a text. Which variable is a secret cannot be known: names that sound
-/// like one count, with values of three characters or more, and of the others every value of eight or more, except
-/// where the name is one that every container has.
+/// Removes an environment's secrets from a text. Secrets are guessed: values of three or more characters
+/// whose name suggests a secret, and all other values of eight or more, except those of standard variables.
 package struct Redaction {
   private static let plainNames: Set<String> = [
     "PATH", "HOME", "HOSTNAME", "PWD", "LANG", "LANGUAGE", "TERM", "TZ", "SHELL", "USER",
   ]
 
-  /// The longest first, so that no part of one is left when another is within it.
+  /// Longest first, so that a secret that contains another is masked whole.
   private let secrets: [String]
 
   package init(_ environment: [Setting]) {

@@ -1,7 +1,7 @@
 internal import Cluster
 internal import Foundation
 
-/// The logins that `docker login` wrote down. Read anew for each pull: tokens of registries change.
+/// The logins saved by `docker login`. They are read for each pull, because registry tokens change.
 package struct RegistryCredentials: Sendable {
   let file: String
 
@@ -39,6 +39,6 @@ package struct RegistryCredentials: Sendable {
       .replacing("+", with: "-").replacing("/", with: "_")
   }
 
-  /// The first part of the name when it looks like a host, otherwise Docker's own registry.
+  /// The first part of the name if it is a host name, otherwise Docker Hub.
   package static func registry(ofImage image: String) -> String { ImageName(image).registry }
 }

@@ -1,7 +1,7 @@
 /// The engine's points in time: RFC 3339 with up to nanoseconds, `2026-11-23T14:16:31.058846881Z`.
 package enum Timestamp {
-  /// Since 1970; nil when the text has another form, for the zero time of what has not happened, and for times that
-  /// so many nanoseconds do not reach (after April 2262).
+  /// Nanoseconds since 1970. Nil for another format, for the engine's zero time, which means "never", and on
+  /// overflow (after April 2262).
   package static func nanoseconds(_ text: some StringProtocol) -> Int64? {
     let bytes = Array(text.utf8)
     guard let (end, minutesAhead) = zone(bytes), let year = number(bytes[0..<4]),
@@ -17,7 +17,7 @@ package enum Timestamp {
     return tooLate || isPastEnd ? nil : sum
   }
 
-  /// Where the time ends, and how far its zone is ahead of UTC: "Z", or "+01:00" as the engine says of networks.
+  /// The index of the time zone and its offset from UTC: "Z", or "+01:00" in the timestamps of networks.
   private static func zone(_ bytes: [UInt8]) -> (start: Int, minutesAhead: Int64)? {
     guard bytes.count >= 20 else { return nil }
     if bytes.last == UInt8(ascii: "Z") { return (bytes.count - 1, 0) }
@@ -32,14 +32,14 @@ package enum Timestamp {
 
   static func milliseconds(_ text: some StringProtocol) -> Int64? { nanoseconds(text).map { $0 / 1_000_000 } }
 
-  /// A later time than nanoseconds can tell becomes the last one: no line is that new.
+  /// Saturates on overflow; no log line is that new.
   package static func nanoseconds(sinceMilliseconds milliseconds: Int64) -> Int64 {
     let (nanoseconds, overflow) = milliseconds.multipliedReportingOverflow(by: 1_000_000)
     guard overflow else { return nanoseconds }
     return milliseconds < 0 ? .min : .max
   }
 
-  /// Seconds with nine decimals, as the engine wants them in a query. Nothing was written before 1970.
+  /// Seconds with nine decimals, as engine queries expect. Times before 1970 become zero.
   package static func seconds(_ nanoseconds: Int64) -> String {
     let nanoseconds = max(0, nanoseconds)
     let fraction = String(1_000_000_000 + nanoseconds % 1_000_000_000).dropFirst()

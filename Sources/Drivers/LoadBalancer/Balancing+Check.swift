@@ -1,7 +1,8 @@
 import Cluster
 
 extension Balancing {
-  /// Refuses what HAProxy would read as something else, and two frontends on one port, which it would let share it.
+  /// Rejects values that HAProxy would misparse, and two frontends on one port, which HAProxy would let share
+  /// it.
   func check() throws(LoadBalancerError) {
     var names: Set<String> = []
     var ports: Set<Int> = []

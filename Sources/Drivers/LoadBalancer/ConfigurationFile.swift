@@ -4,30 +4,30 @@ import Subprocess
 import Support
 import SystemPackage
 
-/// HAProxy's file on disk: either the old text or the new one, never a part, and none that HAProxy does not take.
+/// HAProxy's configuration file. It is replaced atomically, and only with a text that HAProxy accepts.
 struct ConfigurationFile: Sendable {
   let path: String
 
   /// The text, or nil when there is no readable file.
   func read() async -> String? {
     try? await NIOThreadPool.singleton.runIfActive { [path] in
-      // Somebody else's comments may be in any encoding.
+      // A foreign file's comments may be in any encoding.
       String(decoding: try Data(contentsOf: URL(filePath: path)), as: UTF8.self)
     }
   }
 
-  /// Whether there is a file that somebody else wrote.
+  /// Whether the file exists and was not written by Tercet.
   func isForeign() async -> Bool {
     guard let text = await read() else { return false }
     return !text.isEmpty && !text.hasPrefix(header)
   }
 
-  /// Where somebody else's file is kept that ours takes the place of.
+  /// The backup path of a foreign file that Tercet replaces.
   var keptPath: String { path + ".before-tercet" }
 
-  /// Writes beside the file, has HAProxy check it, and puts it in the file's place.
+  /// Writes a draft, has HAProxy check it, and renames it into place.
   ///
-  /// - Returns: whether that was somebody else's file, which was kept at `keptPath` just now.
+  /// - Returns: whether this replaced a foreign file and saved it at `keptPath`.
   @discardableResult
   func write(_ text: String, checkedBy program: String) async throws(LoadBalancerError) -> Bool {
     let file = AtomicFile(path)
@@ -45,8 +45,8 @@ struct ConfigurationFile: Sendable {
     }
   }
 
-  /// Gives a file that is not ours a second name, under which it stays as it is. Only the first one: what is there
-  /// already is what somebody wrote by hand, and nothing of later is worth more.
+  /// Hard-links a foreign file to `keptPath`. An existing backup is never replaced, because it is the
+  /// operator's original file.
   private func keepForeign() throws -> Bool {
     guard let present = FileManager.default.contents(atPath: path), !present.starts(with: header.utf8) else {
       return false

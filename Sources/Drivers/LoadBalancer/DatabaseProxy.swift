@@ -29,7 +29,7 @@ struct DatabaseProxy {
   let route: ServiceRouting.DatabaseRoute
   let peers: [ServiceRouting.Peer]
 
-  /// Equal on nodes that mean the same servers by the same positions.
+  /// Equal on nodes that have the same servers at the same positions.
   var id: String {
     "db\(fingerprint(([route.name, route.address] + route.servers.map(\.name)).joined(separator: " ")))"
   }

@@ -1,7 +1,7 @@
 extension LoadBalancer {
   /// Where HAProxy's file and sockets are, and its settings.
   public struct Configuration: Sendable {
-    /// The file that HAProxy was started with; it is overwritten. One that is not Tercet's is kept beside it once, as
+    /// The file that HAProxy was started with; it is overwritten. The first foreign file is saved as
     /// `….before-tercet`.
     public var file: String
     /// The master's socket (`haproxy -S`).
@@ -12,7 +12,7 @@ extension LoadBalancer {
     public var bind: String
     /// The user and group of HAProxy's workers; nil keeps those of its master, which then need not be root.
     public var user: String?
-    /// The program that checks a file before it is used, on the search path or with its own.
+    /// The program that checks a configuration before use: a path, or a name on the search path.
     public var program = "haproxy"
     /// The socket at which tercetd accepts the requests for purgers' addresses.
     public var purgerSocket = "/run/tercet/purger.sock"

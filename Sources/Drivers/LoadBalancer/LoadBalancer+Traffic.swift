@@ -1,4 +1,4 @@
-/// What one HAProxy worker has passed to this node's tasks since it started.
+/// The traffic that one HAProxy worker has passed to this node's tasks since it started.
 package struct Traffic: Sendable {
   package struct Backend: Hashable, Sendable {
     /// The name of the published port or service address in the `Balancing`.

@@ -1,13 +1,13 @@
-/// Drives one HAProxy: gives it what it should balance, and tells which servers take traffic.
+/// Drives one HAProxy: configures it and reports which servers take traffic.
 ///
-/// HAProxy runs in master-worker mode (`haproxy -W -S MASTER.sock -f FILE`). The file is ours, whole.
+/// HAProxy runs in master-worker mode (`haproxy -W -S MASTER.sock -f FILE`). Tercet owns the whole file.
 
 public import Cluster
 import Foundation
 public import Logging
 public import NIOCore
 
-/// One HAProxy of this node. The actor guards what HAProxy was last told.
+/// One HAProxy of this node. The actor guards the last applied configuration.
 public actor LoadBalancer {
   private let configuration: Configuration
   let logger: Logger
@@ -16,10 +16,10 @@ public actor LoadBalancer {
   let master: Master
   /// Used unless the running HAProxy has a token.
   private let newToken = Int.random(in: 1 << 60 ... .max)
-  /// What HAProxy runs with, as far as this process has seen to it.
+  /// The configuration that this process last applied.
   private var applied: Balancing?
 
-  /// Connects to nothing before it is asked for something.
+  /// Does not connect until first use.
   public init(configuration: Configuration, group: any EventLoopGroup, logger: Logger) {
     self.configuration = configuration
     self.logger = logger
@@ -33,19 +33,20 @@ public actor LoadBalancer {
       ))
   }
 
-  /// Makes HAProxy balance this and nothing else.
+  /// Makes HAProxy balance exactly this.
   ///
-  /// When it returns, a server that is gone gets no new request; `finishRequests` waits for its last ones. Tasks and
-  /// the roles of database servers change in the running worker; all else takes a reload, in which
-  /// the old worker finishes what it has begun. Either way the file says the same, for HAProxy's next start. Nothing is
-  /// done when nothing has changed.
+  /// On return, a removed server gets no new requests; `finishRequests` waits for its last ones. Tasks and
+  /// database roles change in the running worker. Any other change takes a reload, during which the old
+  /// worker finishes its sessions. The file is updated in both cases, for HAProxy's next start. An unchanged
+  /// configuration is a no-op.
   ///
-  /// On an error HAProxy goes on with what it had. But for `portsTaken`: a port that another program has must not keep
-  /// all else from its changes, which are made. A HAProxy that does not run finds all that it can open when it starts.
+  /// After an error HAProxy keeps its previous configuration, except for `portsTaken`: a port in use by
+  /// another program does not block the other changes. If HAProxy is not running, the file is written with
+  /// all ports that it can open.
   public func carryOut(_ balancing: Balancing) async throws(LoadBalancerError) {
     try balancing.check()
     guard balancing != applied else { return }
-    // A new worker that cannot open one port tries for two seconds, while the old one has closed all of them.
+    // A new worker that cannot bind a port retries for two seconds, while the old one has closed all of them.
     let taken = await takenPorts(balancing)
     var rest = balancing
     rest.frontends.removeAll { taken.published.contains($0.port) }
@@ -53,7 +54,7 @@ public actor LoadBalancer {
     do throws(LoadBalancerError) {
       if await !isInForce(rest) { try await bring(rest) }
     } catch .unreachable(let socket, let reason) {
-      // HAProxy starts with its file, and not at all if another program has one port of it.
+      // Update the file for HAProxy's next start, which fails if any of its ports is in use.
       if (try? await servers()) == nil { try? await replaceFile(with: rendering(rest).text) }
       throw .unreachable(socket: socket, reason: reason)
     }
@@ -63,7 +64,7 @@ public actor LoadBalancer {
 
   private func isInForce(_ balancing: Balancing) async -> Bool {
     if balancing == applied { return true }
-    // What a machine has served until now goes on until there is something to be balanced.
+    // Leave a foreign configuration running until there is something to balance.
     guard applied == nil, balancing.isEmpty else { return false }
     return await ConfigurationFile(path: configuration.file).isForeign()
   }
@@ -113,7 +114,7 @@ extension LoadBalancer {
     do throws(LoadBalancerError) {
       try await apply(rendering)
     } catch {
-      // HAProxy may be started again at any time: with what it has now, not with what it would not take.
+      // HAProxy may restart at any time, so restore the file that it runs with.
       if let previous { _ = try? await file.write(previous, checkedBy: configuration.program) }
       throw error
     }
@@ -154,7 +155,7 @@ extension LoadBalancer {
   }
 }
 
-/// A cancelled task does not pause: its next request for an answer fails soon enough.
+/// Returns at once if the task is cancelled; its next request fails soon enough.
 func pause(milliseconds: Int) async {
   try? await _Concurrency.Task.sleep(for: .milliseconds(milliseconds))
 }

@@ -4,7 +4,7 @@ import NIOCore
 struct Master: Sendable {
   let socket: RuntimeSocket
 
-  /// What `show proc` tells.
+  /// The output of `show proc`.
   struct Processes: Hashable {
     /// Since the master was started.
     var reloads = 0
@@ -13,15 +13,15 @@ struct Master: Sendable {
     var oldWorkers: [Int] = []
   }
 
-  /// Starts a new worker with the file's configuration and waits until it is there.
+  /// Starts a new worker with the file's configuration and waits for it.
   ///
-  /// The answer to `reload` does not tell how it went before HAProxy 2.7: the master's counters do.
+  /// Before HAProxy 2.7 the response to `reload` has no result, so the master's counters are polled.
   func reload() async throws(LoadBalancerError) {
     let before = try await processesWhenReady()
     _ = try await socket.ask("reload")
     let deadline = NIODeadline.now() + .milliseconds(Int64(socket.timeoutMilliseconds))
     while NIODeadline.now() < deadline {
-      // The master starts itself anew and cannot be asked for a moment.
+      // The master re-executes itself and is briefly unavailable.
       if let now = try? await processes() {
         if now.failedReloads > before.failedReloads { throw .reloadFailed(socket: socket.path) }
         if now.reloads > before.reloads { return }
@@ -39,7 +39,7 @@ struct Master: Sendable {
       do throws(LoadBalancerError) {
         result.append((worker, try await worker.servers().filter(\.isBusy)))
       } catch {
-        // A worker may end between the two questions.
+        // A worker may exit between the two queries.
         if try await processesWhenReady().oldWorkers.contains(process) { throw error }
       }
     }

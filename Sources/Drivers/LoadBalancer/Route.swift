@@ -32,8 +32,8 @@ struct Route {
   /// no pool by default.
   static let pool = "pool-max-conn -1 pool-purge-delay 500ms"
 
-  /// A server is down after two failed connections in a row, and up again after one that works. The first check of a
-  /// new server, and each of one that is down, comes after `downinter`: so long a rollout waits for it.
+  /// A server is down after two consecutive failed connections, and up after one success. New and down
+  /// servers are checked after `downinter`, so a rollout waits that long for each.
   private static let check = "check inter 500ms downinter 100ms rise 1 fall 2"
 
   init(_ frontend: Balancing.Frontend) {

@@ -1,7 +1,7 @@
 import NIOCore
 import NIOPosix
 
-/// One of HAProxy's sockets: a question a connection, answered until the connection ends.
+/// One of HAProxy's sockets. Each command uses its own connection, whose end marks the end of the response.
 struct RuntimeSocket: Sendable {
   let path: String
   let timeoutMilliseconds: Int
@@ -13,7 +13,7 @@ struct RuntimeSocket: Sendable {
     do {
       channel = try await ClientBootstrap(group: answer.futureResult.eventLoop)
         .connectTimeout(.milliseconds(Int64(timeoutMilliseconds)))
-        // The end of the question does not end the connection.
+        // Sending ends with a half-close, which must not close the connection.
         .channelOption(.allowRemoteHalfClosure, value: true)
         .channelInitializer { channel in
           channel.eventLoop.makeCompletedFuture {
@@ -60,7 +60,7 @@ private final class AnswerHandler: ChannelInboundHandler {
 
   func channelActive(context: ChannelHandlerContext) {
     context.writeAndFlush(wrapOutboundOut(ByteBuffer(string: question + "\n")), promise: nil)
-    // The master keeps a connection open for more questions until it is told that there are none.
+    // The master waits for more commands until the client closes its side.
     context.close(mode: .output, promise: nil)
   }
 

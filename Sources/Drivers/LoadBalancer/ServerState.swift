@@ -2,11 +2,11 @@
 public struct ServerState: Hashable, Sendable {
   public var frontend: String
   public var name: String
-  /// HAProxy's own word: `UP`, `UP 1/2`, `DOWN`, `DRAIN`, `MAINT`, …
+  /// HAProxy's status: `UP`, `UP 1/2`, `DOWN`, `DRAIN`, `MAINT`, …
   public var status: String
-  /// Whether the last check of it went well; false before the first.
+  /// Whether its last check passed; false before the first.
   public var passedCheck: Bool
-  /// Requests under way, and those that wait for it.
+  /// Requests in progress, and queued requests.
   public var currentSessions: Int
   public var queuedSessions: Int
   /// Requests ever sent to it by the current worker.

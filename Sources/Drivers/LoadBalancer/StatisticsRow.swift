@@ -13,12 +13,12 @@ struct StatisticsRow {
   /// The server's name in commands.
   var place: String { "\(proxy)/\(name)" }
 
-  /// It gets no new requests, and is no longer among what is balanced.
+  /// Whether it is in maintenance: it gets no new requests and is no longer configured.
   var isRemoved: Bool { status.hasPrefix("MAINT") }
 
   var isBusy: Bool { currentSessions + queuedSessions > 0 }
 
-  /// `L4OK`, `L7OK`…; while the next check is under way a star stands before the last result.
+  /// `L4OK`, `L7OK`…; during a check the last result is prefixed with an asterisk.
   var passedCheck: Bool { checkStatus.hasSuffix("OK") }
 
   /// The name of the published port or service, if the server is a task of this node.

@@ -1,10 +1,10 @@
 import Foundation
 import NIOCore
 
-/// Whether HAProxy could not open a port, because another program has it.
+/// Whether another program has the port, so that HAProxy could not bind it.
 ///
-/// Asks as HAProxy does, which shares its ports with its own old workers, and without listening: no visitor's connection
-/// comes here.
+/// Binds with the options that let HAProxy share ports with its old workers. It does not listen, so it takes
+/// no client's connection.
 func isTaken(_ port: Int, at host: String) -> Bool {
   guard let address = try? SocketAddress.makeAddressResolvingHost(host, port: port) else { return false }
   let probe = socket(address.protocol.rawValue, Int32(SOCK_STREAM.rawValue), 0)

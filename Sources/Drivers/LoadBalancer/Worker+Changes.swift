@@ -11,7 +11,7 @@ extension Worker {
     var surplus = Dictionary(rows.filter { $0.taskRoute != nil }.map { ($0.place, $0) }) { first, _ in first }
     for route in routes {
       for server in route.servers {
-        // The router counts the servers for TCP: they come last and go first.
+        // The router counts the TCP servers, so they are added last and removed first.
         for mode in [Mode.http, .tcp] {
           let place = "\(route.backend(.local, mode))/\(server.name)"
           try await enable(server, at: place, present: surplus.removeValue(forKey: place))

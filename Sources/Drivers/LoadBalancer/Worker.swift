@@ -35,7 +35,7 @@ struct Worker: Sendable {
     }
   }
 
-  /// HAProxy answers most commands with nothing, and refuses with a sentence.
+  /// HAProxy's response to most commands is empty on success and a message on failure.
   func command(_ command: String, expecting answer: String = "") async throws(LoadBalancerError) {
     let given = try await ask(command).trimmingCharacters(in: .whitespacesAndNewlines)
     guard answer.isEmpty ? given.isEmpty : given.hasPrefix(answer) else {

@@ -10,7 +10,7 @@ import NIOPosix
 public actor NodeNetwork {
   private let group: any EventLoopGroup
   private let resolver = Resolver()
-  /// Nil before the first plan and after a fault: the next plan is then carried out whole.
+  /// Nil before the first plan and after a fault: the next plan is then applied in full.
   private var applied: NetworkPlan?
   private var isChanging = false
   private let wireGuard: WireGuard
@@ -22,7 +22,7 @@ public actor NodeNetwork {
     wireGuard = WireGuard(keyFile: keyFile)
   }
 
-  /// Brings a plan into force; nil removes the network from the node.
+  /// Applies a plan; nil removes the network from the node.
   public func perform(_ plan: NetworkPlan?) async -> ActionResult {
     isChanging = true
     defer { isChanging = false }
@@ -62,19 +62,19 @@ public actor NodeNetwork {
     await PacketFilter.remove()
   }
 
-  /// Probes the peers and looks for drift until cancelled.
+  /// Probes the peers and checks for drift until cancelled.
   public func run(_ report: @Sendable (Observation) -> Void) async {
     var nextInspection = ContinuousClock.now
     while !_Concurrency.Task.isCancelled {
       var isSettled = false
       if let topology = applied?.topology {
         if topology.encryption != .off {
-          // The leader names the nodes that it waits for, and what they need.
+          // Errors are dropped: the leader reports the nodes that it waits for and their prerequisites.
           if publicKey == nil { publicKey = try? await wireGuard.prepare() }
           if let publicKey { report(.network(.publicKey(publicKey))) }
         }
         let reached = await probe(topology.peers)
-        // An answer through the tunnel that was replaced meanwhile says nothing of the new one.
+        // Discard the result if the tunnel was replaced during the probe.
         if topology.encryption == applied?.topology.encryption {
           report(.network(.reached(reached, topology.settings)))
         }

@@ -2,7 +2,7 @@ import Cluster
 import Foundation
 import NIOPosix
 
-/// The node's own Unbound process, which outlives the manager. The actor guards what it was last given.
+/// The node's own Unbound process, which outlives the manager. The actor guards its loaded configuration.
 actor Resolver {
   /// Debian's AppArmor profile lets Unbound read this directory; its own service does not include the file.
   private static let file = "/etc/unbound/tercet.conf"

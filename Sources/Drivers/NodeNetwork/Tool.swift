@@ -8,7 +8,7 @@ enum Tool: String, CaseIterable {
   case wg
   case wireguardGo = "wireguard-go"
 
-  /// Those that every node needs.
+  /// The tools that every node needs.
   static var required: [Tool] { allCases.filter { $0 != .wg && $0 != .wireguardGo } }
 
   private var debianPackage: String {

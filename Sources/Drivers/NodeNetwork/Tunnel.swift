@@ -13,7 +13,7 @@ struct Tunnel {
 
   static func remove() async throws(NetworkError) { try await Tool.ip.run(["link", "delete", device]) }
 
-  /// The settings that a change of needs a new device; kept as its alias.
+  /// The settings that cannot change without a new device. Stored as the device's alias.
   private var fingerprint: String {
     "\(topology.range),\(topology.local.subnet),\(topology.local.address),\(topology.settings.port)"
       + (wireGuard == nil ? "" : ",wireguard")

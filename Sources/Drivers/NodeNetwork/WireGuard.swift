@@ -14,7 +14,7 @@ struct WireGuard {
     if (try? Tool.wireguardGo.path()) == nil {
       let probe = "tercet-probe"
       let isMade = await Tool.ip.succeeds(["link", "add", probe, "type", "wireguard"])
-      // Also one that an earlier process has left.
+      // This also deletes a device left by an earlier process.
       guard await Tool.ip.succeeds(["link", "delete", probe]) || isMade else {
         throw .programMissing(Tool.wireguardGo.rawValue, package: "wireguard-go")
       }

@@ -1,7 +1,6 @@
 internal import Cluster
 
-/// Who may connect to a server: the contents of `pg_hba.conf` and `pg_ident.conf`. Whoever no line names is
-/// refused.
+/// The contents of a server's `pg_hba.conf` and `pg_ident.conf`. A client that matches no line is refused.
 package struct AccessRules: Hashable, Sendable {
   var usesTLS: Bool
   /// System users who may become the superuser through the server's socket.
@@ -29,7 +28,7 @@ package struct AccessRules: Hashable, Sendable {
     } else {
       lines += ["127.0.0.0/8", "::1/128"].map { "host replication,postgres \(replicationRole) \($0) trust" }
     }
-    // They have no password; this also keeps them from ever logging in with one.
+    // These roles have no password, and must not log in with one if it is ever set.
     lines.append("host all postgres,\(replicationRole) all reject")
     lines.append("host all @\(FenceFile.name) all reject")
     lines += try clientNetworks.map { "host all all \(try Self.checked(network: $0)) scram-sha-256" }
@@ -48,7 +47,7 @@ package struct AccessRules: Hashable, Sendable {
     return lines.joined(separator: "\n") + "\n"
   }
 
-  /// A network is written into a line of words: it must not bring words of its own.
+  /// Validates a network, so that it cannot inject further fields into its line.
   private static func checked(network: String) throws -> String {
     guard isNetwork(network) else {
       throw PostgresError.invalid(

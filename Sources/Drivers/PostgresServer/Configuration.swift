@@ -5,8 +5,8 @@ extension PostgresServer {
     public var binaries: String
     /// Directories of other major versions' programs; they may have wildcards.
     public var otherBinaries: [String] = []
-    /// Absolute. Each database has a directory of its name in it: `data`, `run` (its socket), `log`, `tls`,
-    /// `epoch`, and at most one `kept-EPOCH-TIME` of what a former primary had.
+    /// An absolute path. It has a directory for each database with `data`, `run` (the socket), `log`, `tls`,
+    /// `epoch`, and at most one `kept-EPOCH-TIME` with a former primary's data or WAL.
     public var dataDirectory: String
     /// The system user that runs the servers; needed when this process is root, which Postgres refuses.
     public var user: String?
@@ -16,7 +16,7 @@ extension PostgresServer {
     public var node: String
     /// Nil: no TLS, and standbys connect from this machine only, with no check at all. For tests.
     public var tls: TLS?
-    /// How long a server that reacts may take to shut down before it is ended without a checkpoint.
+    /// How long a responsive server may take to shut down before it is terminated without a checkpoint.
     public var stopTimeout: Duration
     /// How long a start may take before the step gives up waiting; the server goes on starting.
     public var startTimeout: Duration

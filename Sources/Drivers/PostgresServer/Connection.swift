@@ -55,7 +55,7 @@ package final class Connection {
 
   deinit { PQfinish(handle) }
 
-  /// Runs one statement and returns its rows; values go beside the text, never in it.
+  /// Runs one statement and returns its rows. Values are sent as parameters, never as part of the text.
   package func query(_ text: String, _ parameters: [String?] = [], within limit: Duration = .seconds(2))
     throws -> [Row]
   {
@@ -97,7 +97,7 @@ package final class Connection {
     try quoted(PQescapeLiteral(handle, literal, literal.utf8.count))
   }
 
-  /// The SCRAM verifier of a password: what the server stores, so that it never sees the password itself.
+  /// The SCRAM verifier of a password. The server stores it and never sees the password itself.
   func scramVerifier(password: String, user: String) throws -> String {
     guard let verifier = PQencryptPasswordConn(handle, password, user, "scram-sha-256") else {
       throw failure()

@@ -2,7 +2,7 @@ internal import CPostgres
 
 /// Reads libpq's `keyword='value'` form, as in `primary_conninfo`.
 enum ConnectionText {
-  /// What the text sets; empty when it is not in that form.
+  /// The keywords and their values; empty if the text is malformed.
   static func parse(_ text: String) -> [String: String] {
     guard let options = PQconninfoParse(text, nil) else { return [:] }
     defer { PQconninfoFree(options) }

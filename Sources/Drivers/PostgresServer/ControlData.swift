@@ -1,10 +1,10 @@
 package import Cluster
 
-/// What `pg_controldata` says of a data directory.
+/// The output of `pg_controldata` for a data directory.
 package struct ControlData: Hashable, Sendable {
   package var systemIdentifier: UInt64
   package var timeline: UInt64
-  /// Postgres' own words: `shut down`, `in production`, `shut down in recovery` and so on.
+  /// Postgres' cluster state: `shut down`, `in production`, `shut down in recovery` and so on.
   package var state: String
   /// Where the record of the last checkpoint begins.
   package var checkpoint: LSN

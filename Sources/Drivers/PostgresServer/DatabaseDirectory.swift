@@ -1,7 +1,7 @@
 internal import Cluster
 internal import Glibc
 
-/// The directory of one database on this node: where its parts lie, and what of it survives a crash.
+/// The layout and durable records of one database's directory on this node.
 package struct DatabaseDirectory: Hashable, Sendable {
   package let path: String
 
@@ -9,9 +9,9 @@ package struct DatabaseDirectory: Hashable, Sendable {
 
   /// The server's data, once an initialization or a copy is complete.
   package var data: String { path + "/data" }
-  /// A copy being made; only whole copies leave this name.
+  /// A copy in progress. It is renamed only when complete.
   package var cloning: String { path + "/cloning" }
-  /// A former primary's data while it is being changed into its successor's.
+  /// A former primary's data during `pg_rewind`.
   package var rewinding: String { path + "/rewinding" }
   /// A new database being made.
   var initializing: String { path + "/initializing" }
@@ -23,8 +23,8 @@ package struct DatabaseDirectory: Hashable, Sendable {
   private var epochFile: String { path + "/epoch" }
   private var barrierFile: String { path + "/barrier" }
 
-  /// Makes the directory and its parts. The directory itself stays this process's own, so that the server's user
-  /// cannot change what the manager remembers there.
+  /// Creates the directory and its subdirectories. This process keeps ownership of the directory itself, so
+  /// that the server's user cannot change the manager's records in it.
   func make(owner: Owner?) throws {
     try Directory.make(path, mode: 0o755, owner: nil)
     for part in [run, log] { try Directory.make(part, mode: 0o755, owner: owner) }
@@ -45,7 +45,7 @@ package struct DatabaseDirectory: Hashable, Sendable {
     return epoch
   }
 
-  /// Refuses an epoch below one seen before, and remembers a new one before anything is done under it.
+  /// Rejects an epoch below the highest one seen, and persists a new one before any step runs under it.
   func admit(epoch: UInt64, of database: String) throws {
     let seen = try self.epoch()
     guard DatabaseAction.mayTake(epoch: epoch, after: seen) else {
@@ -72,7 +72,8 @@ package struct DatabaseDirectory: Hashable, Sendable {
     try DurableFile.write(Self.barrier(standby, server), to: barrierFile)
   }
 
-  /// Takes back what was proven, before another name is set: the old one may come again unproven.
+  /// Deletes the proof before another standby name is set, so that the old name needs a new proof if it
+  /// returns.
   func forgetBarrier() throws { try DurableFile.remove(barrierFile) }
 
   func hasPassedBarrier(_ standby: String, of server: ServerProcess) -> Bool {
@@ -83,28 +84,29 @@ package struct DatabaseDirectory: Hashable, Sendable {
     "\(standby) \(server.pid) \(server.started)\n"
   }
 
-  // MARK: What lies in the data directory
+  // MARK: The data directory
 
   /// Nothing was ever put there.
   var isEmpty: Bool { Directory.names(in: data).isEmpty }
 
   var isMarkedAsStandby: Bool { Self.isMarkedAsStandby(data) }
 
-  /// Makes a primary's data a standby's. The mark names the timeline on which it was a primary; Postgres only looks
-  /// whether the file is there.
+  /// Marks a primary's data as a standby's. The file holds the timeline on which it was a primary; Postgres
+  /// only checks that the file exists.
   func markAsStandby(primaryUntil timeline: UInt64, owner: Owner?) throws {
     try DurableFile.write("\(timeline)\n", to: data + "/standby.signal", mode: 0o600, owner: owner)
   }
 
-  /// Whether the data may hold what was never replicated: a primary's, or that of one which has not come to a later
-  /// timeline since.
+  /// Whether the data may hold unreplicated WAL: it is a primary's, or a former primary's that has not
+  /// reached a later timeline.
   func mayHoldTail(on timeline: UInt64?) -> Bool {
     guard let mark = DurableFile.text(data + "/standby.signal") else { return !isEmpty }
     guard let last = UInt64(mark.filter { !$0.isNewline }) else { return false }
     return timeline.map { $0 <= last } ?? true
   }
 
-  /// Postgres takes the mark away as it is promoted; that the server was a standby in this epoch is known for longer.
+  /// Postgres removes `standby.signal` on promotion. This record shows afterwards that the server was a
+  /// standby in this epoch.
   func record(promotionIn epoch: UInt64) throws {
     try DurableFile.write("\(epoch)\n", to: promotionFile)
   }
@@ -125,11 +127,11 @@ package struct DatabaseDirectory: Hashable, Sendable {
     DurableFile.text(data + "/tercet.initialized").flatMap { UInt64($0.filter { !$0.isNewline }) }
   }
 
-  /// Takes a finished copy into use. What was there goes, unless it is to be kept. A crash between the two renames
-  /// leaves the old data aside and the copy to be made anew.
+  /// Moves a finished copy into place. The old data is deleted unless it is to be kept. A crash between the
+  /// two renames leaves the old data in a `kept-` directory, and the copy is made again.
   func adopt(_ directory: String, keepingOld: Bool, epoch: UInt64) throws {
     if Directory.exists(data) {
-      // Whoever wants to see what is in it starts a server on it that follows nobody.
+      // A server that an operator starts to inspect the old data must not follow a primary.
       if keepingOld { try DurableFile.remove(data + "/standby.signal") }
       try Directory.move(data, to: newKept(epoch: epoch))
     }
@@ -139,8 +141,8 @@ package struct DatabaseDirectory: Hashable, Sendable {
 
   func newKept(epoch: UInt64) -> String { path + "/kept-\(epoch)-\(timestamp())" }
 
-  /// Removes what standbys left, which holds nothing that their primary had not, and what former primaries left but for
-  /// the newest.
+  /// Removes the kept directories of standbys, which hold nothing that their primary lacked, and all but the
+  /// newest `count` of former primaries.
   func removeKept(butNewest count: Int) throws {
     let standbys = kept.filter { Self.isMarkedAsStandby($0) }
     let primaries = kept.filter { !Self.isMarkedAsStandby($0) }.sorted(by: Self.isOlder)
@@ -157,7 +159,7 @@ package struct DatabaseDirectory: Hashable, Sendable {
     for name in logs.dropLast(10) { try DurableFile.remove(log + "/" + name) }
   }
 
-  /// By time, which stands last in the name.
+  /// Compares the timestamps at the end of the names.
   private static func isOlder(_ left: String, _ right: String) -> Bool {
     func time(_ path: String) -> Substring { path[path.lastIndex(of: "-")!...] }
     return time(left) < time(right)

@@ -1,7 +1,7 @@
 package import Glibc
 internal import Support
 
-/// The user that owns what a server reads; nil stands for this process's own.
+/// The owner of a server's files; nil stands for this process's user.
 package struct Owner: Hashable, Sendable {
   package var user: uid_t
   package var group: gid_t
@@ -9,7 +9,7 @@ package struct Owner: Hashable, Sendable {
 
 func message(ofCode code: Int32) -> String { String(cString: strerror(code)) }
 
-/// Files that are there whole or not at all, across a power failure.
+/// Atomic file operations that survive a power failure.
 package enum DurableFile {
   /// Replaces the file's content: a new file, fsync, rename, fsync of its directory. A file in the way under the
   /// temporary name is removed, never followed: the directory may belong to a less trusted user.
@@ -113,7 +113,7 @@ package enum Directory {
     return names
   }
 
-  /// What may still be written on the directory's disk; nil when that cannot be told.
+  /// The free space on the directory's file system; nil if it is unknown.
   package static func freeBytes(of path: String) -> UInt64? {
     var status = statvfs()
     guard statvfs(path, &status) == 0 else { return nil }

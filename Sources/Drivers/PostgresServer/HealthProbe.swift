@@ -27,7 +27,7 @@ actor HealthProbe {
     var pendingTicks: Int?
     var isOutOfConnections = false
     var isDiskFull = false
-    /// The server that the following is about.
+    /// The server that `fault` and `audit` refer to.
     var server: ServerProcess?
     /// Why the site's database cannot be opened, and in how many probes in a row.
     var fault: (finding: ServerFinding, count: Int)?
@@ -103,7 +103,7 @@ actor HealthProbe {
         results.withLock { $0.fault = (finding, ($0.fault?.count ?? 0) + 1) }
       }
     } catch {
-      // No answer says nothing about the data.
+      // A timeout or a lost connection is no evidence of damage.
     }
     do {
       _ = try Connection(to: server, within: .seconds(60)).query(Self.commit, within: .seconds(3_600))

@@ -14,11 +14,12 @@ struct ServerState: Hashable, Sendable {
   /// Where a standby streams from.
   var upstream: DatabaseAction.Upstream?
 
-  /// One row for each connected standby, and for a copy or a rewind that is under way; or one without.
+  /// One row for each connected standby and each running copy or rewind, or a single row if there are none.
   ///
-  /// A standby whose log has a tail beyond the fork of its primary's timeline asks from the beginning of a segment
-  /// (`RequestXLogStreaming`). If the fork is later in that segment, it is sent what comes before the fork, counts as
-  /// streaming for a moment (`WalSndLoop`), and has flushed more than it was ever sent: nothing that it says may count.
+  /// A standby whose WAL extends past the fork of its primary's timeline requests WAL from the start of a
+  /// segment (`RequestXLogStreaming`). If the fork is later in that segment, the standby receives the part
+  /// before the fork, briefly counts as streaming (`WalSndLoop`), and reports a flush position beyond the
+  /// sent one. Such a standby must not count.
   static let query = """
     SELECT pg_is_in_recovery(),
       (SELECT system_identifier FROM pg_control_system()),
@@ -65,7 +66,8 @@ struct ServerState: Hashable, Sendable {
       }
       return
     }
-    // A name that is set but not proven to be in force protects nothing, and commits may wait for it.
+    // A standby name that is set but not proven to be in effect gives no protection, though commits may wait
+    // for it.
     let configured = standbyName(in: row[6] ?? "")
     configuredStandby = configured
     standbyReplyTime = rows.first { $0[8] == configured }?[12]

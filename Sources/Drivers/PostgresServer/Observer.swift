@@ -4,28 +4,28 @@ internal import Glibc
 internal import Raft
 internal import Synchronization
 
-/// Looks at one database of this node, on a thread of its own: neither a frozen server nor a long step keeps
-/// it from looking.
+/// Observes one database of this node on its own thread, so that neither a frozen server nor a long step
+/// blocks observation.
 actor Observer {
   private let database: String
   private let directory: DatabaseDirectory
   private let configuration: PostgresServer.Configuration
   private nonisolated let executor: QueueExecutor
-  /// Kept from look to look: a new connection costs the server a process.
+  /// Reused between observations, because each new connection costs the server a process.
   private var connection: (server: ServerProcess.Identity, connection: Connection)?
-  /// What the control file said when it had this state.
+  /// The parsed control file, cached by the file's state.
   private var control: (state: FileState, shutdown: LSN?, data: ControlData)?
 
   private var tidiedAt: ContinuousClock.Instant?
-  /// Since when the server's processes are there without it.
+  /// Since when the server's processes have been running without a postmaster.
   private var orphanedAt: ContinuousClock.Instant?
-  /// Whether the standby that is starting can never be up, and when its log was last read.
+  /// Whether the starting standby lacks WAL that its primary has removed, and when that was last checked.
   private var starved: (isSo: Bool, at: ContinuousClock.Instant)?
   /// The server that is ending, and since when.
   private var stopping: (server: ServerProcess.Identity, since: ContinuousClock.Instant)?
-  /// The signs when the last look began.
+  /// The value of `sign()` when the last observation began.
   private var signAtObservation: Sign?
-  /// A server that was ready, and the state of the file that told so: need not be read again. Its end rings the bell.
+  /// A ready server, cached by the state of its `postmaster.pid`. Its exit signals `bell`.
   private var ready: (file: FileState, server: ServerProcess, end: ProcessEnd?)?
   private var silence = StandbySilence()
   private var cancelledCommits = CancelledCommits()
@@ -33,7 +33,7 @@ actor Observer {
   private var audit = SettingsAudit()
   /// When the control file was last read for a running standby's limits.
   private var limitsReadAt: ContinuousClock.Instant?
-  /// Where the server streamed from at the last look.
+  /// The server's upstream at the last observation.
   nonisolated let upstream = Mutex<DatabaseAction.Upstream?>(nil)
   private nonisolated let bell = DispatchSemaphore(value: 0)
 
@@ -47,16 +47,16 @@ actor Observer {
     executor = QueueExecutor(label: "postgres.observer.\(database)")
   }
 
-  /// Waits until another look is worth it: a server has come or gone since the last, someone woke this, or the time
-  /// is over. A server that is ready tells of its end; else this looks for signs ten times a second, on its own thread:
-  /// asleep in a task, each of these would wake three threads. Meanwhile it answers nobody else: who wants something of
-  /// it wakes it.
+  /// Waits until a server has started or stopped since the last observation, `wake` is called, or the limit
+  /// expires. A ready server's exit is signalled; otherwise this polls ten times a second. It blocks its own
+  /// thread, because each sleep of a task would wake three threads. The actor is unavailable meanwhile, so
+  /// callers must call `wake` first.
   func rest(atMost limit: Swift.Duration) {
     let end = ContinuousClock.now + limit
     while ContinuousClock.now < end {
       let step = ready?.end == nil ? .milliseconds(100) : end - .now
       if bell.wait(timeout: .now() + .nanoseconds(Int(step / .nanoseconds(1)))) == .success {
-        // One look serves all who rang.
+        // One observation serves all pending wake-ups.
         while bell.wait(timeout: .now()) == .success {}
         return
       }
@@ -64,10 +64,10 @@ actor Observer {
     }
   }
 
-  /// Ends the present rest, or the next.
+  /// Ends the current or the next `rest`.
   nonisolated func wake() { bell.signal() }
 
-  /// What changes when a server comes or goes.
+  /// A value that changes when a server starts or stops.
   private func sign() -> Sign {
     Sign(
       server: runningServer(), isMarkedAsStandby: directory.isMarkedAsStandby,
@@ -81,7 +81,7 @@ actor Observer {
     ready = nil
     if let file, let server, server.status == "ready" {
       let end = ProcessEnd(of: server.pid) { [bell] in bell.signal() }
-      // It may have ended before, and its number be another process's.
+      // The process may have exited already, and its ID been reused.
       if server.works(in: directory.data) { ready = (file, server, end) }
     }
     return server
@@ -93,7 +93,7 @@ actor Observer {
     var isPresent: Bool
   }
 
-  /// The database as it is now. Throws when it cannot be told, as with a damaged data directory.
+  /// The database's current state. Throws if it cannot be determined, as with a damaged data directory.
   func look() async throws -> DatabaseObservation {
     let installed = await configuration.installations().keys.sorted()
     let mayLowerLimits = await mayLowerLimits()
@@ -150,7 +150,7 @@ actor Observer {
       seen.standbySilence = silence.measure(state, at: .now).map { .milliseconds(Int($0 / .milliseconds(1))) }
       return seen
     }
-    // One that was told to end when its clients have gone (`pg_ctl stop -m smart`) waits for this connection too.
+    // A smart shutdown (`pg_ctl stop -m smart`) would wait for this connection too.
     connection = nil
     endClients(of: server)
     silence = StandbySilence()
@@ -159,7 +159,7 @@ actor Observer {
     var seen = observation(try await storedData(isStopped: isStopping), .busy)
     seen.isStopping = isStopping
     seen.isRecovering = server.status == "starting" && directory.isMarkedAsStandby
-    // `follow` fails on it until a copy takes its place.
+    // `follow` fails on it until it is cloned again.
     if seen.isRecovering, isStarved() { seen.server = .stopped }
     return seen
   }
@@ -183,15 +183,15 @@ actor Observer {
     return [configuration.tls?.isShared == true ? shared : nil, cancelledCommits.warning].compactMap(\.self)
   }
 
-  /// Whether a server's processes are there without it for longer than its end takes: a query that computes would go on
-  /// for hours, and whoever starts the server ends them.
+  /// Whether processes have outlived their postmaster for longer than a shutdown takes. A CPU-bound query
+  /// could go on for hours; the next start kills them.
   private func haveOutlivedServer() -> Bool {
     let since = orphanedAt ?? .now
     orphanedAt = since
     return .now - since > .seconds(2)
   }
 
-  /// Whether the standby that is starting lacks log that its primary has no longer.
+  /// Whether the starting standby needs WAL that its primary has removed.
   private func isStarved() -> Bool {
     if let starved, .now - starved.at < .seconds(5) { return starved.isSo }
     let isSo = ServerLog.tellsOfRemovedLog(in: directory.log)
@@ -199,8 +199,8 @@ actor Observer {
     return isSo
   }
 
-  /// A server that waits for its clients to go has a moment: those with a pool never go, and on a former primary their
-  /// commits would never end.
+  /// Turns a smart shutdown into a fast one after two seconds. Pooled clients never disconnect, and on a
+  /// former primary their commits would never finish.
   private func endClients(of server: ServerProcess) {
     guard server.status == "stopping" else { return }
     if stopping?.server != server.identity { stopping = (server.identity, .now) }
@@ -216,7 +216,7 @@ actor Observer {
 
   func close() { connection = nil }
 
-  /// The server's own words; nil when it does not answer in time, or refuses.
+  /// Queries the server's state; nil if it refuses or does not answer in time.
   private func answer(of server: ServerProcess) -> (
     ServerState, pendingRestart: [String], overridden: [String]
   )? {
@@ -239,7 +239,7 @@ actor Observer {
     }
   }
 
-  /// What the control file tells, read again only when it has changed.
+  /// The data's state from the control file, which is read again only after it has changed.
   private func storedData(isStopped: Bool) async throws -> DatabaseObservation.Data {
     let path = directory.data + "/global/pg_control"
     guard let state = FileState(path) else {
@@ -259,7 +259,7 @@ actor Observer {
   }
 }
 
-/// Tells two contents of a file apart without reading it.
+/// Detects a change to a file without reading it.
 struct FileState: Hashable, Sendable {
   var inode: UInt64
   var seconds: Int

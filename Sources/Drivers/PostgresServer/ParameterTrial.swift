@@ -94,7 +94,7 @@ actor ParameterTrial {
     return Rejection(names: [mentioned, changed.map(\.name), names].first { !$0.isEmpty } ?? names, log: log)
   }
 
-  /// What the scratch server says when it does not start or takes no client; nil if it does both.
+  /// The scratch server's error if it does not start or accept a client; nil if it does both.
   private func failure(with parameters: [Setting], _ tools: Tools) async throws -> String? {
     let (data, log) = (directory.trial, directory.trial + "/trial.log")
     let settings = ServerSettings(

@@ -8,7 +8,7 @@ public enum PostgresError: Error, Hashable, CustomStringConvertible {
   case directoryClosed(directory: String, user: String)
   /// The action is older than one carried out before.
   case staleEpoch(database: String, epoch: UInt64, seen: UInt64, directory: String)
-  /// A later step for the same database has taken the place of this one.
+  /// A later step for the same database has superseded this one.
   case overtaken(database: String)
   case invalid(field: String, reason: String)
   case parameterRefused(name: String, reason: String)
@@ -19,7 +19,7 @@ public enum PostgresError: Error, Hashable, CustomStringConvertible {
   /// A check or a conversion has failed for good.
   case upgradeFailed(reason: String)
   case noData(directory: String)
-  /// Something lies in the data directory that was not made for this database.
+  /// The data directory holds something that was not created for this database.
   case dataInTheWay(directory: String, reason: String)
   case foreignData(directory: String, expected: UInt64, found: UInt64)
   case unreadableData(directory: String, reason: String)
@@ -110,7 +110,7 @@ public enum PostgresError: Error, Hashable, CustomStringConvertible {
     }
   }
 
-  /// Names the remedy of what goes wrong most often.
+  /// The remedy for a common failure.
   private static func advice(for message: String) -> String {
     if message.contains("No space left on device") { return ", the disk is full: free space on it" }
     if message.contains("Address already in use") {

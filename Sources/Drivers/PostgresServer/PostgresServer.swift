@@ -3,11 +3,11 @@ internal import Glibc
 public import Logging
 internal import Synchronization
 
-/// PostgresServer: the driver of a node's database servers. It carries out database actions and reports what
-/// it observes; who is the primary, and when, is decided elsewhere.
+/// PostgresServer: the driver of a node's database servers. It carries out database actions and reports
+/// observations; roles are decided elsewhere.
 ///
-/// Servers are nobody's children: they run on when this process ends, however it ends, and the next one finds
-/// them through the `postmaster.pid` of their data directories. Only an action starts one.
+/// Servers are detached: they keep running however this process ends, and the next process finds them through
+/// the `postmaster.pid` in their data directories. Only an action starts one.
 public final class PostgresServer: Sendable {
   private let configuration: Configuration
   private let logger: Logger
@@ -17,11 +17,11 @@ public final class PostgresServer: Sendable {
   private struct Shared {
     var databases: [String: Watched] = [:]
     var report: (@Sendable (Observation) -> Void)?
-    /// Told when a database is added.
+    /// Signalled when a database is added.
     var additions: AsyncStream<Void>.Continuation?
     var isHurried = false
     var hasShutDown = false
-    /// Reported last as the reason why nothing can be told of a database.
+    /// The last reported reason why each database cannot be observed.
     var trouble: [String: String] = [:]
   }
 
@@ -31,7 +31,7 @@ public final class PostgresServer: Sendable {
     var observer: Observer
     var health: HealthProbe
     var upstream: UpstreamProbe
-    /// The observer's last look, without the probes' findings.
+    /// The last observation, without the probes' findings.
     var seen: DatabaseObservation?
     var filter = ReportFilter()
     var last: (epoch: UInt64, task: Task<ActionResult, Never>)?
@@ -39,11 +39,11 @@ public final class PostgresServer: Sendable {
     var actedAt: ContinuousClock.Instant?
   }
 
-  /// Makes the data directory when only it is missing.
+  /// Creates the data directory if its parent exists.
   public init(configuration: Configuration, logger: Logger) {
     var configuration = configuration
     mkdir(configuration.dataDirectory, 0o755)
-    // As the kernel names it.
+    // Resolve links to get the path that the kernel reports.
     if let path = realpath(configuration.dataDirectory, nil) {
       configuration.dataDirectory = String(cString: path)
       free(path)
@@ -53,12 +53,13 @@ public final class PostgresServer: Sendable {
     backups = BackupRunner(configuration: configuration, logger: logger)
   }
 
-  /// Makes these databases observed, in addition to those that have a directory or were acted on.
+  /// Observes these databases too, in addition to those that have a directory or were acted on.
   public func watch(_ databases: [String]) {
     for database in databases { _ = watched(database) }
   }
 
-  /// While hurried, each database is looked at every 20 ms: for moments in which others wait for what it says.
+  /// While hurried, each database is observed every 20 ms. For phases in which other nodes wait for its
+  /// reports.
   public func hurry(_ isHurried: Bool) {
     let observers = shared.withLock { shared -> [Observer] in
       defer { shared.isHurried = isHurried }
@@ -76,7 +77,7 @@ public final class PostgresServer: Sendable {
     }
     watch(Directory.names(in: configuration.dataDirectory).filter { isDatabaseDirectory($0) })
     reportMissingTools()
-    // For those that were there before.
+    // Start observing the databases that are already known.
     added.yield()
     await withDiscardingTaskGroup { group in
       var observed: Set<String> = []
@@ -94,8 +95,8 @@ public final class PostgresServer: Sendable {
     }
   }
 
-  /// Carries out one action. Those on one database wait for each other; one of a higher epoch ends what is
-  /// under way for a lower one. The observation of its effect is reported before the result is returned.
+  /// Carries out one action. Actions on one database run in order, and one of a higher epoch cancels the
+  /// previous one of a lower epoch. The effect is reported as an observation before the result is returned.
   public func perform(_ action: DatabaseAction) async -> ActionResult {
     guard isValidName(action.specification.name) else {
       return .failed("“\(action.specification.name)” is not a valid name for a database")
@@ -130,7 +131,8 @@ public final class PostgresServer: Sendable {
     }
   }
 
-  /// Starts and ends this node's backups, drills and restores. It does not wait: observations tell how they go.
+  /// Starts and stops this node's backups, drills and restores. Returns at once; observations report their
+  /// progress.
   public func apply(_ plan: BackupPlan) {
     backups.apply(plan) { self.publish(nil, of: $0) }
   }
@@ -146,8 +148,8 @@ public final class PostgresServer: Sendable {
     watched(database).steps.guardLink.renewLease()
   }
 
-  /// Ends what is under way and closes all connections. The servers run on: an upgrade of the manager must not
-  /// stop the databases.
+  /// Cancels running work and closes all connections. The servers keep running, because an upgrade of the
+  /// manager must not stop the databases.
   public func shutdown() async {
     backups.shutdown()
     let databases = shared.withLock { shared in
@@ -202,7 +204,7 @@ public final class PostgresServer: Sendable {
     note(name) {
       $0.running -= 1
       $0.actedAt = .now
-      // What the step left behind is reported even if nothing changed: others count from this very position.
+      // Report the state after a step even if it is unchanged: other nodes rely on this exact position.
       $0.filter.forget()
     }
     await look(at: name)
@@ -242,7 +244,7 @@ public final class PostgresServer: Sendable {
     return isValidName(name) && (Directory.exists(directory.data) || Directory.exists(directory.run))
   }
 
-  /// Looks each second while all is quiet, and at once when a server comes or goes.
+  /// Observes once a second when idle, and at once when a server starts or stops.
   private func observe(_ database: String) async {
     let observer = watched(database).observer
     while !Task.isCancelled {
@@ -250,7 +252,7 @@ public final class PostgresServer: Sendable {
       if isHurried(database) {
         try? await Task.sleep(for: .milliseconds(20))
       } else {
-        // The start of a standby's silence is known only as exactly as the primary is looked at.
+        // This interval limits how precisely a standby's silence is measured.
         var pause = Duration.seconds(1)
         if case .primary(_, .some, _)? = watched(database).seen?.server { pause = .milliseconds(250) }
         await withTaskCancellationHandler { [pause] in
@@ -298,17 +300,18 @@ public final class PostgresServer: Sendable {
       let observation = try await watched(database).observer.look()
       publish(observation, of: database)
     } catch is CancellationError {
-      // Nobody listens any more.
+      // The result is no longer needed.
     } catch {
       publish(trouble: "\(error)", with: database)
     }
   }
 
-  /// - Parameter look: nil repeats the last one, with the probes' present findings.
+  /// - Parameter latest: nil repeats the last observation with the probes' current findings.
   private func publish(_ look: DatabaseObservation?, of database: String) {
     let isUrgent = isHurried(database) || look?.standbySilence != nil
     let interval: Duration = isUrgent ? .milliseconds(50) : .milliseconds(500)
-    // In the lock: what is reported of one database must not overtake what makes the core forget them all.
+    // Report under the lock, so that this cannot overtake an `unavailable` report, which makes the core
+    // forget all databases.
     shared.withLock { shared in
       guard let report = shared.report, var watched = shared.databases[database],
         var observation = look ?? watched.seen, look != nil || shared.trouble[database] == nil
@@ -332,7 +335,7 @@ public final class PostgresServer: Sendable {
   private func publish(trouble: String, with database: String) {
     let isChange = shared.withLock { shared in
       if shared.trouble.updateValue(trouble, forKey: database) == trouble { return false }
-      // The word is about all databases of the node: what is known of the others is said again.
+      // `unavailable` applies to all of the node's databases, so the others have to be reported again.
       for name in shared.databases.keys { shared.databases[name]?.filter.forget() }
       shared.report?(.unavailable(.databases, reason: trouble))
       return shared.report != nil

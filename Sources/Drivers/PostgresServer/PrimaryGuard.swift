@@ -58,7 +58,7 @@ public struct PrimaryGuard {
     let rejects = fence.rejectsClients(at: Self.now) { isExposed(server) }
     self.fence = fence
     if rejects != FenceFile.isClosed(in: data) { set(rejects, server) }
-    // Again and again: a session may have been authenticating during the reload.
+    // Repeated at each step, because a session may have been authenticating during the reload.
     if rejects { for pid in ServerProcess.all(in: data) where Self.isClient(pid) { kill(pid, SIGTERM) } }
     return true
   }
@@ -75,7 +75,7 @@ public struct PrimaryGuard {
         """, within: .milliseconds(300))
       return rows.first?.first == "t"
     } catch {
-      // It is overloaded or hung. Its file and its processes' titles tell nearly as much.
+      // The server is overloaded or hung. Fall back on its configuration file and process titles.
       connection = nil
       let waits = DurableFile.text(data + "/tercet.conf")?.contains("synchronous_standby_names = '\"") ?? true
       return waits

@@ -2,7 +2,7 @@ internal import CProcess
 internal import Dispatch
 internal import Glibc
 
-/// Tells once when a process ends, at once and without looking again and again: pidfd_open(2).
+/// Calls a handler once when a process exits, without polling: pidfd_open(2).
 final class ProcessEnd {
   private let source: any DispatchSourceRead
 
@@ -12,7 +12,7 @@ final class ProcessEnd {
     guard descriptor >= 0 else { return nil }
     let source = DispatchSource.makeReadSource(fileDescriptor: descriptor, queue: .global())
     source.setCancelHandler { close(descriptor) }
-    // The descriptor stays readable: once is enough.
+    // The descriptor stays readable, so cancel after the first event.
     source.setEventHandler {
       tell()
       source.cancel()

@@ -1,7 +1,7 @@
 package import Cluster
 internal import Raft
 
-/// Decides which looks are worth a report: each change at once, mere progress of log positions now and then.
+/// Decides which observations to report: changes at once, and progress of WAL positions at intervals.
 package struct ReportFilter: Sendable {
   private var reported: DatabaseObservation?
   private var reportedAt: ContinuousClock.Instant?
@@ -9,10 +9,6 @@ package struct ReportFilter: Sendable {
   /// When something other than a position changed.
   private(set) var changedAt: ContinuousClock.Instant?
 
-  /// Whether to report the observation; the filter takes it that it is reported then.
-  ///
-  /// - Parameter interval: the least time between two reports of mere progress. Progress that has come to its
-  ///   end is reported at once: others wait for the last position.
   package init() {}
 
   package mutating func isWorthReporting(
@@ -33,12 +29,12 @@ package struct ReportFilter: Sendable {
     return true
   }
 
-  /// The next look is reported whatever it shows.
+  /// Makes the next observation be reported even if it is unchanged.
   mutating func forget() { reported = nil }
 }
 
 extension DatabaseObservation {
-  /// Equal for two looks between which only log positions moved.
+  /// Equal for two observations that differ only in progress, such as WAL positions.
   fileprivate var withoutPositions: DatabaseObservation {
     var copy = self
     copy.backup?.progress = ""

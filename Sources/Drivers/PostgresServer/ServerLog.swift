@@ -1,6 +1,6 @@
-/// Finds in a server's log why it did not start.
+/// Extracts from the Postgres log why a server did not start.
 enum ServerLog {
-  /// How long each log file is at a moment.
+  /// The length of each log file at one moment.
   typealias Mark = [String: Int]
 
   static func mark(in directory: String) -> Mark {
@@ -11,7 +11,7 @@ enum ServerLog {
     return mark
   }
 
-  /// The last lines since the mark that tell of trouble, in one line of text.
+  /// The last error lines since the mark, joined into one line.
   static func diagnostics(since mark: Mark, in directory: String) -> String {
     var lines: [Substring] = []
     for name in Directory.names(in: directory) {
@@ -22,7 +22,8 @@ enum ServerLog {
     return lines.suffix(6).map { withoutPrefix($0) }.joined(separator: "; ")
   }
 
-  /// The first complaints in a log's text, without the place in a configuration file that the operator never sees.
+  /// The first errors in a log's text, without positions in a configuration file that the operator never
+  /// sees.
   static func diagnostics(in text: String, ofFile path: String) -> String {
     let lines = text.split(separator: "\n").filter {
       !$0.hasPrefix("pg_ctl") && !$0.contains("contains errors")
@@ -55,8 +56,8 @@ enum ServerLog {
     return !showsDamage(log) && !others.contains { log.contains($0) }
   }
 
-  /// Whether a standby was refused a part of the log that its primary has removed: it asks for it again for ever. Each start
-  /// begins another file.
+  /// Whether a standby has requested WAL that its primary has removed, which it would retry for ever. Each
+  /// start begins a new log file.
   static func tellsOfRemovedLog(in directory: String) -> Bool {
     guard let name = Directory.names(in: directory).last(where: { $0.hasPrefix("postgres-") }),
       let content = try? DurableFile.read(directory + "/" + name)

@@ -3,16 +3,16 @@ package import Glibc
 /// A running postmaster, known by the `postmaster.pid` of its data directory.
 package struct ServerProcess: Hashable, Sendable {
   package var pid: pid_t
-  /// Seconds since 1970 by the server's clock: tells two servers of one pid apart.
+  /// The start time in seconds since 1970, which distinguishes two servers with the same pid.
   var started: String
   var port: String
   var socketDirectory: String
   /// `starting`, `stopping`, `ready`, `standby` (recovering, no connections yet); empty while it comes up.
-  /// `converting` is this driver's word for a server that is ready, but only for `pg_upgrade`.
+  /// This driver adds `converting` for a server that is ready, but only for `pg_upgrade`.
   package var status: String
 
-  /// The postmaster of a data directory; nil when none runs. The pid in the file may long belong to another
-  /// process: only one that works in this very directory is taken.
+  /// The postmaster of a data directory; nil if none runs. The pid in the file may have been reused, so the
+  /// process must have this working directory.
   package static func running(in dataDirectory: String) -> ServerProcess? {
     guard let text = DurableFile.text(dataDirectory + "/postmaster.pid") else { return nil }
     let lines = text.split(separator: "\n", omittingEmptySubsequences: false).map(String.init)
@@ -30,22 +30,22 @@ package struct ServerProcess: Hashable, Sendable {
       status: isConverting ? "converting" : line(7))
   }
 
-  /// All processes of PostgreSQL whose working directory is this one: a postmaster, its children, or those that outlived
-  /// it. Somebody's shell may stand there, too.
+  /// All PostgreSQL processes with this working directory: a postmaster, its children and their orphans.
+  /// Other processes there, such as a user's shell, are excluded.
   package static func all(in directory: String) -> [pid_t] {
     Directory.names(in: "/proc").compactMap { pid_t($0) }.filter {
       isPostgres($0) && works($0, in: directory)
     }
   }
 
-  /// By the name of its program: `postgres`, `initdb`, `pg_basebackup`, `pg_ctl` and their like.
+  /// Judged by the program's name: `postgres`, `initdb`, `pg_basebackup`, `pg_ctl` and so on.
   private static func isPostgres(_ pid: pid_t) -> Bool {
     guard let name = DurableFile.text("/proc/\(pid)/comm") else { return false }
     return ["postgres", "initdb", "pg_", "vacuumdb"].contains { name.hasPrefix($0) }
   }
 
-  /// Ends all processes of a directory at once and waits until the kernel has removed them: a matter of
-  /// milliseconds, which blocks and is not given up when the step is.
+  /// Kills all PostgreSQL processes in a directory and waits until they are gone. This blocks, normally for
+  /// milliseconds, and ignores cancellation.
   package static func kill(allIn directory: String) throws {
     let deadline = ContinuousClock.now + .seconds(10)
     while true {
@@ -63,12 +63,12 @@ package struct ServerProcess: Hashable, Sendable {
 
   static let senderTitle = "postgres: walsender \(replicationRole) "
 
-  /// What `ps` shows of a process.
+  /// The process title, as `ps` shows it.
   static func title(of pid: pid_t) -> String {
     String((DurableFile.text("/proc/\(pid)/cmdline") ?? "").prefix { $0 != "\0" })
   }
 
-  /// Whether it still lives, in this very directory.
+  /// Whether the process is alive and has this working directory.
   func works(in directory: String) -> Bool { Self.works(pid, in: directory) }
 
   /// Unlike `works(in:)`, it does not touch the data's disk, which may be stalled.
@@ -79,9 +79,9 @@ package struct ServerProcess: Hashable, Sendable {
 
   func signal(_ number: Int32) { Glibc.kill(pid, number) }
 
-  /// By the directory itself, not its name, which may be a link. Not to be asked of other programs' processes: one may work in
-  /// a directory of a server that is gone, and hold up whoever looks. A zombie has no working directory, so a process that only
-  /// waits to be reaped does not count.
+  /// Compares inodes, because the path may be a link. Do not call it for other programs' processes: their
+  /// working directory may be on a dead network mount, where `stat` blocks. A zombie has no working directory
+  /// and does not count.
   private static func works(_ pid: pid_t, in directory: String) -> Bool {
     var (own, other) = (stat(), stat())
     guard stat("/proc/\(pid)/cwd", &own) == 0, stat(directory, &other) == 0 else { return false }

@@ -14,7 +14,7 @@ package struct ServerSettings: Hashable, Sendable {
   var directory: DatabaseDirectory
   var usesTLS: Bool
   var parameters: [Setting]
-  /// A standby's least values: `ControlData.limits`.
+  /// The minimum values for a standby: `ControlData.limits`.
   var primaryLimits: [String: Int] = [:]
 
   package init(
@@ -65,24 +65,26 @@ package struct ServerSettings: Hashable, Sendable {
       + owned.map { Setting($0.0, $0.1) }
   }
 
-  /// What a stack file may change.
+  /// The settings that a stack file may override.
   private var defaults: [(String, String)] {
     [
       ("shared_buffers", "128MB"), ("max_connections", "100"),
-      // A slot must not fill the disk for a standby that never returns; it is cloned anew then.
+      // A slot must not fill the disk for a standby that never returns. Past this limit the standby is cloned
+      // again.
       ("max_slot_wal_keep_size", "4GB"), ("wal_keep_size", "128MB"),
       ("log_timezone", "UTC"), ("timezone", "UTC"), ("synchronous_commit", "on"),
       ("lc_messages", "C"),
-      // A reader on the standby holds up replay, which a promotion has to make up for.
+      // A query on the standby delays replay, and a promotion has to catch up.
       ("max_standby_streaming_delay", "1s"), ("max_standby_archive_delay", "1s"),
       ("log_line_prefix", "%m [%p] %q%u@%d "), ("log_checkpoints", "on"),
       ("tcp_keepalives_idle", "5"), ("tcp_keepalives_interval", "1"), ("tcp_keepalives_count", "3"),
-      // It also ends a client that is there and takes nothing: `pg_dump` into a slow pipe, a copy onto a slow disk.
+      // This also disconnects a live client that stops reading: `pg_dump` into a slow pipe, a copy onto a
+      // slow disk.
       ("tcp_user_timeout", "30s"),
     ]
   }
 
-  /// What the manager's own working rests on.
+  /// The settings that the manager depends on.
   private var owned: [(String, String)] {
     [
       ("listen_addresses", address == "127.0.0.1" ? address : "127.0.0.1,\(address)"), ("port", String(port)),
@@ -134,8 +136,8 @@ package struct ServerSettings: Hashable, Sendable {
         ]))
   }
 
-  /// How data is copied from another server: hours of work must outlive a minute without an answer. Commits wait for
-  /// none of this name.
+  /// The connection for copying data from another server. A copy may take hours and must survive a minute of
+  /// silence. Commits never wait for its application name.
   func copyConnection(to upstream: DatabaseAction.Upstream) -> [ConnectionParameter] {
     connection(
       to: upstream, as: Database.copyName,
@@ -150,7 +152,7 @@ package struct ServerSettings: Hashable, Sendable {
       ])
   }
 
-  /// How the manager asks another node's server something.
+  /// The connection for the manager's queries to another node's server.
   func probeConnection(to upstream: DatabaseAction.Upstream) -> [ConnectionParameter] {
     connection(to: upstream, as: "tercetd", [("options", SessionOptions.text(SessionOptions.unprivileged))])
   }

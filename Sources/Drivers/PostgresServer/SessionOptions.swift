@@ -18,7 +18,7 @@ enum SessionOptions {
       "log_min_duration_statement=-1", "log_min_duration_sample=-1", "log_transaction_sample_rate=0",
     ]
 
-  /// The manager's commits do not wait for a standby, which may be away.
+  /// The manager's commits do not wait for a standby, which may be down.
   static let writing =
     reading + ["synchronous_commit=local", "default_transaction_read_only=off", "lc_messages=C"]
 

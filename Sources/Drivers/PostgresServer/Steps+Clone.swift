@@ -3,20 +3,20 @@ internal import Logging
 internal import Support
 
 extension Steps {
-  /// Makes the data here the primary's, by a rewind of what is there or by a copy.
+  /// Replaces this node's data with the primary's, by a rewind or a full copy.
   func clone(_ action: DatabaseAction, from upstream: DatabaseAction.Upstream, _ tools: Tools) async throws {
     try check(standbyName: upstream.standbyName)
     // Refuses a running primary before anything is copied over the network.
     let server = try await startedStandby()
     let isRequested = action.request.map { $0 != directory.completedRequest } ?? false
     if !isRequested, isFreshCopy(for: upstream, action) { return }
-    // It serves nobody, and would take the copy's slot again and again.
+    // A standby that is not ready serves no clients, and would keep taking the copy's slot.
     if let server, server.status != "ready" { try await stop() }
     for orphan in [directory.cloning, directory.rewinding] {
       try ServerProcess.kill(allIn: orphan)
       try Directory.remove(orphan)
     }
-    // They are needed to connect.
+    // The certificates are needed to connect.
     try copyCertificates(owner: tools.owner)
     try checkSiteFiles(on: upstream, action)
     if !action.keepsFormerData, !isRequested, try await rewind(action, to: upstream, tools) { return }
@@ -24,14 +24,14 @@ extension Steps {
     if let request = action.request { try directory.record(completedRequest: request) }
   }
 
-  /// Copies the primary's data beside what is there, and takes it into use only when it is whole.
+  /// Copies the primary's data into a separate directory, and moves it into place when it is complete.
   private func copy(
     _ action: DatabaseAction, from upstream: DatabaseAction.Upstream, _ tools: Tools
   ) async throws {
     let target = directory.cloning
     let timeline = try? await tools.controlData(of: directory.data).timeline
     let holdsTail = directory.mayHoldTail(on: timeline)
-    // What the old data will take the place of makes room before.
+    // Free space first by removing the kept data that the old data will supersede.
     try directory.removeKept(butNewest: holdsTail ? 0 : 1)
     try directory.removeUnusedTablespaces()
     try Directory.make(target, mode: 0o700, owner: tools.owner)
@@ -39,20 +39,20 @@ extension Steps {
       try await fetch(action, from: upstream, to: target, tools)
       try checkSiteFiles(on: upstream, action)
     } catch {
-      // The tool has a second process, which outlives it by a moment and would still write here.
+      // `pg_basebackup` has a second process, which briefly outlives it and would still write here.
       try ServerProcess.kill(allIn: target)
-      // The next attempt begins anew, and until then the disk has better uses.
+      // The next attempt starts over, so free the space now.
       try? Directory.remove(target)
       try? directory.removeUnusedTablespaces()
       throw error
     }
     try await finish(target, action, following: upstream, tools)
-    // An earlier copy of this primary is worth less than what is kept already.
+    // An earlier copy of the same primary must not displace data that is already kept.
     let (old, new) = (await tools.history(of: directory.data), await tools.history(of: target))
     try Task.checkCancellation()
     let isEarlierCopy = old != nil && old == new
     let keepsOld = holdsTail || action.keepsFormerData && !directory.isEmpty && !isEarlierCopy
-    // It served what it had while the copy was made.
+    // The standby served its old data during the copy.
     if try await startedStandby() != nil { try await stop() }
     try ServerProcess.kill(allIn: directory.data)
     try directory.adopt(target, keepingOld: keepsOld, epoch: action.epoch)
@@ -60,8 +60,8 @@ extension Steps {
     logger.info("database \(database): cloned from \(upstream.address):\(upstream.port)")
   }
 
-  /// Keeps the data here from being replaced by that of a primary that has lost the site's files. Its own probe needs
-  /// seconds to tell, and `pg_basebackup` does not notice.
+  /// Keeps this node's data from being replaced by that of a primary that has lost the site's files. The
+  /// primary's own probe takes seconds to detect that, and `pg_basebackup` does not notice.
   private func checkSiteFiles(on upstream: DatabaseAction.Upstream, _ action: DatabaseAction) throws {
     guard !directory.isEmpty else { return }
     let source = settings(action, role: .standby(upstream: upstream)).probeConnection(to: upstream)
@@ -77,9 +77,10 @@ extension Steps {
       field: "the primary's data", reason: "lacks \(path), so it does not replace the data here")
   }
 
-  /// A copy for this very standby that no server has run on yet: the step was carried out before.
+  /// Whether the data is a copy for this standby that no server has run on yet, which means that the step is
+  /// already done.
   private func isFreshCopy(for upstream: DatabaseAction.Upstream, _ action: DatabaseAction) -> Bool {
-    // One that a server could not start from is made anew.
+    // A copy that a server failed to start from is made again.
     guard directory.isMarkedAsStandby, DurableFile.text(directory.data + "/backup_label") != nil,
       DurableFile.text(directory.data + "/postmaster.opts") == nil
     else { return false }
@@ -111,10 +112,10 @@ extension Steps {
     }
   }
 
-  /// Gives a copy up that will not fit, before the disk is full for every server on it.
+  /// Aborts a copy that will not fit, before it fills the disk for every server on it.
   private nonisolated func checkRoom(for progress: String, in target: String) throws {
     guard let copy = CopyProgress(progress), let free = Directory.freeBytes(of: target) else { return }
-    // What is written on the primary during the rest of the copy comes with it.
+    // Allow for the WAL that the primary writes during the rest of the copy.
     let left = copy.totalBytes - min(copy.totalBytes, copy.doneBytes)
     let needed = left + left / 20
     guard needed > free else { return }
@@ -122,7 +123,7 @@ extension Steps {
       directory: directory.path, needed: needed, free: free, old: [directory.data] + directory.kept)
   }
 
-  /// Makes data that came from the primary a standby's.
+  /// Configures data that came from the primary as a standby.
   func finish(
     _ target: String, _ action: DatabaseAction, following upstream: DatabaseAction.Upstream, _ tools: Tools
   ) async throws {
@@ -136,7 +137,7 @@ extension Steps {
   }
 }
 
-/// How far a copy has come, as pg_basebackup tells it: `4711/81234 kB (5%), 0/1 tablespace`.
+/// A progress line of `pg_basebackup`: `4711/81234 kB (5%), 0/1 tablespace`.
 package struct CopyProgress: Hashable, Sendable {
   package var doneBytes: UInt64
   package var totalBytes: UInt64

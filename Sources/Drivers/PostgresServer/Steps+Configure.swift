@@ -6,9 +6,10 @@ extension Steps {
   /// The settings of this node's server for an action.
   func settings(_ action: DatabaseAction, role: ServerSettings.Role) -> ServerSettings {
     var parameters = action.specification.parameters
-    // The step has fallen back to earlier ones.
+    // The step has fallen back to the last accepted parameters.
     if rejected?.parameters == parameters { parameters = directory.parameters(.accepted) ?? [] }
-    // With `relax_after: never` nobody copies a secondary anew for which commits wait: it must find all that it lacks.
+    // With `relax_after: never`, a secondary that commits wait for is never cloned again, so its slot must
+    // keep all the WAL that it lacks.
     if case .primary(synchronousStandby: .some) = role, action.specification.relaxAfter == nil,
       parameters["max_slot_wal_keep_size"] == nil
     {
@@ -60,8 +61,8 @@ extension Steps {
     settingsRecord.add(correction: "Tercet " + correction)
   }
 
-  /// Lets the running server read its configuration again. The postmaster tells its children before it takes
-  /// the next connection, so whoever sees a value on a new connection knows that all have been told.
+  /// Makes the server reload its configuration. The postmaster signals its children before it accepts the
+  /// next connection, so a value seen on a new connection proves that all of them were signalled.
   func reload(_ server: ServerProcess) { server.signal(SIGHUP) }
 
   private func dropOverrides(in target: String, forbiddenBy written: WrittenSettings, owner: Owner?) throws

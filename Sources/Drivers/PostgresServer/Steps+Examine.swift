@@ -71,7 +71,7 @@ package struct WALHistory: Hashable, Sendable {
     guard
       earlier.allSatisfy({ forkPosition(of: $0, history: file) == forkPosition(of: $0, history: other.file) })
     else { return false }
-    // Two servers that were promoted apart may have the same number.
+    // Two servers that were promoted independently may have the same timeline number.
     if timeline == other.timeline { return !wasPrimary && end <= other.end }
     return forkPosition(of: timeline, history: other.file).map { end <= $0 } ?? false
   }

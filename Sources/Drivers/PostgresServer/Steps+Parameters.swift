@@ -1,8 +1,9 @@
 internal import Cluster
 internal import Logging
 
-// The log holds only validated parameters, but this node may have been away, lack a library, or have inherited invalid
-// ones from an older release. Postgres ignores every reload of a file with an error, so none may reach the server.
+// The Raft log holds only validated parameters, but this node may have been down, lack a library, or have
+// inherited invalid ones from an older release. Postgres ignores every reload of a file with an error, so no
+// invalid parameter may reach the server.
 
 extension Steps {
   /// The desired parameters if Postgres takes them here, otherwise the last that it took.

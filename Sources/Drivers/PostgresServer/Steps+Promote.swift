@@ -3,10 +3,11 @@ internal import Glibc
 internal import Logging
 
 extension Steps {
-  /// Makes the standby the primary without losing what it received. Once it no longer receives, no commit on
-  /// the old primary can be acknowledged any more: this is what keeps two primaries apart, not a clock.
+  /// Promotes the standby without losing any WAL that it received. Once it stops receiving, the old primary
+  /// can no longer acknowledge commits. This, and not a clock, keeps two primaries from both acknowledging.
   func promote(_ action: DatabaseAction, _ tools: Tools) async throws {
-    // Paused for its primary's higher limits, it would end at the promotion. The next start has them.
+    // A standby that paused for its primary's higher limits would exit on promotion. Restart it with those
+    // limits.
     if let server = ServerProcess.running(in: directory.data),
       (try? Connection(to: server).isReplayPaused()) == true
     {
@@ -17,7 +18,7 @@ extension Steps {
     let deaf = ServerSettings.Role.standby(upstream: nil)
     if ServerProcess.running(in: directory.data) == nil {
       if !directory.isMarkedAsStandby {
-        // A server that ended in the middle of its promotion, or before that was committed, goes on with it.
+        // Resume a promotion if the server stopped during it, or before it was committed.
         guard directory.promotingEpoch == action.epoch else {
           throw PostgresError.wrongRole(
             database: database,
@@ -41,9 +42,10 @@ extension Steps {
     try await settleAsPrimary(action, server, tools)
   }
 
-  /// A standby that was started during a transaction of more than 64 subtransactions takes no connections before that has
-  /// ended (`ProcArrayApplyRecoveryInfo` in Postgres), and never hears so of a primary that is gone. It is promoted by a
-  /// signal: Postgres ends reception first, and then replays all that was received.
+  /// A standby that started during a transaction with more than 64 subtransactions accepts no connections
+  /// until that transaction ends (`ProcArrayApplyRecoveryInfo` in Postgres), which it never learns from a
+  /// lost primary. It is promoted by a signal: Postgres stops receiving first, and then replays all received
+  /// WAL.
   private func promoteUnreachable(_ action: DatabaseAction, _ tools: Tools) async throws {
     let deadline = ContinuousClock.now + .seconds(5)
     while let server = ServerProcess.running(in: directory.data), server.status == "starting",
@@ -71,8 +73,8 @@ extension Steps {
     let began = ContinuousClock.now
     while let pid = try connection.walReceiver() {
       let waited = ContinuousClock.now - began
-      // The startup process ends it only when it has replayed all there is; telling it directly is quicker.
-      // One that was stopped (SIGSTOP) takes the signal when it goes on.
+      // The startup process would stop the receiver only after replaying everything; a signal is quicker.
+      // SIGCONT makes a stopped receiver handle it.
       kill(pid, SIGTERM)
       kill(pid, SIGCONT)
       guard waited < .seconds(5) else {
@@ -82,8 +84,8 @@ extension Steps {
     }
   }
 
-  /// Waits until what was received is replayed, as far as it goes forward. The promotion itself replays the
-  /// rest before it ends: reception may have ended inside a record, which is never replayed.
+  /// Waits until the received WAL is replayed, or replay stops advancing: reception may have ended inside a
+  /// record, which is never replayed. The promotion itself replays any remainder.
   private func awaitReplay(_ connection: Connection) async throws {
     var last = try connection.receivedAndReplayed()
     var progressed = ContinuousClock.now
@@ -96,9 +98,9 @@ extension Steps {
     }
   }
 
-  /// Keeps the log for the former primary, however late it comes: `admit` hands it over, and `max_slot_wal_keep_size`
-  /// ends it. Made on a standby, the slot begins where its last checkpoint does, which a rewind needs; the first
-  /// checkpoint of the new primary would remove that.
+  /// Retains WAL for the former primary, however late it returns. `admit` hands the slot over, and
+  /// `max_slot_wal_keep_size` bounds it. A slot created on a standby begins at its last checkpoint. A rewind
+  /// needs that WAL, and the new primary's first checkpoint would remove it.
   private func reserveLog(_ connection: Connection) {
     do {
       _ = try connection.query(
@@ -124,7 +126,8 @@ extension Steps {
     }
   }
 
-  /// Replay would wait for them for `max_standby_streaming_delay`, and does not see a reload meanwhile.
+  /// Terminates queries that block replay. It would wait `max_standby_streaming_delay` for them, and does not
+  /// see a reload meanwhile.
   private func endReadersInTheWay(_ connection: Connection) throws {
     let ended = try connection.query(
       """
@@ -148,8 +151,8 @@ extension Steps {
     requestCheckpoint(of: server)
   }
 
-  /// Until the first checkpoint on the new timeline the control file still tells the old one, which misleads
-  /// whoever compares the two servers. It may take long, and nobody waits for it.
+  /// Until the first checkpoint on the new timeline, the control file still shows the old one, which misleads
+  /// comparisons of the two servers. The checkpoint may take long, so it runs in the background.
   private func requestCheckpoint(of server: ServerProcess) {
     QueueExecutor.detach(label: "postgres.checkpoint.\(database)") { [logger, database] in
       do {

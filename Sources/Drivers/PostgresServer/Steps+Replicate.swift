@@ -2,11 +2,12 @@ internal import Cluster
 internal import Logging
 
 extension Steps {
-  /// Lets a standby connect: its slot keeps the WAL it needs; slots of earlier ones would fill the disk.
+  /// Lets a standby connect. Creates the slot that keeps its WAL, and drops those of earlier standbys, which
+  /// would fill the disk.
   func admit(_ action: DatabaseAction, standby: String, _ tools: Tools) async throws {
     try check(standbyName: standby)
     let (server, connection) = try await connectToPrimary()
-    // Nobody counts on the standby of an earlier epoch any more: commits would wait for it in vain.
+    // Drop the synchronous standby of an earlier epoch: commits would wait for it in vain.
     let present = standbyName(in: try connection.setting("synchronous_standby_names"))
     let role = ServerSettings.Role.primary(synchronousStandby: present == standby ? present : nil)
     try configure(directory.data, for: action, role: role, owner: tools.owner)
@@ -36,7 +37,7 @@ extension Steps {
       SELECT pg_create_physical_replication_slot($1, true)
       WHERE NOT EXISTS (SELECT FROM pg_replication_slots WHERE slot_name = $1)
       """, [slot])
-    // WAL that a lost slot no longer keeps cannot come back; a new slot serves the copy that must follow.
+    // The WAL of a lost slot cannot be recovered; a new slot serves the copy that must follow.
     let isLost = try connection.query(
       "SELECT FROM pg_replication_slots WHERE slot_name = $1 AND wal_status = 'lost'", [slot])
     if !isLost.isEmpty {
@@ -45,15 +46,15 @@ extension Steps {
     }
   }
 
-  /// Sets whom commits wait for and proves that it is in force.
+  /// Sets the synchronous standby and proves that the setting is in effect.
   func synchronize(_ action: DatabaseAction, standby: String?, _ tools: Tools) async throws {
     try check(standbyName: standby)
     let (server, connection) = try await connectToPrimary()
     let isProven = standby.map { directory.hasPassedBarrier($0, of: server) } ?? false
     if !isProven { try directory.forgetBarrier() }
     if standby != nil, !isProven, try connection.setting("synchronous_standby_names").isEmpty {
-      // Most is written while commits wait for nobody yet: should the standby be lost during the checkpoint below, nobody
-      // can let them go on before that ends (`CheckpointWriteDelay`).
+      // Flush most data while commits are still asynchronous. If the standby is lost during the checkpoint
+      // below, waiting commits cannot be released until it ends (`CheckpointWriteDelay`).
       _ = try connection.query("CHECKPOINT", within: .seconds(600))
     }
     let changed = try configure(
@@ -61,10 +62,10 @@ extension Steps {
     reload(server)
     let expected = standby.map(synchronousNames(for:)) ?? ""
     try await awaitSetting("synchronous_standby_names", expected, of: server)
-    // To wait for nobody needs no proof, and a checkpoint would only hold it up.
+    // Asynchronous mode needs no proof, and a checkpoint would only delay it.
     if standby == nil || isProven && !changed { return }
-    // Backends wait only once the checkpointer has raised a flag in shared memory, and it looks at a reload
-    // only between checkpoints: one that begins after the reload proves that it has looked.
+    // Backends wait only once the checkpointer has set a flag in shared memory, and it handles a reload only
+    // between checkpoints. A checkpoint that begins after the reload proves that the flag is set.
     _ = try connection.query("CHECKPOINT", within: .seconds(600))
     try await awaitSetting("synchronous_standby_names", expected, of: server)
     if let standby { try directory.record(barrier: standby, of: server) }
@@ -100,7 +101,7 @@ extension Steps {
       }
       for other in others {
         if let pid = other[1] { _ = try connection.query("SELECT pg_terminate_backend($1::int)", [pid]) }
-        // It may be in use again at once; the next round sees to it.
+        // The slot may be in use again already; the next iteration retries.
         _ = try? connection.query("SELECT pg_drop_replication_slot($1)", [other[0]])
       }
       try await Task.sleep(for: .milliseconds(10))

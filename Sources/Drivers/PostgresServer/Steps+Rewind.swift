@@ -4,11 +4,11 @@ internal import Support
 internal import Synchronization
 
 extension Steps {
-  /// Turns a former primary's data into its successor's: what it alone had goes, and only what has changed since comes
-  /// over the network. False when it has to be copied whole.
+  /// Rewinds a former primary's data to follow its successor. Diverged changes are discarded, and only
+  /// changed data is transferred. Returns false if a full copy is needed.
   ///
-  /// `pg_rewind` changes the data where it lies. It has another name meanwhile, so that half of it is never taken for a
-  /// database; the log that goes is kept aside before.
+  /// `pg_rewind` works in place, so the directory is renamed meanwhile and a partial result is never taken
+  /// for a database. The diverged WAL is saved first.
   func rewind(
     _ action: DatabaseAction, to upstream: DatabaseAction.Upstream, _ tools: Tools
   ) async throws -> Bool {
@@ -21,7 +21,7 @@ extension Steps {
       var control = try await identifiedData(action, tools)
       guard directory.mayHoldTail(on: control.timeline) else { return false }
       if !control.state.hasPrefix("shut down") { control = try await recoveredData(tools) }
-      // A log that ends before the fork needs no rewind, and still its server does not follow.
+      // WAL that ends before the fork needs no rewind, so a rewind would not fix this server.
       guard let fork = try await fork(from: control, source), control.checkpoint >= fork else {
         return false
       }
@@ -52,20 +52,20 @@ extension Steps {
     }
   }
 
-  /// Replays the log of a server that crashed, and shuts down; returns the state after that.
+  /// Runs crash recovery, shuts down, and returns the resulting control data.
   private func recoveredData(_ tools: Tools) async throws -> ControlData {
     try ServerProcess.kill(allIn: directory.data)
     try removeStaleLocks(directory.data)
-    // The checkpoint at its end must not remove the log back to the last one that both servers had.
+    // The final checkpoint must keep the WAL back to the last checkpoint that both servers share.
     try await tools.run(
       "postgres", ["--single", "-D", directory.data, "-c", "wal_keep_size=1TB", "template1"],
       in: directory.data)
     return try await tools.controlData(of: directory.data)
   }
 
-  /// Where the primary's history left this server's timeline; nil when it never did, as on the same timeline, where
-  /// `pg_rewind` finds nothing to do however much two servers differ. Nil as well when the primary has not kept its log
-  /// since: a server that is rewound all the same waits for it for ever.
+  /// The position at which the primary's history left this server's timeline. Nil if it never did, as on the
+  /// same timeline, where `pg_rewind` does nothing however much two servers differ. Also nil if the primary
+  /// no longer has the WAL from there on, which a rewound server would wait for indefinitely.
   private func fork(
     from control: ControlData, _ source: [ServerSettings.ConnectionParameter]
   ) async throws -> LSN? {
@@ -79,7 +79,7 @@ extension Steps {
         FROM pg_control_checkpoint(), substr(pg_walfile_name(pg_current_wal_lsn()), 1, 8) AS present
         """, within: .seconds(10)
       ).first
-      // Before its first checkpoint, `pg_rewind` takes it for a server of the old timeline.
+      // Before the primary's first checkpoint, `pg_rewind` takes it for a server on the old timeline.
       if row?[0] == "t" {
         guard let fork = forkPosition(of: control.timeline, history: row?[1] ?? "") else { return nil }
         let (bytes, timeline) = (control.walSegmentBytes, control.timeline)
@@ -95,7 +95,7 @@ extension Steps {
     }
   }
 
-  /// Copies the log that only this server has, at most its first gigabyte; returns the directory.
+  /// Saves the WAL that only this server has, at most its first gigabyte, and returns the directory.
   private func keepLog(
     from fork: LSN, _ control: ControlData, _ action: DatabaseAction, owner: Owner?
   ) throws -> String {
@@ -126,7 +126,7 @@ extension Steps {
       guard let label = DurableFile.text(target + "/backup_label") else {
         throw PostgresError.unreadableData(directory: target, reason: "pg_rewind left it as it was")
       }
-      // The primary may have kept its log since the fork, and not since the checkpoint before.
+      // The primary may have its WAL from the fork on, but not from the checkpoint before it.
       let names = Directory.names(in: target + "/pg_wal")
       guard names.contains(where: { $0.count == 24 && label.contains("\($0.dropFirst(8)))") }) else {
         throw PostgresError.unreadableData(
@@ -136,7 +136,8 @@ extension Steps {
       try Directory.move(target, to: directory.data)
       throw PostgresError.toolMissing(path: path)
     } catch PostgresError.toolFailed(let tool, let status, let message) {
-      // It tells before it changes anything, and at last why it failed: whoever has heard that has heard all.
+      // `pg_rewind` prints "need to copy" before it changes anything, and its error last. An error without
+      // that line means that the data is untouched.
       if message.contains("pg_rewind: error:"), !hasBegun.withLock({ $0 }) {
         try Directory.move(target, to: directory.data)
       }
@@ -145,7 +146,7 @@ extension Steps {
   }
 }
 
-/// Where a history file of Postgres says that a timeline was left: `1<tab>0/3000148<tab>reason` in each line.
+/// The position at which a timeline ends, from a history file with lines like `1<tab>0/3000148<tab>reason`.
 package func forkPosition(of timeline: UInt64, history: String) -> LSN? {
   for line in history.split(separator: "\n") {
     let fields = line.split(separator: "\t")
@@ -154,7 +155,7 @@ package func forkPosition(of timeline: UInt64, history: String) -> LSN? {
   return nil
 }
 
-/// The name of a file of the log, by its number from the log's beginning.
+/// The file name of a WAL segment, given its absolute number.
 package func segmentName(_ segment: UInt64, timeline: UInt64, bytes: UInt64) -> String {
   let perFile = (1 << 32) / bytes
   return [timeline, segment / perFile, segment % perFile].map(eightDigits).joined()
@@ -166,11 +167,11 @@ func eightDigits(_ number: UInt64) -> String {
 }
 
 extension Tools {
-  /// The number of some data's timeline, and where each before it ended: two servers that were promoted apart may have
-  /// timelines of one number. Nil when it cannot be told.
+  /// The data's timeline number and history. The number alone is ambiguous for two servers that were promoted
+  /// independently. Nil if it cannot be read.
   func history(of directory: String) async -> String? {
     guard let timeline = try? await controlData(of: directory).timeline else { return nil }
-    // The first has none.
+    // The first timeline has no history file.
     let file = directory + "/pg_wal/" + eightDigits(timeline) + ".history"
     guard let text = timeline == 1 ? "" : DurableFile.text(file) else { return nil }
     return "\(timeline)\n\(text)"

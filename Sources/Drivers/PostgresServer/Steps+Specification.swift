@@ -1,7 +1,7 @@
 internal import Cluster
 
 extension Steps {
-  /// Brings what a specification says of a running server into force; its part in replication stays.
+  /// Applies a specification to a running server without changing its replication role.
   func configure(
     _ action: DatabaseAction, following upstream: DatabaseAction.Upstream?, _ tools: Tools
   ) async throws {
@@ -22,7 +22,7 @@ extension Steps {
     let hasChanged = try configure(directory.data, for: action, role: role, owner: tools.owner)
     if try hasChanged || !hasLoadedConfiguration(connection) { reload(server) }
     try setPassword(action.specification, connection)
-    // The observer reports those that wait for a restart.
+    // The observer reports parameters that wait for a restart.
     try checkParameters(connection)
   }
 
@@ -52,10 +52,10 @@ extension Steps {
     }
   }
 
-  /// Whether the server has read its files since they were written: a process that was killed may have written them and
-  /// told it nothing.
+  /// Whether the server has read its files since they were written. A killed manager may have written them
+  /// without a reload.
   private func hasLoadedConfiguration(_ connection: Connection) throws -> Bool {
-    // Files' times are whole seconds.
+    // File times have a resolution of one second.
     let rows = try connection.query(
       """
       SELECT date_trunc('second', pg_conf_load_time()) > max((pg_stat_file(name, true)).modification)
@@ -66,7 +66,7 @@ extension Steps {
 
   /// Throws `PostgresError.parameterRefused` for a parameter in the files with which no server would start.
   private func checkParameters(_ connection: Connection) throws {
-    // Reading the file marks, in this session too, what waits for a start.
+    // Reading the file also sets `pending_restart` in this session.
     let unsettled = try connection.query(
       "SELECT name, setting FROM pg_file_settings WHERE error IS NOT NULL ORDER BY name")
     let waiting = try connection.query("SELECT name FROM pg_settings WHERE pending_restart ORDER BY name")
@@ -81,11 +81,11 @@ extension Steps {
     }
   }
 
-  /// Once for each password and life of this process: it is a new secret to Postgres every time.
+  /// Sets each password once per process, because Postgres gets a new verifier every time.
   func setPassword(_ specification: DatabaseSpecification, _ connection: Connection) throws {
     let password = Password(owner: specification.owner, text: specification.password)
     guard passwordInForce != password else { return }
-    // A change whose answer does not come may have been made.
+    // The change may take effect even if its response is lost.
     passwordInForce = nil
     let owner = try connection.quoted(identifier: specification.owner)
     if specification.password.isEmpty {

@@ -3,7 +3,7 @@ internal import Glibc
 internal import Logging
 
 extension Steps {
-  /// Makes an empty database. All of it — roles included — is made under another name first, so that a data
+  /// Creates an empty database. Everything, roles included, is built under another name first, so that a data
   /// directory is never half initialized.
   func initialize(_ action: DatabaseAction, _ tools: Tools) async throws {
     if directory.isEmpty, let seed = action.seed {
@@ -39,14 +39,14 @@ extension Steps {
       try await start(action, as: .primary(synchronousStandby: standby), tools)
     }
     await guardLink.start()
-    // A server that has just started has told its checkpointer, but only the barrier proves it.
+    // A server that has just started has informed its checkpointer, but only the barrier proves it.
     try await synchronize(action, standby: standby, tools)
   }
 
   /// Starts the server as a standby, or points a running standby to its upstream.
   func follow(_ action: DatabaseAction, _ upstream: DatabaseAction.Upstream, _ tools: Tools) async throws {
     try check(standbyName: upstream.standbyName)
-    // It comes with the primary's data, and may change there.
+    // A standby's password is replicated from the primary, and may change there.
     passwordInForce = nil
     let control = try await identifiedData(action, tools)
     let role = ServerSettings.Role.standby(upstream: upstream)
@@ -69,7 +69,7 @@ extension Steps {
       try directory.markAsStandby(primaryUntil: control.timeline, owner: tools.owner)
     }
     try removeSlots()
-    // A process that was killed after a copy may have left them.
+    // A process that was killed after a copy may have left surplus kept directories.
     try directory.removeKept(butNewest: 1)
     do {
       try await start(action, as: role, tools)
@@ -98,7 +98,7 @@ extension Steps {
     }
   }
 
-  /// The new primary admits this node at about the same moment.
+  /// Retries briefly, because the new primary admits this node at about the same moment.
   private func examineFormerPrimary(
     _ control: ControlData, end: LSN, _ action: DatabaseAction, _ upstream: DatabaseAction.Upstream
   ) async throws {
@@ -112,8 +112,8 @@ extension Steps {
     }
   }
 
-  /// Nobody follows a standby. What a former primary kept for its own would fill the disk, and with `hot_standby_feedback`
-  /// hold up vacuum on the new one.
+  /// A standby has no followers. A former primary's slots would fill the disk, and with
+  /// `hot_standby_feedback` block vacuum on the new primary.
   private func removeSlots() throws {
     let slots = directory.data + "/pg_replslot"
     for name in Directory.names(in: slots) where name.hasPrefix("tercet_") {
@@ -126,7 +126,7 @@ extension Steps {
   /// - Parameter overrides: settings for the command line, which win over the files.
   func start(_ tools: Tools, data: String? = nil, overrides: String = "") async throws {
     let data = data ?? directory.data
-    // After a postmaster's violent end its children may live on and finish what they were doing.
+    // The children of a killed postmaster may still be running.
     try ServerProcess.kill(allIn: data)
     try removeStaleLocks(data)
     try FenceFile.reset(in: data, owner: tools.owner)
@@ -150,7 +150,7 @@ extension Steps {
     }
   }
 
-  /// The process that writes a server's log outlives the server for a moment, in which the reason comes.
+  /// Waits for the logging collector, which briefly outlives the server and may still write the reason.
   private func untilLogIsWritten(_ data: String) async {
     let deadline = ContinuousClock.now + .seconds(2)
     while !ServerProcess.all(in: data).isEmpty, ContinuousClock.now < deadline, !Task.isCancelled {
@@ -161,7 +161,7 @@ extension Steps {
   /// A standby that is up or recovering; nil when no server runs.
   func startedStandby() async throws -> ServerProcess? {
     guard let server = ServerProcess.running(in: directory.data) else { return nil }
-    // One that recovers takes no connections yet; the directory's mark tells what it is.
+    // A recovering server accepts no connections yet, so `standby.signal` identifies it.
     if server.status == "standby" || (server.status == "starting" && directory.isMarkedAsStandby) {
       return server
     }
@@ -188,8 +188,8 @@ extension Steps {
     }
   }
 
-  /// No server works here: what says otherwise holds a pid that is another process's by now, or a zombie's,
-  /// and would keep Postgres from starting.
+  /// Call only when no server runs here. A stale lock file may name a reused pid or a zombie, and would keep
+  /// Postgres from starting.
   func removeStaleLocks(_ data: String) throws {
     try DurableFile.remove(data + "/postmaster.pid")
     for name in Directory.names(in: directory.run) where name.hasPrefix(".s.PGSQL.") {
@@ -201,7 +201,7 @@ extension Steps {
 
   private func makeData(_ action: DatabaseAction, _ tools: Tools) async throws {
     let target = directory.initializing
-    // Of an attempt before this one nothing is left.
+    // An earlier attempt's data is discarded, and its password with it.
     passwordInForce = nil
     try ServerProcess.kill(allIn: target)
     try Directory.remove(target)
@@ -213,7 +213,7 @@ extension Steps {
         "--data-checksums", "--auth-local", "peer", "--auth-host", "scram-sha-256", "--no-instructions",
       ], in: target)
     try configure(target, for: action, role: .primary(synchronousStandby: nil), owner: tools.owner)
-    // Nobody but this process may see the database before it is whole.
+    // Only this process may connect before the database is complete.
     try await start(tools, data: target, overrides: "-c listen_addresses= -c archive_mode=off")
     guard let server = ServerProcess.running(in: target) else {
       throw PostgresError.notRunning(database: database)

@@ -2,13 +2,14 @@ internal import Glibc
 internal import Logging
 
 extension Steps {
-  /// Shuts the server down. Afterwards no process of it is left, whatever it took.
+  /// Shuts the server down, by force if necessary. No process of it remains afterwards.
   ///
-  /// - Parameter isUrgent: it is replaced or hung, so its clients gain nothing from a checkpoint first.
+  /// - Parameter isUrgent: the server is replaced or hung, so its clients gain nothing from a checkpoint
+  ///   first.
   func stop(isUrgent: Bool = false) async throws {
     if let server = ServerProcess.running(in: directory.data) {
       if !isUrgent { writeCheckpoint(of: server) }
-      // It may have taken long, and the stop have been given up.
+      // The step may have been cancelled during the checkpoint.
       try Task.checkCancellation()
       try await shutDown(server, in: directory.data, isUrgent: isUrgent)
     } else {
@@ -26,16 +27,16 @@ extension Steps {
     }
   }
 
-  /// Disconnects all clients, writes the shutdown checkpoint and waits for the end; ends it hard, and says so,
-  /// when that takes too long.
+  /// Disconnects all clients, writes the shutdown checkpoint and waits for the exit. If that takes too long,
+  /// it terminates the server and throws `stoppedHard`.
   func shutDown(_ server: ServerProcess, in data: String, isUrgent: Bool = false) async throws {
     server.signal(SIGINT)
     let began = ContinuousClock.now
     while let server = ServerProcess.running(in: data) {
       let waited = ContinuousClock.now - began
       if waited > .milliseconds(1_500) { interruptArchiving() }
-      // One that has not even taken note is frozen: its clients must not wait for the longer limit. A replaced one may
-      // wait for its archiver, while the database has no second copy.
+      // A server that has not begun to stop is frozen, and its clients must not wait for the longer limit. A
+      // replaced one may be waiting for its archiver while the database has no second copy.
       let patience: Duration =
         server.status == "stopping"
         ? (isUrgent ? .seconds(10) : configuration.stopTimeout) : .seconds(isUrgent ? 2 : 5)

@@ -2,16 +2,17 @@ internal import Cluster
 internal import Glibc
 internal import Logging
 
-/// Carries out the steps on one database, one at a time. Each may have been carried out before, in whole or in
-/// part, by this process or one that was killed: it looks at what is there and does the rest.
+/// Carries out the steps on one database, one at a time. Steps are idempotent: each may have run before,
+/// wholly or partly, in this process or a killed one, so it inspects the current state and does the rest.
 actor Steps {
   let database: String
   let directory: DatabaseDirectory
   let configuration: PostgresServer.Configuration
   let logger: Logger
-  /// Set on this node's server, as long as it is the primary.
+  /// The password last set on this node's server; valid while it is the primary.
   var passwordInForce: Password?
-  /// A rewind that changes the data. Until its end there is none here: a newer step waits for it, and does not cancel it.
+  /// The running rewind. There is no usable data until it ends, so a newer step waits for it instead of
+  /// cancelling it.
   var rewinding: Task<Void, any Error>?
   /// Desired parameters that this node's server does not take, and why.
   var rejected: (parameters: [Setting], reason: String)?
@@ -36,7 +37,7 @@ actor Steps {
     executor = QueueExecutor(label: "postgres.steps.\(database)")
   }
 
-  /// Carries out one step. The caller sees to it that no other one is under way.
+  /// Carries out one step. The caller ensures that no other is running.
   func perform(_ action: DatabaseAction) async throws {
     try check(action.specification)
     let seen = max(unsavedEpoch, try directory.epoch())
@@ -98,7 +99,7 @@ actor Steps {
   /// Only the end of this process ends a rewind early.
   func endRewind() { rewinding?.cancel() }
 
-  // MARK: What most steps need
+  // MARK: Shared helpers
 
   /// The state in the data directory. Throws when there is none or it belongs to another database.
   func identifiedData(_ action: DatabaseAction, _ tools: Tools) async throws -> ControlData {

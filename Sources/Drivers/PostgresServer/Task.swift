@@ -1,2 +1,2 @@
-/// Cluster's `Task` is a slot of a service; in this module the word means the language's own.
+/// In this module `Task` means Swift's task, not Cluster's task of a service.
 typealias Task = _Concurrency.Task

@@ -28,8 +28,8 @@ package struct Tools: Sendable {
     }
   }
 
-  /// Runs a program to its end and returns what it wrote; any other status than 0 is an error with the last
-  /// lines it wrote to standard error.
+  /// Runs a program to completion and returns its output. A non-zero status throws an error with its last
+  /// lines of output.
   @discardableResult
   package func run(_ tool: String, _ arguments: [String], in directory: String) async throws -> String {
     let result = try await Subprocess.run(
@@ -42,7 +42,7 @@ package struct Tools: Sendable {
     return result.standardOutput
   }
 
-  /// Runs a program and hands each line that it writes on as it comes. Throwing ends the program.
+  /// Runs a program and passes each line of its output to `progress`. Throwing there ends the program.
   func run(
     _ tool: String, _ arguments: [String], in directory: String,
     progress: @escaping @Sendable (String) throws -> Void
@@ -72,12 +72,12 @@ package struct Tools: Sendable {
     let path = binaries + "/" + tool
     guard access(path, X_OK) == 0 else { throw PostgresError.toolMissing(path: path) }
     var options = PlatformOptions()
-    // A session of its own: neither a signal to this process's group nor its end reaches the server.
+    // A new session keeps the server from being hit by this process's exit or by signals to its group.
     options.createSession = true
     options.teardownSequence = [.gracefulShutDown(allowedDurationToNextStep: .seconds(2))]
     let command = commandPrefix + [path] + arguments
     var variables: [Environment.Key: String] = ["LC_ALL": "C", "PATH": "/usr/bin:/bin"]
-    // Not for a server that stays: its users' outgoing connections would inherit them.
+    // Not for a long-running server, whose users' outgoing connections would inherit them.
     if ["pg_upgrade", "vacuumdb"].contains(tool) {
       variables["PGOPTIONS"] = SessionOptions.text(SessionOptions.writing)
     }
@@ -88,8 +88,9 @@ package struct Tools: Sendable {
       platformOptions: options)
   }
 
-  /// Changes the user by util-linux' setpriv, which is on every Debian. Subprocess' own `userID` forks without
-  /// glibc's knowledge; setuid then waits in the child for a thread that was just being made, for ever.
+  /// Changes the user with util-linux's `setpriv`, which every Debian has. Subprocess's own `userID` forks
+  /// behind glibc's back, so `setuid` in the child can wait for ever for a thread that was just being
+  /// created.
   private var commandPrefix: [String] {
     guard let owner else { return [] }
     return [

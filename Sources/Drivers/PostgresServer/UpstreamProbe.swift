@@ -1,7 +1,7 @@
 internal import Cluster
 internal import Synchronization
 
-/// Asks a standby's primary several times a second whether it is there. This tells a lost zone from a lost manager
+/// Probes a standby's primary several times a second. This distinguishes a lost zone from a lost manager
 /// sooner than the WAL receiver's timeout does.
 actor UpstreamProbe {
   private let settings: ServerSettings

@@ -1,6 +1,6 @@
 import Cluster
 
-/// The first line of every file that is ours.
+/// The first line of every file that Tercet writes.
 let header = "# Written by tercetd, which overwrites it."
 
 /// HAProxy's configuration file: the same text for the same input.

@@ -18,7 +18,7 @@ actor ArchiveAudit {
     var backupWithBadPages: String?
   }
 
-  /// The progress since the newest backup was looked up.
+  /// The progress since the newest backup was read from the catalog.
   private struct Ledger {
     var history: RecoveryPath
     var backup: BackupCatalog.Backup

@@ -22,7 +22,7 @@ package struct BackupCatalog: Hashable, Sendable {
     package var started: Int64
     package var ended: Int64
     package var databaseBytes: UInt64
-    /// What this backup alone takes in the repository.
+    /// The size of this backup alone in the repository.
     package var storedBytes: UInt64
     package var version: String
     /// pgBackRest found pages with wrong checksums in the database.

@@ -91,7 +91,7 @@ extension BackupJob {
     return Int64(time(nil)) - full.started >= Int64(pgBackRest.settings.fullEveryDays) * 86_400 - 3_600
   }
 
-  /// Gives the room back to the WAL archive.
+  /// Frees space for the WAL archive.
   private func removeUnfinishedBackups(of stanza: String) async throws {
     guard let known = try await pgBackRest.catalog()[stanza], known.error == nil else { return }
     let names = try await pgBackRest.output(["repo-ls", "backup/" + stanza]).split(separator: "\n")

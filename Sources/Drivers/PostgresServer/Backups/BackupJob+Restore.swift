@@ -9,7 +9,7 @@ extension BackupJob {
   func restore() async throws -> BackupOutcome {
     let scratch = ScratchServer(
       token: work.token, configuration: configuration, files: files, owner: pgBackRest.owner)
-    // The log may rely on this data already.
+    // The Raft log may already rely on this data.
     if let message = DurableFile.text(scratch.marker) { return BackupOutcome(.succeeded, message) }
     try scratch.remove()
     do {

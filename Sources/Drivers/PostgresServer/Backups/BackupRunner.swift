@@ -162,11 +162,11 @@ final class BackupRunner: Sendable {
     note { $0.outcome = outcome }
   }
 
-  /// Removes what ended runs and removed databases have left, also those of an earlier process. Restored data that no
-  /// database has started from is only a copy of the repository's.
+  /// Removes the files of finished runs and removed databases, including those of an earlier process.
+  /// Restored data that no database has started from is only a copy of the repository's.
   private func tidy() {
     let root = BackupFiles.root(of: configuration.dataDirectory)
-    // Listed first: what a later plan creates is then not among them.
+    // Listed before the plan is read, so that the files of a later plan are not removed.
     let restores = Directory.names(in: configuration.dataDirectory).filter {
       $0.hasPrefix(ScratchServer.prefix)
     }

@@ -35,8 +35,8 @@ struct PgBackRest: Sendable {
     return tools
   }
 
-  /// Fails unless pgBackRest is installed and a repository directory exists. The directory is never created: its disk
-  /// may not be mounted. A child process looks, since a dead mount would block this one.
+  /// Fails unless pgBackRest is installed and a repository directory exists. The directory is never created,
+  /// because its disk may not be mounted. A child process checks it, since a dead mount would block this one.
   func checkRepository() async throws {
     guard access(program, X_OK) == 0 else {
       throw BackupError("pgBackRest is not installed; run `apt install pgbackrest` on the database's nodes")
@@ -84,7 +84,7 @@ struct PgBackRest: Sendable {
       try await checkRepository()
       return try BackupCatalog(json: try await output(options + ["--output=json", "info"]))
     }
-    // This stands for the repository as a whole.
+    // pgBackRest uses this name for an error in the repository as a whole.
     if let error = catalog.stanzas.first(where: { $0.name == "[invalid]" })?.error {
       throw BackupError("the repository \(settings.location) cannot be read: \(explain(error))")
     }
@@ -108,7 +108,7 @@ struct PgBackRest: Sendable {
 
   /// The first error of pgBackRest's log in one line, with a remedy for the common ones.
   static func summary(of log: String) -> String {
-    // What follows is the undeciphered file.
+    // The rest of such a log quotes the undeciphered file.
     if showsWrongPassphrase(log) {
       return "its files cannot be deciphered; check the passphrase"
     }

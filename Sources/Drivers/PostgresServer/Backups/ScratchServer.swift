@@ -55,7 +55,7 @@ struct ScratchServer: Sendable {
     fetchingWith command: String,
     _ tools: Tools
   ) async throws {
-    // Above 125 Postgres gives up. It would take any other error for the end of the WAL.
+    // Postgres aborts recovery on a status above 125. It would take any other error for the end of the WAL.
     let fetch = command.replacing("%", with: "%%") + " archive-get %f %p || exit $(($? == 1 ? 1 : 126))"
     var settings = [
       ("restore_command", fetch), ("recovery_target_action", "promote"), ("hot_standby", "off"),
@@ -78,7 +78,7 @@ struct ScratchServer: Sendable {
     }
     let text = settings.map { "\($0) = '\($1.replacing("\\", with: "\\\\").replacing("'", with: "''"))'\n" }
       .joined()
-    // What `ALTER SYSTEM` has set would win.
+    // `ALTER SYSTEM` settings would override these.
     if FileState(overrides) != nil { try Directory.move(overrides, to: keptOverrides) }
     let contents = [
       ("postgresql.conf", text), ("pg_hba.conf", "local all postgres trust\n"), ("recovery.signal", ""),
@@ -132,7 +132,7 @@ struct ScratchServer: Sendable {
     try DurableFile.write(lines.map { "\($0)\n" }.joined(), to: overrides, mode: 0o600, owner: owner)
   }
 
-  /// The rest of the last line with this text, from the end of the server's log.
+  /// The text that follows the last occurrence of `text` on its line, near the end of the Postgres log.
   func lastLogged(after text: String) -> String? {
     let file = open(log, O_RDONLY | O_CLOEXEC | O_NOFOLLOW)
     guard file >= 0 else { return nil }

@@ -2,7 +2,7 @@ internal import Cluster
 internal import Glibc
 internal import Logging
 
-// What the steps of a live server do for its backups. None of it touches the repository, so none of it can hang there.
+// The backup-related parts of a live server's steps. None touches the repository, so none can hang on it.
 
 extension Steps {
   private var backupFiles: BackupFiles {
@@ -58,7 +58,8 @@ extension Steps {
     }
   }
 
-  /// Before its data is set aside, a primary gets 10 s to archive its last commits, so that they can be restored.
+  /// Before its data is moved away, a primary gets 10 s to archive its last commits, so that they can be
+  /// restored.
   func archiveLastCommits() async {
     guard access(backupFiles.script, F_OK) == 0, let server = ServerProcess.running(in: directory.data),
       let row = try? Connection(to: server).query(

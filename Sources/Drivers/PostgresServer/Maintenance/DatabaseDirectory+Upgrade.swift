@@ -27,7 +27,7 @@ extension DatabaseDirectory {
     try DurableFile.write("\(upgrade) \(systemIdentifier)", to: conversionRecord)
   }
 
-  /// The part that the directory shows.
+  /// The maintenance state as far as the directory shows it.
   var maintenance: MaintenanceObservation {
     var seen = MaintenanceObservation()
     seen.version = Self.version(of: data) ?? 0

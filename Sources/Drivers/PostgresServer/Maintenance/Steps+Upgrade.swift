@@ -3,7 +3,7 @@ internal import Glibc
 internal import Logging
 
 extension Steps {
-  /// Carries out the maintenance steps that have the server to themselves.
+  /// Carries out the maintenance steps that need exclusive use of the server.
   func maintain(_ step: MaintenanceStep, _ action: DatabaseAction, _ tools: Tools) async throws {
     switch step {
     case .convert(let upgrade, let version):
@@ -123,7 +123,8 @@ extension Steps {
     try directory.removeConversion()
   }
 
-  /// A crash between the two renames leaves no data in use, and the step is taken again.
+  /// Moves the data with the system identifier `outgoing` away and installs the desired data. A crash between
+  /// the two renames leaves no data in use, and the step is repeated.
   private func exchange(_ aside: UInt64, _ action: DatabaseAction, _ tools: Tools) async throws {
     if !directory.isEmpty {
       let found = try await tools.controlData(of: directory.data).systemIdentifier

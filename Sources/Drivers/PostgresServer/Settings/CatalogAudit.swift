@@ -1,9 +1,9 @@
 internal import Cluster
 
-/// Finds the objects and the settings of roles and databases that weaken a guarantee. They are their owners', so the
-/// manager only names the statement that undoes them.
+/// Finds objects, and settings of roles and databases, that weaken a guarantee. They belong to their owners,
+/// so the manager only reports the statement that undoes them.
 enum CatalogAudit {
-  /// At most so many findings of each kind are reported.
+  /// The maximum number of findings of each kind.
   private static let limit = 5
 
   /// Each row has a kind, a subject and a statement, which Postgres has quoted.
