@@ -11,6 +11,10 @@ package struct ReportFilter: Sendable {
 
   package init() {}
 
+  /// Whether to report the observation. If so, the filter records it as reported.
+  ///
+  /// - Parameter interval: the least time between two reports of progress alone. Progress that has stopped
+  ///   is reported at once, because other nodes wait for the final position.
   package mutating func isWorthReporting(
     _ observation: DatabaseObservation, at now: ContinuousClock.Instant,
     progressInterval interval: Swift.Duration

@@ -1,7 +1,7 @@
 import Cluster
 
-/// A ban. It is put into words when it is sent: thousands may wait for a minute to be repeated, and what they mean takes
-/// a third of the memory.
+/// A ban. Its expression is rendered only when it is sent: thousands may wait a minute to be repeated, and
+/// this form takes a third of the memory.
 struct Ban: Hashable, Sendable {
   private enum Meaning: Hashable, Sendable {
     case expression(BanExpression)
@@ -10,7 +10,7 @@ struct Ban: Hashable, Sendable {
     case tagged([String], in: TagHeader)
   }
 
-  /// The headers that are in use for tags.
+  /// The headers that carry tags.
   private enum TagHeader: String, CaseIterable {
     case xkey
     case involved = "x-ids-involved"
@@ -27,18 +27,18 @@ struct Ban: Hashable, Sendable {
 
   init(expression: BanExpression) { meaning = .expression(expression) }
 
-  /// Bans that match addresses under one host, or under every host: few bans for many addresses, as every ban is
-  /// tested against every object. No address may hold white space.
+  /// Bans that match addresses under one host, or under every host. Addresses are grouped into few bans,
+  /// because every ban is tested against every object. No address may contain white space.
   static func addresses(_ paths: [String], host: String?) -> [Ban] {
     groups(of: paths).map { Ban(.addresses($0, host: host)) }
   }
 
-  /// Bans that match whatever is tagged with one of the keys, in either of the headers.
+  /// Bans that match objects tagged with one of the keys, in either header.
   static func keys(_ keys: [String]) -> [Ban] {
     groups(of: keys).flatMap { group in TagHeader.allCases.map { Ban(.tagged(group, in: $0)) } }
   }
 
-  /// As it is sent.
+  /// The expression that is sent to Varnish.
   var expression: BanExpression {
     switch meaning {
     case .expression(let expression): expression
@@ -54,7 +54,7 @@ struct Ban: Hashable, Sendable {
     }
   }
 
-  /// The smaller ones that mean the same together; none where it cannot be divided.
+  /// Smaller bans that together are equivalent; empty if it cannot be split.
   var parts: [BanExpression] {
     switch meaning {
     case .addresses(let paths, let host) where paths.count > 1:
@@ -74,8 +74,8 @@ struct Ban: Hashable, Sendable {
     return BanExpression(conditions: [address] + (condition.map { [$0] } ?? []))
   }
 
-  /// Bytes of texts in one ban; escaped four times as many, which the command line still takes. A longer text
-  /// stands alone.
+  /// The bytes of text in one ban. Escaping can quadruple them, which the command line still accepts. A
+  /// longer text gets its own ban.
   private static let groupBytes = 1_500
 
   private static func groups(of texts: [String]) -> [[String]] {
@@ -99,7 +99,8 @@ private func alternatives(_ texts: [String]) -> String {
   var pattern: [UInt8] = []
   for text in texts {
     if !pattern.isEmpty { pattern.append(UInt8(ascii: "|")) }
-    // Byte by byte: with an accent behind it, a parenthesis is another character, and still one to PCRE.
+    // Escape by byte: a parenthesis followed by a combining accent is another `Character`, but still special
+    // to PCRE.
     for byte in text.utf8 {
       if specialBytes.contains(byte) { pattern.append(UInt8(ascii: "\\")) }
       pattern.append(byte)
@@ -108,5 +109,5 @@ private func alternatives(_ texts: [String]) -> String {
   return String(decoding: pattern, as: UTF8.self)
 }
 
-/// What means something else than itself in a regular expression.
+/// The metacharacters of a regular expression.
 private let specialBytes = Array(".[]{}()*+?^$|\\#-".utf8)

@@ -5,12 +5,12 @@ extension BanExpression {
   static let everything = BanExpression(
     conditions: [Condition(field: "obj.status", comparison: "!=", argument: "0")])
 
-  /// Matches what was cached without `tercet.vcl`, and cannot be named by an address. `!~` would match no header that is not
-  /// there; `!=` does.
+  /// Matches objects that were cached without `tercet.vcl` and so cannot be banned by address. `!=` matches a
+  /// missing header; `!~` does not.
   static let nameless = BanExpression(
     conditions: [Condition(field: "obj.http.x-tercet-timed", comparison: "!=", argument: "yes")])
 
-  /// As Varnish's command line takes it: quotes around a field or a comparison confuse it.
+  /// The expression for Varnish's command line, which rejects quotes around a field or a comparison.
   package var command: String {
     conditions.map { "\($0.field) \($0.comparison) \(quoted($0.argument))" }.joined(separator: " && ")
   }

@@ -32,7 +32,7 @@ enum Command: LineRequest {
 
 /// An answer of Varnish's command line.
 struct CommandReply: Sendable {
-  /// 200 for success, 201 for success with a text cut short, 107 for a challenge.
+  /// 200 for success, 201 for success with truncated text, 107 for a challenge.
   var status: Int
   var text: String
 
@@ -45,8 +45,8 @@ struct CommandReply: Sendable {
     return nil
   }
 
-  /// In an answer to `ban.list`: after a title, one line a ban, of its time, references, flags and expression. The
-  /// flag C marks one that is completed.
+  /// The uncompleted bans in a reply to `ban.list`. After a title, each line has a ban's time, references,
+  /// flags and expression. The flag C marks a completed ban.
   var pendingBans: Int {
     text.split(separator: "\n").dropFirst().count {
       let columns = $0.split(separator: " ", maxSplits: 3)
@@ -55,7 +55,7 @@ struct CommandReply: Sendable {
   }
 }
 
-/// Cuts answers out of the stream: "NNN LLLLLLLL\n", then as many bytes as L tells, then a line feed.
+/// Decodes replies: "NNN LLLLLLLL\n", then L bytes, then a line feed.
 struct CommandReplyDecoder: NIOSingleStepByteToMessageDecoder {
   typealias InboundOut = CommandReply
 
@@ -64,7 +64,7 @@ struct CommandReplyDecoder: NIOSingleStepByteToMessageDecoder {
   }
 
   private static let headLength = 13
-  /// More than any `cli_limit` in use; a stranger's stream must not fill our memory.
+  /// Above any `cli_limit` in use. It bounds memory if the peer is not Varnish.
   private static let longest = 16 << 20
 
   mutating func decode(buffer: inout ByteBuffer) throws -> CommandReply? {

@@ -34,10 +34,10 @@ struct Connector: Sendable {
     return line
   }
 
-  /// Connects to the address that takes purges, and makes sure that it is one: other servers may answer 200 to whatever
-  /// they are asked.
+  /// Connects to the purge address and verifies that Varnish accepts purges there: another server may answer
+  /// 200 to any request.
   ///
-  /// - Parameter timeoutMilliseconds: the longest silence while an answer is due.
+  /// - Parameter timeoutMilliseconds: the longest silence while a response is due.
   func openPurgeLine(timeoutMilliseconds timeout: Int) async throws(VarnishError) -> PurgeLine {
     guard let endpoint = configuration.purges else {
       preconditionFailure("a cache without an address for purges is driven by its command line alone")
@@ -50,7 +50,7 @@ struct Connector: Sendable {
       }
     }
     let line = PurgeLine(channel: channel, endpoint: endpoint)
-    // The first answer may not take as long as a page.
+    // The first response gets the short timeout, since it waits for no page.
     let limit = configuration.replyTimeoutMilliseconds
     let deadline =
       timeout <= limit
@@ -104,11 +104,11 @@ struct Connector: Sendable {
     }
   }
 
-  /// Read anew for each connection: the secret may change with Varnish.
+  /// Read for each connection, because the secret may change when Varnish restarts.
   private func readSecret() async throws(VarnishError) -> [UInt8] {
     let path = configuration.secretFile
     do {
-      // A file may lie on a slow disk: not on a thread of the cooperative pool.
+      // Keep a slow disk from blocking the cooperative pool.
       return try await NIOThreadPool.singleton.runIfActive {
         Array(try Data(contentsOf: URL(fileURLWithPath: path)))
       }

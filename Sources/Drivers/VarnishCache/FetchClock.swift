@@ -1,17 +1,17 @@
 package import Cluster
 import Glibc
 
-/// Tells pages that were fetched from before a ban from those that were fetched after it, by the time at which
-/// `tercet.vcl` saw their fetch begin: in seconds since 1970, by the system's clock, which this process shares.
+/// Distinguishes pages whose fetch began before a ban from later ones. `tercet.vcl` marks each page with the
+/// start of its fetch, in seconds since 1970 by the system clock, which this process shares.
 ///
-/// That clock may be set back. So the greatest time counts that it would show had it not been, as far as a fetch can
-/// reach back: what began before the ban is never taken for newer, and what began after it is taken for older for that
-/// long at most.
+/// That clock may be set back. So a mark uses the greatest offset that the clock has had within the longest
+/// fetch time. An earlier fetch is never taken for a later one, and a later one is taken for an earlier one
+/// for at most that time.
 package struct FetchClock {
   private let patience: Swift.Duration
   private let start: ContinuousClock.Instant
-  /// How far the system's clock has been ahead of the one that is never set: the greatest of the last time first, then
-  /// the greatest of those after it, and so on.
+  /// Recent offsets of the system clock from the monotonic clock, as a sliding-window maximum: the greatest
+  /// first, then the greatest of those after it, and so on.
   private var leads: [(lead: Swift.Duration, seen: ContinuousClock.Instant)] = []
 
   /// - Parameter patience: The longest that a fetch may take.
@@ -20,7 +20,7 @@ package struct FetchClock {
     self.start = start
   }
 
-  /// To be called every second or so.
+  /// Samples the system clock. Call it about once a second.
   package mutating func look(at now: ContinuousClock.Instant = .now, _ time: Swift.Duration = Self.systemTime)
   {
     let lead = time - (now - start)
@@ -29,8 +29,8 @@ package struct FetchClock {
     leads.append((lead, now))
   }
 
-  /// A page with this mark or a later one was asked for after now; nil as long as this clock has not been looked at for
-  /// as long as a fetch can take.
+  /// A mark such that pages with it or a later one were requested after now. Nil until the clock has been
+  /// sampled for the longest fetch time.
   package mutating func markOfNext(
     at now: ContinuousClock.Instant = .now, _ time: Swift.Duration = Self.systemTime
   ) -> Int? {
@@ -47,8 +47,8 @@ package struct FetchClock {
 }
 
 extension BanExpression {
-  /// Leaves out what was asked for later: pages with this mark or a greater one. Two, as a page without a mark, which an
-  /// older `tercet.vcl` let in, has to be banned as well: `!~` never fits a header that is not there, and `!=` does.
+  /// Restricts the ban to pages with a mark below this one. It takes a second ban for unmarked pages from an
+  /// older `tercet.vcl`, because `!~` never matches a missing header and `!=` does.
   package func sparing(from mark: Int) -> [BanExpression] {
     [("x-tercet-began", "!~", Self.numbers(from: mark)), ("x-tercet-timed", "!=", "yes")].map {
       header, comparison, argument in
@@ -57,7 +57,8 @@ extension BanExpression {
     }
   }
 
-  /// A pattern for all numbers from a positive one on: at some place a greater digit, and before it the same.
+  /// A pattern for all numbers from the positive `least` on: the number itself, longer ones, and those with
+  /// the same prefix and then a greater digit.
   private static func numbers(from least: Int) -> String {
     let digits = Array("\(least)")
     var patterns = ["\(least)", "\\d{\(digits.count + 1),}"]

@@ -12,15 +12,15 @@ struct Line<Request: LineRequest, Reply: Sendable>: Sendable {
 
   var isActive: Bool { channel.isActive }
 
-  /// Sends all requests in one go; the answers come in the same order.
+  /// Sends all requests at once; the replies come in the same order.
   ///
-  /// However many there are, they are one write and one promise: thousands of purges a second pass through here.
+  /// A batch costs one write and one future whatever its size, because thousands of purges a second pass
+  /// through here.
   func send(_ requests: [Request]) async throws(VarnishError) -> [Reply] {
     try await send(requests, mayBePart: false)
   }
 
-  /// Likewise; the answers that have come when the line has been silent for too long, or is lost, are taken, unless
-  /// there are none.
+  /// Like `send`, but after a timeout or a lost connection it returns the replies so far, if there are any.
   func sendForNow(_ requests: [Request]) async throws(VarnishError) -> [Reply] {
     try await send(requests, mayBePart: true)
   }
@@ -31,8 +31,8 @@ struct Line<Request: LineRequest, Reply: Sendable>: Sendable {
     for request in requests { request.write(into: &bytes) }
     let replies = channel.eventLoop.makePromise(of: [Reply].self)
     let written = channel.eventLoop.makePromise(of: Void.self)
-    // A channel that closed a moment ago has no handler any more that would answer; after the handler's own answer this
-    // one says nothing.
+    // A channel that has just closed has no handler left to fail the replies. If the handler has completed
+    // them, this does nothing.
     written.futureResult.whenFailure { replies.fail($0) }
     channel.writeAndFlush(
       LineHandler<Reply>.Batch(
@@ -44,7 +44,7 @@ struct Line<Request: LineRequest, Reply: Sendable>: Sendable {
 }
 
 extension VarnishError {
-  /// An error of the connection, unless it is one of ours already.
+  /// Wraps any other error as a lost connection.
   init(_ error: any Error, at endpoint: Endpoint) {
     self = error as? VarnishError ?? .connectionLost(endpoint, reason: "\(error)")
   }
@@ -57,12 +57,12 @@ final class LineHandler<Reply: Sendable>: ChannelDuplexHandler {
     var bytes: ByteBuffer
     /// How many answers there will be.
     var count: Int
-    /// The first of the answers are better than none.
+    /// Whether a partial result is acceptable.
     var mayBePart: Bool
     var replies: EventLoopPromise<[Reply]>
   }
 
-  /// A batch whose answers come in.
+  /// A batch that is waiting for replies.
   private struct Waiting {
     var count: Int
     var mayBePart = false
@@ -81,7 +81,7 @@ final class LineHandler<Reply: Sendable>: ChannelDuplexHandler {
   private var lastProgress = NIODeadline.now()
   private var watch: Scheduled<Void>?
 
-  /// With `greeting` the first answer is one that nobody has asked for.
+  /// - Parameter greeting: receives the first reply, which the server sends unasked.
   init(endpoint: Endpoint, timeoutMilliseconds: Int, greeting: EventLoopPromise<[Reply]>? = nil) {
     self.endpoint = endpoint
     self.timeoutMilliseconds = timeoutMilliseconds
@@ -129,7 +129,7 @@ final class LineHandler<Reply: Sendable>: ChannelDuplexHandler {
     end(context, with: VarnishError(error, at: endpoint))
   }
 
-  /// One timer for all requests on the line: it looks when the oldest could be due, and again while some wait.
+  /// One timer serves all requests. It fires when the oldest could time out, and is rearmed while any wait.
   private func keepWatch(_ context: ChannelHandlerContext) {
     guard watch == nil, !waiting.isEmpty else { return }
     let deadline = lastProgress + .milliseconds(Int64(timeoutMilliseconds))

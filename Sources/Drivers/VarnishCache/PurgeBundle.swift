@@ -1,31 +1,31 @@
 import Cluster
 
-/// Addresses of one host that one request purges (`tercet.vcl`), which costs Varnish and us less than half of what as
-/// many requests cost.
+/// Addresses of one host that a single request purges (`tercet.vcl`). For Varnish and the manager this costs
+/// less than half as much as separate requests.
 struct PurgeBundle: Hashable, Sendable {
   private(set) var targets: [PurgeRequest]
 
-  /// Varnish turns to the next address by a restart, and allows four (`max_restarts`, unless that was changed).
+  /// Varnish moves to the next address with a restart, and allows four by default (`max_restarts`).
   private static let most = 5
-  /// Bytes of addresses in one request: half of what Varnish takes in a header (`http_req_hdr_len`). At each restart it
-  /// keeps what is left of them once more.
+  /// The bytes of addresses in one request: half of Varnish's header limit (`http_req_hdr_len`). Each restart
+  /// stores another copy of the remaining ones.
   private static let mostBytes = 4_000
 
-  /// The answer to several, when all are purged. It is not 200: that is what a `tercet.vcl` of an earlier version
-  /// answers, which purges the first alone.
+  /// The status when all of several addresses are purged. An earlier `tercet.vcl` purges only the first and
+  /// answers 200.
   private static let allPurged = 207
-  /// The answer of a settling purge to one address: after each of several purges the page, or a note that it is to be
-  /// passed, was there again.
+  /// The status of a settling purge of one address when the page, or a hit-for-pass object, reappeared after
+  /// each of several purges.
   static let isThereAgain = 409
-  /// The answers to a purge at once, for one address and for several: purged, and none was being fetched.
+  /// The statuses of an `atOnce` purge, for one address and for several: purged, with no fetch in progress.
   private static let settled = (one: 210, several: 217)
-  /// Purged; of some something was there.
+  /// Purged, but at least one address had an object.
   private static let unsettled = (one: 211, several: 218)
 
-  /// All of them, in bundles as large as may be.
+  /// Groups the addresses into bundles that are as large as possible.
   static func bundles(of targets: [PurgeRequest]) -> [PurgeBundle] {
     var bundles: [PurgeBundle] = []
-    /// Where the bundle is that still takes addresses of a host, and the bytes it holds. Looked up by key only.
+    /// The index and size of each host's open bundle. It is never iterated, so its order does not matter.
     var open: [String: (place: Int, bytes: Int)] = [:]
     for target in targets {
       let size = target.path.utf8.count + 1
@@ -44,11 +44,12 @@ struct PurgeBundle: Hashable, Sendable {
 
   /// How an address is purged.
   enum Way: String {
-    /// Waits for nothing.
+    /// Does not wait for fetches.
     case plain = ""
-    /// The answer comes when no fetch of it is under way: it is purged, and says whether it is settled as well.
+    /// Waits until no fetch of the address is in progress, purges it, and reports whether it is also settled.
     case atOnce = "X-Tercet-At-Once"
-    /// A second time: the answer comes when no fetch of it is under way, and what came in meanwhile is purged.
+    /// The second purge: waits until no fetch of the address is in progress, and purges the pages that
+    /// arrived meanwhile.
     case settling = "X-Tercet-Settle"
   }
 
@@ -61,13 +62,13 @@ struct PurgeBundle: Hashable, Sendable {
     return request
   }
 
-  /// What the answer says of each of the addresses; nil if they have to be asked for one by one.
+  /// The status of every address in the bundle; nil if they have to be sent one by one.
   func status(by answer: Int) -> Int? {
     guard targets.count > 1 else { return answer }
     return answer == Self.allPurged ? 200 : nil
   }
 
-  /// What came of a purge at once.
+  /// The outcome of an `atOnce` purge.
   func outcome(by answer: Int) -> Outcome {
     let isOne = targets.count == 1
     if answer == (isOne ? Self.settled.one : Self.settled.several) { return .settled }
@@ -75,14 +76,14 @@ struct PurgeBundle: Hashable, Sendable {
   }
 
   enum Outcome {
-    /// Nothing is left to be done.
+    /// No second purge is needed.
     case settled
-    /// Something was there, or may be on its way.
+    /// An object was cached, or may be being fetched.
     case purged
-    /// It is to be purged in another way.
+    /// It has to be purged in another way.
     case refused
   }
 
-  /// Each alone.
+  /// One bundle for each address.
   var apart: [PurgeBundle] { targets.map { PurgeBundle(targets: [$0]) } }
 }

@@ -1,30 +1,30 @@
 import Cluster
 
-/// One address to forget. The host has to be the one under which it is cached.
+/// One address to purge. The host must be the one under which it is cached.
 struct PurgeRequest: Hashable, Sendable {
   var host: String
   var path: String
 
-  /// By bytes, as `Purge`.
+  /// Compares bytes, as `Purge` does.
   static func == (one: PurgeRequest, other: PurgeRequest) -> Bool {
     one.path.hasBytes(of: other.path) && one.host.hasBytes(of: other.host)
   }
 
   var head: PurgeText { PurgeText(path: path, headers: [("Host", host)]) }
 
-  /// Where `tercet.vcl` stands before a site's own rules, Varnish purges this as it does every address.
+  /// Succeeds like any other purge if `tercet.vcl` is included before the site's own rules.
   static let probe = PurgeRequest(host: "tercet", path: "/")
 
   /// The answer of a Varnish that has no `xkey`.
   static let withoutKeys = 501
 
-  /// One request by keys, of which it has room for a group.
+  /// One request that purges a group of keys.
   static func keys(_ keys: [String], soft: Bool) -> PurgeText {
     let name = soft ? "xkey-softpurge" : "xkey-purge"
     return PurgeText(path: "/", headers: [("Host", "tercet"), (name, keys.joined(separator: " "))])
   }
 
-  /// As many groups as it takes, each with as many keys as fit.
+  /// Splits keys into groups that each fit in one request.
   static func groups(of keys: [String]) -> [[String]] {
     var groups: [[String]] = []
     var bytes = longestKeys
@@ -39,6 +39,6 @@ struct PurgeRequest: Hashable, Sendable {
     return groups
   }
 
-  /// Bytes of one header: half of what Varnish takes (`http_req_hdr_len`).
+  /// The bytes in one header: half of Varnish's limit (`http_req_hdr_len`).
   private static let longestKeys = 4_000
 }

@@ -1,17 +1,18 @@
 package import NIOCore
 
-/// A `PURGE` over HTTP/1.1, as its few headers and no body.
+/// An HTTP/1.1 `PURGE` request without a body.
 struct PurgeText: LineRequest {
   var method: StaticString = "PURGE "
   var path: String
   var headers: [(name: String, value: String)]
 
-  /// What `tercet.vcl` answers in this way, in all its versions, where it takes purges, and hardly anything else does.
+  /// Identifies the purge address: every version of `tercet.vcl` answers it with `answerToQuestion` there,
+  /// and few other servers do.
   static let question = PurgeText(method: "GET ", path: "/", headers: [("Host", "tercet")])
   static let answerToQuestion = 403
 
-  /// The caller has made sure that neither path nor values hold anything that ends a line: Varnish caches addresses
-  /// that a strict check would refuse, such as unescaped UTF-8.
+  /// The caller ensures that the path and values contain no line break. Nothing else is checked, because
+  /// Varnish caches addresses that a strict check would reject, such as unescaped UTF-8.
   func write(into bytes: inout ByteBuffer) {
     bytes.writeStaticString(method)
     bytes.writeString(path)
@@ -26,10 +27,10 @@ struct PurgeText: LineRequest {
   }
 }
 
-/// Cuts the status out of each answer to a `PURGE` (RFC 9112, section 4), and passes over its headers and body.
+/// Decodes the status of each response to a `PURGE` (RFC 9112, section 4), and skips its headers and body.
 ///
-/// Varnish says how long every answer of its own rules is (`Content-Length`). What does not, or is no HTTP, is not a
-/// Varnish that takes purges.
+/// Varnish's synthetic responses have a `Content-Length`. A peer that omits it, or does not speak HTTP, is
+/// not a Varnish that accepts purges.
 package struct PurgeReplyDecoder: NIOSingleStepByteToMessageDecoder {
   package typealias InboundOut = Int
 
@@ -37,10 +38,10 @@ package struct PurgeReplyDecoder: NIOSingleStepByteToMessageDecoder {
     package var description: String { "it does not answer a PURGE as Varnish does" }
   }
 
-  /// More than any Varnish has room for (`http_resp_size`); a stranger's stream must not fill our memory.
+  /// Above any `http_resp_size` in use. It bounds memory if the peer is not Varnish.
   private static let longestHead = 128 << 10
 
-  /// What is left of the body of the answer before.
+  /// The unread bytes of the previous response's body.
   private var rest = 0
 
   /// In place of a status when Varnish itself did not answer.
@@ -59,10 +60,10 @@ package struct PurgeReplyDecoder: NIOSingleStepByteToMessageDecoder {
     }
     let head = buffer.readSlice(length: length)!.readableBytesView
     guard let status = Self.status(head) else { throw Malformed() }
-    // Said before a final answer, or without any body.
+    // An informational response has no body and precedes the final one.
     guard status >= 200 else { return try decode(buffer: &buffer) }
     if status != 204, status != 304 {
-      // To what it cannot read at all Varnish says no more than that, and hangs up: all that follows is its body.
+      // For an unparsable request Varnish sends only the status and closes, so the rest counts as the body.
       guard let body = Self.lengthOfBody(head) ?? (status >= 400 ? .max : nil) else { throw Malformed() }
       rest = body
     }
@@ -88,7 +89,7 @@ package struct PurgeReplyDecoder: NIOSingleStepByteToMessageDecoder {
     rest -= skipped
   }
 
-  /// Through the empty line at its end; nil while that has not come.
+  /// The length including the final empty line; nil until that has arrived.
   private func lengthOfHead(_ bytes: ByteBufferView) -> Int? {
     var place = bytes.startIndex
     while let feed = bytes[place...].firstIndex(of: UInt8(ascii: "\n")) {
@@ -99,7 +100,7 @@ package struct PurgeReplyDecoder: NIOSingleStepByteToMessageDecoder {
     return nil
   }
 
-  /// Of a status line such as `HTTP/1.1 200 Purged`.
+  /// Parses a status line such as `HTTP/1.1 200 Purged`.
   private static func status(_ head: ByteBufferView) -> Int? {
     let line = head.prefix(13)
     guard line.count == 13, line.starts(with: "HTTP/1.".utf8) else { return nil }
@@ -121,7 +122,7 @@ package struct PurgeReplyDecoder: NIOSingleStepByteToMessageDecoder {
     return nil
   }
 
-  /// Whatever the case of its letters.
+  /// Ignores case.
   private static func starts(_ line: ByteBufferView, with name: StaticString) -> Bool {
     guard line.count >= name.utf8CodeUnitCount else { return false }
     return name.withUTF8Buffer { name in

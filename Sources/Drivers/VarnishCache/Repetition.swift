@@ -1,35 +1,36 @@
 import Raft
 
-/// Does bans and purges by tags once more, some time later.
+/// Repeats bans and purges by tag after a delay.
 ///
-/// Like a purge of an address, they miss what is being fetched at that moment and may show what was before the edit.
-/// Varnish cannot be asked whether anything they mean is on its way, so they are repeated when all but the slowest
-/// pages have come in, and by another of these when the slowest have, too; addresses, which Plone sends, have the exact
-/// `SecondPass`. Only what was asked for before is meant then (`FetchClock`): what has come in since stays.
+/// Like a purge of an address, they miss pages that are being fetched at that moment, which may be stale.
+/// Varnish cannot be asked whether a matching fetch is in progress. So one instance repeats them when all but
+/// the slowest pages have arrived, and a second one when those have too. Addresses, which Plone sends, use
+/// the exact `SecondPass` instead. A repeat affects only pages that were requested before the original
+/// (`FetchClock`).
 ///
 /// The actor guards the queue.
 actor Repetition {
   private let delay: Swift.Duration
-  /// Does work on the pages that have no mark or a lesser one; says whether it came to be done.
+  /// Applies work to the pages with no mark or a lower one, and returns whether it succeeded.
   private let carryOut: @Sendable (Work, _ mark: Int?) async -> Bool
   private var due: [Due] = []
-  /// What is being done.
+  /// The entry in progress.
   private var underWay: Due?
   private var isRunning = false
 
-  /// Bans and tags that wait at most.
+  /// The maximum number of waiting bans and tags.
   private let capacity: Int
-  /// After a failure, and for how long it is tried.
+  /// The pause after a failure, and how long retries go on.
   private static let retry = Swift.Duration.seconds(1)
   private static let patience = Swift.Duration.seconds(60)
 
   private struct Due {
     var at: ContinuousClock.Instant
     var work: Work
-    /// Whether it forgets everything. No single bans are added to it then.
+    /// Whether it flushes the cache. No single bans are merged into a flush.
     var isFlush: Bool
     var mark: Int?
-    /// Behind this index begins what it is of.
+    /// The log index just before the first step that it repeats.
     var previous: Index
     var deadline: ContinuousClock.Instant
   }
@@ -43,13 +44,13 @@ actor Repetition {
     self.carryOut = carryOut
   }
 
-  /// Behind this index not all is done once more yet; nil if nothing is left.
+  /// The log index up to which all repeats are done; nil if none is pending.
   var settledThrough: Index? { [due.map(\.previous).min(), underWay?.previous].compactMap(\.self).min() }
 
-  /// Takes work over that was just done, in the step behind `previous`, and returns at once. What was asked for from now on
-  /// has this mark or a greater one; nil if that cannot be told.
+  /// Queues work that was just done in the step after `previous`, and returns at once. Pages requested from
+  /// now on have at least `mark`, which is nil if unknown.
   ///
-  /// - Returns: whether there was room for it. If not, a flush has taken the place of all that waited.
+  /// - Returns: false if the queue was full, in which case a flush has replaced its entries.
   func add(_ work: Work, sparing mark: Int?, behind previous: Index) -> Bool {
     guard work.repeatedCount > 0 else { return true }
     let at = ContinuousClock.now + delay
@@ -74,14 +75,14 @@ actor Repetition {
     return hasRoom
   }
 
-  /// What waits is forgotten with all else that was cached before it. An earlier flush keeps its time: under a load that
-  /// does not end it would never come.
+  /// Replaces the waiting entries with one flush of everything cached before them. An earlier flush keeps its
+  /// time, or sustained load would postpone it for ever.
   private func flushInstead() {
     let replaced = due.drop { $0.isFlush }
     guard var flush = replaced.last else { return }
     flush.work = .flush
     flush.isFlush = true
-    // What has no mark was before what has one.
+    // Entries without a mark are older than those with one.
     flush.mark = replaced.compactMap(\.mark).max()
     flush.previous = replaced.reduce(flush.previous) { min($0, $1.previous) }
     due.removeLast(replaced.count)
@@ -100,12 +101,12 @@ actor Repetition {
       due.removeFirst()
       underWay = first
       let isDone = await carryOut(first.work, first.mark)
-      // Closed meanwhile?
+      // Nil if the queue was closed meanwhile.
       guard var again = underWay else { continue }
       underWay = nil
       guard !isDone, again.deadline > .now else { continue }
       again.at = .now + Self.retry
-      // The condition may be what Varnish's command line has no room for.
+      // The mark's condition may have made the ban too long for Varnish's command line.
       again.mark = nil
       due.insert(again, at: 0)
     }
@@ -114,6 +115,6 @@ actor Repetition {
 }
 
 extension Work {
-  /// So much of it is done once more here.
+  /// The number of items that a `Repetition` repeats.
   fileprivate var repeatedCount: Int { bans.count + keys.count + softKeys.count }
 }

@@ -3,58 +3,60 @@ import Logging
 import NIOCore
 import Raft
 
-/// Purges every address a second time, once no fetch of it is under way any more.
+/// Purges every address a second time, once no fetch of it is in progress.
 ///
-/// A purge removes what is in the cache at that moment. A page whose fetch had begun before it, and that may show
-/// what was before the edit, comes in afterwards and would stay. Varnish answers a settling purge (`tercet.vcl`) only
-/// when such fetches have ended, and removes what they brought. So it waits as long as the slowest of them: on
-/// connections of its own, and without holding up the cache's progress. How long a page that was overtaken by its
-/// purge can be served is thus bounded by its own fetch (and the moment of gathering), not by a guess.
+/// A purge removes only the objects that are cached at that moment. A page whose fetch began earlier may be
+/// stale, arrives afterwards and would stay. Varnish answers a settling purge (`tercet.vcl`) only after such
+/// fetches have ended, and removes their results. These requests wait as long as the slowest fetch, so they
+/// use their own connections and do not delay the cache's progress. A stale page can thus be served only for
+/// the duration of its own fetch plus the batching delay.
 ///
-/// Addresses are asked for many at a time. When that takes too long, or one of them is purged again meanwhile, they are
-/// asked for alone: a slow page holds up no other for longer.
+/// Addresses are sent in batches. If a batch times out, or one of its addresses is purged again meanwhile,
+/// they are sent individually, so that a slow page does not delay others any longer.
 ///
 /// The actor guards the queues and the idle connections.
 actor SecondPass {
   private let connector: Connector
   private let logger: Logger
-  /// What is to be done, each address once: it stands in one of the two queues, or rests.
+  /// The pending addresses. Each is in one of the two queues, or waiting for a retry.
   private var pending: [PurgeRequest: Entry] = [:]
   private var fresh: Deque<PurgeRequest> = []
-  /// Those that are asked for alone.
+  /// The addresses that are sent individually.
   private var slow: Deque<PurgeRequest> = []
-  /// What each worker is at.
+  /// Each worker's current batch.
   private var underWay: [Int: [PurgeRequest: Entry]] = [:]
   private var pauses = 0
-  /// How often it was closed: what was begun before is not gone on with.
+  /// Counts calls of `close`, so that workers started before one discard their work.
   private var closings = 0
   private var idle: [PurgeLine] = []
 
-  /// Connections at most. The first workers are for fresh addresses alone, the others for slow ones first.
+  /// The maximum number of connections. The first workers take only fresh addresses; the others prefer slow
+  /// ones.
   private static let maximumWorkers = 8
   private static let freshWorkers = 2
-  /// Addresses on one connection at a time.
+  /// The maximum number of addresses in a batch.
   private static let atOnce = 250
-  /// How long addresses are gathered: nobody waits for them, and together they cost less.
+  /// How long addresses are collected. No caller waits for them, and batches are cheaper.
   private static let batchingDelay = Swift.Duration.milliseconds(50)
-  /// Addresses that wait or rest at most, when all connections are held up; beyond them the oldest are given up.
+  /// The maximum number of pending addresses while all connections are blocked. Beyond it the oldest are
+  /// dropped.
   private static let capacity = 50_000
-  /// After a lost connection, and when a page is there again and again: doubled each time, up to the longest.
+  /// The backoff after a lost connection or when a page keeps reappearing. It doubles up to the longest.
   private static let pause = Swift.Duration.seconds(1)
   private static let longestPause = Swift.Duration.seconds(16)
 
-  /// An address that was purged in a step of the log, the first behind this index.
+  /// An address that was first purged in the log step after `previous`.
   private struct Entry {
     var previous: Index
-    /// Until when it is tried; nil before it was.
+    /// When retries end; nil before the first attempt.
     var deadline: ContinuousClock.Instant?
-    /// It, or one of those that it was asked for with, was too slow.
+    /// It, or another address in its batch, timed out.
     var isSlow = false
     var pause = SecondPass.pause
-    /// The pause that it rests in.
+    /// The number of the backoff pause that it is waiting in.
     var rest: Int?
 
-    /// Whether no fetch from before the purge can have been under way any more at a time.
+    /// Whether every fetch from before the purge must have ended by this time.
     func isOver(at time: ContinuousClock.Instant) -> Bool { deadline.map { $0 <= time } ?? false }
   }
 
@@ -63,32 +65,32 @@ actor SecondPass {
     self.logger = logger
   }
 
-  /// Behind this index not all is done a second time yet; nil if nothing is left.
+  /// The log index up to which all second purges are done; nil if none is pending.
   var settledThrough: Index? {
     let places =
       [pending.values.lazy.map(\.previous).min()] + underWay.values.map { $0.values.map(\.previous).min() }
     return places.compactMap(\.self).min()
   }
 
-  /// Those that are being waited for, or were for too long.
+  /// The given addresses that are in progress, slow or waiting for a retry.
   func awaited(among targets: [PurgeRequest]) -> Set<PurgeRequest> {
     guard !pending.isEmpty || !underWay.isEmpty else { return [] }
     return Set(targets.filter { pending[$0]?.isSlow == true || pending[$0]?.rest != nil || isUnderWay($0) })
   }
 
-  /// Takes addresses over that were just purged, in the step behind `previous`, and returns at once.
+  /// Queues addresses that were just purged in the step after `previous`, and returns at once.
   func add(_ targets: [PurgeRequest], behind previous: Index) {
     for target in targets {
       var entry = pending[target] ?? Entry(previous: previous)
       let stands = pending[target] != nil && entry.rest == nil
-      // Purged anew, it has its time anew.
+      // A new purge resets the deadline and the backoff.
       (entry.deadline, entry.pause, entry.rest) = (nil, Self.pause, nil)
       if !stands { entry.isSlow = entry.isSlow || isUnderWay(target) }
       pending[target] = entry
       if !stands { enqueue(target, entry) }
     }
     giveUpExcess()
-    // Whoever is at work may be held up by a slow page; what waits now must not wait for it.
+    // Running workers may be blocked by a slow page, and new addresses must not wait for them.
     startWorkers()
   }
 
@@ -119,7 +121,7 @@ actor SecondPass {
 
   private func giveUpExcess() {
     guard pending.count > Self.capacity else { return }
-    // A tenth more than must be, so that the oldest are looked for once for thousands.
+    // Drop a tenth more than necessary, so that one sort serves thousands of additions.
     let excess = pending.count - Self.capacity * 9 / 10
     let given = pending.sorted { $0.value.previous < $1.value.previous }.prefix(excess).map(\.key)
     for target in given { pending[target] = nil }
@@ -130,7 +132,7 @@ actor SecondPass {
       metadata: ["cache": "\(connector.configuration.name)", "pages": "\(given.count)"])
   }
 
-  /// One more for what is fresh, and as many as there are slow pages that nobody asks for alone yet.
+  /// Starts one more worker for fresh addresses, and one for each slow address that has none yet.
   private func startWorkers() {
     var free = (0..<Self.maximumWorkers).filter { underWay[$0] == nil }[...]
     if !fresh.isEmpty, let number = free.popFirst() { start(number) }
@@ -164,7 +166,7 @@ actor SecondPass {
       let batch = takeBatch(number)
       if batch.isEmpty { break }
       underWay[number] = batch
-      // What it leaves is for others: it may be held up.
+      // This worker may block, so leave the remaining addresses to others.
       startWorkers()
       let start = ContinuousClock.now
       do throws(VarnishError) {
@@ -175,7 +177,7 @@ actor SecondPass {
         if closings == began { doAgain(batch, because: error, askedAt: start, isSilent: isSilent) }
       }
       underWay[number] = [:]
-      // Others may take now what waited for this one's end.
+      // Other workers can now take the addresses that waited for this batch.
       startWorkers()
     }
     underWay[number] = nil
@@ -183,8 +185,8 @@ actor SecondPass {
     startWorkers()
   }
 
-  /// A page that is there again and again, or for which Varnish has another answer, is purged once more from time to
-  /// time, for as long as a fetch from before its purge may take: what comes in after that has begun after it.
+  /// Retries pages that keep reappearing or got an unexpected status, for as long as a fetch from before
+  /// their purge may take. Any page that arrives later was requested after the purge.
   private func doAgain(
     _ batch: [PurgeRequest: Entry], _ left: [PurgeRequest: Int], askedAt start: ContinuousClock.Instant
   ) {
@@ -197,8 +199,8 @@ actor SecondPass {
     rest(begun.filter { !$0.value.isOver(at: start) })
   }
 
-  /// What a lost connection has taken along is done again when there is another, for as long as a page may be fetched.
-  /// A page that was asked for alone and is fetched for longer than that is given up.
+  /// Retries a batch after a connection failure, for as long as a fetch may take. A page that was sent
+  /// individually and takes longer than that is abandoned.
   private func doAgain(
     _ batch: [PurgeRequest: Entry], because error: VarnishError, askedAt start: ContinuousClock.Instant,
     isSilent: Bool
@@ -215,7 +217,7 @@ actor SecondPass {
     rest(again)
   }
 
-  /// With the end of its time, if it has none yet.
+  /// Sets the entry's deadline if it has none.
   private func begun(_ entry: Entry) -> Entry {
     var entry = entry
     let patience = Swift.Duration.milliseconds(connector.configuration.fetchTimeoutMilliseconds)
@@ -229,7 +231,7 @@ actor SecondPass {
       metadata: ["cache": "\(connector.configuration.name)", "pages": "\(count)", "reason": "\(reason)"])
   }
 
-  /// Has them wait again after a pause; those that were purged anew meanwhile wait already.
+  /// Requeues the entries after a pause. Those that were purged again meanwhile are already queued.
   private func rest(_ entries: [PurgeRequest: Entry]) {
     for (target, entry) in entries where pending[target] != nil {
       pending[target]?.previous = min(pending[target]?.previous ?? entry.previous, entry.previous)
@@ -244,7 +246,7 @@ actor SecondPass {
         entry.rest = number
         pending[target] = entry
       }
-      // The last look is soon after the end of their time.
+      // The last attempt comes soon after their deadline.
       let end = group.compactMap(\.value.deadline).max() ?? .now
       let targets = group.map(\.key)
       _Concurrency.Task {
@@ -258,7 +260,7 @@ actor SecondPass {
     for target in targets {
       guard var entry = pending[target], entry.rest == number else { continue }
       entry.rest = nil
-      // Somebody waits for it: then it is asked for alone.
+      // If a worker is already waiting for it, send it individually.
       entry.isSlow = entry.isSlow || isUnderWay(target)
       pending[target] = entry
       enqueue(target, entry)
@@ -268,7 +270,7 @@ actor SecondPass {
 
   // MARK: Requests
 
-  /// Returns those that are not settled by that, with what Varnish says of them.
+  /// Returns the addresses that are still unsettled, with Varnish's status for each.
   private func settle(_ batch: [PurgeRequest]) async throws(VarnishError) -> [PurgeRequest: Int] {
     let bundles = PurgeBundle.bundles(of: batch)
     while let line = idle.popLast() {
@@ -284,7 +286,7 @@ actor SecondPass {
     do {
       return try await settleAnew(bundles)
     } catch .connectionLost {
-      // What is larger than Varnish has room for it does not answer, but hangs up.
+      // Varnish closes the connection on an oversized request without answering.
       return try await settleAnew(bundles.flatMap(\.apart))
     }
   }
@@ -307,7 +309,7 @@ actor SecondPass {
     return true
   }
 
-  /// That Varnish does not answer a question says nothing of any page.
+  /// Reports a timeout while connecting as unreachable, because it says nothing about any page.
   private func open() async throws(VarnishError) -> PurgeLine {
     do throws(VarnishError) {
       return try await connector.openPurgeLine(
@@ -321,7 +323,7 @@ actor SecondPass {
     }
   }
 
-  /// One of a bundle that was there again is purged, and the rest of its bundle is asked for one by one.
+  /// If a page of a bundle has reappeared, the bundle's addresses are sent again one by one.
   private func settle(
     _ bundles: [PurgeBundle], on line: PurgeLine
   ) async throws(VarnishError) -> [PurgeRequest: Int] {

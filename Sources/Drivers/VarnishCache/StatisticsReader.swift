@@ -3,9 +3,9 @@ import Foundation
 import Subprocess
 import SystemPackage
 
-/// Reads what a Varnish counts, with its own tool: the command line does not tell.
+/// Reads Varnish's counters with `varnishstat`; the command line does not provide them.
 ///
-/// The actor guards the last answer, which stands for some seconds: starting a program costs milliseconds.
+/// The actor guards the last result, which is cached because starting a program costs milliseconds.
 actor StatisticsReader {
   private let directory: String?
   private var last: CacheCounts?
@@ -31,7 +31,7 @@ actor StatisticsReader {
   private static let fields = ["MAIN.n_object", "MAIN.cache_hit", "MAIN.cache_miss"]
 
   private func read() async throws -> CacheCounts? {
-    // Started by its name alone, it would be tried in each directory of the path, with a fork each.
+    // Resolve the path first. Otherwise each directory of the search path would cost a fork.
     let program = try await Executable.name("varnishstat").resolveExecutablePath(in: .inherit)
     let instance = directory.map { ["-n", $0] } ?? []
     let result = try await Subprocess.run(

@@ -3,17 +3,17 @@ import Logging
 
 /// Exact purges of addresses.
 extension VarnishCache {
-  /// Returns why everything was forgotten, if it was.
+  /// Returns why the whole cache was flushed, if it was.
   func purgeExactly(_ targets: [PurgeRequest]) async throws(VarnishError) -> String? {
     guard let endpoint = configuration.purges, !targets.isEmpty else { return nil }
     let rest = try await purgeAtOnce(targets)
     return rest.isEmpty ? nil : try await purgePlainly(rest, at: endpoint)
   }
 
-  /// Purges with one look at each address, which is all there is to do where none is being fetched. Returns those that
+  /// Purges each address with a single lookup, which suffices unless it is being fetched. Returns those that
   /// have to be purged in another way.
   private func purgeAtOnce(_ targets: [PurgeRequest]) async throws(VarnishError) -> [PurgeRequest] {
-    // A page that is known to be on its way would only hold the others up.
+    // A page that is known to be in a fetch would only delay the others.
     let awaited = await secondPass.awaited(among: targets)
     var rest = awaited.isEmpty ? [] : targets.filter(awaited.contains)
     let bundles = PurgeBundle.bundles(of: rest.isEmpty ? targets : targets.filter { !awaited.contains($0) })
@@ -30,7 +30,7 @@ extension VarnishCache {
     return rest + bundles.dropFirst(answers.count).flatMap(\.targets)
   }
 
-  /// Returns the answers that come at once: none to the first whose page is being fetched, and to those behind it.
+  /// Returns the responses that arrive at once, which stop before the first page that is being fetched.
   private func sendAtOnce(_ requests: [PurgeText]) async throws(VarnishError) -> [Int] {
     do throws(VarnishError) {
       if let line = purgesAtOnce, line.isActive {
@@ -64,7 +64,7 @@ extension VarnishCache {
     return reason
   }
 
-  /// What Varnish says of each address. Those of a bundle that it does not take whole are sent one by one.
+  /// Varnish's status for each address. The addresses of a rejected bundle are sent one by one.
   private func answers(
     to targets: [PurgeRequest]
   ) async throws(VarnishError) -> [(target: PurgeRequest, status: Int)] {
@@ -84,8 +84,8 @@ extension VarnishCache {
     return answered
   }
 
-  /// Where Varnish takes other purges, an address that it refuses must not hold them up: a ban forgets it as well,
-  /// though it costs more.
+  /// Bans the addresses that Varnish refuses to purge, so that they do not block other purges. A ban has the
+  /// same effect at a higher cost.
   private func banRefused(
     _ refused: [(target: PurgeRequest, status: Int)]
   ) async throws(VarnishError) -> String? {

@@ -2,9 +2,9 @@ import Cluster
 import Logging
 
 extension VarnishCache {
-  /// Sends bans, in one go.
+  /// Sends bans in one batch.
   ///
-  /// - Throws: `expressionRefused` for the first that Varnish does not take. The others are in force.
+  /// - Throws: `expressionRefused` for the first that Varnish rejects. The others are in effect.
   func send(bans expressions: [BanExpression]) async throws(VarnishError) {
     guard !expressions.isEmpty else { return }
     let replies = try await send(expressions.map { .ban($0) })
@@ -13,15 +13,15 @@ extension VarnishCache {
     }
   }
 
-  /// Bans so that nothing of what is meant stays, and nothing that Varnish refuses holds up what follows: a ban that
-  /// it does not take is divided, and where no part is left that could be divided, all is forgotten.
+  /// Applies bans so that no matching object stays and no rejected ban blocks later ones. A rejected ban is
+  /// split; if an indivisible part is rejected, the whole cache is flushed.
   ///
-  /// - Returns: why all is forgotten; nil if it is not.
+  /// - Returns: why the cache was flushed; nil if it was not.
   func carryOut(_ bans: [Ban]) async throws(VarnishError) -> String? {
     do {
       try await send(bans: bans.map(\.expression))
     } catch .expressionRefused {
-      // One after the other, also those that are in force: a ban twice is a ban.
+      // Resend them one by one, including the accepted ones: bans are idempotent.
       for ban in bans {
         guard let refusal = try await refusal(of: ban) else { continue }
         logger.error(
@@ -34,7 +34,7 @@ extension VarnishCache {
     return nil
   }
 
-  /// Why a ban cannot be carried out even in parts; nil when it is.
+  /// Why a ban cannot be applied even in parts; nil if it was applied.
   private func refusal(of ban: Ban) async throws(VarnishError) -> VarnishError? {
     guard let refusal = try await refusal(of: ban.expression) else { return nil }
     let parts = ban.parts

@@ -1,12 +1,12 @@
 import Logging
 
 extension VarnishCache {
-  /// As Varnish comes, its lurker looks at a ban after a minute, and the list of bans has no end.
+  /// By default Varnish's ban lurker waits a minute before it tests a ban, and the ban list is unbounded.
   private static let limits = [("ban_lurker_age", "1"), ("ban_cutoff", "5000")]
 
-  /// Bounds Varnish's list of bans where nobody has: the purges of a cache in a container are all bans, and each is
-  /// tested at every hit. What Varnish was started with stays. It is done at each connection, for Varnish forgets it
-  /// when it ends.
+  /// Bounds Varnish's ban list unless the operator has set the parameters. All purges of a cache in a
+  /// container are bans, and each is tested at every hit. This runs for each connection, because Varnish
+  /// loses the values when it restarts.
   func limitBans(_ line: CommandLine) async throws(VarnishError) {
     let shown = try await line.send(Self.limits.map { Command.showParameter($0.0) })
     for ((name, value), reply) in zip(Self.limits, shown) where reply.isSuccess && reply.isDefault {
@@ -26,7 +26,7 @@ extension VarnishCache {
 }
 
 extension CommandReply {
-  /// Whether `param.show` tells of a value that nobody chose.
+  /// Whether `param.show` reports the default value.
   fileprivate var isDefault: Bool {
     text.split(separator: "\n").contains { $0.contains("Value is:") && $0.hasSuffix("(default)") }
   }

@@ -1,13 +1,12 @@
-/// VarnishCache: drives a node's Varnish servers: purges, bans, and what can be seen of them.
+/// VarnishCache: sends purges and bans to a node's Varnish servers, and observes them.
 
 public import Cluster
 public import Logging
 public import NIOCore
 import Raft
 
-/// One Varnish of this node. The actor guards the connections to Varnish's command line (bans, observation) and to the
-/// address at which it takes purges; requests of several callers share them, and each is opened again when it
-/// is lost.
+/// One Varnish of this node. The actor guards the connections to its command line (bans, observation) and its
+/// purge address. Callers share them, and a lost one is reopened.
 public actor VarnishCache {
   /// The addresses and the secret of one Varnish.
   public struct Configuration: Sendable {
@@ -17,25 +16,26 @@ public actor VarnishCache {
     public var commandLine: Endpoint
     /// The file that Varnish was given with `-S`.
     public var secretFile: String
-    /// The address at which Varnish takes purges (`varnishd -a tercet=…`, see `deploy/varnish/tercet.vcl`); nil when
-    /// there is none that only this manager reaches: everything is banned on the command line then.
+    /// The address at which Varnish accepts purges (`varnishd -a tercet=…`, see `deploy/varnish/tercet.vcl`).
+    /// Nil if there is none that only this manager can reach; all purges are then bans on the command line.
     public var purges: Endpoint?
-    /// Whether `varnishstat` may be asked, and the directory of the instance (`varnishd -n`) if it is not the usual one.
+    /// Enables `varnishstat`, with the instance's directory (`varnishd -n`) if it is not the default.
     public var statistics: Statistics?
     /// The longest a connection may take to open, in milliseconds.
     public var connectTimeoutMilliseconds = 1_000
     /// The longest Varnish may be silent while an answer is due, in milliseconds.
     public var replyTimeoutMilliseconds = 5_000
-    /// The longest Varnish may be silent when an answer comes at once unless a page is being fetched, in milliseconds:
-    /// what it has not answered by then is purged in another way.
+    /// The timeout in milliseconds for purges that Varnish answers at once unless the page is being fetched.
+    /// Unanswered ones are purged in another way.
     public var atOnceMilliseconds = 25
-    /// The longest the backend may take for a page, in milliseconds: pages that were being fetched during a purge are
-    /// purged again when they are there.
+    /// The longest the backend may take for a page, in milliseconds. Pages that were being fetched during a
+    /// purge are purged again when they arrive.
     public var fetchTimeoutMilliseconds = 60_000
-    /// When bans and purges by tags are done a second time, in milliseconds: nearly all pages that were being fetched
-    /// are there by then. They are done a third time when all have to be.
+    /// The delay in milliseconds before bans and purges by tag are repeated; nearly all fetches have ended by
+    /// then. They are repeated once more after the fetch timeout.
     public var repetitionMilliseconds = 5_000
-    /// Bans and tags that may wait for that. When there are more, all that was cached before them is forgotten instead.
+    /// The maximum number of bans and tags that wait to be repeated. Beyond it, everything cached before them
+    /// is flushed instead.
     public var repetitionsWaiting = 20_000
 
     public init(name: String, commandLine: Endpoint, secretFile: String, purges: Endpoint?) {
@@ -57,7 +57,7 @@ public actor VarnishCache {
   let logger: Logger
   private var commandLine: CommandLine?
   private var purges: PurgeLine?
-  /// For purges that are answered only when their page is not being fetched, or any more.
+  /// For purges that are answered only once their page is not being fetched.
   var purgesAtOnce: PurgeLine?
   let secondPass: SecondPass
   /// The last step that was carried out.
@@ -74,10 +74,10 @@ public actor VarnishCache {
   ) {
     [weak self] in await self?.repeatWork($0, sparing: $1, isLast: true) ?? true
   }
-  /// With the moment in which Varnish takes in what it has fetched.
+  /// The fetch timeout plus the time that Varnish needs to store the page.
   private var longestFetch: Swift.Duration { .milliseconds(configuration.fetchTimeoutMilliseconds + 500) }
 
-  /// Connects to nothing before it is asked for something.
+  /// Does not connect until first use.
   public init(configuration: Configuration, group: any EventLoopGroup, logger: Logger) {
     self.configuration = configuration
     self.connector = Connector(configuration: configuration, group: group)
@@ -87,18 +87,18 @@ public actor VarnishCache {
     fetchClock = FetchClock(patience: .milliseconds(configuration.fetchTimeoutMilliseconds + 1_000))
   }
 
-  /// Carries out one step. It may be repeated: forgetting twice is forgetting.
+  /// Carries out one step. It is idempotent.
   ///
-  /// What Varnish will never take is purged in another way, which forgets more: it must neither stay nor hold up
-  /// every purge behind it.
+  /// A purge that Varnish will never accept is replaced by a broader one, so that its pages do not stay and
+  /// it does not block later purges.
   ///
-  /// - Returns: why everything was forgotten in the place of some purge; nil if it was not.
+  /// - Returns: why the whole cache was flushed in place of a purge; nil if it was not.
   @discardableResult
   public func carryOut(_ step: CacheAction.Step) async throws(VarnishError) -> String? {
     switch step {
     case .flush(let through):
       try await flush()
-      // It stands for all that was before it, too.
+      // A flush also covers all earlier steps.
       await doAgain(.flush, behind: 0)
       carriedThrough = max(carriedThrough, through)
       return nil
@@ -110,7 +110,7 @@ public actor VarnishCache {
           metadata: ["cache": "\(configuration.name)", "reason": "\(refusal)"])
       }
       if configuration.purges == nil { work.banAddresses() }
-      // Where the rules lack `tercet.vcl` no object has a name: all of them go, rather than none.
+      // Without `tercet.vcl` objects cannot be matched by address, so ban all of those rather than none.
       var doubt: VarnishError?
       if work.needsNames, !work.isFlush {
         doubt = await doubtOfRules()
@@ -126,7 +126,7 @@ public actor VarnishCache {
     }
   }
 
-  /// What is not an exact purge; returns why everything was forgotten, if it was.
+  /// Applies everything but the exact purges. Returns why the whole cache was flushed, if it was.
   @discardableResult
   private func forget(_ work: Work) async throws(VarnishError) -> String? {
     let reasons = [
@@ -136,8 +136,8 @@ public actor VarnishCache {
     return reasons.lazy.compactMap(\.self).first
   }
 
-  /// Why `tercet.vcl` may not be there: Varnish is asked whenever the connection for purges is opened. Where it has no
-  /// address for purges nobody can tell.
+  /// The reason to suspect that `tercet.vcl` is missing. It is checked whenever the purge connection is
+  /// opened, and cannot be checked without a purge address.
   private func doubtOfRules() async -> VarnishError? {
     guard configuration.purges != nil else { return nil }
     do throws(VarnishError) {
@@ -154,7 +154,7 @@ public actor VarnishCache {
   func doAgain(_ work: Work, behind previous: Index) async {
     let mark = fetchClock.markOfNext()
     var hasRoom = await repetition.add(work, sparing: mark, behind: previous)
-    // To empty a cache once more after a minute would cost more than the slowest page is worth.
+    // Flushing the whole cache again a minute later would cost more than the slowest page is worth.
     if !work.isFlush || mark != nil {
       hasRoom = await lastRepetition.add(work, sparing: mark, behind: previous) && hasRoom
     }
@@ -179,8 +179,8 @@ public actor VarnishCache {
     }
   }
 
-  /// Only bans can spare pages. Tags that Varnish purges by itself are purged so the first time: that costs no bans, and
-  /// finds every header that it knows.
+  /// Only bans can spare newer pages. The first repeat still purges tags through `xkey` if possible, which
+  /// adds no bans and covers every header that it knows.
   private func repeatSparingly(_ work: Work, from mark: Int, isLast: Bool) async throws(VarnishError) {
     let purgesKeys = configuration.purges != nil
     var bans = work.bans
@@ -189,7 +189,7 @@ public actor VarnishCache {
     do throws(VarnishError) {
       try await send(bans: bans.flatMap { $0.expression.sparing(from: mark) })
     } catch .expressionRefused {
-      // Then without sparing any.
+      // Fall back on the bans without the mark's condition.
       _ = try await carryOut(bans)
     }
     guard purgesKeys else { return }
@@ -197,9 +197,9 @@ public actor VarnishCache {
     _ = try await purge(keys: work.softKeys, soft: true)
   }
 
-  /// The last step of the log up to which everything is done, a second time too.
+  /// The last log step up to which all purges and their repeats are done.
   private func settledThrough() async -> Index {
-    // Read first: what is carried out meanwhile counts the next time.
+    // Read first, so that a step carried out meanwhile counts only next time.
     let carried = carriedThrough
     let places = [
       await secondPass.settledThrough, await repetition.settledThrough, await lastRepetition.settledThrough,
@@ -228,12 +228,12 @@ public actor VarnishCache {
   /// Bans every object there is.
   public func flush() async throws(VarnishError) { try await send(bans: [.everything]) }
 
-  /// What can be seen of the cache now. It never fails: a cache that cannot be asked is not reachable.
+  /// The cache's current state. It never fails: a cache that cannot be queried is reported as unreachable.
   ///
-  /// `instance` holds the process ids of Varnish's manager and worker. Another worker began with an empty memory,
-  /// so a changed `instance` proves that nothing stale is left. The reverse does not hold (ids are used again,
-  /// above all in containers) and need not: purging an empty cache harms nothing.
-  /// `bans` counts those not yet tested against all objects, up to what one answer of Varnish holds (about 800).
+  /// `instance` holds the process IDs of Varnish's manager and worker. A new worker starts empty, so a
+  /// changed `instance` proves that nothing stale is left. The reverse does not hold, since IDs are reused,
+  /// above all in containers; that is harmless, as is purging an empty cache. `bans` counts those not yet
+  /// tested against all objects, up to the capacity of one reply (about 800).
   public func observe() async -> CacheObservation {
     fetchClock.look()
     do {
@@ -270,8 +270,8 @@ public actor VarnishCache {
 // MARK: - Requests
 
 extension VarnishCache {
-  /// Sends commands in one go and collects the answers. Varnish may have been started anew since the last time:
-  /// what was sent on a connection that turns out to be dead is sent again on another.
+  /// Sends commands in one batch and collects the replies. If the connection turns out to be dead, as after a
+  /// restart of Varnish, they are sent again on a new one.
   func send(_ commands: [Command]) async throws(VarnishError) -> [CommandReply] {
     if let line = commandLine, line.isActive {
       do { return try await line.send(commands) } catch .connectionLost { await line.close() }
@@ -282,7 +282,7 @@ extension VarnishCache {
     return try await line.send(commands)
   }
 
-  /// Likewise. Varnish closes this connection after some idle seconds (`timeout_idle`).
+  /// The same for purges. Varnish closes this connection after a few idle seconds (`timeout_idle`).
   private func send(_ requests: [PurgeText]) async throws(VarnishError) -> [Int] {
     if let line = purges, line.isActive {
       do { return try await line.send(requests) } catch .connectionLost { await line.close() }
@@ -294,14 +294,14 @@ extension VarnishCache {
     return try await line.send(requests)
   }
 
-  /// Whether Varnish takes purges at all, when it has refused some.
+  /// Whether Varnish accepts any purges, given that it has refused some.
   func takesOthers(beside statuses: [Int]) async throws(VarnishError) -> Bool {
     if statuses.contains(200) { return true }
     return try await send([PurgeRequest.probe.head]) == [200]
   }
 
-  /// What Varnish answers to each. A request that it finds malformed it answers and hangs up, on all that were sent
-  /// behind it: then they are sent one by one.
+  /// Varnish's status for each request. After a malformed request Varnish closes the connection and drops
+  /// those behind it; they are then sent one by one.
   func statuses(of requests: [PurgeText]) async throws(VarnishError) -> [Int] {
     do {
       return try await send(requests)
@@ -312,7 +312,7 @@ extension VarnishCache {
     }
   }
 
-  /// On what is larger than it has room for (`http_req_size`) Varnish hangs up without an answer: 0.
+  /// Returns 0 for a request above `http_req_size`, on which Varnish closes the connection without answering.
   private func status(of request: PurgeText) async throws(VarnishError) -> Int {
     do {
       return try await send([request])[0]
@@ -324,8 +324,8 @@ extension VarnishCache {
     }
   }
 
-  /// Purges by tags, where Varnish has `xkey`; otherwise, and where it refuses some, it bans what is tagged with them,
-  /// at once.
+  /// Purges by tag through `xkey`. Without `xkey`, and for tags that Varnish refuses, it bans the tagged
+  /// objects, which is never soft.
   private func purge(keys: [String], soft: Bool) async throws(VarnishError) -> String? {
     guard !keys.isEmpty else { return nil }
     guard let endpoint = configuration.purges else { return try await carryOut(Ban.keys(keys)) }
@@ -346,7 +346,7 @@ extension VarnishCache {
     return try await carryOut(Ban.keys(refused.flatMap(\.0)))
   }
 
-  /// Two callers may have opened a connection at the same time: the later one is given up.
+  /// If two callers have opened a connection at the same time, closes the later one.
   func keep<Request: LineRequest, Reply>(
     _ new: Line<Request, Reply>, or current: Line<Request, Reply>?
   ) async -> Line<Request, Reply> {

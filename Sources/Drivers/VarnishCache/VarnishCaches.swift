@@ -10,7 +10,7 @@ public final class VarnishCaches: Sendable {
   private let group: any EventLoopGroup
   private let logger: Logger
 
-  /// Those in containers, by name; guarded against the manager's loop, which changes them, and whoever uses them.
+  /// The caches in containers, by name. The manager's loop changes them while other tasks use them.
   private let contained = Mutex<[String: Contained]>([:])
   private let changes: AsyncStream<Void>
   private let changed: AsyncStream<Void>.Continuation
@@ -35,7 +35,7 @@ public final class VarnishCaches: Sendable {
     (changes, changed) = AsyncStream.makeStream(bufferingPolicy: .bufferingNewest(1))
   }
 
-  /// Says which containers are caches at present. It does not block.
+  /// Sets the containers that are caches. It does not block.
   public func set(_ endpoints: [CacheEndpoint]) {
     let endpoints = endpoints.filter { $0.sites != nil || secretFile != nil }
     guard !isKnown(endpoints) else { return }
@@ -58,9 +58,9 @@ public final class VarnishCaches: Sendable {
     changed.yield()
   }
 
-  /// Carries out one step on one of them.
+  /// Carries out one step on one cache.
   ///
-  /// - Returns: why everything was forgotten in the place of some purge; nil if it was not.
+  /// - Returns: why the whole cache was flushed in place of a purge; nil if it was not.
   @discardableResult
   public func carryOut(_ action: CacheAction) async throws(VarnishError) -> String? {
     guard let cache = cache(named: action.cache) else {
@@ -69,7 +69,7 @@ public final class VarnishCaches: Sendable {
     return try await cache.carryOut(action.step)
   }
 
-  /// Observes all of them until cancelled, and reports what is news.
+  /// Observes all caches until cancelled, and reports changes.
   public func run(_ report: @escaping @Sendable (CacheObservation) -> Void) async {
     await withDiscardingTaskGroup { group in
       if let own {
@@ -97,13 +97,14 @@ public final class VarnishCaches: Sendable {
     for cache in contained.withLock({ $0.values.map(\.cache) }) { await cache.close() }
   }
 
-  // MARK: Parts
+  // MARK: Helpers
 
   private func client(_ endpoint: CacheEndpoint) -> any CacheDriver {
     guard endpoint.sites == nil, let secretFile else {
       return HTTPCache(endpoint, group: group, logger: logger)
     }
-    // Only the command line asks for the secret, and the container's network is not the manager's alone.
+    // No purge address: only the command line requires the secret, and others can reach the container's
+    // network.
     return VarnishCache(
       configuration: VarnishCache.Configuration(
         name: endpoint.cache, commandLine: Endpoint(host: endpoint.host, port: endpoint.port),
@@ -122,8 +123,8 @@ public final class VarnishCaches: Sendable {
     }
   }
 
-  /// Reports what was seen of a cache, unless another has taken its place. The lock is held meanwhile: nothing that
-  /// was seen of the one may be reported after something of the other.
+  /// Reports an observation unless the cache has been replaced. Holding the lock keeps a report about the old
+  /// cache from following one about the new.
   private func isReported(
     _ seen: CacheObservation?, of entry: Contained, to report: (CacheObservation) -> Void
   ) -> Bool {
@@ -134,7 +135,7 @@ public final class VarnishCaches: Sendable {
     }
   }
 
-  /// A cache's name may have passed to another container, of which its own watcher tells.
+  /// If the name has passed to another container, that one's watcher reports it.
   private func reportGone(_ entry: Contained, to report: (CacheObservation) -> Void) {
     contained.withLock { contained in
       guard contained[entry.endpoint.cache] == nil else { return }
@@ -150,7 +151,7 @@ public final class VarnishCaches: Sendable {
     }
   }
 
-  /// - Parameter report: takes what is news, nil when there is none, and says whether to go on.
+  /// - Parameter report: gets each changed observation, or nil if unchanged, and returns whether to continue.
   private func watch(_ cache: any CacheDriver, _ report: (CacheObservation?) -> Bool) async {
     var last: CacheObservation?
     while !_Concurrency.Task.isCancelled {

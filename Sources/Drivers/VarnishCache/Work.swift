@@ -1,27 +1,27 @@
 import Cluster
 
-/// What one step asks of a Varnish, by the way it is done.
+/// One step's purges, grouped by mechanism.
 struct Work {
   var exact: [PurgeRequest] = []
   var bans: [Ban] = []
   var keys: [String] = []
   var softKeys: [String] = []
 
-  /// Whether an object is to be found by the name that `tercet.vcl` puts on it.
+  /// Whether any ban relies on the address headers that `tercet.vcl` adds to objects.
   private(set) var needsNames = false
   private static let names = ["obj.http.x-url", "obj.http.x-host"]
 
-  /// Bans that an earlier version took into the log, and this one does not say to Varnish.
+  /// Bans that an earlier version committed to the log, and that this one refuses to send to Varnish.
   var refusals: [BanExpression.Malformed] = []
 
-  /// Forgets everything.
+  /// Flushes the whole cache.
   static let flush: Work = {
     var work = Work([])
     work.bans = [Ban(expression: .everything)]
     return work
   }()
 
-  /// What no request could carry is in no cache, and is not here.
+  /// Drops addresses and keys that no request could carry, since they cannot be cached.
   init(_ purges: [Purge]) {
     var paths: [String] = []
     for purge in purges {
@@ -62,10 +62,10 @@ struct Work {
     softKeys.add(other.softKeys)
   }
 
-  /// Whether it forgets everything.
+  /// Whether it flushes the whole cache.
   var isFlush: Bool { bans.contains(Ban(expression: .everything)) }
 
-  /// A request line that Varnish has room for.
+  /// The longest path that fits in Varnish's request line.
   private static let longestExact = 8_000
 
   /// Turns exact purges into bans.
@@ -85,7 +85,7 @@ struct Work {
 }
 
 extension [String] {
-  /// Adds those that are not there yet, by their bytes: two spellings of one word are two tags.
+  /// Adds the missing ones, comparing bytes: two Unicode forms of one word are different tags.
   fileprivate mutating func add(_ others: [String]) {
     var known = Set(map { [UInt8]($0.utf8) })
     self += others.filter { known.insert([UInt8]($0.utf8)).inserted }
