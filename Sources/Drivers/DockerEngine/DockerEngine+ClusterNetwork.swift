@@ -24,7 +24,7 @@ extension DockerEngine {
 
   private func network(named name: String) async throws -> NetworkSummary? {
     let request = EngineRequest(
-      .get, "/networks/\(percentEncoded(name))", what: "look at the network \(name)")
+      .get, "/networks/\(percentEncoded(name))", what: "inspect the network \(name)")
     let answer = try await client.send(request)
     return answer.status == 404 ? nil : try answer.decode(NetworkSummary.self)
   }

@@ -20,7 +20,7 @@ extension DockerEngine {
   /// Nil when the node has no such image.
   package func image(_ reference: String) async throws -> ImageDetails? {
     let answer = try await client.send(
-      EngineRequest(.get, "/images/\(percentEncoded(reference))/json", what: "look at the image \(reference)")
+      EngineRequest(.get, "/images/\(percentEncoded(reference))/json", what: "inspect the image \(reference)")
     )
     return answer.status == 404 ? nil : try answer.decode(ImageDetails.self)
   }

@@ -68,7 +68,7 @@ extension DockerEngine {
   /// is no substitute, because the engine may report the present time for it (moby/moby#45788).
   private func start() async throws -> Int64 {
     // The engine recreates this network at each start, unless containers kept running.
-    let request = EngineRequest(.get, "/networks/bridge", what: "look at the default network")
+    let request = EngineRequest(.get, "/networks/bridge", what: "inspect the default network")
       .timeout(Self.inspectLimit)
     let answer = try await client.send(request)
     guard answer.status != 404 else { return Self.machineStart }

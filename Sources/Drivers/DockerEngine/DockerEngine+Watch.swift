@@ -31,7 +31,7 @@ extension DockerEngine {
         if await inventory.hasReported { (pause, lastReason) = (Self.shortestPause, nil) }
         let reason = "\(error)"
         if reason != lastReason {
-          logger.warning("containers are out of sight", metadata: ["reason": "\(reason)"])
+          logger.warning("cannot observe containers", metadata: ["reason": "\(reason)"])
           report(.unavailable(.containers, reason: reason))
           lastReason = reason
         }

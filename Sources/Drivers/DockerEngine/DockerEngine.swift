@@ -50,7 +50,7 @@ public final class DockerEngine: Sendable {
     -> ContainerDetails?
   {
     let request = EngineRequest(
-      .get, "/containers/\(percentEncoded(container))/json", what: "look at the container \(container)"
+      .get, "/containers/\(percentEncoded(container))/json", what: "inspect the container \(container)"
     ).timeout(limit)
     let answer = try await client.send(request)
     return answer.status == 404 ? nil : try answer.decode(ContainerDetails.self)

@@ -32,11 +32,11 @@ public enum DockerError: Error, Hashable, Sendable, CustomStringConvertible {
     case .permissionDenied(let path):
       "no permission to use Docker's socket \(path): run tercetd as root or as a member of the group `docker`"
     case .unavailable(let path, let reason):
-      "Docker's engine at \(path) does not answer (\(reason)): look at `systemctl status docker`"
+      "Docker's engine at \(path) does not answer (\(reason)): see `systemctl status docker`"
     case .timedOut(let what, let seconds):
       "cannot \(what): Docker's engine gave no answer within \(seconds) s; it is overloaded or stuck"
     case .unsupportedVersion(let version):
-      "Docker's engine speaks version \(version) of its interface: at least 1.40 (Docker 19.03) is needed"
+      "Docker's engine has API version \(version): at least 1.40 (Docker 19.03) is needed"
     case .imageNotFound(let image, let reason):
       "there is no image \(image) (\(reason)): check its name and tag, and whether this node may pull it"
     case .pullFailed(let image, let reason):
@@ -48,7 +48,7 @@ public enum DockerError: Error, Hashable, Sendable, CustomStringConvertible {
     case .noSpace(let what, let reason):
       "cannot \(what): the disk is full (\(reason)); make room, for example with `tercet image prune`"
     case .nameTaken(let container):
-      "the container's name \(container) belongs to a container of somebody else: rename or remove that one"
+      "the container's name \(container) belongs to a container that is not this task's: rename or remove that container"
     case .swarmSocketMissing:
       "the task mounts the Docker socket, but this node does not serve the Swarm API: see tercetd's log"
     case .secrets(let reason):
@@ -58,7 +58,7 @@ public enum DockerError: Error, Hashable, Sendable, CustomStringConvertible {
     case .refused(let what, let status, let reason):
       "cannot \(what): Docker's engine answered \(status): \(reason)"
     case .unexpectedAnswer(let what, let reason):
-      "cannot \(what): Docker's engine answered in an unknown form (\(reason))"
+      "cannot \(what): Docker's engine answered in an unexpected format (\(reason))"
     }
   }
 

@@ -73,7 +73,7 @@ public actor LoadBalancer {
     let file = ConfigurationFile(path: configuration.file)
     guard try await file.write(text, checkedBy: configuration.program) else { return }
     logger.warning(
-      "HAProxy's file was not Tercet's: it is kept, and what it balances has to come from stacks now",
+      "replaced an HAProxy configuration that was not Tercet's and saved a copy; publish its ports in stacks",
       metadata: ["file": "\(file.path)", "kept": "\(file.keptPath)"])
   }
 

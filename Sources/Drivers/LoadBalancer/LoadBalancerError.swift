@@ -19,18 +19,18 @@ public enum LoadBalancerError: Error, Hashable, Sendable, CustomStringConvertibl
       "HAProxy cannot be reached at \(socket): \(reason); check that it runs with -W and -S, and who may use the "
         + "socket"
     case .timedOut(let socket, let milliseconds):
-      "HAProxy at \(socket) has not done what it was asked to within \(milliseconds) ms"
+      "HAProxy at \(socket) did not complete the request within \(milliseconds) ms"
     case .unexpectedAnswer(let socket, let answer):
-      "what answers at \(socket) is not HAProxy 2.6 or later: \(answer.prefix(200))"
+      "the server at \(socket) is not HAProxy 2.6 or later: \(answer.prefix(200))"
     case .commandRefused(let command, let answer): "HAProxy refuses '\(command)': \(answer)"
     case .fileUnwritable(let path, let reason):
-      "cannot write \(path): \(reason); check the folder's owner and mode"
+      "cannot write \(path): \(reason); check the directory's owner and mode"
     case .programUnusable(let program, let reason):
       "cannot check HAProxy's configuration with '\(program)': \(reason); install haproxy on this machine"
-    case .fileRefused(let path, let output): "HAProxy does not take the configuration in \(path): \(output)"
+    case .fileRefused(let path, let output): "HAProxy rejects the configuration in \(path): \(output)"
     case .reloadFailed(let socket):
-      "HAProxy at \(socket) could not start with the new configuration and goes on with the old one; its log tells "
-        + "why, most often a port that another program has"
+      "HAProxy at \(socket) could not start with the new configuration and keeps the old one; its log says "
+        + "why, most often a port that another program uses"
     case .portsTaken(let ports):
       "another program has port \(ports.map(String.init).joined(separator: ", ")) on this machine, which a service "
         + "publishes; end it, or publish another port; all else is balanced"

@@ -50,7 +50,7 @@ struct ServerState: Hashable, Sendable {
   init(_ rows: [Connection.Row], hasPassedBarrier: (String) -> Bool) throws {
     guard let row = rows.first, row.count == 16, let identifier = row[1].flatMap({ UInt64($0) }),
       let timeline = row[2].flatMap({ UInt64($0) })
-    else { throw PostgresError.connectionFailed("an answer of unknown form") }
+    else { throw PostgresError.connectionFailed("an answer in an unexpected format") }
     systemIdentifier = identifier
     self.timeline = timeline
     configurationLoadTime = row[13]

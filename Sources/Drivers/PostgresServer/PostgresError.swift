@@ -43,17 +43,17 @@ public enum PostgresError: Error, Hashable, CustomStringConvertible {
   public var description: String {
     switch self {
     case .toolMissing(let path):
-      "\(path) is missing: install Postgres 15 (on Debian: apt install postgresql-15) or correct the folder of its binaries in the configuration"
+      "\(path) is missing: install Postgres 15 (on Debian: apt install postgresql-15) or correct the directory of its binaries in the configuration"
     case .userMissing(let user):
       "there is no user “\(user)” on this machine: install postgresql-15, which makes it, or name another user in the configuration"
     case .rootWithoutUser:
       "Postgres refuses to run as root: name the user of the database servers in the configuration, such as postgres"
     case .directoryClosed(let directory, let user):
-      "user “\(user)” cannot enter \(directory), which is above the database's folder: name another data folder for Postgres in the configuration, such as /var/lib/tercet-postgres"
+      "user “\(user)” cannot enter \(directory), which is above the database's directory: name another data directory for Postgres in the configuration, such as /var/lib/tercet-postgres"
     case .staleEpoch(let database, let epoch, let seen, let directory):
       "database \(database): a step of epoch \(epoch) is refused, because epoch \(seen) has begun on this node. If \(directory) is left from an earlier cluster, move it elsewhere"
     case .overtaken(let database):
-      "database \(database): the step was given up, because a later one has come or the manager stops"
+      "database \(database): the step was cancelled, because a later one superseded it or the manager is stopping"
     case .invalid(let field, let reason):
       "\(field) \(reason)"
     case .parameterRefused(let name, let reason):
@@ -67,11 +67,11 @@ public enum PostgresError: Error, Hashable, CustomStringConvertible {
     case .noData(let directory):
       "\(directory) holds no database: it must be initialized or cloned first"
     case .dataInTheWay(let directory, let reason):
-      "\(directory) is in the way: \(reason). Move it elsewhere if a new, empty database is really wanted"
+      "\(directory) is in the way: \(reason). Move it elsewhere to create a new, empty database"
     case .foreignData(let directory, let expected, let found):
-      "\(directory) holds another database: its system identifier is \(found), expected is \(expected). Nothing was started; move the folder elsewhere to have it cloned anew"
+      "\(directory) holds another database: its system identifier is \(found), expected is \(expected). Nothing was started; move the directory elsewhere to have it cloned again"
     case .unreadableData(let directory, let reason):
-      "\(directory) does not hold usable Postgres data: \(reason). Move it elsewhere to have it cloned anew"
+      "\(directory) does not hold usable Postgres data: \(reason). Move it elsewhere to have it cloned again"
     case .diskTooSmall(let directory, let needed, let free, let old):
       "the copy needs \(needed / 1_000_000) MB more on the disk of \(directory), and \(free / 1_000_000) MB are free. Make room there, or move old data elsewhere that no server uses: \(old.joined(separator: ", "))"
     case .wrongRole(let database, let reason):

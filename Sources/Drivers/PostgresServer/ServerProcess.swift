@@ -53,7 +53,7 @@ package struct ServerProcess: Hashable, Sendable {
       if left.isEmpty { return }
       guard ContinuousClock.now < deadline else {
         throw PostgresError.timeout(
-          "processes \(left) of \(directory) do not end on SIGKILL: they wait for the disk; look at it or restart the machine"
+          "processes \(left) of \(directory) do not end on SIGKILL: they are waiting for the disk; check it or restart the machine"
         )
       }
       for pid in left { Glibc.kill(pid, SIGKILL) }

@@ -55,7 +55,7 @@ extension Steps {
         try await Task.sleep(for: .milliseconds(10))
         continue
       }
-      logger.notice("database \(database): it takes no connections as a standby, and is promoted without")
+      logger.notice("database \(database): it takes no connections as a standby; promoting it with pg_ctl")
       try configure(
         directory.data, for: action, role: .standby(upstream: nil), owner: tools.owner)
       reload(server)
@@ -109,7 +109,7 @@ extension Steps {
         WHERE NOT EXISTS (SELECT FROM pg_replication_slots WHERE slot_name = 'tercet_former')
         """)
     } catch {
-      logger.notice("database \(database): no log is kept for the former primary: \(error)")
+      logger.notice("database \(database): no WAL is kept for the former primary: \(error)")
     }
   }
 

@@ -34,7 +34,7 @@ extension Steps {
       defer { rewinding = nil }
       try await rewinding?.value
       logger.notice(
-        "database \(database): rewound to \(fork) in \(ContinuousClock.now - began); the log of what only this server had is in \(kept)"
+        "database \(database): rewound to \(fork) in \(ContinuousClock.now - began); its diverged WAL is saved in \(kept)"
       )
       return true
     } catch {
@@ -130,7 +130,7 @@ extension Steps {
       let names = Directory.names(in: target + "/pg_wal")
       guard names.contains(where: { $0.count == 24 && label.contains("\($0.dropFirst(8)))") }) else {
         throw PostgresError.unreadableData(
-          directory: target, reason: "the primary has not kept its log so long")
+          directory: target, reason: "the primary no longer has the WAL from the last common checkpoint")
       }
     } catch PostgresError.toolMissing(let path) {
       try Directory.move(target, to: directory.data)

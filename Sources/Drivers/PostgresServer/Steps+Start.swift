@@ -19,7 +19,7 @@ extension Steps {
         throw PostgresError.foreignData(directory: directory.data, expected: expected, found: found)
       }
     } else if directory.initializedEpoch != action.epoch {
-      throw PostgresError.dataInTheWay(directory: directory.data, reason: "it holds data from before")
+      throw PostgresError.dataInTheWay(directory: directory.data, reason: "it holds earlier data")
     }
     try await startPrimary(action, synchronousStandby: nil, tools)
   }

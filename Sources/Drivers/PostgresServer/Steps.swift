@@ -153,8 +153,8 @@ actor Steps {
     let socket = directory.run + "/.s.PGSQL.\(specification.port)"
     guard socket.utf8.count <= 107 else {
       throw PostgresError.invalid(
-        field: "the data folder \(configuration.dataDirectory)",
-        reason: "is too long: the socket \(socket) may have 107 bytes; choose a shorter folder")
+        field: "the data directory \(configuration.dataDirectory)",
+        reason: "is too long: the socket \(socket) may have 107 bytes; choose a shorter path")
     }
   }
 
@@ -166,7 +166,7 @@ actor Steps {
       parent += "/" + part
       var status = stat()
       guard stat(parent, &status) == 0 else {
-        throw PostgresError.file(operation: "look at", path: parent, code: errno)
+        throw PostgresError.file(operation: "inspect", path: parent, code: errno)
       }
       let bit: mode_t =
         status.st_uid == owner.user ? S_IXUSR : status.st_gid == owner.group ? S_IXGRP : S_IXOTH

@@ -128,7 +128,7 @@ actor SecondPass {
     slow.removeAll { pending[$0] == nil }
     fresh.removeAll { pending[$0] == nil }
     logger.warning(
-      "too many purged pages are still being fetched; the oldest may stay as they were before their purge",
+      "too many purged pages are still being fetched; the oldest may stay stale",
       metadata: ["cache": "\(connector.configuration.name)", "pages": "\(given.count)"])
   }
 
@@ -227,7 +227,7 @@ actor SecondPass {
 
   private func reportAbandoned(_ count: Int, because reason: String) {
     logger.warning(
-      "a second purge was given up; what was being fetched meanwhile may stay as it was before",
+      "abandoned a second purge; pages that were being fetched during the first may stay stale",
       metadata: ["cache": "\(connector.configuration.name)", "pages": "\(count)", "reason": "\(reason)"])
   }
 

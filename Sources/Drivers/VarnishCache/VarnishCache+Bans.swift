@@ -25,7 +25,7 @@ extension VarnishCache {
       for ban in bans {
         guard let refusal = try await refusal(of: ban) else { continue }
         logger.error(
-          "forgot everything, because Varnish does not take a ban and what it means must not stay",
+          "flushed the cache, because Varnish rejects a ban",
           metadata: ["cache": "\(configuration.name)", "reason": "\(refusal)"])
         try await flush()
         return "\(refusal)"
@@ -43,7 +43,7 @@ extension VarnishCache {
       if let refusal = try await self.refusal(of: part) { return refusal }
     }
     logger.warning(
-      "banned one by one what Varnish does not take in one ban",
+      "split a ban that Varnish rejects into single bans",
       metadata: ["cache": "\(configuration.name)", "reason": "\(refusal)"])
     return nil
   }

@@ -18,7 +18,7 @@ extension VarnishCache {
         logger.info("set a parameter of Varnish that keeps its list of bans short", metadata: metadata)
       } else {
         logger.warning(
-          "Varnish does not let its list of bans be kept short; start varnishd with -p \(name)=\(value)",
+          "Varnish refuses a parameter that keeps its ban list short; start varnishd with -p \(name)=\(value)",
           metadata: metadata)
       }
     }

@@ -106,7 +106,7 @@ public actor VarnishCache {
       var work = Work(purges)
       for refusal in work.refusals {
         logger.error(
-          "forgets everything in the place of a ban that may not be said to Varnish",
+          "flushing the cache in place of a ban that cannot be sent to Varnish",
           metadata: ["cache": "\(configuration.name)", "reason": "\(refusal)"])
       }
       if configuration.purges == nil { work.banAddresses() }
@@ -145,7 +145,7 @@ public actor VarnishCache {
       return nil
     } catch {
       logger.warning(
-        "forgets all that was cached without tercet.vcl, which may be missing",
+        "banning all objects cached without tercet.vcl, which may be missing",
         metadata: ["cache": "\(configuration.name)", "reason": "\(error)"])
       return error
     }
@@ -160,7 +160,7 @@ public actor VarnishCache {
     }
     if hasRoom { return }
     logger.warning(
-      "too many bans wait to be repeated: all that was cached before them will be forgotten instead",
+      "too many bans wait to be repeated: everything cached before them will be flushed instead",
       metadata: ["cache": "\(configuration.name)"])
   }
 
@@ -337,7 +337,7 @@ extension VarnishCache {
         throw .purgeRefused(endpoint, path: "/ by keys", status: status)
       }
       logger.warning(
-        "banned what is tagged with keys that Varnish does not purge",
+        "banned the objects tagged with keys that Varnish does not purge",
         metadata: [
           "cache": "\(configuration.name)", "keys": "\(keys.joined(separator: " ").prefix(200))",
           "status": "\(status)",

@@ -37,9 +37,9 @@ public enum VarnishError: Error, Hashable, Sendable, CustomStringConvertible {
     case .timedOut(let endpoint, let milliseconds):
       "Varnish at \(endpoint) did not answer for \(milliseconds) ms"
     case .unexpectedReply(let endpoint, let status):
-      "what listens at \(endpoint) answers \(status) and not as Varnish's command line does; check varnishd -T"
+      "the server at \(endpoint) answers \(status), unlike Varnish's command line; check varnishd -T"
     case .takesNoPurges(let endpoint, let status):
-      "what listens at \(endpoint) is no Varnish that takes purges there (it answers \(status) to a question): include "
+      "the server at \(endpoint) is not a Varnish that accepts purges (it answers \(status) to a probe): include "
         + "tercet.vcl before other rules and start varnishd with -a tercet=\(endpoint)"
     case .purgeRefused(let endpoint, let path, let status):
       "Varnish at \(endpoint) answered \(status) to PURGE \(path); include tercet.vcl and start varnishd with "
@@ -49,7 +49,7 @@ public enum VarnishError: Error, Hashable, Sendable, CustomStringConvertible {
         ? "there is no cache \(name) on this node at present"
         : "cache \(name) runs in a container, and this node has no secret for it; set caches.secret in tercetd.yaml"
     case .expressionRefused(let expression, let reason):
-      "Varnish does not take the ban '\(expression)': \(reason)"
+      "Varnish rejects the ban '\(expression)': \(reason)"
     }
   }
 }

@@ -285,6 +285,6 @@ actor ArchiveAudit {
   private func stall(of oldest: String?) -> String? {
     if oldest != oldestWaiting.name { oldestWaiting = (oldest, .now) }
     guard let oldest, .now - oldestWaiting.since > Self.longestWait else { return nil }
-    return "\(oldest) has waited for the archiver for more than 3 minutes; see the server's log"
+    return "\(oldest) has waited for the archiver for more than 3 minutes; see the Postgres log"
   }
 }

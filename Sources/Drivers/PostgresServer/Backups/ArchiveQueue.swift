@@ -49,7 +49,7 @@ struct ArchiveQueue: Sendable {
       }
       // The first failure may be that of an attempt from before the stanza existed.
       guard failures < 2, .now - movedAt < .seconds(BackupFiles.archiveSeconds + 15) else {
-        let reason = DurableFile.text(files.failure).map(pgBackRest.explain) ?? "see the server's log"
+        let reason = DurableFile.text(files.failure).map(pgBackRest.explain) ?? "see the Postgres log"
         throw BackupError("WAL cannot be archived: \(reason)")
       }
       try await Task.sleep(for: .milliseconds(40))
