@@ -18,13 +18,13 @@ extension DockerEngine {
 
   /// Like `logs(_:)`, but maps each line. Wrapping the stream in another one would lose its backpressure.
   public func logs<Line: Sendable>(
-    _ query: LogQuery, as words: @escaping @Sendable (LogLine) -> Line
+    _ query: LogQuery, as transform: @escaping @Sendable (LogLine) -> Line
   ) -> AsyncThrowingStream<Line, any Error> {
     let (lines, continuation) = AsyncThrowingStream.makeStream(
       of: Line.self, bufferingPolicy: .bufferingOldest(Self.waitingLines))
     let task = _Concurrency.Task {
       do {
-        try await collect(query) { line in try await Self.deliver(words(line), to: continuation) }
+        try await collect(query) { line in try await Self.deliver(transform(line), to: continuation) }
         continuation.finish()
       } catch {
         continuation.finish(throwing: error)

@@ -101,9 +101,9 @@ extension DockerEngine {
 
   private func ensureNetwork(_ network: String, _ launch: TaskLaunch) async throws {
     try await flights.run("network \(network)") { [client] in
-      let look = EngineRequest(
+      let inspect = EngineRequest(
         .get, "/networks/\(percentEncoded(network))", what: "inspect the network \(network)")
-      if try await client.send(look).accept(404).isSuccess { return }
+      if try await client.send(inspect).accept(404).isSuccess { return }
       let make = try EngineRequest(.post, "/networks/create", what: "make the network \(network)")
         .body(NetworkBody(name: network, labels: Labels.shared(launch)))
       try await client.send(make).accept(409)

@@ -140,7 +140,7 @@ actor Inventory {
     try await withThrowingTaskGroup(of: (String, Seen?).self) { group in
       for (index, (summary, task)) in unknown.enumerated() {
         if index >= Self.concurrentInspections, let (id, seen) = try await group.next() { next[id] = seen }
-        group.addTask { (summary.id, try await self.look(at: summary, task)) }
+        group.addTask { (summary.id, try await self.inspect(summary, task)) }
       }
       for try await (id, seen) in group { next[id] = seen }
     }
@@ -154,7 +154,7 @@ actor Inventory {
   }
 
   /// Nil when the container is gone.
-  private func look(at summary: ContainerSummary, _ task: TaskID) async throws -> Seen? {
+  private func inspect(_ summary: ContainerSummary, _ task: TaskID) async throws -> Seen? {
     do {
       return try await engine.observe(summary.id, task: task)
         .map { Seen(condition: summary.condition, observation: $0) }

@@ -94,7 +94,7 @@ actor Observer {
   }
 
   /// The database's current state. Throws if it cannot be determined, as with a damaged data directory.
-  func look() async throws -> DatabaseObservation {
+  func observe() async throws -> DatabaseObservation {
     let installed = await configuration.installations().keys.sorted()
     let mayLowerLimits = await mayLowerLimits()
     signAtObservation = sign()
@@ -194,7 +194,7 @@ actor Observer {
   /// Whether the starting standby needs WAL that its primary has removed.
   private func isStarved() -> Bool {
     if let starved, .now - starved.at < .seconds(5) { return starved.isSo }
-    let isSo = ServerLog.tellsOfRemovedLog(in: directory.log)
+    let isSo = ServerLog.showsRemovedWAL(in: directory.log)
     starved = (isSo, .now)
     return isSo
   }

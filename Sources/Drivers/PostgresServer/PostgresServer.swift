@@ -105,7 +105,7 @@ public final class PostgresServer: Sendable {
       let result = await Housekeeper.perform(step, action, watched(action.specification.name).steps)
       if case .discard = step {
         note(action.specification.name) { $0.actedAt = .now }
-        await look(at: action.specification.name)
+        await observeOnce(action.specification.name)
       }
       return result
     }
@@ -207,7 +207,7 @@ public final class PostgresServer: Sendable {
       // Report the state after a step even if it is unchanged: other nodes rely on this exact position.
       $0.filter.forget()
     }
-    await look(at: name)
+    await observeOnce(name)
     return result
   }
 
@@ -248,7 +248,7 @@ public final class PostgresServer: Sendable {
   private func observe(_ database: String) async {
     let observer = watched(database).observer
     while !Task.isCancelled {
-      await look(at: database)
+      await observeOnce(database)
       if isHurried(database) {
         try? await Task.sleep(for: .milliseconds(20))
       } else {
@@ -295,9 +295,9 @@ public final class PostgresServer: Sendable {
     }
   }
 
-  private func look(at database: String) async {
+  private func observeOnce(_ database: String) async {
     do {
-      let observation = try await watched(database).observer.look()
+      let observation = try await watched(database).observer.observe()
       publish(observation, of: database)
     } catch is CancellationError {
       // The result is no longer needed.
@@ -307,14 +307,14 @@ public final class PostgresServer: Sendable {
   }
 
   /// - Parameter latest: nil repeats the last observation with the probes' current findings.
-  private func publish(_ look: DatabaseObservation?, of database: String) {
-    let isUrgent = isHurried(database) || look?.standbySilence != nil
+  private func publish(_ latest: DatabaseObservation?, of database: String) {
+    let isUrgent = isHurried(database) || latest?.standbySilence != nil
     let interval: Duration = isUrgent ? .milliseconds(50) : .milliseconds(500)
     // Report under the lock, so that this cannot overtake an `unavailable` report, which makes the core
     // forget all databases.
     shared.withLock { shared in
       guard let report = shared.report, var watched = shared.databases[database],
-        var observation = look ?? watched.seen, look != nil || shared.trouble[database] == nil
+        var observation = latest ?? watched.seen, latest != nil || shared.trouble[database] == nil
       else { return }
       watched.seen = observation
       observation.health = watched.health.health

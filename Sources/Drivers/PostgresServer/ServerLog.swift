@@ -58,7 +58,7 @@ enum ServerLog {
 
   /// Whether a standby has requested WAL that its primary has removed, which it would retry for ever. Each
   /// start begins a new log file.
-  static func tellsOfRemovedLog(in directory: String) -> Bool {
+  static func showsRemovedWAL(in directory: String) -> Bool {
     guard let name = Directory.names(in: directory).last(where: { $0.hasPrefix("postgres-") }),
       let content = try? DurableFile.read(directory + "/" + name)
     else { return false }

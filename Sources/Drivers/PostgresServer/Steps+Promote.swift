@@ -15,7 +15,7 @@ extension Steps {
     }
     let control = try await identifiedData(action, tools)
     requeueWAL(action.specification)
-    let deaf = ServerSettings.Role.standby(upstream: nil)
+    let detached = ServerSettings.Role.standby(upstream: nil)
     if ServerProcess.running(in: directory.data) == nil {
       if !directory.isMarkedAsStandby {
         // Resume a promotion if the server stopped during it, or before it was committed.
@@ -26,16 +26,16 @@ extension Steps {
         }
         try directory.markAsStandby(primaryUntil: control.timeline, owner: tools.owner)
       }
-      try await start(action, as: deaf, tools)
+      try await start(action, as: detached, tools)
     }
     try await promoteUnreachable(action, tools)
     guard let server = try await runningServer() else { throw PostgresError.notRunning(database: database) }
     let connection = try Connection(to: server)
     if try connection.isInRecovery() {
-      try configure(directory.data, for: action, role: deaf, owner: tools.owner)
+      try configure(directory.data, for: action, role: detached, owner: tools.owner)
       try await endReception(server, connection)
       try await awaitReplay(connection)
-      reserveLog(connection)
+      reserveWAL(connection)
       try directory.record(promotionIn: action.epoch)
       try await leaveRecovery(connection)
     }
@@ -101,7 +101,7 @@ extension Steps {
   /// Retains WAL for the former primary, however late it returns. `admit` hands the slot over, and
   /// `max_slot_wal_keep_size` bounds it. A slot created on a standby begins at its last checkpoint. A rewind
   /// needs that WAL, and the new primary's first checkpoint would remove it.
-  private func reserveLog(_ connection: Connection) {
+  private func reserveWAL(_ connection: Connection) {
     do {
       _ = try connection.query(
         """
@@ -117,7 +117,7 @@ extension Steps {
     _ = try connection.query("SELECT pg_promote(false)")
     let deadline = ContinuousClock.now + .seconds(60)
     while try connection.isInRecovery() {
-      try endReadersInTheWay(connection)
+      try endBlockingReaders(connection)
       guard ContinuousClock.now < deadline else {
         throw PostgresError.timeout(
           "database \(database): still in recovery 60 s after its promotion; see \(directory.log)")
@@ -128,7 +128,7 @@ extension Steps {
 
   /// Terminates queries that block replay. It would wait `max_standby_streaming_delay` for them, and does not
   /// see a reload meanwhile.
-  private func endReadersInTheWay(_ connection: Connection) throws {
+  private func endBlockingReaders(_ connection: Connection) throws {
     let ended = try connection.query(
       """
       SELECT pg_terminate_backend(pid) FROM pg_stat_activity

@@ -25,7 +25,7 @@ extension Steps {
       guard let fork = try await fork(from: control, source), control.checkpoint >= fork else {
         return false
       }
-      let kept = try keepLog(from: fork, control, action, owner: tools.owner)
+      let kept = try keepWAL(from: fork, control, action, owner: tools.owner)
       rewinding = Task {
         try await self.rewind(toServer: ServerSettings.connectionText(source), tools)
         try await self.finish(self.directory.rewinding, action, following: upstream, tools)
@@ -96,7 +96,7 @@ extension Steps {
   }
 
   /// Saves the WAL that only this server has, at most its first gigabyte, and returns the directory.
-  private func keepLog(
+  private func keepWAL(
     from fork: LSN, _ control: ControlData, _ action: DatabaseAction, owner: Owner?
   ) throws -> String {
     let kept = directory.newKept(epoch: action.epoch)

@@ -53,7 +53,7 @@ extension Steps {
     if let server = try await startedStandby() {
       try configure(directory.data, for: action, role: role, owner: tools.owner)
       reload(server)
-      guard server.status == "ready" || !ServerLog.tellsOfRemovedLog(in: directory.log) else {
+      guard server.status == "ready" || !ServerLog.showsRemovedWAL(in: directory.log) else {
         throw PostgresError.cannotFollow(
           database: database, reason: "the primary no longer has the WAL that it needs")
       }

@@ -21,7 +21,7 @@ package struct FetchClock {
   }
 
   /// Samples the system clock. Call it about once a second.
-  package mutating func look(at now: ContinuousClock.Instant = .now, _ time: Swift.Duration = Self.systemTime)
+  package mutating func sample(at now: ContinuousClock.Instant = .now, _ time: Swift.Duration = Self.systemTime)
   {
     let lead = time - (now - start)
     let patience = patience
@@ -34,7 +34,7 @@ package struct FetchClock {
   package mutating func markOfNext(
     at now: ContinuousClock.Instant = .now, _ time: Swift.Duration = Self.systemTime
   ) -> Int? {
-    look(at: now, time)
+    sample(at: now, time)
     guard now - start >= patience, let greatest = leads.first else { return nil }
     return Int((greatest.lead + (now - start)).components.seconds) + 1
   }

@@ -133,10 +133,10 @@ final class LineHandler<Reply: Sendable>: ChannelDuplexHandler {
   private func keepWatch(_ context: ChannelHandlerContext) {
     guard watch == nil, !waiting.isEmpty else { return }
     let deadline = lastProgress + .milliseconds(Int64(timeoutMilliseconds))
-    watch = context.eventLoop.assumeIsolated().scheduleTask(deadline: deadline) { self.look(context) }
+    watch = context.eventLoop.assumeIsolated().scheduleTask(deadline: deadline) { self.checkTimeout(context) }
   }
 
-  private func look(_ context: ChannelHandlerContext) {
+  private func checkTimeout(_ context: ChannelHandlerContext) {
     watch = nil
     guard !waiting.isEmpty else { return }
     if NIODeadline.now() - lastProgress >= .milliseconds(Int64(timeoutMilliseconds)) {

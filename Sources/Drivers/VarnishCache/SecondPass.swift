@@ -82,14 +82,14 @@ actor SecondPass {
   func add(_ targets: [PurgeRequest], behind previous: Index) {
     for target in targets {
       var entry = pending[target] ?? Entry(previous: previous)
-      let stands = pending[target] != nil && entry.rest == nil
+      let isQueued = pending[target] != nil && entry.rest == nil
       // A new purge resets the deadline and the backoff.
       (entry.deadline, entry.pause, entry.rest) = (nil, Self.pause, nil)
-      if !stands { entry.isSlow = entry.isSlow || isUnderWay(target) }
+      if !isQueued { entry.isSlow = entry.isSlow || isUnderWay(target) }
       pending[target] = entry
-      if !stands { enqueue(target, entry) }
+      if !isQueued { enqueue(target, entry) }
     }
-    giveUpExcess()
+    dropExcess()
     // Running workers may be blocked by a slow page, and new addresses must not wait for them.
     startWorkers()
   }
@@ -119,17 +119,17 @@ actor SecondPass {
     if entry.isSlow { slow.append(target) } else { fresh.append(target) }
   }
 
-  private func giveUpExcess() {
+  private func dropExcess() {
     guard pending.count > Self.capacity else { return }
     // Drop a tenth more than necessary, so that one sort serves thousands of additions.
     let excess = pending.count - Self.capacity * 9 / 10
-    let given = pending.sorted { $0.value.previous < $1.value.previous }.prefix(excess).map(\.key)
-    for target in given { pending[target] = nil }
+    let dropped = pending.sorted { $0.value.previous < $1.value.previous }.prefix(excess).map(\.key)
+    for target in dropped { pending[target] = nil }
     slow.removeAll { pending[$0] == nil }
     fresh.removeAll { pending[$0] == nil }
     logger.warning(
       "too many purged pages are still being fetched; the oldest may stay stale",
-      metadata: ["cache": "\(connector.configuration.name)", "pages": "\(given.count)"])
+      metadata: ["cache": "\(connector.configuration.name)", "pages": "\(dropped.count)"])
   }
 
   /// Starts one more worker for fresh addresses, and one for each slow address that has none yet.

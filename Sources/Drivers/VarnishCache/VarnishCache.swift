@@ -111,13 +111,13 @@ public actor VarnishCache {
       }
       if configuration.purges == nil { work.banAddresses() }
       // Without `tercet.vcl` objects cannot be matched by address, so ban all of those rather than none.
-      var doubt: VarnishError?
+      var rulesError: VarnishError?
       if work.needsNames, !work.isFlush {
-        doubt = await doubtOfRules()
-        if doubt != nil || configuration.purges == nil { work.bans.append(Ban(expression: .nameless)) }
+        rulesError = await checkRules()
+        if rulesError != nil || configuration.purges == nil { work.bans.append(Ban(expression: .nameless)) }
       }
       let reasons = [
-        doubt.map { "\($0)" }, work.refusals.first.map { "\($0)" }, try await forget(work),
+        rulesError.map { "\($0)" }, work.refusals.first.map { "\($0)" }, try await forget(work),
         try await purgeExactly(work.exact),
       ]
       await doAgain(work, behind: carriedThrough)
@@ -138,7 +138,7 @@ public actor VarnishCache {
 
   /// The reason to suspect that `tercet.vcl` is missing. It is checked whenever the purge connection is
   /// opened, and cannot be checked without a purge address.
-  private func doubtOfRules() async -> VarnishError? {
+  private func checkRules() async -> VarnishError? {
     guard configuration.purges != nil else { return nil }
     do throws(VarnishError) {
       _ = try await send([] as [PurgeText])
@@ -235,7 +235,7 @@ public actor VarnishCache {
   /// above all in containers; that is harmless, as is purging an empty cache. `bans` counts those not yet
   /// tested against all objects, up to the capacity of one reply (about 800).
   public func observe() async -> CacheObservation {
-    fetchClock.look()
+    fetchClock.sample()
     do {
       let replies = try await send([.status, .processes, .bans])
       let worker = replies[1].number(after: "Worker:")

@@ -29,9 +29,9 @@ extension RealServers {
         let acknowledged = try await load.end()
         let found = try lab.a.keys()
         #expect(acknowledged.filter { !found.contains($0) } == [])
-        let (overlaps, looks) = await watch.end()
+        let (overlaps, samples) = await watch.end()
         #expect(overlaps == 0)
-        #expect(looks > 20)
+        #expect(samples > 20)
         #expect(lab.a.kept.isEmpty && lab.b.kept.isEmpty)
       }
     }

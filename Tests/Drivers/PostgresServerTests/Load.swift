@@ -71,7 +71,7 @@ final class Load: Sendable {
 
 /// Asks two nodes all the time whether they take writes, and notes when both do.
 final class WriterWatch: Sendable {
-  private let state = Mutex<(isEnded: Bool, overlaps: Int, looks: Int)>((false, 0, 0))
+  private let state = Mutex<(isEnded: Bool, overlaps: Int, samples: Int)>((false, 0, 0))
   private let queue = DispatchQueue(label: "writers")
 
   init(_ first: Node, _ second: Node) {
@@ -81,7 +81,7 @@ final class WriterWatch: Sendable {
         // In between two answers of one node, the other one's was given: only then both were true at once.
         let isOverlap = probes[0].isWritable() && probes[1].isWritable() && probes[0].isWritable()
         state.withLock {
-          $0.looks += 1
+          $0.samples += 1
           if isOverlap { $0.overlaps += 1 }
         }
         usleep(1_000)
@@ -90,10 +90,10 @@ final class WriterWatch: Sendable {
   }
 
   /// How often both took writes, and how often that was looked at.
-  func end() async -> (overlaps: Int, looks: Int) {
+  func end() async -> (overlaps: Int, samples: Int) {
     state.withLock { $0.isEnded = true }
     await withCheckedContinuation { continuation in queue.async { continuation.resume() } }
-    return state.withLock { ($0.overlaps, $0.looks) }
+    return state.withLock { ($0.overlaps, $0.samples) }
   }
 
   private final class Probe {

@@ -56,7 +56,7 @@ import Testing
   func reports() {
     var filter = ReportFilter()
     let start = ContinuousClock.now
-    func look(_ server: DatabaseObservation.Server, at milliseconds: Int) -> Bool {
+    func isReported(_ server: DatabaseObservation.Server, at milliseconds: Int) -> Bool {
       filter.isWorthReporting(
         DatabaseObservation(database: "shop", data: .absent, server: server, epoch: 1),
         at: start + .milliseconds(milliseconds), progressInterval: .milliseconds(500))
@@ -64,16 +64,16 @@ import Testing
     func primary(_ position: UInt64) -> DatabaseObservation.Server {
       .primary(position: LSN(position), synchronousStandby: nil, standbys: [])
     }
-    #expect(look(.stopped, at: 0))
-    #expect(!look(.stopped, at: 1))
-    #expect(look(primary(1), at: 2))
-    #expect(!look(primary(2), at: 3))
-    #expect(!look(primary(3), at: 4))
-    #expect(look(primary(3), at: 5))
-    #expect(!look(primary(3), at: 6))
-    #expect(!look(primary(4), at: 7))
-    #expect(look(primary(5), at: 505))
-    #expect(look(.busy, at: 506))
+    #expect(isReported(.stopped, at: 0))
+    #expect(!isReported(.stopped, at: 1))
+    #expect(isReported(primary(1), at: 2))
+    #expect(!isReported(primary(2), at: 3))
+    #expect(!isReported(primary(3), at: 4))
+    #expect(isReported(primary(3), at: 5))
+    #expect(!isReported(primary(3), at: 6))
+    #expect(!isReported(primary(4), at: 7))
+    #expect(isReported(primary(5), at: 505))
+    #expect(isReported(.busy, at: 506))
   }
 
   @Test("a server's configuration is the same for the same settings and says who it is")

@@ -26,9 +26,9 @@ struct FetchClockTests {
     "when the clock is set back, what was stamped before is older still, for as long as it can be on its way")
   func setBack() {
     var clock = clock()
-    clock.look(at: start + .seconds(100), .seconds(2_100))
-    clock.look(at: start + .seconds(101), .seconds(1_101))
-    clock.look(at: start + .seconds(102), .seconds(1_502))
+    clock.sample(at: start + .seconds(100), .seconds(2_100))
+    clock.sample(at: start + .seconds(101), .seconds(1_101))
+    clock.sample(at: start + .seconds(102), .seconds(1_502))
     #expect(clock.markOfNext(at: start + .seconds(110), .seconds(1_110)) == 2_111)
     #expect(clock.markOfNext(at: start + .seconds(160), .seconds(1_160)) == 2_161)
     // The first is no longer on its way; the greatest of the others counts.
@@ -39,7 +39,7 @@ struct FetchClockTests {
   @Test("when the clock is set forth, that counts at once")
   func setForth() {
     var clock = clock()
-    clock.look(at: start + .seconds(100), .seconds(1_100))
+    clock.sample(at: start + .seconds(100), .seconds(1_100))
     #expect(clock.markOfNext(at: start + .seconds(110), .seconds(5_110)) == 5_111)
   }
 

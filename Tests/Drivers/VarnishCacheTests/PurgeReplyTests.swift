@@ -45,7 +45,7 @@ struct PurgeReplyTests {
       "HTTP/1.1 200 OK\r\nContent-Length: 99999999999999999999\r\n\r\n",
       "HTTP/1.1 200 OK\r\nX: " + String(repeating: "x", count: 200_000),
     ])
-  func strangers(stream: String) {
+  func otherServers(stream: String) {
     #expect(throws: PurgeReplyDecoder.Malformed.self) {
       _ = try Self.statuses(of: stream, inPiecesOf: 4_096)
     }

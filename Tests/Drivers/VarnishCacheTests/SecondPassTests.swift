@@ -275,7 +275,7 @@ struct SecondPassTests {
   }
 
   @Test("a server that answers 200 to whatever it is asked is not taken for a Varnish")
-  func stranger() async throws {
+  func otherServer() async throws {
     let stub = try await StubPurges.start { _ in .status(200) }
     var configuration = VarnishCache.Configuration(
       name: "a", commandLine: stub.endpoint, secretFile: "/dev/null", purges: stub.endpoint)

@@ -255,8 +255,8 @@ struct VarnishCacheTests {
     try await mute.close()
   }
 
-  @Test("a port where nobody listens, and one where a stranger does, are told apart")
-  func strangers() async throws {
+  @Test("a port where nobody listens, and one where another server does, are told apart")
+  func otherServers() async throws {
     let nobody = Endpoint(host: "127.0.0.1", port: FreePorts.take())
     var configuration = VarnishCache.Configuration(
       name: "a", commandLine: nobody, secretFile: "/dev/null", purges: nobody)
@@ -264,11 +264,11 @@ struct VarnishCacheTests {
       Issue.record("an unreachable Varnish was not reported as such")
       return
     }
-    let stranger = try await listen(greeting: "SSH-2.0-OpenSSH_9.2\r\n")
-    configuration.commandLine.port = try #require(stranger.localAddress?.port)
+    let otherServer = try await listen(greeting: "SSH-2.0-OpenSSH_9.2\r\n")
+    configuration.commandLine.port = try #require(otherServer.localAddress?.port)
     let error = await failure(of: makeClient(configuration))
     #expect(error?.description.contains("does not speak the protocol") == true)
-    try await stranger.close()
+    try await otherServer.close()
   }
 
   private func failure(of cache: VarnishCache) async -> VarnishError? {

@@ -106,8 +106,8 @@ struct Rendering {
   }
 
   /// An abstract Unix socket of this HAProxy. Unlike a path, it needs no directory that the workers may enter.
-  func localSocket(_ purpose: String) -> String {
-    "abns@tercet-\(purpose)-\(fingerprint(configuration.adminSocket))"
+  func localSocket(_ role: String) -> String {
+    "abns@tercet-\(role)-\(fingerprint(configuration.adminSocket))"
   }
 }
 

@@ -10,7 +10,7 @@ extension Steps {
       guard directory.maintenance.convertedFor != upgrade else { return }
       try await refusingOnFailure { try await convert(upgrade, to: version, action, tools) }
     case .cleanUp: try await endConversion()
-    case .exchange(let aside): try await exchange(aside, action, tools)
+    case .exchange(let outgoing): try await exchange(outgoing, action, tools)
     case .check, .discard, .tuneTables, .vacuum: preconditionFailure("background steps are not queued")
     }
   }
@@ -125,12 +125,12 @@ extension Steps {
 
   /// Moves the data with the system identifier `outgoing` away and installs the desired data. A crash between
   /// the two renames leaves no data in use, and the step is repeated.
-  private func exchange(_ aside: UInt64, _ action: DatabaseAction, _ tools: Tools) async throws {
+  private func exchange(_ outgoing: UInt64, _ action: DatabaseAction, _ tools: Tools) async throws {
     if !directory.isEmpty {
       let found = try await tools.controlData(of: directory.data).systemIdentifier
       if found == action.systemIdentifier { return }
-      guard found == aside, let version = DatabaseDirectory.version(of: directory.data) else {
-        throw PostgresError.foreignData(directory: directory.data, expected: aside, found: found)
+      guard found == outgoing, let version = DatabaseDirectory.version(of: directory.data) else {
+        throw PostgresError.foreignData(directory: directory.data, expected: outgoing, found: found)
       }
       try await stop(isUrgent: true)
       let target = directory.directory(of: .init(version: version, systemIdentifier: found))
