@@ -33,7 +33,7 @@ extension RealContainers {
           try await sightings.wait(for: launch, "the container is seen to have ended") {
             if case .exited = $0.condition { true } else { false }
           }
-          try await sightings.wait(for: worker, "what has only said that all is well has not done its work") {
+          try await sightings.wait(for: worker, "exiting with 0 on the engine's stop is not completion") {
             $0.condition.isExit(143)
           }
           let next = lab.launch(2, "sleep 1000")
@@ -75,7 +75,7 @@ extension RealContainers {
     #expect(failure?.hasPrefix("Docker's socket \(socket) does not exist") == true)
     #expect(sightings.count == 1)
 
-    // What is no socket either is another reason, which the next attempt finds.
+    // A file that is not a socket is another reason, which the next attempt finds.
     try Data().write(to: URL(filePath: socket))
     try await eventually("the next attempt is reported") {
       sightings.last != .unavailable(.containers, reason: missing)

@@ -141,7 +141,7 @@ extension RealContainers {
           }
           #expect(
             await lab.engine.perform(runTask: mine).failure?.contains(
-              "belongs to a container of somebody else")
+              "belongs to a container that is not this task's")
               == true)
           #expect(await lab.remove(mine) == .done)
           let after = try await lab.details(mine)

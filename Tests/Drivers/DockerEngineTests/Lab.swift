@@ -85,7 +85,7 @@ final class Lab: Sendable {
   }
 }
 
-/// What the engine reported.
+/// The engine's reports.
 final class Sightings: Sendable {
   private let all = Mutex<[Observation]>([])
 

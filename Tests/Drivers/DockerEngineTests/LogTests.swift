@@ -90,7 +90,7 @@ extension RealContainers {
       }
     }
 
-    @Test("what tells of its progress may take long; what falls silent is given up")
+    @Test("an operation that reports progress may take long; a silent one times out")
     func progress() async throws {
       try await Lab.with { lab in
         let launch = lab.launch(1, "for i in 1 2 3 4 5 6 7 8 9 10; do echo $i; sleep 0.3; done; sleep 1000")

@@ -25,7 +25,7 @@ struct PartsTests {
   }
 
   @Test(
-    "what is no frame is refused",
+    "a malformed frame is refused",
     arguments: [[7, 0, 0, 0, 0, 0, 0, 1], [1, 0, 0, 0, 0xff, 0, 0, 0]] as [[UInt8]])
   func malformedFrames(_ bytes: [UInt8]) {
     var frames = LogFrames()

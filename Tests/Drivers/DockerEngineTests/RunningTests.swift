@@ -86,7 +86,7 @@ extension RealContainers {
     }
 
     /// All is looked at every ten seconds besides.
-    @Test("whatever happens to a container is seen at once, not only by the next look at all of them")
+    @Test("every change to a container is seen at once, before the next full scan")
     func promptness() async throws {
       try await Lab.with { lab in
         let launch = lab.launch(1, "while ! test -e /tmp/end; do sleep 0.1; done; exit 4")
@@ -144,7 +144,7 @@ extension RealContainers {
     }
 
     @Test(
-      "a stack's network goes when none of its containers is left for two looks, and comes back with the next"
+      "a stack's network goes when none of its containers is left for two sweeps, and comes back with the next"
     )
     func unusedNetworks() async throws {
       try await Lab.with { lab in
@@ -154,7 +154,7 @@ extension RealContainers {
         #expect(try await lab.networks().count == 1, "a container is in it")
         #expect(await lab.remove(launch, grace: .zero) == .done)
         try await lab.engine.sweepNetworks()
-        #expect(try await lab.networks().count == 1, "one look may be a moment between two containers")
+        #expect(try await lab.networks().count == 1, "one sweep may fall between two containers")
         try await lab.engine.sweepNetworks()
         #expect(try await lab.networks().isEmpty)
         #expect(await lab.engine.perform(runTask: lab.launch(2, "sleep 100")) == .done)

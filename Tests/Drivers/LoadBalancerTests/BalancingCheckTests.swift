@@ -4,7 +4,7 @@ import Logging
 import NIOPosix
 import Testing
 
-@Suite("What cannot be balanced")
+@Suite("Invalid load balancer input")
 struct BalancingCheckTests {
   static let web = Balancing.Server(name: "web", address: "10.0.0.1", port: 80)
 

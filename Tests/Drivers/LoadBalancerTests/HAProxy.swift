@@ -64,7 +64,7 @@ struct HAProxy {
 
   var file: String { directory.appending(path: "haproxy.cfg").path }
 
-  /// What HAProxy would start with.
+  /// The configuration that HAProxy would start with.
   func text() throws -> String { try String(contentsOfFile: file, encoding: .utf8) }
 
   func output() throws -> String { try String(contentsOf: outputFile, encoding: .utf8) }

@@ -306,7 +306,7 @@ struct LoadBalancerTests {
         try await balancer.carryOut(other)
       }
       #expect(try await Visitor.visit(port: next) { try await $0.get("/") }.status == 200)
-      // Without what cannot be opened all is well.
+      // It succeeds without the port that cannot be opened.
       try await balancer.carryOut(balancing(next, [one.server]))
       await one.stop()
     }

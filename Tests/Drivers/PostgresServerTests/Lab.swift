@@ -35,7 +35,7 @@ final class Lab: Sendable {
     _ test: (Lab) async throws -> Void
   ) async throws {
     var template = Array("/tmp/tercet-postgres-XXXXXX".utf8CString)
-    guard mkdtemp(&template) != nil else { throw LabError("no temporary folder") }
+    guard mkdtemp(&template) != nil else { throw LabError("no temporary directory") }
     let directory = String(decoding: template.dropLast().map { UInt8(bitPattern: $0) }, as: UTF8.self)
     chmod(directory, 0o755)
     defer { try? Directory.remove(directory) }

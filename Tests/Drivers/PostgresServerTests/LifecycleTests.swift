@@ -109,7 +109,7 @@ extension RealServers {
       }
     }
 
-    @Test("somebody's shell that stands in the data folder is taken for no server")
+    @Test("a shell in the data directory is not taken for a server")
     func shell() {
       // This process works there, and is none of PostgreSQL's.
       #expect(ServerProcess.all(in: FileManager.default.currentDirectoryPath).isEmpty)
@@ -154,7 +154,7 @@ extension RealServers {
       }
     }
 
-    @Test("garbage in the data folder is never served or overwritten, and the error says where it is")
+    @Test("garbage in the data directory is never served or overwritten, and the error says where it is")
     func garbage() async throws {
       try await Lab.run { lab in
         try await lab.a.succeed(.initialize, epoch: 1)
@@ -205,7 +205,7 @@ extension RealServers {
       }
     }
 
-    @Test("what a stack file says anew is in force on the running servers, or it is told what is not")
+    @Test("stack file changes take effect on the running servers, or are reported")
     func configure() async throws {
       try await Lab.run { lab in
         let identity = try await lab.replicate()
@@ -241,7 +241,7 @@ extension RealServers {
         #expect(try lab.b.client(password: "another word").query("SHOW max_connections") == [["40"]])
         #expect(await configured(lab.a, changed(lab.a, hard)) == .done)
         _ = try await lab.a.observation { $0.pendingRestart == ["max_connections"] }
-        // What Postgres does not take leaves the server as it is.
+        // A rejected parameter leaves the server unchanged.
         let wrong: (inout DatabaseSpecification) -> Void = { $0.parameters = [Setting("work_mem", "lots")] }
         try await lab.a.refuse(
           .configure(following: nil), epoch: 2, identity, specification: changed(lab.a, wrong),

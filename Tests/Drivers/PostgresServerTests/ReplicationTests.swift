@@ -204,7 +204,7 @@ extension RealServers {
       }
     }
 
-    @Test("what a stack file sets for clients does not hinder the manager")
+    @Test("a stack file's settings for clients do not hinder the manager")
     func clientsSettings() async throws {
       var specification = DatabaseSpecification.example
       specification.parameters += [

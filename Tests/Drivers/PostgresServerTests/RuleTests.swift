@@ -100,7 +100,7 @@ import Testing
   }
 
   @Test(
-    "parameters that the manager's promises rest on are refused",
+    "parameters that the manager's guarantees depend on are refused",
     arguments: [
       ("fsync", "off"), ("FSYNC", "off"), ("synchronous_standby_names", "*"), ("synchronous_commit", "local"),
       ("ssl_key_file", "/tmp/key"), ("primary_conninfo", "host=evil"), ("include", "/etc/passwd"),

@@ -3,7 +3,7 @@ import Foundation
 import PostgresServer
 import Synchronization
 
-/// Looks for a word in the command lines of all processes, as fast as it can, until asked.
+/// Searches for a word in the command lines of all processes, as fast as it can, until asked.
 final class ProcessListWatcher: Sendable {
   private let state = Mutex<(isEnded: Bool, found: Set<String>)>((false, []))
   private let queue = DispatchQueue(label: "process list")

@@ -1,7 +1,7 @@
 import Testing
 import VarnishCache
 
-@Suite("What is said to Varnish")
+@Suite("Commands for Varnish")
 struct CommandLineTests {
   @Test("every byte beyond plain ASCII is escaped for the command line")
   func quoting() {

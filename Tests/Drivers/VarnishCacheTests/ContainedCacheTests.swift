@@ -9,7 +9,7 @@ import VarnishCache
 
 @Suite("Varnish in containers", .serialized, .timeLimit(.minutes(2)))
 struct ContainedCacheTests {
-  /// What was last reported of each cache; guarded against the tasks that watch them.
+  /// The last report of each cache; guarded against the tasks that watch them.
   private final class Reports: Sendable {
     private let last = Mutex<[String: CacheObservation]>([:])
     func take(_ seen: CacheObservation) { last.withLock { $0[seen.cache] = seen } }

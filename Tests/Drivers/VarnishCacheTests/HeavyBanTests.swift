@@ -16,7 +16,7 @@ struct HeavyBanTests {
     "/" + String(repeating: run, count: length / run.count) + "=b/xz=="
   }
 
-  @Test("whatever ban is taken, Varnish is done with it soon, and alive", arguments: [1, 2, 3] as [UInt64])
+  @Test("Varnish evaluates every accepted ban quickly and survives", arguments: [1, 2, 3] as [UInt64])
   func survives(seed: UInt64) async throws {
     var random = ExpressionSource(seed: seed)
     let drawn = (0..<2_000).map { _ in random.expression() }
@@ -77,7 +77,7 @@ struct HeavyBanTests {
     }
   }
 
-  @Test("what is refused for its steps Varnish would not survive")
+  @Test("Varnish would not survive a ban that is refused for its step count")
   func refused() async throws {
     let expression = "^/.*a.*a=1"
     #expect(Purge.ban(expression: "req.url ~ \(expression)").diagnostic != nil)

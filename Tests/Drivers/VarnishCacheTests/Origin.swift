@@ -11,7 +11,7 @@ final class Origin: Sendable {
   let port: Int
   private let pages: Pages
 
-  /// What the test changes while requests are under way; guarded against the event loops.
+  /// The state that the test changes while requests are under way; guarded against the event loops.
   fileprivate final class Pages: Sendable {
     private let state = Mutex((edition: 1, held: [EventLoopPromise<Void>]()))
 

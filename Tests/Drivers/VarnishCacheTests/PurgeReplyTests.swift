@@ -2,7 +2,7 @@ import NIOCore
 import Testing
 import VarnishCache
 
-@Suite("What answers a PURGE")
+@Suite("Responses to PURGE")
 struct PurgeReplyTests {
   private static let purged =
     "HTTP/1.1 200 Purged\r\nDate: Mon, 30 Nov 2026 11:18:53 GMT\r\nServer: Varnish\r\nX-Varnish: 32019\r\n"
@@ -34,7 +34,7 @@ struct PurgeReplyTests {
   }
 
   @Test(
-    "what is no answer of a Varnish is an error, and no status",
+    "a response that is not Varnish's is an error, not a status",
     arguments: [
       "SSH-2.0-OpenSSH_9.2\r\n\r\n",
       "200 1234    \nStart\n\n",

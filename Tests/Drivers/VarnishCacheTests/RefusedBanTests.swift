@@ -55,7 +55,7 @@ struct RefusedBanTests {
   }
 
   @Test(
-    "when a single one is refused as well, everything is forgotten: no acknowledged purge is passed over",
+    "when a single one is refused as well, the cache is flushed: no acknowledged purge is skipped",
     arguments: [
       [Purge.address(host: "one", path: "/bad"), .address(host: "one", path: "/2")],
       [.address(host: nil, path: "/bad")], [.key(name: "bad", soft: false), .key(name: "good", soft: false)],
@@ -64,10 +64,10 @@ struct RefusedBanTests {
   func refusedAlone(purges: [Purge]) async throws {
     let outcome = try await outcome(of: purges) { $0.contains("bad") }
     #expect(outcome.taken.contains(Self.everything))
-    #expect(outcome.reason?.contains("Varnish does not take the ban") == true)
+    #expect(outcome.reason?.contains("Varnish rejects the ban") == true)
   }
 
-  @Test("what an earlier version took into the log and this one would not is not passed over either")
+  @Test("a ban that only an earlier version would commit is not skipped either")
   func unreadable() async throws {
     let outcome = try await outcome(of: [.ban(expression: "obj.http.x-url ~ [b-a]")]) { _ in false }
     #expect(outcome.taken == [Self.everything])

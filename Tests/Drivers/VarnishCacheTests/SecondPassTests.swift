@@ -5,10 +5,10 @@ import Synchronization
 import Testing
 import VarnishCache
 
-@Suite("What is left to be done after a purge", .serialized, .timeLimit(.minutes(2)))
+@Suite("The second pass after a purge", .serialized, .timeLimit(.minutes(2)))
 struct SecondPassTests {
   @Test(
-    "an address that is neither in the cache nor on its way there needs one look, and leaves nothing to be done"
+    "an address that is neither in the cache nor on its way there needs one lookup, and leaves nothing to be done"
   )
   func atOnce() async throws {
     try await Varnish.run { varnish, _ in
@@ -30,7 +30,7 @@ struct SecondPassTests {
     }
   }
 
-  @Test("what is answered at once is not asked for again, though a page behind it is being fetched")
+  @Test("a purge that is answered at once is not sent again, though a page behind it is being fetched")
   func part() async throws {
     let heads = Mutex<[String]>([])
     let stub = try await StubPurges.start { head in
@@ -141,7 +141,7 @@ struct SecondPassTests {
     #expect(took >= .milliseconds(1_500) && asked >= 2)
   }
 
-  @Test("what a lost connection has taken along is done again, and what Varnish could not do")
+  @Test("purges are retried after a lost connection or a failure in Varnish")
   func lostConnection() async throws {
     // Also on a new connection: as if Varnish had hung up for want of room.
     let (took, asked) = try await settle(patience: 20_000) {
@@ -154,7 +154,7 @@ struct SecondPassTests {
     #expect(asked == 4 && took < .seconds(20))
   }
 
-  @Test("what waited with a page that is fetched for too long is purged without it")
+  @Test("addresses batched with a page whose fetch takes too long are purged without it")
   func alone() async throws {
     let asked = Mutex<[String]>([])
     let stub = try await StubPurges.start { head in
@@ -172,7 +172,7 @@ struct SecondPassTests {
       let cache = makeClient(configuration)
       let purges = ["/slow", "/fast"].map { Purge.address(host: "one", path: $0) }
       try await cache.carryOut(.purge(purges, through: 1))
-      try await eventually("the one is settled, the other given up") {
+      try await eventually("the one is settled, the other abandoned") {
         await cache.observe().settledThrough == 1
       }
       #expect(asked.withLock { $0 }.contains { $0.hasPrefix("PURGE /fast ") && !$0.contains("/slow") })
@@ -209,7 +209,7 @@ struct SecondPassTests {
       #expect(asked.withLock { $0.count { $0 == "slow" } } == 1, "nobody else waits for it")
       #expect(await cache.observe().settledThrough == 0)
       isSlow.withLock { $0 = false }
-      try await eventually("the first is given up, and the last is done") {
+      try await eventually("the first is abandoned, and the last is done") {
         await cache.observe().settledThrough == 7
       }
       #expect(asked.withLock { $0.count { $0 == "slow" } } >= 2)
@@ -218,7 +218,7 @@ struct SecondPassTests {
     await stub.stop()
   }
 
-  @Test("what is purged with many others does not wait for a slow page among the first")
+  @Test("an address that is purged with many others does not wait for a slow page among the first")
   func manyPages() async throws {
     let asked = Mutex(0)
     let stub = try await StubPurges.start { head in

@@ -5,7 +5,7 @@ import VarnishCache
 
 @Suite("Beside a site's own rules", .serialized, .timeLimit(.minutes(2)))
 struct SiteRulesTests {
-  /// What the rules of Plone sites in the field do: purges from private networks, their own headers for bans, grace,
+  /// Typical rules of Plone sites: purges from private networks, their own headers for bans, grace,
   /// cookies left out, and rules at every place that ours have rules at.
   static let site = """
     import std;
@@ -92,7 +92,7 @@ struct SiteRulesTests {
     }
   }
 
-  @Test("a probe tells that Varnish itself is well, and the purging address serves no pages")
+  @Test("a probe tells that Varnish itself is healthy, and the purging address serves no pages")
   func probe() async throws {
     try await Varnish.run(site: Self.site) { varnish, _ in
       try await Visitor.visit(port: varnish.publicPort) { visit in

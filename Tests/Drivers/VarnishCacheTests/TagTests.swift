@@ -169,7 +169,7 @@ struct TagTests {
     }
   }
 
-  @Test("what bans and tags miss because it is being fetched goes when they are repeated")
+  @Test("repeated bans and tags remove the pages that were being fetched")
   func repetition() async throws {
     try await Varnish.run { varnish, origin in
       var configuration = varnish.configuration
@@ -352,7 +352,7 @@ struct TagTests {
     }
   }
 
-  @Test("what Varnish counts is told with what is seen of it")
+  @Test("an observation includes Varnish's counters")
   func counts() async throws {
     try await Varnish.run { varnish, _ in
       let cache = varnish.client()

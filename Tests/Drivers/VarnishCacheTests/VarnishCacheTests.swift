@@ -87,7 +87,7 @@ struct VarnishCacheTests {
     }
   }
 
-  @Test("what no request can carry is in no cache, and does not hold up other purges")
+  @Test("an address that no request can carry is in no cache, and does not hold up other purges")
   func impossibleAddresses() async throws {
     try await Varnish.run { varnish, _ in
       let cache = varnish.client()
@@ -239,7 +239,7 @@ struct VarnishCacheTests {
     }
   }
 
-  @Test("a Varnish that is silent is given up after the time allowed")
+  @Test("a Varnish that is silent times out")
   func silence() async throws {
     let mute = try await listen(greeting: nil)
     let endpoint = Endpoint(host: "127.0.0.1", port: try #require(mute.localAddress?.port))
