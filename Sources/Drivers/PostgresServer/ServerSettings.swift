@@ -59,7 +59,7 @@ package struct ServerSettings: Hashable, Sendable {
   }
 
   private var desired: [Setting] {
-    // The manager reads the server's log.
+    // The manager parses the Postgres log, so it must be in English.
     let own = parameters.filter { $0.name != "lc_messages" || DatabaseParameters.isEnglish(locale: $0.value) }
     return defaults.filter { own[$0.0] == nil }.map { Setting($0.0, $0.1) } + own
       + owned.map { Setting($0.0, $0.1) }

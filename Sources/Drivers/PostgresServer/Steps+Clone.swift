@@ -12,9 +12,9 @@ extension Steps {
     if !isRequested, isFreshCopy(for: upstream, action) { return }
     // A standby that is not ready serves no clients, and would keep taking the copy's slot.
     if let server, server.status != "ready" { try await stop() }
-    for orphan in [directory.cloning, directory.rewinding] {
-      try ServerProcess.kill(allIn: orphan)
-      try Directory.remove(orphan)
+    for partial in [directory.cloning, directory.rewinding] {
+      try ServerProcess.kill(allIn: partial)
+      try Directory.remove(partial)
     }
     // The certificates are needed to connect.
     try copyCertificates(owner: tools.owner)

@@ -21,8 +21,9 @@ package struct FetchClock {
   }
 
   /// Samples the system clock. Call it about once a second.
-  package mutating func sample(at now: ContinuousClock.Instant = .now, _ time: Swift.Duration = Self.systemTime)
-  {
+  package mutating func sample(
+    at now: ContinuousClock.Instant = .now, _ time: Swift.Duration = Self.systemTime
+  ) {
     let lead = time - (now - start)
     let patience = patience
     leads.removeAll { $0.lead <= lead || now - $0.seen > patience }

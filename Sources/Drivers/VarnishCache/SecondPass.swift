@@ -26,7 +26,7 @@ actor SecondPass {
   /// Each worker's current batch.
   private var underWay: [Int: [PurgeRequest: Entry]] = [:]
   private var pauses = 0
-  /// Counts calls of `close`, so that workers started before one discard their work.
+  /// Counts calls of `close`, so that earlier workers discard their results.
   private var closings = 0
   private var idle: [PurgeLine] = []
 

@@ -5,7 +5,9 @@ import Raft
 import Testing
 
 extension RealContainers {
-  @Test("containers that hang hold each other up no longer than one alone, and are reported from the container list")
+  @Test(
+    "containers that hang hold each other up no longer than one alone, and are reported from the container list"
+  )
   func hanging() async throws {
     try await Lab.with { lab in
       let launches = (1...4).map { id in
