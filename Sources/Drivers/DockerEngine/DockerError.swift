@@ -1,4 +1,5 @@
-/// Why the engine did not do what was asked: what happened, where, and what to do. Never tells an environment.
+/// A failed engine operation. The description gives the cause, the place and the remedy, and never contains a
+/// task's environment.
 public enum DockerError: Error, Hashable, Sendable, CustomStringConvertible {
   /// No socket at this path.
   case socketMissing(path: String)
@@ -6,7 +7,7 @@ public enum DockerError: Error, Hashable, Sendable, CustomStringConvertible {
   /// The engine does not answer, or ended the connection.
   case unavailable(path: String, reason: String)
   case timedOut(what: String, seconds: Int)
-  /// The engine speaks only versions of its interface that this driver does not.
+  /// The engine's API version is too old.
   case unsupportedVersion(String)
   case imageNotFound(image: String, reason: String)
   case pullFailed(image: String, reason: String)
@@ -19,9 +20,9 @@ public enum DockerError: Error, Hashable, Sendable, CustomStringConvertible {
   case swarmSocketMissing
   case secrets(String)
   case staleSwarmSocket(container: String, reason: String)
-  /// Any other answer that is not success, with the engine's own words.
+  /// Any other unsuccessful response, with the engine's message.
   case refused(what: String, status: Int, reason: String)
-  /// The engine's answer has another form than its documentation says.
+  /// The response does not have the documented format.
   case unexpectedAnswer(what: String, reason: String)
 
   public var description: String {
@@ -31,11 +32,11 @@ public enum DockerError: Error, Hashable, Sendable, CustomStringConvertible {
     case .permissionDenied(let path):
       "no permission to use Docker's socket \(path): run tercetd as root or as a member of the group `docker`"
     case .unavailable(let path, let reason):
-      "Docker's engine at \(path) does not answer (\(reason)): look at `systemctl status docker`"
+      "Docker's engine at \(path) does not answer (\(reason)): see `systemctl status docker`"
     case .timedOut(let what, let seconds):
       "cannot \(what): Docker's engine gave no answer within \(seconds) s; it is overloaded or stuck"
     case .unsupportedVersion(let version):
-      "Docker's engine speaks version \(version) of its interface: at least 1.40 (Docker 19.03) is needed"
+      "Docker's engine has API version \(version): at least 1.40 (Docker 19.03) is needed"
     case .imageNotFound(let image, let reason):
       "there is no image \(image) (\(reason)): check its name and tag, and whether this node may pull it"
     case .pullFailed(let image, let reason):
@@ -47,7 +48,7 @@ public enum DockerError: Error, Hashable, Sendable, CustomStringConvertible {
     case .noSpace(let what, let reason):
       "cannot \(what): the disk is full (\(reason)); make room, for example with `tercet image prune`"
     case .nameTaken(let container):
-      "the container's name \(container) belongs to a container of somebody else: rename or remove that one"
+      "the container's name \(container) belongs to a container that is not this task's: rename or remove that container"
     case .swarmSocketMissing:
       "the task mounts the Docker socket, but this node does not serve the Swarm API: see tercetd's log"
     case .secrets(let reason):
@@ -57,11 +58,11 @@ public enum DockerError: Error, Hashable, Sendable, CustomStringConvertible {
     case .refused(let what, let status, let reason):
       "cannot \(what): Docker's engine answered \(status): \(reason)"
     case .unexpectedAnswer(let what, let reason):
-      "cannot \(what): Docker's engine answered in an unknown form (\(reason))"
+      "cannot \(what): Docker's engine answered in an unexpected format (\(reason))"
     }
   }
 
-  /// Whether the engine itself is away.
+  /// Whether the engine itself is down.
   var isAbsence: Bool {
     switch self {
     case .socketMissing, .unavailable: true
@@ -69,7 +70,7 @@ public enum DockerError: Error, Hashable, Sendable, CustomStringConvertible {
     }
   }
 
-  /// Reads the engine's words, which are all it tells beside the status.
+  /// Classifies a failure by the engine's message, since the status is not specific enough.
   package static func refusal(what: String, status: Int, reason: String) -> DockerError {
     let lowered = reason.lowercased()
     if lowered.contains("no space left on device") { return .noSpace(what: what, reason: reason) }

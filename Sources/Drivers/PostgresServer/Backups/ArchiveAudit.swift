@@ -18,7 +18,7 @@ actor ArchiveAudit {
     var backupWithBadPages: String?
   }
 
-  /// The progress since the newest backup was looked up.
+  /// The progress since the newest backup was read from the catalog.
   private struct Ledger {
     var history: RecoveryPath
     var backup: BackupCatalog.Backup
@@ -285,6 +285,6 @@ actor ArchiveAudit {
   private func stall(of oldest: String?) -> String? {
     if oldest != oldestWaiting.name { oldestWaiting = (oldest, .now) }
     guard let oldest, .now - oldestWaiting.since > Self.longestWait else { return nil }
-    return "\(oldest) has waited for the archiver for more than 3 minutes; see the server's log"
+    return "\(oldest) has waited for the archiver for more than 3 minutes; see the Postgres log"
   }
 }
