@@ -12,9 +12,9 @@ extension DaemonConfiguration {
     /// Nil only if neither is named and neither exists, as in a cluster made by an earlier release. Half a pair is
     /// an error and no reason to fall back: that would give Postgres the manager's key.
     init?(_ section: Section, beside manager: CertificateFiles, directory: String) {
-      let directory = URL(fileURLWithPath: manager.certificate).deletingLastPathComponent().path
+      let defaultDirectory = URL(fileURLWithPath: manager.certificate).deletingLastPathComponent().path
       func path(_ key: String, default name: String) -> String {
-        let text = section.text(key, default: "\(directory)/\(name)")
+        let text = section.text(key, default: "\(defaultDirectory)/\(name)")
         return text.hasPrefix("/") ? text : "\(directory)/\(text)"
       }
       certificate = path("certificate", default: PostgresIdentity.certificateFileName)

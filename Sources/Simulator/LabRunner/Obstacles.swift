@@ -66,7 +66,7 @@ extension Incident {
   var isOfInternet: Bool { if case .internet = self { true } else { false } }
 
   func obstacleOnLab(isPlone: Bool) -> String? {
-    guard worlds.contains(.real) else { return "real zones cannot do `\(text)`" }
+    guard runners.contains(.real) else { return "real zones cannot do `\(text)`" }
     if case .link(_, _, _, let quality) = self, !quality.isPossibleOnLab { return LinkQuality.limitsOnLab }
     if case .operate(.release, _) = self, isPlone { return "the Plone example has no service `store`" }
     return nil
