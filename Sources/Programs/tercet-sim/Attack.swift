@@ -27,7 +27,7 @@
       against bug: PlantedBug?, _ files: [(path: String, scenario: Scenario)]
     ) -> [[Attack]] {
       let ofRaft = [stories, raftSimulations, searches]
-      let ofAll = [files.map { file($0.path, $0.scenario) }, worlds]
+      let ofAll = [files.map { file($0.path, $0.scenario) }, clusterSimulations]
       let stories = Set(bug.map { [$0.story] } ?? PlantedBug.allCases.map(\.story))
       let own = files.filter { stories.contains($0.scenario.name) }.flatMap { path, scenario in
         (UInt64(1)...5).map { file(path, scenario, seed: $0) }
@@ -63,13 +63,13 @@
     }
 
     /// As many states as it takes to find what only such a search finds.
-    private static let statesOfASearch = 1_000_000
+    private static let maximumSearchStates = 1_000_000
 
     private static var searches: [Attack] {
       SearchSlice.all.map { slice in
         Attack(kind: .search, name: "search \(slice.name)") {
           var search = ExhaustiveSearch(slice.bounds)
-          while search.advance(10_000), search.distinct < statesOfASearch {}
+          while search.advance(10_000), search.distinct < maximumSearchStates {}
           return search.counterexample?.violation
         }
       }
@@ -83,7 +83,7 @@
     }
 
     /// Without volumes and the cluster network, in which no bug is planted.
-    private static var worlds: [Attack] {
+    private static var clusterSimulations: [Attack] {
       (UInt64(1)...200).map { seed in
         Attack(kind: .simulation, name: "random world \(seed)") {
           var run = ScenarioRun(.drawn(seed: seed, hasExtras: false), seed: seed)

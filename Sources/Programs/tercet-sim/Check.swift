@@ -105,7 +105,7 @@ struct Check: AsyncParsableCommand {
       if found != nil { break }
     }
     if let found {
-      console.line("broken: \(found.violation)\(Commit.told)")
+      console.line("broken: \(found.violation)\(Commit.suffix)")
       for step in found.steps { console.line("  \(step)") }
       console.line("again: \(CommandLine.arguments.joined(separator: " "))")
     }

@@ -32,7 +32,7 @@ struct Explore: AsyncParsableCommand {
       return run.run()
     } then: { outcome in
       tally.add(outcome) { command + "\(outcome.seed)" }
-      tally.tellProgress()
+      tally.printProgress()
     }
     tally.printSummary()
     if benchmark { tally.printSpeed() }

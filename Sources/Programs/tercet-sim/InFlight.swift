@@ -33,11 +33,11 @@ enum InFlight {
     let isFirst = command == nil
     command = strdup(text)
     guard isFirst else { return }
-    commit = strdup(Commit.told)
+    commit = strdup(Commit.suffix)
     _ = slots
     for number in [SIGILL, SIGTRAP, SIGABRT, SIGSEGV, SIGBUS, SIGFPE] {
       signal(number) { number in
-        InFlight.tell("tercet-sim: a crash\n")
+        InFlight.report("tercet-sim: a crash\n")
         signal(number, SIG_DFL)
         raise(number)
       }
@@ -64,14 +64,14 @@ enum InFlight {
       sleep(5)
       for slot in 0..<capacity where slots[slot].seed.load(ordering: .acquiring) != none {
         guard now > slots[slot].begun.load(ordering: .relaxed) + limit else { continue }
-        tell("tercet-sim: a run has not come to its end for ten minutes\n")
+        report("tercet-sim: a run has not come to its end for ten minutes\n")
         _exit(1)
       }
     }
   }
 
   /// Writes what is under way to the standard error, without any help of the heap.
-  private static func tell(_ headline: StaticString) {
+  private static func report(_ headline: StaticString) {
     write(headline)
     for slot in 0..<capacity {
       let seed = slots[slot].seed.load(ordering: .acquiring)

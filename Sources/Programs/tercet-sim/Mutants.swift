@@ -36,7 +36,7 @@ struct Mutants: AsyncParsableCommand {
   var limit = 600
 
   @Option(help: "How many bugs at the same time.")
-  var jobs = Machinery.processors
+  var jobs = SeedRunner.processors
 
   @Flag(help: "Go on after the first kind of attack that finds a bug, and say of each whether it does.")
   var matrix = false
@@ -79,17 +79,17 @@ struct Mutants: AsyncParsableCommand {
       Child.endSelf(after: limit)
       var isFound = false
       for series in Attack.order(against: bug, files) {
-        let start = Machinery.processorSeconds
+        let start = SeedRunner.processorSeconds
         let found = series.lazy.compactMap { attack in attack.run().map { "\(attack.name): \($0)" } }.first
         if let found { console.line("\(found)") }
         if matrix || bug == nil {
           let verdict = found == nil ? "nothing found by" : "found by"
-          console.line("\(verdict) \(series[0].kind.rawValue), \(Int(Machinery.processorSeconds - start)) s")
+          console.line("\(verdict) \(series[0].kind.rawValue), \(Int(SeedRunner.processorSeconds - start)) s")
         }
         isFound = isFound || found != nil
         if isFound, !matrix { break }
       }
-      console.line("after \(Int(Machinery.processorSeconds)) s of processor time")
+      console.line("after \(Int(SeedRunner.processorSeconds)) s of processor time")
       if !isFound { throw ExitCode(1) }
     }
 
@@ -109,7 +109,7 @@ struct Mutants: AsyncParsableCommand {
       var killed = 0
       let start = ContinuousClock.now
       let (limit, matrix, scenarios) = ("\(limit)", matrix, scenarios)
-      await Machinery.each(from: 0, to: UInt64(bugs.count), jobs: jobs, for: nil, again: nil) { number in
+      await SeedRunner.each(from: 0, to: UInt64(bugs.count), jobs: jobs, for: nil, again: nil) { number in
         let bug = bugs[Int(number)]
         var arguments = [
           "mutants", "--only", bug?.rawValue ?? Self.none, "--scenarios", scenarios, "--limit", limit,

@@ -20,10 +20,10 @@ struct RaftSimulations: AsyncParsableCommand {
 
   @OptionGroup var range: SeedRange
 
-  mutating func validate() throws { try range.tellsOne(seed) }
+  mutating func validate() throws { try range.checkSingleSeed(seed) }
 
   mutating func run() async throws {
-    if let seed { return try tell(seed) }
+    if let seed { return try printTrace(seed) }
     var reached = Reached()
     let command = "tercet-sim raft --seed "
     try await range.each(again: command) { seed in
@@ -36,7 +36,7 @@ struct RaftSimulations: AsyncParsableCommand {
       reached.failed += 1
       console.line(
         """
-        FAILED a world of Raft, seed \(outcome.seed), step \(outcome.simulation.steps)\(Commit.told)
+        FAILED a world of Raft, seed \(outcome.seed), step \(outcome.simulation.steps)\(Commit.suffix)
           \(failure)
           again: \(command)\(outcome.seed)
         """)
@@ -46,12 +46,12 @@ struct RaftSimulations: AsyncParsableCommand {
     try Interruption.check()
   }
 
-  private func tell(_ seed: UInt64) throws {
+  private func printTrace(_ seed: UInt64) throws {
     var simulation = RaftSimulation(seed: seed, keepsTrace: true)
     let failure = simulation.run()
     for line in simulation.trace { console.line(line) }
     if let failure {
-      console.line("\(failure)\(Commit.told)")
+      console.line("\(failure)\(Commit.suffix)")
       throw ExitCode(1)
     }
     console.line("every promise was kept")
@@ -71,7 +71,7 @@ struct RaftSimulations: AsyncParsableCommand {
 
   /// What the worlds went through: a run without truncations proves nothing about them.
   private struct Reached {
-    var worlds = 0
+    var runs = 0
     var steps = 0
     var elections = 0
     var truncations = 0
@@ -81,7 +81,7 @@ struct RaftSimulations: AsyncParsableCommand {
     var failed = 0
 
     mutating func add(_ simulation: RaftSimulation) {
-      worlds += 1
+      runs += 1
       steps += simulation.steps
       elections += simulation.cluster.elections
       truncations += simulation.cluster.truncations
@@ -91,7 +91,7 @@ struct RaftSimulations: AsyncParsableCommand {
     }
 
     var text: String {
-      "\(worlds) runs, \(steps) steps, \(elections) elections, \(truncations) truncations, "
+      "\(runs) runs, \(steps) steps, \(elections) elections, \(truncations) truncations, "
         + "\(restores) snapshots restored, \(reads) reads, \(committed) entries committed, \(failed) failed"
     }
   }

@@ -51,7 +51,7 @@ struct Replay: AsyncParsableCommand {
     }
     if at != nil { for text in run.simulation.portrait { console.line(text) } }
     if let failure = outcome.failure {
-      console.line("\(failure)\(Commit.told)")
+      console.line("\(failure)\(Commit.suffix)")
       throw ExitCode(1)
     }
     if at == nil { console.line("every promise was kept") }

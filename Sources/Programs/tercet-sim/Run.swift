@@ -43,7 +43,7 @@ struct Run: AsyncParsableCommand {
 
   mutating func validate() throws {
     guard seeds ?? 1 >= 1 else { throw ValidationError("--seeds must be at least 1") }
-    try Machinery.check(seeds ?? 1, seedsFrom: seed)
+    try SeedRunner.check(seeds ?? 1, seedsFrom: seed)
     let mostJobs = lab ? 16 : 256
     guard (1...mostJobs).contains(jobs ?? 1) else {
       throw ValidationError("--jobs must be from 1 to \(mostJobs)")
@@ -59,14 +59,14 @@ struct Run: AsyncParsableCommand {
   mutating func run() async throws {
     guard !list else { return try listForLab() }
     guard !lab else { return try await runOnLab() }
-    let (seeds, jobs) = (seeds ?? 1, jobs ?? Machinery.processors)
+    let (seeds, jobs) = (seeds ?? 1, jobs ?? SeedRunner.processors)
     var tally = Tally()
     // All files are read first: a mistake in the last one is told before an hour of runs.
     let scenarios = try files.map { (path: $0, scenario: try Scenario.read($0)) }
     let isVerbose = verbose
     for (path, scenario) in scenarios {
       let command = "tercet-sim run \(path) --seed "
-      await Machinery.each(from: seed, to: seed + seeds, jobs: jobs, for: nil, again: command) { seed in
+      await SeedRunner.each(from: seed, to: seed + seeds, jobs: jobs, for: nil, again: command) { seed in
         var run = ScenarioRun(scenario, seed: seed)
         return run.run()
       } then: { outcome in

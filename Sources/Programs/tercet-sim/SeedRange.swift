@@ -13,7 +13,7 @@ struct SeedRange: ParsableArguments {
   var minutes: Double?
 
   @Option(help: "How many worlds at the same time.")
-  var jobs = Machinery.processors
+  var jobs = SeedRunner.processors
 
   @Option(
     help: "Write a line for each seed, with its trace hash, to this file: equal for equal worlds.",
@@ -26,7 +26,7 @@ struct SeedRange: ParsableArguments {
 
   mutating func validate() throws {
     if seeds == 0 { throw ValidationError("--seeds must be at least 1") }
-    try Machinery.check(leastSeeds, seedsFrom: fromSeed)
+    try SeedRunner.check(leastSeeds, seedsFrom: fromSeed)
     if let minutes, !(minutes > 0 && minutes <= 10_000) {
       throw ValidationError("--minutes must be more than 0 and at most 10000")
     }
@@ -34,13 +34,13 @@ struct SeedRange: ParsableArguments {
   }
 
   /// A command that tells one world goes through no range.
-  func tellsOne(_ seed: UInt64?) throws {
+  func checkSingleSeed(_ seed: UInt64?) throws {
     guard seed == nil || (seeds == nil && minutes == nil && traces == nil) else {
       throw ValidationError("--seed tells one world; leave out --seeds, --minutes and --traces")
     }
   }
 
-  /// Does the work for each seed, as `Machinery.each` does, and writes the traces down.
+  /// Does the work for each seed, as `SeedRunner.each` does, and writes the traces down.
   ///
   /// - Parameter command: what shows the run of a seed again, up to the seed.
   /// - Throws: if the file of the traces cannot be made. After an interruption it returns early.
@@ -49,7 +49,7 @@ struct SeedRange: ParsableArguments {
   ) async throws {
     let file = try traces.map { try TraceFile(path: $0) }
     Interruption.watch()
-    await Machinery.each(
+    await SeedRunner.each(
       from: fromSeed, to: end, jobs: jobs, for: minutes.map { .seconds($0 * 60) }, again: command, work: work
     ) { outcome in
       file?.add(outcome)

@@ -48,7 +48,7 @@ struct Shrink: AsyncParsableCommand {
       })
     let smallest = shrinking.run()
     let last = Self.failure(of: smallest, seed: seed) ?? failure
-    console.line("# With seed \(seed) this breaks \(last)\(Commit.told)")
+    console.line("# With seed \(seed) this breaks \(last)\(Commit.suffix)")
     console.line("# (made small in \(shrinking.attempts) attempts).\n")
     console.write(smallest.text)
   }

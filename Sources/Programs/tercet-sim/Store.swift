@@ -27,19 +27,19 @@ struct Store: AsyncParsableCommand {
   mutating func validate() throws {
     // SQLite has one source of random numbers in a process.
     range.jobs = 1
-    try range.tellsOne(seed)
+    try range.checkSingleSeed(seed)
     if all, seed == nil { throw ValidationError("--all tells the calls of one world; give it a --seed") }
   }
 
   mutating func run() async throws {
-    if let seed { return try tell(seed) }
+    if let seed { return try printTrace(seed) }
     var tally = StoreTally()
     try await range.each(again: Self.again) { seed in
       var simulation = LogStoreSimulation(seed: seed)
       return simulation.run()
     } then: { outcome in
       tally.add(outcome)
-      tally.tellProgress()
+      tally.printProgress()
     }
     tally.printSummary()
     if tally.failed > 0 { throw ExitCode(1) }
@@ -49,12 +49,12 @@ struct Store: AsyncParsableCommand {
   /// What shows a world again, up to its seed.
   static let again = "tercet-sim store --seed "
 
-  private func tell(_ seed: UInt64) throws {
+  private func printTrace(_ seed: UInt64) throws {
     var simulation = LogStoreSimulation(seed: seed, tellsStory: true, tellsCalls: all)
     let outcome = simulation.run()
     for line in outcome.story { console.line(line) }
     if let failure = outcome.failure {
-      console.line("\(failure)\(Commit.told)")
+      console.line("\(failure)\(Commit.suffix)")
       throw ExitCode(1)
     }
     console.line("every promise was kept")

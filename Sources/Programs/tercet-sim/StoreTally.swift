@@ -4,37 +4,37 @@ import StoreSimulation
 /// Adds up what worlds of the store came to, and prints what went wrong as soon as it is known.
 struct StoreTally {
   private(set) var failed = 0
-  private var worlds = 0
+  private var runs = 0
   private var counts = StoreCounts()
   private let start = ContinuousClock().now
-  private var told = ContinuousClock().now
+  private var lastProgress = ContinuousClock().now
 
   mutating func add(_ outcome: LogStoreSimulation.Outcome) {
-    worlds += 1
+    runs += 1
     counts = counts + outcome.counts
     guard let failure = outcome.failure else { return }
     failed += 1
     console.line(
       """
-      FAILED store world, seed \(outcome.seed)\(Commit.told)
+      FAILED store world, seed \(outcome.seed)\(Commit.suffix)
         \(failure)
         again: \(Store.again)\(outcome.seed)
       """)
   }
 
   /// A line a minute, for whoever waits.
-  mutating func tellProgress() {
+  mutating func printProgress() {
     let now = ContinuousClock().now
-    guard now - told >= .seconds(60) else { return }
-    told = now
-    console.diagnostic("\(worlds) worlds so far, \(rate) a second, \(failed) failed")
+    guard now - lastProgress >= .seconds(60) else { return }
+    lastProgress = now
+    console.diagnostic("\(runs) worlds so far, \(rate) a second, \(failed) failed")
   }
 
   func printSummary() {
     let kinds = counts.faults.sorted { $0.key < $1.key }.map { "\($0.key) \($0.value)" }
     if !kinds.isEmpty { console.line("faults: " + kinds.joined(separator: ", ")) }
     let parts = [
-      "\(worlds) worlds", "\(counts.openings) openings", "\(counts.transactions) transactions",
+      "\(runs) worlds", "\(counts.openings) openings", "\(counts.transactions) transactions",
       "\(counts.survived) found whole that were under way", "\(counts.checkpoints) checkpoints",
       "\(counts.faults["power cuts", default: 0]) power cuts", "\(counts.refused) times damage refused",
       "\(counts.whole) times opened with all it held",
@@ -44,6 +44,6 @@ struct StoreTally {
   }
 
   private var rate: Int {
-    Int(Double(worlds) / max((ContinuousClock().now - start) / .seconds(1), 0.001))
+    Int(Double(runs) / max((ContinuousClock().now - start) / .seconds(1), 0.001))
   }
 }

@@ -12,8 +12,8 @@ struct Tally {
   private var counters = Counters()
   private var faults: [String: Int] = [:]
   private let start = ContinuousClock().now
-  private let usedBefore = Machinery.processorSeconds
-  private var told = ContinuousClock().now
+  private let usedBefore = SeedRunner.processorSeconds
+  private var lastProgress = ContinuousClock().now
 
   mutating func add(_ outcome: ScenarioRun.Outcome, again command: () -> String) {
     runs += 1
@@ -26,17 +26,17 @@ struct Tally {
     console.line(
       """
       FAILED \(outcome.scenario), seed \(outcome.seed), after \(outcome.time.milliseconds) ms simulated\
-      \(Commit.told)
+      \(Commit.suffix)
         \(failure)
         again: \(command())
       """)
   }
 
   /// A line a minute, for whoever waits.
-  mutating func tellProgress() {
+  mutating func printProgress() {
     let now = ContinuousClock().now
-    guard now - told >= .seconds(60) else { return }
-    told = now
+    guard now - lastProgress >= .seconds(60) else { return }
+    lastProgress = now
     console.diagnostic(
       "\(runs) worlds so far, \(perSecond(Double(simulated.seconds), elapsed)) simulated seconds a second, "
         + "\(failed) failed")
@@ -57,7 +57,7 @@ struct Tally {
 
   /// By processor time: what others run on the machine does not count.
   func printSpeed() {
-    let used = Machinery.processorSeconds - usedBefore
+    let used = SeedRunner.processorSeconds - usedBefore
     let rows = [
       ("simulated seconds a second", perSecond(Double(simulated.seconds), used), "1000"),
       ("events a second, all checks on", perSecond(Double(events), used), "500000"),
@@ -89,7 +89,7 @@ extension Duration {
 /// The source's commit, so that a failure can be shown again later.
 enum Commit {
   /// For the end of a line; empty where it is not known.
-  static var told: String { current.map { ", commit \($0)" } ?? "" }
+  static var suffix: String { current.map { ", commit \($0)" } ?? "" }
 
   /// From the checkout in which the program is run; nil outside of one.
   static var current: String? {

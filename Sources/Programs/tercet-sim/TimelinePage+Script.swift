@@ -16,7 +16,6 @@ extension TimelinePage {
       #scroll { overflow-x: auto; border-block: 1px solid var(--line); }
       svg { display: block; } svg text { font: 12px system-ui, sans-serif; fill: var(--ink); }
       .soft { fill: var(--soft) !important; } .befell { fill: var(--bad) !important; } .step { fill: var(--good) !important; }
-      #lanes { position: sticky; left: 0; }
       table { border-collapse: collapse; margin: 14px 20px; font-size: 13px; }
       td { padding: 2px 12px 2px 0; vertical-align: top; border-bottom: 1px solid #f0f2f5; }
       td:first-child { font-variant-numeric: tabular-nums; color: var(--soft); text-align: right; cursor: pointer; }
@@ -47,7 +46,7 @@ extension TimelinePage {
     <table id="list"></table>
     <script>
     const run = /*content*/null;
-    const left = 110, lane = 96, svgNS = "http://www.w3.org/2000/svg";
+    const left = 110, rowHeight = 96, svgNS = "http://www.w3.org/2000/svg";
     const byId = id => document.getElementById(id);
     byId("title").textContent = run.title;
     byId("verdict").textContent = run.verdict;
@@ -113,7 +112,7 @@ extension TimelinePage {
         rows[row] = x + text.length * 6.6 + 8;
         fault.row = row;
       }
-      const top = 34 + Math.max(1, rows.length) * 16, height = top + run.machines.length * lane + 10;
+      const top = 34 + Math.max(1, rows.length) * 16, height = top + run.machines.length * rowHeight + 10;
       const width = at(run.end) + 150;
       holder.replaceChildren();
       const svg = document.createElementNS(svgNS, "svg");
@@ -124,7 +123,7 @@ extension TimelinePage {
         element(svg, "line", {x1: at(time), x2: at(time), y1: 18, y2: height, stroke: "#eef0f4"});
         element(svg, "text", {x: at(time) + 3, y: 13, class: "soft"}).textContent = time / 1000 + " s";
       }
-      const middle = machine => top + machine * lane + 30;
+      const middle = machine => top + machine * rowHeight + 30;
       run.machines.forEach((machine, index) => {
         const y = middle(index);
         if (index > 0 && machine.zone !== run.machines[index - 1].zone)

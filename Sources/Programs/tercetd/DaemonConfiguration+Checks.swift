@@ -94,7 +94,7 @@ extension DaemonConfiguration {
 
   /// The directories that the data directories lie in. Only when asked: at a start the disk may be on its way, and then to try
   /// again is right.
-  func checkSurroundings(_ root: Section) {
+  func checkParentDirectories(_ root: Section) {
     checkDirectory(dataDirectory, "dataFolder", root)
     if let postgres, let section = root.section("postgres") {
       checkDirectory(postgres.dataDirectory, "postgres.dataFolder", section)

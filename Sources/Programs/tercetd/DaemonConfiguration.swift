@@ -163,7 +163,7 @@ extension DaemonConfiguration {
     complete.checkServersDirectory(root)
     complete.checkPostgresCertificate(root, checksExpiry: isChecked)
     if isChecked {
-      complete.checkSurroundings(root)
+      complete.checkParentDirectories(root)
       complete.checkTools(root)
       complete.checkExpiry(root)
     }

@@ -63,17 +63,17 @@ struct Recover: AsyncParsableCommand {
       identity: StoreIdentity(cluster: configuration.cluster, node: configuration.id),
       key: try StorageKey(configuration.credentials))
     let lost = LostMajority(node: configuration.id, restored: log.restored)
-    let given = ExcludedManager(lost, configuration)
+    let excluded = ExcludedManagers(lost, configuration)
     // Before it is shown: a log that cannot be gone on with must not be the one that is chosen.
     let recovered = try lost.recovered(
       by: "operator/\(operatorName ?? "")", because: reason ?? "",
       wallClockMilliseconds: Int64(Date().timeIntervalSince1970 * 1_000))
-    guard !given.members.isEmpty else {
+    guard !excluded.members.isEmpty else {
       throw RecoveryRefusal(description: "\(configuration.name) is the only manager: start it")
     }
-    try await given.checkUnreachable()
+    try await excluded.checkUnreachable()
     guard let acceptLostEntries else {
-      Daemon.output.line(Self.prospect(lost, given, configuration, file: file))
+      Daemon.output.line(Self.preview(lost, excluded, configuration, file: file))
       return
     }
     guard acceptLostEntries == configuration.cluster else {
@@ -81,11 +81,11 @@ struct Recover: AsyncParsableCommand {
         description: "this is a manager of \(configuration.cluster), not of \(acceptLostEntries)")
     }
     try log.extend(to: recovered)
-    Daemon.output.line(Self.nextSteps(given, configuration))
+    Daemon.output.line(Self.nextSteps(excluded, configuration))
   }
 
-  private static func prospect(
-    _ lost: LostMajority, _ given: ExcludedManager, _ configuration: DaemonConfiguration, file: String
+  private static func preview(
+    _ lost: LostMajority, _ excluded: ExcludedManagers, _ configuration: DaemonConfiguration, file: String
   ) -> String {
     let newest = lost.newest.map { index, proposal in
       let seconds = Double(proposal.wallClockMilliseconds) / 1_000
@@ -96,7 +96,7 @@ struct Recover: AsyncParsableCommand {
     return """
       Manager \(configuration.name) of cluster \(configuration.cluster): its log ends at entry \(lost.last.index) of \
       term \(lost.last.term).\(newest ?? "")
-      Given up would be \(given.names). What they acknowledged beyond this log would be lost.
+      Given up would be \(excluded.names). What they acknowledged beyond this log would be lost.
 
       Nothing was changed. Look at every manager that is left in this way, and go on with the one whose log ends last: \
       in the highest term, then at the highest entry. Make sure that no other starts again with its old data folder. Then:
@@ -104,12 +104,12 @@ struct Recover: AsyncParsableCommand {
       """
   }
 
-  private static func nextSteps(_ given: ExcludedManager, _ configuration: DaemonConfiguration) -> String {
-    let replacing = given.members.map {
+  private static func nextSteps(_ excluded: ExcludedManagers, _ configuration: DaemonConfiguration) -> String {
+    let replacing = excluded.members.map {
       "  tercet manager replace \($0.name) --authority FOLDER --output FOLDER"
     }
     return """
-      The cluster goes on with \(configuration.name) alone, without \(given.names). Now start tercetd here; `tercet log` \
+      The cluster goes on with \(configuration.name) alone, without \(excluded.names). Now start tercetd here; `tercet log` \
       shows what was done. Move the old data folders of the others away. Then, one after the other:
       \(replacing.joined(separator: "\n"))
       Until two of them vote the cluster does not survive the loss of this manager.
@@ -118,7 +118,7 @@ struct Recover: AsyncParsableCommand {
 }
 
 /// The managers that the cluster goes on without, as far as this one knows them.
-private struct ExcludedManager {
+private struct ExcludedManagers {
   struct Member {
     var name: String
     var address: String?
@@ -129,7 +129,7 @@ private struct ExcludedManager {
 
   init(_ lost: LostMajority, _ configuration: DaemonConfiguration) {
     let joined = lost.joined
-    patience = configuration.lostAfter + .seconds(4)
+    probeDuration = configuration.lostAfter + .seconds(4)
     members = lost.others.map { id in
       if let member = joined.last(where: { $0.node == id }) {
         return Member(name: member.name, address: member.address, port: member.peersPort)
@@ -144,23 +144,23 @@ private struct ExcludedManager {
   var names: String { members.map(\.name).joined(separator: " and ") }
 
   /// One that keeps failing, as on a full disk, is started again every few seconds and listens for moments only.
-  private let patience: Swift.Duration
+  private let probeDuration: Swift.Duration
 
   /// - Throws: if one of them answers, for then it is not lost.
   func checkUnreachable() async throws {
     try await withThrowingTaskGroup(of: Void.self) { group in
       for member in members {
-        group.addTask { [patience] in try await member.checkUnreachable(for: patience) }
+        group.addTask { [probeDuration] in try await member.checkUnreachable(for: probeDuration) }
       }
       try await group.waitForAll()
     }
   }
 }
 
-extension ExcludedManager.Member {
-  fileprivate func checkUnreachable(for patience: Swift.Duration) async throws {
+extension ExcludedManagers.Member {
+  fileprivate func checkUnreachable(for probeDuration: Swift.Duration) async throws {
     guard let address else { return }
-    let deadline = ContinuousClock.now + patience
+    let deadline = ContinuousClock.now + probeDuration
     repeat {
       let client = ClientBootstrap(group: MultiThreadedEventLoopGroup.singleton).connectTimeout(.seconds(2))
       if let channel = try? await client.connect(host: address, port: port).get() {

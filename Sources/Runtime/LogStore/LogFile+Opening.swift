@@ -21,16 +21,16 @@ extension LogFile {
   ) throws -> OpenedLog {
     let files = LogDirectory(directory, on: host)
     let acknowledged = try takeDirectory(files)
-    let promise = try promise(acknowledged, files)
+    let required = try lastAcknowledged(acknowledged, files)
     let writeAheadLog = try checkedWriteAheadLog(files)
     try keepPrivate(files)
-    try bringToDisk(writeAheadLog, files)
+    try rewriteAndSync(writeAheadLog, files)
     let database = try connect(files)
     // One transaction around it all: a file that is refused stays as it was.
     try database.execute("BEGIN IMMEDIATE")
-    let isNew = try prepareTables(database, files, promise, identity, founding, key)
+    let isNew = try prepareTables(database, files, required, identity, founding, key)
     let content = try LogReader(database: database, path: files.database, key: key).content(of: identity)
-    try check(content.state.number, keeps: promise, files)
+    try check(content.state.number, reaches: required, files)
     try database.execute("COMMIT")
     try settle(database, acknowledged, content.state, files)
     let log = try LogFile(
@@ -67,7 +67,7 @@ extension LogFile {
   }
 
   /// The number of the transaction that the log must reach; nil if none was ever acknowledged.
-  private static func promise(
+  private static func lastAcknowledged(
     _ acknowledged: borrowing AcknowledgedFile, _ files: LogDirectory
   ) throws -> UInt64? {
     switch try acknowledged.read() {
@@ -96,7 +96,7 @@ extension LogFile {
   /// disk does not, marked as clean, and only writing them once more brings them there
   /// (<https://lwn.net/Articles/752063>). It has to be done before SQLite brings them into the main file: a shorter
   /// write-ahead log that came back after that would put older pages over newer ones.
-  private static func bringToDisk(_ writeAheadLog: [UInt8], _ files: LogDirectory) throws {
+  private static func rewriteAndSync(_ writeAheadLog: [UInt8], _ files: LogDirectory) throws {
     guard !writeAheadLog.isEmpty, !planted(.lostPagesTrusted) else { return }
     let file = try files.open(files.writeAheadLog, .readWrite)
     try file.write(writeAheadLog)
@@ -144,7 +144,7 @@ extension LogFile {
 
   /// Creates the tables or brings them to this program's version. Returns whether they are new.
   private static func prepareTables(
-    _ database: Database, _ files: LogDirectory, _ promise: UInt64?, _ identity: StoreIdentity,
+    _ database: Database, _ files: LogDirectory, _ required: UInt64?, _ identity: StoreIdentity,
     _ founding: Membership, _ key: (any StoreKey)?
   ) throws -> Bool {
     let version = try database.number("PRAGMA user_version")
@@ -152,7 +152,7 @@ extension LogFile {
       throw LogStoreError.newerFormat(
         file: files.database, found: version, supported: Schema.encryptedVersion)
     }
-    guard version > 0 || (version == 0 && promise == nil) else {
+    guard version > 0 || (version == 0 && required == nil) else {
       throw LogStoreError.damaged(file: files.database, .structure("it has no tables"))
     }
     guard version < Schema.version else { return false }
@@ -193,12 +193,12 @@ extension LogFile {
         number: 1, hardState: HardState(), commit: 0, base: start, last: start, snapshot: snapshot.checksum))
   }
 
-  private static func check(_ number: UInt64, keeps promise: UInt64?, _ files: LogDirectory) throws {
-    if let promise, number < promise, !planted(.lostWritesIgnored) {
-      throw LogStoreError.damaged(file: files.database, .writesLost(acknowledged: promise, found: number))
+  private static func check(_ number: UInt64, reaches required: UInt64?, _ files: LogDirectory) throws {
+    if let required, number < required, !planted(.lostWritesIgnored) {
+      throw LogStoreError.damaged(file: files.database, .writesLost(acknowledged: required, found: number))
     }
     // The creation, number 1, is recorded before any write is taken.
-    if promise == nil, number > 1 { throw LogStoreError.damaged(file: files.acknowledged, .checksum) }
+    if required == nil, number > 1 { throw LogStoreError.damaged(file: files.acknowledged, .checksum) }
   }
 
   /// Makes durable what was read, before anyone relies on it. What is in the write-ahead log is written to the main

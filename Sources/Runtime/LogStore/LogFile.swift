@@ -41,7 +41,7 @@ package final class LogFile {
   /// Makes the writes durable, all or none, and records that they are. Returns the bytes of their entries'
   /// payloads.
   package func store(_ writes: [Write]) throws -> Int {
-    if isNextNumberUsed { try passOverNumber() }
+    if isNextNumberUsed { try skipTransactionNumber() }
     try statements.begin.run()
     var entryBytes = 0
     for write in writes { entryBytes += try apply(write) }
@@ -61,7 +61,7 @@ package final class LogFile {
   /// does nothing to a log that has been through both steps.
   package func encrypt(with key: any StoreKey) throws {
     if encryption == nil {
-      if isNextNumberUsed { try passOverNumber() }
+      if isNextNumberUsed { try skipTransactionNumber() }
       try statements.begin.run()
       let content = try LogReader(database: database, path: path, key: nil).content(of: identity)
       encryption = try Encryption.create(in: database, key: key, isScrubbed: false)
@@ -79,7 +79,7 @@ package final class LogFile {
   /// Leaves a number out. Were it used again, a write-ahead log that came back with the unfinished transaction would pass
   /// for the one with the acknowledged transaction. It takes an empty transaction, since this one may stay unfinished
   /// too; and it is not done at the opening, which has to succeed on a full disk.
-  private func passOverNumber() throws {
+  private func skipTransactionNumber() throws {
     isNextNumberUsed = false
     state.number += 1
     _ = try store([])

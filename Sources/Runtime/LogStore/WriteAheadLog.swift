@@ -50,17 +50,17 @@ struct WriteAheadLog {
     guard first < count else { return nil }
     // The invalid frame's page may be what is damaged, its header still telling that it ends a transaction. So may the
     // header of the next one: what comes behind that cannot be seen to follow, and is of this round all the same.
-    var transactionEnded = tellsEnd(first)
+    var transactionEnded = marksTransactionEnd(first)
     for frame in first + 1..<max(first + 1, count) where isCurrent(frame) {
       if transactionEnded { return first }
-      transactionEnded = follows(frame) ? isCommit(frame) : tellsEnd(frame)
+      transactionEnded = follows(frame) ? isCommit(frame) : marksTransactionEnd(frame)
     }
     return nil
   }
 
   /// Whether the header of a frame that is not confirmed by its checksums can be believed to end a transaction. Where a
   /// sector ends inside it, the disk may have written this round's salts and not yet what stands before them.
-  private func tellsEnd(_ frame: Int) -> Bool {
+  private func marksTransactionEnd(_ frame: Int) -> Bool {
     isCurrent(frame) && isCommit(frame) && (start(of: frame) + 8) % WriteAheadLog.sectorSize != 0
   }
 

@@ -27,19 +27,19 @@ final class Mailbox: Sendable {
     var nextToken: UInt64 = 1
     var isClosed = false
     /// Calls the loop; nil before it has begun, and after its end.
-    var bell: (@Sendable () -> Void)?
+    var wakeUp: (@Sendable () -> Void)?
   }
 
   /// Guards what waits; held for a few instructions only.
   private let guarded = Mutex(Guarded())
 
   /// From now on the loop is called, once for all that waits.
-  func open(_ bell: @escaping @Sendable () -> Void) {
+  func open(_ wakeUp: @escaping @Sendable () -> Void) {
     let isEmpty = guarded.withLock { guarded in
-      guarded.bell = bell
+      guarded.wakeUp = wakeUp
       return guarded.content.isEmpty
     }
-    if !isEmpty { bell() }
+    if !isEmpty { wakeUp() }
   }
 
   func put(_ input: Manager.Input) {
@@ -85,14 +85,14 @@ final class Mailbox: Sendable {
 
   @discardableResult
   private func add(_ body: (inout Content, _ token: UInt64) -> Void) -> Bool {
-    let (isTaken, bell) = guarded.withLock { guarded -> (Bool, (@Sendable () -> Void)?) in
+    let (isTaken, wakeUp) = guarded.withLock { guarded -> (Bool, (@Sendable () -> Void)?) in
       guard !guarded.isClosed else { return (false, nil) }
       let wasEmpty = guarded.content.isEmpty
       body(&guarded.content, guarded.nextToken)
       guarded.nextToken += 1
-      return (true, wasEmpty ? guarded.bell : nil)
+      return (true, wasEmpty ? guarded.wakeUp : nil)
     }
-    bell?()
+    wakeUp?()
     return isTaken
   }
 
@@ -100,7 +100,7 @@ final class Mailbox: Sendable {
   func closeForGood() -> Content {
     guarded.withLock { guarded in
       guarded.isClosed = true
-      guarded.bell = nil
+      guarded.wakeUp = nil
     }
     return takeAll()
   }

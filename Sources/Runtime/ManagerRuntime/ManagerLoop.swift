@@ -9,7 +9,7 @@ internal import Raft
 internal import ServerSupport
 
 /// Whoever carries effects out.
-struct Surroundings: Sendable {
+struct EffectHandlers: Sendable {
   /// Nil on a worker.
   var store: LogStore?
   var peers: Peers
@@ -27,7 +27,7 @@ final class ManagerLoop<Core: NodeCore> {
   private var waiters: [UInt64: @Sendable (Manager.Answer) -> Void] = [:]
   private var effects: [Manager.Effect] = []
   private let mailbox: Mailbox
-  private let surroundings: Surroundings
+  private let handlers: EffectHandlers
   private let eventLoop: any EventLoop
   private var timer: Scheduled<Void>?
   /// When the timer rings; never, if there is none.
@@ -35,10 +35,10 @@ final class ManagerLoop<Core: NodeCore> {
   private var hasEnded = false
   private var hasRequestedEncryption = false
 
-  init(_ manager: Core, mailbox: Mailbox, surroundings: Surroundings, eventLoop: any EventLoop) {
+  init(_ manager: Core, mailbox: Mailbox, handlers: EffectHandlers, eventLoop: any EventLoop) {
     self.manager = manager
     self.mailbox = mailbox
-    self.surroundings = surroundings
+    self.handlers = handlers
     self.eventLoop = eventLoop
   }
 
@@ -71,7 +71,7 @@ final class ManagerLoop<Core: NodeCore> {
     for waiter in last.waiters + rest.waiters { waiter.answer(stopping) }
     waiters = [:]
     answer(last.viewers + rest.viewers)
-    surroundings.watchers.endLoop()
+    handlers.watchers.endLoop()
   }
 
   /// A deadline that moved on is looked at when the earlier one comes: most do, with every heartbeat.
@@ -121,7 +121,7 @@ final class ManagerLoop<Core: NodeCore> {
       case .perform(let id, let action):
         perform(id, action)
       case .renewLease(let database):
-        surroundings.drivers.databases?.renewLease(of: database)
+        handlers.drivers.databases?.renewLease(of: database)
       case .configureDrivers(let latest):
         settings = latest
       case .changed:
@@ -131,24 +131,24 @@ final class ManagerLoop<Core: NodeCore> {
       case .event(let event):
         log(event)
       case .halted(let reason):
-        surroundings.logger.critical("the manager has stopped for good", metadata: ["reason": "\(reason)"])
-        surroundings.halt.yield(reason)
+        handlers.logger.critical("the manager has stopped for good", metadata: ["reason": "\(reason)"])
+        handlers.halt.yield(reason)
       }
     }
     effects.removeAll(keepingCapacity: true)
-    for (peer, frames) in frames { surroundings.peers.send(to: peer, frames: frames) }
+    for (peer, frames) in frames { handlers.peers.send(to: peer, frames: frames) }
     encryptLogIfDue()
     // After the messages: the way to the others' disks is the longer one.
-    for write in writes { surroundings.store?.submit(write) }
-    if let settings { surroundings.drivers.configure(settings) }
-    if hasChanged { surroundings.watchers.tick() }
+    for write in writes { handlers.store?.submit(write) }
+    if let settings { handlers.drivers.configure(settings) }
+    if hasChanged { handlers.watchers.tick() }
   }
 
   /// Older programs cannot open an encrypted log. From this feature level on they cannot take part anyway.
   private func encryptLogIfDue() {
     guard !hasRequestedEncryption, Self.featureLevel(of: &manager) >= .storesSecrets else { return }
     hasRequestedEncryption = true
-    surroundings.store?.encrypt()
+    handlers.store?.encrypt()
   }
 
   @inline(never)
@@ -156,39 +156,39 @@ final class ManagerLoop<Core: NodeCore> {
 
   private func log(_ event: ClusterEvent) {
     switch event.severity {
-    case .info: surroundings.logger.info("\(event.description)")
-    case .warning: surroundings.logger.warning("\(event.description)")
-    case .error: surroundings.logger.error("\(event.description)")
+    case .info: handlers.logger.info("\(event.description)")
+    case .warning: handlers.logger.warning("\(event.description)")
+    case .error: handlers.logger.error("\(event.description)")
     }
   }
 
   private func setPeers(joined: [ManagerMember], removed: [NodeID]) {
-    let rest = surroundings.configured.filter { member in
+    let rest = handlers.configured.filter { member in
       !removed.contains(member.node) && !joined.contains { $0.node == member.node }
     }
-    surroundings.peers.setMembers(
+    handlers.peers.setMembers(
       rest + joined.map { Peers.Member(node: $0.node, name: $0.name, host: $0.address, port: $0.peersPort) },
       removed: removed)
   }
 
   private func perform(_ id: Manager.ActionID, _ action: Action) {
-    surroundings.logger.debug("action \(id) begins", metadata: ["action": "\(action.summary)"])
-    _Concurrency.Task { [surroundings, mailbox] in
-      let result = await surroundings.drivers.perform(action)
+    handlers.logger.debug("action \(id) begins", metadata: ["action": "\(action.summary)"])
+    _Concurrency.Task { [handlers, mailbox] in
+      let result = await handlers.drivers.perform(action)
       switch result {
       case .failed(let reason), .refused(let reason):
         // The manager tells whether that is news: it tries again, and again.
-        surroundings.logger.debug(
+        handlers.logger.debug(
           "action failed", metadata: ["action": "\(action.summary)", "reason": "\(reason)"])
       case .partial(let reason):
-        surroundings.logger.debug(
+        handlers.logger.debug(
           "action done in part", metadata: ["action": "\(action.summary)", "reason": "\(reason)"])
       case .replaced(let reason):
-        surroundings.logger.debug(
+        handlers.logger.debug(
           "action done in another way", metadata: ["action": "\(action.summary)", "reason": "\(reason)"])
       case .done:
         if !action.isFrequent {
-          surroundings.logger.info("action done", metadata: ["action": "\(action.summary)"])
+          handlers.logger.info("action done", metadata: ["action": "\(action.summary)"])
         }
       }
       mailbox.put(.finished(id, result))

@@ -127,12 +127,12 @@ public final class ManagerRuntime: Sendable {
     (halted, halt) = AsyncStream.makeStream()
     var generator = SystemRandomNumberGenerator()
     let nonce: UInt64 = generator.next()
-    let surroundings = Surroundings(
+    let handlers = EffectHandlers(
       store: store, peers: peers, configured: configured, drivers: drivers, watchers: watchers, halt: halt,
       logger: logger)
     let eventLoop = group.next()
     eventLoop.execute {
-      ManagerLoop(core(nonce), mailbox: mailbox, surroundings: surroundings, eventLoop: eventLoop).begin()
+      ManagerLoop(core(nonce), mailbox: mailbox, handlers: handlers, eventLoop: eventLoop).begin()
     }
   }
 

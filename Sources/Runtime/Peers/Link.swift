@@ -79,13 +79,13 @@ final class Link: ChannelInboundHandler {
     failure = reason
     deadline?.cancel()
     if let context {
-      if isSecured, reason.isToldToPeer { tell(reason, context) }
+      if isSecured, reason.isSentToPeer { sendRefusal(reason, context) }
       closeSocket(context)
     }
     owner.closed(self, because: reason)
   }
 
-  private func tell(_ reason: LinkFailure, _ context: ChannelHandlerContext) {
+  private func sendRefusal(_ reason: LinkFailure, _ context: ChannelHandlerContext) {
     let text = Hello.printable(reason.description, limit: Handshake.refusalBytes)
     let kind = if case .removed = reason { Frame.Kind.dismissal } else { Frame.Kind.refusal }
     let frame = Frame(kind: kind, payload: Array(text.utf8))
@@ -229,7 +229,7 @@ final class Link: ChannelInboundHandler {
 
 extension LinkFailure {
   /// Whether the other side, known by its certificate, can do something with the reason.
-  fileprivate var isToldToPeer: Bool {
+  fileprivate var isSentToPeer: Bool {
     switch self {
     case .tls, .closed, .refusedByPeer, .dismissed, .unreachable, .moved, .stopping: false
     default: true

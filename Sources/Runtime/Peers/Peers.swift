@@ -90,15 +90,15 @@ public final class Peers: Sendable {
 
   private func send(to node: NodeID, frames: some Collection<[UInt8]>) {
     guard let mailbox = directory.withLock({ $0.mailboxes[node] }) else { return }
-    let isDesired: Bool
+    let needsWakeUp: Bool
     if let oversized = frames.first(where: { $0.count > limits.frameBytes }) {
       let (board, bytes) = (board, oversized.count)
       eventLoop.execute { board.value.logOversized(bytes: bytes, to: node) }
-      isDesired = mailbox.append(frames.filter { $0.count <= limits.frameBytes })
+      needsWakeUp = mailbox.append(frames.filter { $0.count <= limits.frameBytes })
     } else {
-      isDesired = mailbox.append(frames)
+      needsWakeUp = mailbox.append(frames)
     }
-    guard isDesired else { return }
+    guard needsWakeUp else { return }
     if eventLoop.inEventLoop {
       board.value.drain(node)
     } else {

@@ -15,10 +15,10 @@ struct PostgresCertificatePeerTests {
     let member = Peers.Member(node: NodeID(2), name: "zone-2", host: "127.0.0.1", port: 1)
     let one = try await TestManager.start(1, members: [member], timings: TestManager.patient)
     try await TestManager.stopping([one]) {
-      let stranger = try await UnknownPeer.connect(to: one, as: Self.postgres())
-      stranger.hello(as: 2)
-      stranger.send(Frame(kind: .payload, payload: [1]))
-      try await stranger.untilClosed()
+      let unknownPeer = try await UnknownPeer.connect(to: one, as: Self.postgres())
+      unknownPeer.hello(as: 2)
+      unknownPeer.send(Frame(kind: .payload, payload: [1]))
+      try await unknownPeer.untilClosed()
       try await eventually("the refusal is logged") { !one.recorder.lines(reason: "no-identity").isEmpty }
       #expect(one.recorder.events.isEmpty)
     }

@@ -44,12 +44,12 @@ struct UnrecognizedManagerTests {
   @Test("without a certificate TLS fails")
   func noCertificate() async throws {
     try await amidGoodLink { one in
-      let stranger = try await UnknownPeer.connect(to: one, as: nil)
-      stranger.hello(as: 3)
-      try await stranger.untilClosed()
+      let unknownPeer = try await UnknownPeer.connect(to: one, as: nil)
+      unknownPeer.hello(as: 3)
+      try await unknownPeer.untilClosed()
       try await expectLine("tls", one)
       #expect(one.recorder.lines.contains { $0.contains("TLS failed: peer did not return a certificate;") })
-      #expect(stranger.received.isEmpty)
+      #expect(unknownPeer.received.isEmpty)
     }
   }
 
@@ -57,19 +57,19 @@ struct UnrecognizedManagerTests {
   func foreignAuthority() async throws {
     try await amidGoodLink { one in
       let forged = try TestManager.credentials(3, from: TestManager.foreignAuthority)
-      let stranger = try await UnknownPeer.connect(to: one, as: forged)
-      stranger.hello(as: 3)
-      try await stranger.untilClosed()
+      let unknownPeer = try await UnknownPeer.connect(to: one, as: forged)
+      unknownPeer.hello(as: 3)
+      try await unknownPeer.untilClosed()
       try await expectLine("tls", one)
-      #expect(stranger.received.isEmpty)
+      #expect(unknownPeer.received.isEmpty)
     }
   }
 
   @Test("TLS 1.2 is refused")
   func oldTLS() async throws {
     try await amidGoodLink { one in
-      let stranger = try await UnknownPeer.connect(to: one, as: TestManager.credentials(3), highest: .tlsv12)
-      try await stranger.untilClosed()
+      let unknownPeer = try await UnknownPeer.connect(to: one, as: TestManager.credentials(3), highest: .tlsv12)
+      try await unknownPeer.untilClosed()
       try await expectLine("tls", one)
     }
   }
@@ -77,10 +77,10 @@ struct UnrecognizedManagerTests {
   @Test("an operator's certificate opens no link between managers")
   func operatorsCertificate() async throws {
     try await amidGoodLink { one in
-      let stranger = try await UnknownPeer.connect(
+      let unknownPeer = try await UnknownPeer.connect(
         to: one, as: TestManager.authority.issueOperator(name: "jane"))
-      stranger.hello(as: 3)
-      try await stranger.untilClosed()
+      unknownPeer.hello(as: 3)
+      try await unknownPeer.untilClosed()
       try await expectLine("not-a-manager", one)
     }
   }
@@ -88,12 +88,12 @@ struct UnrecognizedManagerTests {
   @Test("a manager of the cluster that is not known yet is heard, but not dialed")
   func unknownManager() async throws {
     try await amidGoodLink { one in
-      let stranger = try await UnknownPeer.connect(to: one, as: TestManager.credentials(9))
-      stranger.hello(as: 9)
-      stranger.send(Frame(kind: .payload, payload: [1, 2, 3]))
+      let unknownPeer = try await UnknownPeer.connect(to: one, as: TestManager.credentials(9))
+      unknownPeer.hello(as: 9)
+      unknownPeer.send(Frame(kind: .payload, payload: [1, 2, 3]))
       try await eventually("its frame is there") { one.recorder.frames(from: NodeID(9)) == [[1, 2, 3]] }
       #expect(!one.peers.status().contains { $0.member.node == NodeID(9) })
-      try await stranger.close()
+      try await unknownPeer.close()
     }
   }
 
@@ -101,19 +101,19 @@ struct UnrecognizedManagerTests {
   func notAMember() async throws {
     try await amidGoodLink { one in
       one.peers.setMembers(one.peers.status().map(\.member), removed: [NodeID(9)])
-      let stranger = try await UnknownPeer.connect(to: one, as: TestManager.credentials(9))
-      try await stranger.untilClosed()
+      let unknownPeer = try await UnknownPeer.connect(to: one, as: TestManager.credentials(9))
+      try await unknownPeer.untilClosed()
       try await expectLine("removed", one)
       #expect(
-        String(decoding: stranger.received, as: UTF8.self).contains("n9 was removed from the cluster"))
+        String(decoding: unknownPeer.received, as: UTF8.self).contains("n9 was removed from the cluster"))
     }
   }
 
   @Test("this manager's own identity on another machine is refused")
   func ourselves() async throws {
     try await amidGoodLink { one in
-      let stranger = try await UnknownPeer.connect(to: one, as: TestManager.credentials(1))
-      try await stranger.untilClosed()
+      let unknownPeer = try await UnknownPeer.connect(to: one, as: TestManager.credentials(1))
+      try await unknownPeer.untilClosed()
       try await expectLine("ourselves", one)
     }
   }
@@ -127,9 +127,9 @@ struct UnrecognizedManagerTests {
     ])
   func hello(id: UInt64, cluster: String, versions: ClosedRange<UInt16>, reason: String) async throws {
     try await amidGoodLink { one in
-      let stranger = try await UnknownPeer.connect(to: one, as: TestManager.credentials(3))
-      stranger.hello(as: id, cluster: cluster, versions: versions)
-      try await stranger.untilClosed()
+      let unknownPeer = try await UnknownPeer.connect(to: one, as: TestManager.credentials(3))
+      unknownPeer.hello(as: id, cluster: cluster, versions: versions)
+      try await unknownPeer.untilClosed()
       try await expectLine(reason, one)
     }
   }
@@ -145,9 +145,9 @@ struct UnrecognizedManagerTests {
     ])
   func garbage(bytes: [UInt8]) async throws {
     try await amidGoodLink { one in
-      let stranger = try await UnknownPeer.connect(to: one)
-      stranger.send(bytes)
-      try await stranger.untilClosed()
+      let unknownPeer = try await UnknownPeer.connect(to: one)
+      unknownPeer.send(bytes)
+      try await unknownPeer.untilClosed()
       try await expectLine("tls", one)
     }
   }
@@ -168,9 +168,9 @@ struct UnrecognizedManagerTests {
     ] as [([UInt8], String)])
   func insideTLS(bytes: [UInt8], reason: String) async throws {
     try await amidGoodLink { one in
-      let stranger = try await UnknownPeer.connect(to: one, as: TestManager.credentials(3))
-      stranger.send(bytes)
-      try await stranger.untilClosed()
+      let unknownPeer = try await UnknownPeer.connect(to: one, as: TestManager.credentials(3))
+      unknownPeer.send(bytes)
+      try await unknownPeer.untilClosed()
       try await expectLine(reason, one)
     }
   }
@@ -220,7 +220,7 @@ struct UnrecognizedManagerTests {
       try await eventually("the member is accepted") {
         one.peers.status().contains { $0.member.node == NodeID(3) && $0.isReceiving }
       }
-      for stranger in flood + [member] { try await stranger.close() }
+      for unknownPeer in flood + [member] { try await unknownPeer.close() }
     }
   }
 
@@ -228,8 +228,8 @@ struct UnrecognizedManagerTests {
   func portCheck() async throws {
     try await TestManager.together(1) { managers in
       for _ in 0..<3 { try await UnknownPeer.connect(to: managers[0]).close() }
-      let stranger = try await UnknownPeer.connect(to: managers[0])
-      stranger.send(Array("hello\r\n".utf8))
+      let unknownPeer = try await UnknownPeer.connect(to: managers[0])
+      unknownPeer.send(Array("hello\r\n".utf8))
       try await expectLine("tls", managers[0])
       #expect(managers[0].recorder.lines.count == 1)
     }

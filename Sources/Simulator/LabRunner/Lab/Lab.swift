@@ -32,7 +32,7 @@ final class Lab {
   private let environment: [String: String]
   private let script: String
   /// Takes the lab down when `lifeline` closes without a line, as when this process is killed.
-  private let undertaker: ChildProcess
+  private let cleanupProcess: ChildProcess
   private let lifeline: CInt
 
   /// - Parameter settings: variables of `deploy/lab` that a new lab takes.
@@ -63,7 +63,7 @@ final class Lab {
         "$0" down
       done
       """
-    undertaker = try ChildProcess(
+    cleanupProcess = try ChildProcess(
       ["/bin/sh", "-c", program, script], environment: environment, input: ends[0])
   }
 
@@ -114,7 +114,7 @@ final class Lab {
     do {
       try start(["down"]).wait(seconds: 900)
     } catch {
-      // The undertaker tries again. It is not waited for, because it may hang as well.
+      // The cleanupProcess tries again. It is not waited for, because it may hang as well.
       close(lifeline)
       let variables = "TERCET_LAB=\(layout.directory) TERCET_LAB_NAME=\(environment["TERCET_LAB_NAME"] ?? "")"
       throw Finding(
@@ -125,6 +125,6 @@ final class Lab {
     _ = write(lifeline, "\n", 1)
     close(lifeline)
     // It has nothing to report.
-    _ = try? undertaker.wait()
+    _ = try? cleanupProcess.wait()
   }
 }

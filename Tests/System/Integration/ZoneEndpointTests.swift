@@ -55,28 +55,28 @@ extension ThreeZones {
       try await Cluster.whole()
       let path = try await Shop.cacheNewPage()
       // An address of zone c that no list of networks has (RFC 5737), to which the other zones know the way.
-      let stranger = "192.0.2.7"
-      try await Lab.bash(in: .c, "ip address replace \(stranger)/32 dev lo")
+      let outsider = "192.0.2.7"
+      try await Lab.bash(in: .c, "ip address replace \(outsider)/32 dev lo")
       for zone in Lab.Zone.data {
-        try await Lab.bash(in: zone, "ip route replace \(stranger) via \(Lab.Zone.c.address)")
+        try await Lab.bash(in: zone, "ip route replace \(outsider) via \(Lab.Zone.c.address)")
       }
 
       var answers: [String] = []
       for zone in Lab.Zone.allCases {
         let zoneEndpoint = "http://\(zone.address):7480"
-        answers.append(try await Self.purge("\(zoneEndpoint)\(path)", "--interface", stranger))
+        answers.append(try await Self.purge("\(zoneEndpoint)\(path)", "--interface", outsider))
         let batch = #"{"urls": ["http://\#(Shop.host)\#(path)"], "bans": ["obj.status == 200"]}"#
         answers.append(
-          try await Self.status("--interface", stranger, "--data", batch, "\(zoneEndpoint)/v1/purge"))
+          try await Self.status("--interface", outsider, "--data", batch, "\(zoneEndpoint)/v1/purge"))
       }
 
       #expect(answers == Array(repeating: "403", count: 6))
       for zone in Lab.Zone.data {
         #expect(try await Shop.page(at: zone, path: path).isHit, "zone \(zone)")
       }
-      try await Lab.bash(in: .c, "ip address delete \(stranger)/32 dev lo")
+      try await Lab.bash(in: .c, "ip address delete \(outsider)/32 dev lo")
       for zone in Lab.Zone.data {
-        try await Lab.bash(in: zone, "ip route delete \(stranger)")
+        try await Lab.bash(in: zone, "ip route delete \(outsider)")
       }
     }
 

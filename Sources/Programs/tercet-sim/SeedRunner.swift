@@ -2,7 +2,7 @@ import ArgumentParser
 import Foundation
 
 /// Runs many worlds at the same time.
-enum Machinery {
+enum SeedRunner {
   static var processors: Int { max(1, ProcessInfo.processInfo.activeProcessorCount) }
 
   /// - Throws: `ValidationError` when there are not so many seeds from the first on.
