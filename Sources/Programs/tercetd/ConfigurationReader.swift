@@ -44,7 +44,12 @@ struct Section {
   let path: String
   let diagnostics: Diagnostics
   private let mark: YAMLPosition?
-  private var fields: [(key: String, mark: YAMLPosition?, value: YAMLNode)] = []
+  private var fields: [Field] = []
+
+  private typealias Field = (key: String, mark: YAMLPosition?, value: YAMLNode)
+
+  /// The names that keys had before 0.2.0. They stay valid wherever the current name is.
+  private static let releasedNames = ["zoneEndpoint": "door", "dataDirectory": "dataFolder"]
 
   init(_ node: YAMLNode, path: String, diagnostics: Diagnostics) {
     self.path = path
@@ -75,21 +80,37 @@ struct Section {
 
   /// Complains of every key that is not one of these.
   func expect(_ keys: [String]) {
-    for field in fields where !keys.contains(field.key) {
+    for key in keys { checkSynonyms(key) }
+    let accepted = keys + keys.compactMap { Self.releasedNames[$0] }
+    for field in fields where !accepted.contains(field.key) {
       guard !field.key.isEmpty else {
         diagnostics.add(field.mark, "a key must be one word; known here: \(keys.joined(separator: ", "))")
         continue
       }
-      let near = nearest(to: field.key, among: keys)
+      let near = nearest(to: field.key, among: accepted)
       let hint = near.map { "; did you mean \($0)?" } ?? "; known here: \(keys.joined(separator: ", "))"
-      diagnostics.add(field.mark, "unknown key \(name(field.key))\(hint)")
+      diagnostics.add(field.mark, "unknown key \(qualified(field.key))\(hint)")
     }
   }
 
-  func has(_ key: String) -> Bool { fields.contains { $0.key == key } }
+  private func checkSynonyms(_ key: String) {
+    let given = matchingFields(key)
+    guard given.count > 1 else { return }
+    diagnostics.add(
+      given[1].mark,
+      "\(qualified(given[0].key)) and \(qualified(given[1].key)) are two names of one key; remove one of them")
+  }
+
+  private func matchingFields(_ key: String) -> [Field] {
+    fields.filter { $0.key == key || $0.key == Self.releasedNames[key] }
+  }
+
+  private func field(_ key: String) -> Field? { matchingFields(key).first }
+
+  func has(_ key: String) -> Bool { field(key) != nil }
 
   func text(_ key: String, default fallback: String? = nil) -> String {
-    guard let field = fields.first(where: { $0.key == key }) else {
+    guard let field = self.field(key) else {
       if fallback == nil { diagnostics.add(mark, "the key \(name(key)) is missing") }
       return fallback ?? ""
     }
@@ -101,7 +122,7 @@ struct Section {
   }
 
   func integer(_ key: String, in range: ClosedRange<Int>, default fallback: Int? = nil) -> Int {
-    guard let field = fields.first(where: { $0.key == key }) else {
+    guard let field = self.field(key) else {
       if fallback == nil { diagnostics.add(mark, "the key \(name(key)) is missing") }
       return fallback ?? range.lowerBound
     }
@@ -122,7 +143,7 @@ struct Section {
   }
 
   func texts(_ key: String) -> [String] {
-    guard let field = fields.first(where: { $0.key == key }) else { return [] }
+    guard let field = self.field(key) else { return [] }
     guard let sequence = field.value.items else {
       diagnostics.add(field.mark, "\(name(key)) must be a list")
       return []
@@ -136,11 +157,11 @@ struct Section {
   }
 
   func section(_ key: String) -> Section? {
-    fields.first { $0.key == key }.map { Section($0.value, path: name(key), diagnostics: diagnostics) }
+    field(key).map { Section($0.value, path: name(key), diagnostics: diagnostics) }
   }
 
   func sections(_ key: String) -> [Section] {
-    guard let field = fields.first(where: { $0.key == key }) else {
+    guard let field = self.field(key) else {
       diagnostics.add(mark, "the key \(name(key)) is missing")
       return []
     }
@@ -193,10 +214,13 @@ struct Section {
   }
 
   func report(_ key: String, _ message: String) {
-    diagnostics.add(fields.first { $0.key == key }?.mark ?? mark, message)
+    diagnostics.add(field(key)?.mark ?? mark, message)
   }
 
-  private func name(_ key: String) -> String { path.isEmpty ? key : "\(path).\(key)" }
+  /// The key's full name for messages, spelled as in the file.
+  func name(_ key: String) -> String { qualified(field(key)?.key ?? key) }
+
+  private func qualified(_ key: String) -> String { path.isEmpty ? key : "\(path).\(key)" }
 
   /// The key that differs least, if it is by one or two letters and not by all of them.
   private func nearest(to word: String, among keys: [String]) -> String? {

@@ -7,14 +7,15 @@ import Raft
 extension DaemonConfiguration {
   /// Each listener needs an address and port of its own. One that listens everywhere takes its port from all addresses.
   func checkListeners(_ section: Section) {
-    let listeners = [("operators", operators), ("peers", peers), ("door", zoneEndpoint)]
+    let listeners = [("operators", operators), ("peers", peers), ("zoneEndpoint", zoneEndpoint)]
     for (place, (key, listener)) in listeners.enumerated() where listener.port > 0 {
       guard let other = listeners[..<place].first(where: { $0.1.overlaps(listener) }) else { continue }
       // The second one in the file, where a default stands for the other.
       let second = section.has(key) ? key : other.0
       section.report(
         second,
-        "listen.\(key) has the port \(listener.port) of listen.\(other.0); give each an address and port of its own"
+        "\(section.name(key)) has the port \(listener.port) of \(section.name(other.0)); "
+          + "give each an address and port of its own"
       )
     }
   }
@@ -87,28 +88,29 @@ extension DaemonConfiguration {
     let servers = URL(fileURLWithPath: postgres.dataDirectory).standardizedFileURL.path
     guard servers == own || servers.hasPrefix(own + "/") else { return }
     section.report(
-      "dataFolder",
-      "postgres.dataFolder must not lie in \(own), which only tercetd may enter: name another, such as "
-        + "\(own)-postgres")
+      "dataDirectory",
+      "\(section.name("dataDirectory")) must not be inside \(own), which only tercetd may enter: "
+        + "name another, such as \(own)-postgres")
   }
 
   /// The directories that the data directories lie in. Only when asked: at a start the disk may be on its way, and then to try
   /// again is right.
   func checkParentDirectories(_ root: Section) {
-    checkDirectory(dataDirectory, "dataFolder", root)
+    checkDirectory(dataDirectory, root)
     if let postgres, let section = root.section("postgres") {
-      checkDirectory(postgres.dataDirectory, "postgres.dataFolder", section)
+      checkDirectory(postgres.dataDirectory, section)
     }
   }
 
   /// It is made at the first start, but not the directory around it: that may be missing because the disk that it lies on
   /// is not mounted.
-  private func checkDirectory(_ path: String, _ name: String, _ section: Section) {
+  private func checkDirectory(_ path: String, _ section: Section) {
     let parent = URL(fileURLWithPath: path).deletingLastPathComponent().path
     guard !Self.isDirectory(parent), !FileManager.default.fileExists(atPath: path) else { return }
     section.report(
-      "dataFolder",
-      "\(name): there is no folder \(parent) to make \(path) in; make it, or mount the disk that it lies on")
+      "dataDirectory",
+      "\(section.name("dataDirectory")): the parent directory \(parent) of \(path) does not exist; "
+        + "create it, or mount its disk")
   }
 
   /// Programs and secrets that are not there will not come by themselves, as sockets do when their server starts.

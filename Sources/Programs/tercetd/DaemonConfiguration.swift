@@ -121,13 +121,13 @@ extension DaemonConfiguration {
   ) throws(ConfigurationError) -> DaemonConfiguration {
     let (root, diagnostics) = try Section.root(of: text, file: file)
     root.expect([
-      "cluster", "node", "id", "joining", "zone", "address", "dataFolder", "labels", "listen", "certificates",
+      "cluster", "node", "id", "joining", "zone", "address", "dataDirectory", "labels", "listen", "certificates",
       "managers",
-      "door", "purge", "docker", "postgres", "varnish", "caches", "haproxy", "outside", "timings", "log",
+      "zoneEndpoint", "purge", "docker", "postgres", "varnish", "caches", "haproxy", "outside", "timings", "log",
       "monitoring", "role",
     ])
     let listen = root.section("listen")
-    listen?.expect(["operators", "peers", "door"])
+    listen?.expect(["operators", "peers", "zoneEndpoint"])
     let address = root.address("address")
     func listener(_ key: String, _ port: Int) -> Listener {
       guard let listen, listen.has(key) else { return Listener(host: address, port: port) }
@@ -145,8 +145,8 @@ extension DaemonConfiguration {
       isJoining: root.choice("joining", [("yes", true), ("no", false)], default: false), isWorker: isWorker,
       zone: readName(root, "zone"),
       address: address,
-      dataDirectory: root.text("dataFolder"), labels: labels(root), operators: listener("operators", 7443),
-      peers: listener("peers", 7444), zoneEndpoint: listener("door", 7480), allowed: networks.allowed,
+      dataDirectory: root.text("dataDirectory"), labels: labels(root), operators: listener("operators", 7443),
+      peers: listener("peers", 7444), zoneEndpoint: listener("zoneEndpoint", 7480), allowed: networks.allowed,
       purgers: networks.purgers,
       credentials: credentials(files, root), certificateFiles: files, managers: managers(root),
       docker: docker(root), postgres: postgres(root, beside: files, directory: directory),
@@ -231,13 +231,14 @@ extension DaemonConfiguration {
   }
 
   private static func networks(_ root: Section) -> (allowed: NetworkList, purgers: NetworkList?) {
-    guard let zoneEndpoint = root.section("door") else { return (NetworkList([]), nil) }
+    guard let zoneEndpoint = root.section("zoneEndpoint") else { return (NetworkList([]), nil) }
     zoneEndpoint.expect(["allow", "purge"])
     let allowed = networks(zoneEndpoint, "allow")
     guard zoneEndpoint.has("purge") else { return (allowed, nil) }
     let purgers = networks(zoneEndpoint, "purge")
     if let outside = purgers.firstOutside(allowed) {
-      zoneEndpoint.report("purge", "door.purge: \(outside) is not within door.allow, and could not come in")
+      let (purgeKey, allowKey) = (zoneEndpoint.name("purge"), zoneEndpoint.name("allow"))
+      zoneEndpoint.report("purge", "\(purgeKey): \(outside) is not within \(allowKey); add it there")
     }
     return (allowed, purgers)
   }
@@ -246,7 +247,7 @@ extension DaemonConfiguration {
     do {
       return try NetworkList(parsing: zoneEndpoint.texts(key))
     } catch {
-      zoneEndpoint.report(key, "door.\(key): \(error)")
+      zoneEndpoint.report(key, "\(zoneEndpoint.name(key)): \(error)")
       return NetworkList([])
     }
   }
@@ -310,14 +311,14 @@ extension DaemonConfiguration {
     -> Postgres?
   {
     guard let section = root.section("postgres") else { return nil }
-    section.expect(["binaries", "otherBinaries", "dataFolder", "user", "certificate", "key"])
+    section.expect(["binaries", "otherBinaries", "dataDirectory", "user", "certificate", "key"])
     let others = section.has("otherBinaries") ? section.texts("otherBinaries") : ["/usr/lib/postgresql/*/bin"]
     if let relative = others.first(where: { !$0.hasPrefix("/") }) {
       section.report("otherBinaries", "postgres.otherBinaries must be absolute paths, not \(relative)")
     }
     return Postgres(
       binaries: section.text("binaries", default: "/usr/lib/postgresql/15/bin"), otherBinaries: others,
-      dataDirectory: section.text("dataFolder"), user: section.text("user", default: "postgres"),
+      dataDirectory: section.text("dataDirectory"), user: section.text("user", default: "postgres"),
       certificate: PostgresCertificate(section, beside: files, directory: directory))
   }
 

@@ -132,7 +132,7 @@ struct ConfigurationTests {
     Mistake(
       "a network that may purge and not come in", "\"::1\"]}", "\"::1\"], purge: [\"126.0.0.0/7\"]}",
       line: 13,
-      says: "door.purge: 126.0.0.0/7 is not within door.allow, and could not come in"),
+      says: "door.purge: 126.0.0.0/7 is not within door.allow; add it there"),
     Mistake(
       "a network with bits beyond its prefix", "\"127.0.0.0/8\"", "\"127.0.0.1/8\"", line: 13,
       says: "bits beyond the prefix are set"),
@@ -215,12 +215,12 @@ struct ConfigurationTests {
       "a data folder on a disk that is not mounted", "dataFolder: log", "dataFolder: /nonexistent/tercet/log",
       line: 6,
       says:
-        "dataFolder: there is no folder /nonexistent/tercet to make /nonexistent/tercet/log in; make it, or mount"
+        "dataFolder: the parent directory /nonexistent/tercet of /nonexistent/tercet/log does not exist; create it"
     ),
     Mistake(
       "servers' data on a disk that is not mounted", "docker: {socket: /var/run/docker.sock}",
       "postgres: {dataFolder: /nonexistent/tercet/servers}", line: 15,
-      says: "postgres.dataFolder: there is no folder /nonexistent/tercet to make"),
+      says: "postgres.dataFolder: the parent directory /nonexistent/tercet of"),
     Mistake(
       "a user of the servers that does not exist", "docker: {socket: /var/run/docker.sock}",
       "postgres: {dataFolder: servers, user: nobody-at-all}", line: 15,
