@@ -66,8 +66,8 @@ func library(_ name: String, pkgConfig: String? = nil, debian: String? = nil) ->
     name: name, path: directory(of: name), pkgConfig: pkgConfig, providers: debian.map { [.apt([$0])] })
 }
 
-/// The standard libraries within the program: less memory than shared ones need, with their own and each other's
-/// tables, and a machine that runs it needs no Swift. The linker and the libraries come with every toolchain.
+/// Links the standard libraries statically. That takes less memory than shared libraries with their symbol
+/// tables, and the target machine needs no Swift. The linker and the libraries come with every toolchain.
 let selfContained: [LinkerSetting] = [
   .unsafeFlags(
     [
@@ -119,13 +119,13 @@ let package = Package(
     // Peers: framed mutual TLS between managers, ten times the message rate of gRPC here.
     .package(url: "https://github.com/apple/swift-nio.git", from: "2.101.2"),
     .package(url: "https://github.com/apple/swift-nio-ssl.git", from: "2.37.6"),
-    // The operators' API and the zone's door.
+    // The operator API and the zone endpoint.
     .package(url: "https://github.com/hummingbird-project/hummingbird.git", from: "2.28.1"),
-    // Docker's socket, the command's requests to the managers.
+    // Requests to Docker's socket, and from `tercet` to the managers.
     .package(url: "https://github.com/swift-server/async-http-client.git", from: "1.37.0"),
     // HTTP methods, statuses and fields shared by server and client.
     .package(url: "https://github.com/apple/swift-http-types.git", from: "1.8.0"),
-    // The cluster's certificate authority and what is read from peers' certificates.
+    // The cluster's certificate authority and the parsing of peer certificates.
     .package(url: "https://github.com/apple/swift-certificates.git", from: "1.21.1"),
     .package(url: "https://github.com/apple/swift-crypto.git", from: "4.5.2"),
     .package(url: "https://github.com/apple/swift-asn1.git", from: "1.7.4"),
@@ -138,7 +138,7 @@ let package = Package(
     .package(url: "https://github.com/apple/swift-distributed-tracing.git", from: "1.7.3"),
     // Queues and ordered containers for the pure core.
     .package(url: "https://github.com/apple/swift-collections.git", from: "1.6.0"),
-    // Streams to operators: events merged with a beat that shows the connection to be alive.
+    // Streams to operators: events merged with a keepalive.
     .package(url: "https://github.com/apple/swift-async-algorithms.git", from: "1.1.4"),
     // Start and clean shutdown of the daemon's services, signals included.
     .package(url: "https://github.com/swift-server/swift-service-lifecycle.git", from: "2.13.0"),
@@ -173,11 +173,11 @@ let package = Package(
     module("Reconciler", ["Cluster", "Raft", "PlantedBugs"]),
     module(
       "Manager", ["Reconciler", "Control", "Cluster", "Raft", "WireFormat", "PlantedBugs", collections]),
-    // What programs say.
+    // Standard output and standard error.
     module("StandardStreams", []),
     // Deadlines, log limits and atomic files, for everything outside the core.
     module("Support", [logging]),
-    // Files people write.
+    // Parsers of configuration and stack files.
     module("YAMLReader", [yams]),
     module("MonitoringLabels", ["Cluster"]),
     module("StackFile", ["Cluster", "Raft", "YAMLReader", "MonitoringLabels", crypto]),
@@ -322,7 +322,7 @@ let package = Package(
         "Eventually", "APIDocuments", "ServerSupport", "Manager", "Cluster", "Raft", "WireFormat", "LogStore",
         "Peers", "ClusterAuthority", "ReleaseFixtures", nioPosix, logging,
       ]),
-    // A manager without Raft, for the tests of what stands before and after one.
+    // A manager without Raft, for testing API servers and clients.
     testSupport(
       "FakeManager",
       [

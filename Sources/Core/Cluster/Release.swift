@@ -1,4 +1,4 @@
-/// What all programs of one build say of themselves.
+/// The release's version. The programs report it, and `deploy/package` reads it from `tercet --version`.
 public enum Release {
   public static let version = "0.2.0"
 }

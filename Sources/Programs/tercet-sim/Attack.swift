@@ -4,25 +4,24 @@
   import Simulation
   import StoreSimulation
 
-  /// One way to look for a bug. Each is a claim about the product that stands by itself; the bug decides only in which
-  /// order they are tried.
+  /// One check that may find a planted bug. Each is valid by itself; the bug determines only their order.
   struct Attack {
     enum Kind: String {
-      case storeSimulation = "store worlds"
-      case story = "stories of Raft"
-      case raftSimulation = "random worlds of Raft"
+      case storeSimulation = "log store simulations"
+      case story = "scripted Raft cases"
+      case raftSimulation = "random Raft simulations"
       case search = "bounded searches"
       case file = "scenario files"
-      case simulation = "random worlds"
+      case simulation = "random cluster simulations"
     }
 
     let kind: Kind
     let name: String
-    /// How a bug showed; nil if none did.
+    /// Returns the failure, or nil if there was none.
     let run: () -> String?
 
-    /// All attacks, kind by kind: first the bug's own story, a few times, then those that are nearest to its area. The
-    /// program without a bug has to survive every bug's.
+    /// All attacks, grouped by kind: first the bug's own scenario with a few seeds, then those closest to its
+    /// area. The build without a bug must pass the scenarios of all bugs.
     static func order(
       against bug: PlantedBug?, _ files: [(path: String, scenario: Scenario)]
     ) -> [[Attack]] {
@@ -42,7 +41,7 @@
 
     private static var storeSimulations: [Attack] {
       (UInt64(1)...1_500).map { seed in
-        Attack(kind: .storeSimulation, name: "store world \(seed)") {
+        Attack(kind: .storeSimulation, name: "log store simulation \(seed)") {
           var simulation = LogStoreSimulation(seed: seed)
           return simulation.run().failure
         }
@@ -50,19 +49,19 @@
     }
 
     private static var stories: [Attack] {
-      RaftStory.allCases.map { story in Attack(kind: .story, name: "a story of Raft") { story.run() } }
+      RaftStory.allCases.map { story in Attack(kind: .story, name: "a scripted Raft case") { story.run() } }
     }
 
     private static var raftSimulations: [Attack] {
       (UInt64(1)...1_000).map { seed in
-        Attack(kind: .raftSimulation, name: "random world of Raft \(seed)") {
+        Attack(kind: .raftSimulation, name: "random Raft simulation \(seed)") {
           var simulation = RaftSimulation(seed: seed)
           return simulation.run()
         }
       }
     }
 
-    /// As many states as it takes to find what only such a search finds.
+    /// Enough states to find the bugs that only an exhaustive search finds.
     private static let maximumSearchStates = 1_000_000
 
     private static var searches: [Attack] {
@@ -85,7 +84,7 @@
     /// Without volumes and the cluster network, in which no bug is planted.
     private static var clusterSimulations: [Attack] {
       (UInt64(1)...200).map { seed in
-        Attack(kind: .simulation, name: "random world \(seed)") {
+        Attack(kind: .simulation, name: "random cluster simulation \(seed)") {
           var run = ScenarioRun(.drawn(seed: seed, hasExtras: false), seed: seed)
           return run.run().failure.map { "\($0)" }
         }

@@ -5,15 +5,15 @@ import StandardStreams
 
 struct Check: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    abstract: "Searches all that can happen to a few nodes of the shipped Raft, within bounds.",
+    abstract: "Model-checks the Raft implementation with a few nodes, within bounds.",
     discussion: """
-      Every order of timers, deliveries, losses, copies, slow disks and crashes is tried, breadth first, each state \
-      once, and every rule of Raft is checked in each. A broken rule is told with the shortest way to it.
+      Tries every order of timers, deliveries, losses, duplicates, slow disks and crashes, breadth first, \
+      and checks Raft's invariants in each state. A violation is printed with the shortest path to it.
 
-      Without bounds it makes a series of searches, each deep and narrow. With any of them it makes one, in which \
-      what is not given does not happen.
+      Without bounds it runs a series of deep, narrow searches. With any bound it runs one search, in \
+      which only the events that you give can happen.
 
-      Exit codes: 0 nothing was broken, 1 a rule was, 64 usage.
+      Exit codes: 0 all invariants held, 1 one was violated, 64 usage.
       """)
 
   @Option(help: "Nodes, all of them voters: 1 to 4; 3 if not given.")
@@ -28,10 +28,10 @@ struct Check: AsyncParsableCommand {
   @Option(help: "Crashes of one node; what its disk had not synced is lost.")
   var crashes: Int?
 
-  @Option(help: "Connections that break, with all that is on its way.")
+  @Option(help: "Connections that break, losing their messages in flight.")
   var losses: Int?
 
-  @Option(help: "Messages that come twice.")
+  @Option(help: "Messages that are delivered twice.")
   var duplicates: Int?
 
   @Option(help: "Steps whose writes the disk leaves waiting.")
@@ -46,16 +46,16 @@ struct Check: AsyncParsableCommand {
   @Flag(help: "Begin with empty disks rather than with a leader in term 1.")
   var fromNothing = false
 
-  @Option(help: "No more steps than this.")
+  @Option(help: "The maximum number of steps.")
   var depth: Int?
 
-  @Option(help: "End a search after so many different states; each takes about 250 bytes.")
+  @Option(help: "End a search after this many distinct states; each takes about 250 bytes.")
   var states = 3_000_000
 
-  @Option(help: "Stop after so many minutes.")
+  @Option(help: "Stop after this many minutes.")
   var minutes: Double?
 
-  /// The bounds of the one search asked for; nil for the series.
+  /// The bounds of a single search; nil for the default series.
   private var bounds: SearchBounds? {
     let given = [nodes, terms, entries, crashes, losses, duplicates, lateWrites, heartbeats, reads]
     guard fromNothing || given.contains(where: { $0 != nil }) else { return nil }

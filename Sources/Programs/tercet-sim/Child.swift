@@ -1,10 +1,10 @@
 #if PlantedBugs
   import Foundation
 
-  /// This program again, as another process.
+  /// Runs this program as a child process.
   enum Child {
     enum Verdict {
-      /// It found something broken, or broke itself.
+      /// The child found a violation or crashed.
       case found
       case notFound
       case outOfTime
@@ -27,13 +27,13 @@
       if process.terminationReason == .exit {
         return (process.terminationStatus == 0 ? .found : .notFound, text)
       }
-      // A crash is a bug found, too; the end of its time is not.
+      // A crash counts as finding the bug; a timeout does not.
       return process.terminationStatus == SIGXCPU
-        ? (.outOfTime, text + "its time was up")
+        ? (.outOfTime, text + "the CPU time limit was reached")
         : (.found, text + "a crash, signal \(process.terminationStatus)")
     }
 
-    /// Ends this process when it has used so many seconds of processor time, whatever else the machine does meanwhile.
+    /// Limits this process's CPU time, which does not depend on the machine's load.
     static func endSelf(after seconds: Int) {
       var limit = rlimit(rlim_cur: rlim_t(seconds), rlim_max: rlim_t(seconds + 5))
       setrlimit(__rlimit_resource_t(RLIMIT_CPU.rawValue), &limit)

@@ -4,15 +4,16 @@ import Simulation
 
 struct Explore: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    abstract: "Lives through random worlds: one for each seed.",
+    abstract: "Simulates a random cluster scenario for each seed.",
     discussion: """
-      A seed draws everything: the cluster and its settings, the load, and the faults — partitions of every kind, \
-      kills, reboots, stalls, full disks, clocks that drift and jump, services that fail. Then the faults end, and \
-      everything must come right, and stay so until two minutes are over. The last line sums up.
+      The seed determines the cluster, its settings, the load and the faults: partitions of every kind, \
+      kills, reboots, stalls, full disks, clocks that drift and jump, and failing services. After the \
+      faults the cluster must converge, and stay healthy until two minutes have passed. The last line is a \
+      summary.
 
-      Ctrl-C ends it with the sum of what was lived so far; a second one at once.
+      Ctrl-C stops it and prints the summary so far; a second Ctrl-C stops it at once.
 
-      Exit codes: 0 every promise was kept, 1 one was broken, 64 usage, 130 interrupted and nothing found.
+      Exit codes: 0 all invariants held, 1 one was violated, 64 usage, 130 interrupted and nothing found.
       """)
 
   @OptionGroup var range: SeedRange

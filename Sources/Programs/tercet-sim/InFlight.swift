@@ -1,11 +1,10 @@
 import Foundation
 import Synchronization
 
-/// The seeds whose runs are under way, for the two ends of a run that no result tells of: a crash of this program, and
-/// a run that never comes to an end. Both are bugs found, and their seeds must be known. (After a stack has overflowed,
-/// nothing can be told.)
+/// Tracks the seeds of running simulations, so that they can be printed after a crash or a hang, which
+/// produce no result. A stack overflow cannot be reported.
 ///
-/// A signal's handler may hardly do anything: so all this stands in memory that is never freed.
+/// A signal handler may not allocate or lock, so the data is in memory that is never freed.
 enum InFlight {
   static let capacity = 256
 
@@ -23,12 +22,12 @@ enum InFlight {
     for place in 0..<capacity { (slots + place).initialize(to: Slot()) }
     return slots
   }()
-  /// What shows a run again, up to its seed. Set before the runs that it is about begin.
+  /// The command that reproduces a run, without the seed. Set before the runs begin.
   nonisolated(unsafe) private static var command: UnsafeMutablePointer<CChar>? = nil
-  /// What the program was built from, as far as it is known.
+  /// The source commit, if known.
   nonisolated(unsafe) private static var commit: UnsafeMutablePointer<CChar>? = nil
 
-  /// Names the command that shows a run again, and from the first time on watches for crashes.
+  /// Sets the command that reproduces a run. The first call starts watching for crashes and hangs.
   static func watch(_ text: String) {
     let isFirst = command == nil
     command = strdup(text)
@@ -37,7 +36,7 @@ enum InFlight {
     _ = slots
     for number in [SIGILL, SIGTRAP, SIGABRT, SIGSEGV, SIGBUS, SIGFPE] {
       signal(number) { number in
-        InFlight.report("tercet-sim: a crash\n")
+        InFlight.report("tercet-sim: crashed\n")
         signal(number, SIG_DFL)
         raise(number)
       }
@@ -64,19 +63,19 @@ enum InFlight {
       sleep(5)
       for slot in 0..<capacity where slots[slot].seed.load(ordering: .acquiring) != none {
         guard now > slots[slot].begun.load(ordering: .relaxed) + limit else { continue }
-        report("tercet-sim: a run has not come to its end for ten minutes\n")
+        report("tercet-sim: a run has not finished after ten minutes\n")
         _exit(1)
       }
     }
   }
 
-  /// Writes what is under way to the standard error, without any help of the heap.
+  /// Writes the running seeds to standard error without allocating.
   private static func report(_ headline: StaticString) {
     write(headline)
     for slot in 0..<capacity {
       let seed = slots[slot].seed.load(ordering: .acquiring)
       guard seed != none else { continue }
-      write("  under way: ")
+      write("  running: ")
       write(command)
       write(seed)
       write(commit)

@@ -2,18 +2,18 @@ import ArgumentParser
 import Glibc
 import Synchronization
 
-/// Ctrl-C during work of hours: the first time the worlds under way are lived to their end and all is summed up, the
-/// second time the program ends. SIGTERM likewise.
+/// Handles SIGINT and SIGTERM. After the first signal the running simulations finish and the summary is
+/// printed; the second ends the program.
 enum Interruption {
   private static let signal = Atomic<CInt>(0)
 
-  /// The signal that came; nil if none has.
+  /// The signal received, if any.
   static var number: CInt? {
     let number = signal.load(ordering: .relaxed)
     return number == 0 ? nil : number
   }
 
-  /// - Throws: the exit code of a program that a signal has ended, if one came.
+  /// - Throws: exit code 128 plus the signal's number, if a signal was received.
   static func check() throws {
     if let number { throw ExitCode(128 + number) }
   }

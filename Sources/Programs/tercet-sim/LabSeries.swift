@@ -40,9 +40,9 @@ final class LabSeries: Sendable {
   }
 
   /// - Parameters:
-  ///   - mostFailedStarts: no more scenarios begin after so many set-ups in a row have failed.
-  ///   - entry: gives the scenario with a number, from 0 on, or nil at the end. It is also told the seconds of the
-  ///     first set-up.
+  ///   - mostFailedStarts: no more scenarios begin after this many set-ups in a row have failed.
+  ///   - entry: gives the scenario with a number, from 0 on, or nil at the end. Its second argument is the
+  ///     first set-up's duration in seconds.
   /// - Throws: the exit code, if a run failed or a signal came.
   func play(
     jobs: Int, mostFailedStarts: Int = .max, entry: @escaping @Sendable (Int, Double) -> Entry?

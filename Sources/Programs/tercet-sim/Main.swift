@@ -3,12 +3,12 @@ import Foundation
 import PlantedBugs
 import StandardStreams
 
-/// tercet-sim: runs the whole manager in simulated worlds.
+/// tercet-sim: runs the whole manager in a deterministic simulation.
 @main
 struct Main: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "tercet-sim",
-    abstract: "Runs the whole manager in simulated worlds and looks for broken promises.",
+    abstract: "Runs the whole manager in a deterministic simulation and checks its invariants.",
     subcommands: [
       Run.self, Explore.self, RaftSimulations.self, Store.self, Replay.self, Shrink.self, Render.self,
       Check.self,
@@ -21,7 +21,7 @@ struct Main: AsyncParsableCommand {
       if let name = ProcessInfo.processInfo.environment["TERCET_PLANTED_BUG"] {
         plantedBug = PlantedBug(rawValue: name)
         if plantedBug == nil {
-          exit(withError: ValidationError("TERCET_PLANTED_BUG: no bug is called \(name)"))
+          exit(withError: ValidationError("TERCET_PLANTED_BUG: there is no planted bug named \(name)"))
         }
       }
       await main(nil)
@@ -29,5 +29,6 @@ struct Main: AsyncParsableCommand {
   #endif
 }
 
-/// Where findings go. Not `print`: what is lost on a full disk must not look like a world without faults.
+/// The program's output. Unlike `print` it reports write errors, so output lost on a full disk is not
+/// mistaken for a run without failures.
 let console = ProgramOutput(program: "tercet-sim")

@@ -6,39 +6,39 @@ import StandardStreams
 
 struct Mutants: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    abstract: "Proves the checkers: each planted bug must be found.",
+    abstract: "Tests the checkers: each planted bug must be found.",
     discussion: """
       Needs a program that holds the planted bugs:
         swift build -c release --traits PlantedBugs --scratch-path .build-planted --product tercet-sim
         .build-planted/release/tercet-sim mutants
 
       First the program without a bug must survive all attacks. Then each bug is attacked, in a process of its own, \
-      with the same ones until one finds it: random worlds of the log store, stories and random worlds of Raft alone, \
-      bounded searches, the scenario files, and random worlds of the whole manager. The attacks are the same in every run. The last line says how \
-      many were killed.
+      until an attack finds it: log store simulations, scripted and random Raft simulations, bounded \
+      searches, the scenario files, and random cluster simulations. The attacks are the same in every run. \
+      The last line says how many bugs were killed.
 
-      Exit codes: 0 all were killed, 1 one lives, or the program without a bug does not survive; 64 usage.
+      Exit codes: 0 all were killed, 1 one survived, or the program without a bug does not survive; 64 usage.
       """)
 
-  /// Instead of a bug's name: the program as it ships.
+  /// The value of `--only` that selects no bug.
   static let none = "none"
 
-  @Option(help: "The folder with the scenario files.", completion: .directory)
+  @Option(help: "The directory with the scenario files.", completion: .directory)
   var scenarios = "simulations"
 
-  @Option(help: "Only this bug; none: the program without one.")
+  @Option(help: "Test only this bug, or `none` for the program without one.")
   var only: String?
 
   @Option(
     help:
-      "Seconds of processor time after which a bug counts as living: only one that makes a run hang needs it."
+      "Seconds of CPU time after which a bug counts as not found, for bugs that make a run hang."
   )
   var limit = 600
 
   @Option(help: "How many bugs at the same time.")
   var jobs = SeedRunner.processors
 
-  @Flag(help: "Go on after the first kind of attack that finds a bug, and say of each whether it does.")
+  @Flag(help: "Run every kind of attack on each bug, and print which kinds find it.")
   var matrix = false
 
   mutating func validate() throws {
@@ -48,7 +48,7 @@ struct Mutants: AsyncParsableCommand {
     guard (1...256).contains(jobs) else { throw ValidationError("--jobs must be from 1 to 256") }
     if let only, only != Self.none, PlantedBug(rawValue: only) == nil {
       throw ValidationError(
-        "no bug is called \(only); there are: \(PlantedBug.allCases.map(\.rawValue)), and none for the program without one"
+        "there is no planted bug named \(only); there are: \(PlantedBug.allCases.map(\.rawValue)), and none for the program without one"
       )
     }
   }
@@ -72,7 +72,7 @@ struct Mutants: AsyncParsableCommand {
 
 #if PlantedBugs
   extension Mutants {
-    /// In this process: prints what finds the bug, and how long each kind of attack took.
+    /// Runs in this process. Prints the attack that finds the bug, and how long each kind of attack took.
     private func attack(_ bug: PlantedBug?) throws {
       let files = try Scenario.files(in: scenarios)
       plantedBug = bug
@@ -96,13 +96,13 @@ struct Mutants: AsyncParsableCommand {
     private struct Result {
       var bug: PlantedBug?
       var verdict: Child.Verdict
-      /// What the process printed, or how it ended.
+      /// The child's output, or how it ended.
       var text: String
     }
 
-    /// One process a bug, and the first of them without one.
+    /// Runs one process without a bug, and one for each bug.
     private func attackAll() async throws {
-      // What is wrong with them is said once, and not by each process.
+      // Report errors in the scenario files once, not in every child.
       _ = try Scenario.files(in: scenarios)
       let bugs = [nil] + PlantedBug.allCases
       var survives = false
@@ -130,7 +130,7 @@ struct Mutants: AsyncParsableCommand {
       if killed < PlantedBug.allCases.count || !survives { throw ExitCode(1) }
     }
 
-    /// The bug, what became of it, and, indented, what found it.
+    /// The verdict and the bug, followed by the indented output of its process.
     private static func row(_ result: Result) -> String {
       let verdict =
         switch (result.verdict, result.bug) {
@@ -138,7 +138,7 @@ struct Mutants: AsyncParsableCommand {
         case (.found, _): "killed "
         case (.notFound, nil): "lives  "
         case (.notFound, _): "LIVES  "
-        case (.outOfTime, _): "IN TIME"
+        case (.outOfTime, _): "TIMEOUT"
         }
       let area = (result.bug?.area.rawValue ?? "").padding(toLength: 8, withPad: " ", startingAt: 0)
       let name = (result.bug?.rawValue ?? none).padding(toLength: 28, withPad: " ", startingAt: 0)

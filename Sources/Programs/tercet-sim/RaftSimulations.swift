@@ -5,17 +5,17 @@ import StandardStreams
 struct RaftSimulations: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "raft",
-    abstract: "Lives through random worlds of Raft's core alone: one for each seed.",
+    abstract: "Runs a random simulation of the Raft core alone for each seed.",
     discussion: """
-      Clusters of one to five voters, with learners and changes of members, on networks that lose, double and delay \
-      for seconds, and with settings so small that every limit is met: messages in flight, bytes that are not \
-      committed, snapshots in chunks of a byte. Every rule of Raft is checked after each step. Then the faults end, \
-      and the cluster must recover. The last line sums up.
+      Simulates one to five voters, with learners and membership changes, on networks that lose, duplicate \
+      and delay messages for seconds. The settings are small enough to reach every limit: messages in \
+      flight, uncommitted bytes, and snapshots in one-byte chunks. Raft's invariants are checked after \
+      each step. After the faults the cluster must recover. The last line is a summary.
 
-      Exit codes: 0 every promise was kept, 1 one was broken, 64 usage, 130 interrupted and nothing found.
+      Exit codes: 0 all invariants held, 1 one was violated, 64 usage, 130 interrupted and nothing found.
       """)
 
-  @Option(help: "Tell the world of this seed, step by step, and no other.")
+  @Option(help: "Run only this seed, and print each step.")
   var seed: UInt64?
 
   @OptionGroup var range: SeedRange
@@ -36,7 +36,7 @@ struct RaftSimulations: AsyncParsableCommand {
       reached.failed += 1
       console.line(
         """
-        FAILED a world of Raft, seed \(outcome.seed), step \(outcome.simulation.steps)\(Commit.suffix)
+        FAILED Raft simulation, seed \(outcome.seed), step \(outcome.simulation.steps)\(Commit.suffix)
           \(failure)
           again: \(command)\(outcome.seed)
         """)
@@ -54,7 +54,7 @@ struct RaftSimulations: AsyncParsableCommand {
       console.line("\(failure)\(Commit.suffix)")
       throw ExitCode(1)
     }
-    console.line("every promise was kept")
+    console.line("all invariants held")
   }
 
   private struct Outcome: Traceable {
@@ -69,7 +69,7 @@ struct RaftSimulations: AsyncParsableCommand {
     }
   }
 
-  /// What the worlds went through: a run without truncations proves nothing about them.
+  /// Coverage counters: a run without truncations, for example, proves nothing about truncation.
   private struct Reached {
     var runs = 0
     var steps = 0

@@ -6,15 +6,16 @@ import StandardStreams
 
 struct Render: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    abstract: "Draws one world as a page for the browser.",
+    abstract: "Draws one simulation as an HTML timeline.",
     discussion: """
-      The page is one file that needs no network: a lane for each machine, grouped by zone, with who leads, what is \
-      down or frozen, votes and entries on their way, what befell the cluster, and the broken promise.
+      The page is a single file that needs no network. It has a row for each machine, grouped by zone, and \
+      shows the leader, stopped and frozen machines, votes and entries in flight, the faults, and any \
+      violated invariant.
 
       Exit codes: 0 the page is written, 1 it could not be, 64 usage.
       """)
 
-  @Argument(help: "A scenario file; without it, the random world of the seed.")
+  @Argument(help: "A scenario file; without it, the seed's random scenario.")
   var file: String?
 
   @Option(help: "The seed.")

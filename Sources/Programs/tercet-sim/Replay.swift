@@ -5,26 +5,26 @@ import StandardStreams
 
 struct Replay: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    abstract: "Lives through one world and tells what happens, line by line.",
+    abstract: "Runs one simulation and prints its events.",
     discussion: """
-      With --at the world stands still at that time, and the state of every machine is printed.
+      With --at the simulation stops at that time, and the state of every machine is printed.
 
-      Exit codes: 0 every promise was kept, 1 one was broken or the file could not be read, 64 usage.
+      Exit codes: 0 all invariants held, 1 one was violated or the file could not be read, 64 usage.
       """)
 
-  @Argument(help: "A scenario file; without it, the random world of the seed.")
+  @Argument(help: "A scenario file; without it, the seed's random scenario.")
   var file: String?
 
   @Option(help: "The seed.")
   var seed: UInt64 = 1
 
-  @Option(help: "Print only what is from this time on, in seconds since the world began.")
+  @Option(help: "Print only events from this time on, in simulated seconds.")
   var from: Double = 0
 
-  @Option(help: "Print only what is up to this time.")
+  @Option(help: "Print only events up to this time.")
   var to: Double = .infinity
 
-  @Option(help: "Stand still at this time and print the state of every machine.")
+  @Option(help: "Stop at this time and print the state of every machine.")
   var at: Double?
 
   @Flag(help: "Print each index that a machine applies and each link that is cut, too.")
@@ -54,6 +54,6 @@ struct Replay: AsyncParsableCommand {
       console.line("\(failure)\(Commit.suffix)")
       throw ExitCode(1)
     }
-    if at == nil { console.line("every promise was kept") }
+    if at == nil { console.line("all invariants held") }
   }
 }

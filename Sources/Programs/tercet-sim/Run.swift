@@ -6,13 +6,13 @@ import StandardStreams
 
 struct Run: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    abstract: "Lives through scenario files.",
+    abstract: "Runs scenario files.",
     discussion: """
-      Each file is run with the seed given, or with several from it on. Its format is taught in simulations/README.md.
+      Each file is run with the seed given, or with several from it on. The format is described in simulations/README.md.
 
       With --lab each file is played once on real zones, which needs root; see deploy/docs/chaos.md.
 
-      Exit codes: 0 every promise was kept, 1 one was broken or a file could not be read, 64 usage, 130 a run on the \
+      Exit codes: 0 all invariants held, 1 one was violated or a file could not be read, 64 usage, 130 a run on the \
       lab was interrupted.
       """)
 
@@ -61,7 +61,7 @@ struct Run: AsyncParsableCommand {
     guard !lab else { return try await runOnLab() }
     let (seeds, jobs) = (seeds ?? 1, jobs ?? SeedRunner.processors)
     var tally = Tally()
-    // All files are read first: a mistake in the last one is told before an hour of runs.
+    // All files are read first: an error in the last one must not wait for an hour of runs.
     let scenarios = try files.map { (path: $0, scenario: try Scenario.read($0)) }
     let isVerbose = verbose
     for (path, scenario) in scenarios {
@@ -80,7 +80,7 @@ struct Run: AsyncParsableCommand {
 }
 
 extension Scenario {
-  /// Reads a scenario file; a mistake in it ends the program with its place.
+  /// Reads a scenario file; an error in it ends the program, with file and line.
   static func read(_ path: String) throws -> Scenario { try readWithText(path).scenario }
 
   static func readWithText(_ path: String) throws -> (scenario: Scenario, text: String) {

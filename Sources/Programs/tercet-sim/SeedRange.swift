@@ -1,26 +1,26 @@
 import ArgumentParser
 import Simulation
 
-/// Which seeds a command goes through, for how long, and where their traces go.
+/// The options that select seeds, a time limit and a trace file.
 struct SeedRange: ParsableArguments {
   @Option(help: "The first seed.")
   var fromSeed: UInt64 = 1
 
-  @Option(help: "How many worlds; without it, 100, or as many as fit into --minutes.")
+  @Option(help: "How many seeds to run. (default: 100, or as many as fit into --minutes)")
   var seeds: UInt64?
 
-  @Option(help: "For how long to go on, in minutes.")
+  @Option(help: "The time limit, in minutes.")
   var minutes: Double?
 
-  @Option(help: "How many worlds at the same time.")
+  @Option(help: "How many simulations at the same time.")
   var jobs = SeedRunner.processors
 
   @Option(
-    help: "Write a line for each seed, with its trace hash, to this file: equal for equal worlds.",
+    help: "Write a line for each seed, with its trace hash, to this file. Identical runs have equal hashes.",
     completion: .file())
   var traces: String?
 
-  /// With a time limit alone, as many as there are.
+  /// With only a time limit, the range is open-ended and needs just one seed.
   private var leastSeeds: UInt64 { seeds ?? (minutes == nil ? 100 : 1) }
   private var end: UInt64 { seeds == nil && minutes != nil ? .max : fromSeed + leastSeeds }
 
@@ -33,17 +33,17 @@ struct SeedRange: ParsableArguments {
     guard (1...256).contains(jobs) else { throw ValidationError("--jobs must be from 1 to 256") }
   }
 
-  /// A command that tells one world goes through no range.
+  /// Rejects range options together with `--seed`.
   func checkSingleSeed(_ seed: UInt64?) throws {
     guard seed == nil || (seeds == nil && minutes == nil && traces == nil) else {
-      throw ValidationError("--seed tells one world; leave out --seeds, --minutes and --traces")
+      throw ValidationError("--seed runs one simulation; leave out --seeds, --minutes and --traces")
     }
   }
 
-  /// Does the work for each seed, as `SeedRunner.each` does, and writes the traces down.
+  /// Runs `work` for each seed, like `SeedRunner.each`, and records the trace hashes.
   ///
-  /// - Parameter command: what shows the run of a seed again, up to the seed.
-  /// - Throws: if the file of the traces cannot be made. After an interruption it returns early.
+  /// - Parameter command: reproduces a run when the seed is appended.
+  /// - Throws: if the trace file cannot be created. After an interruption it returns early.
   func each<Outcome: Traceable>(
     again command: String, work: @escaping @Sendable (UInt64) -> Outcome, then take: (Outcome) -> Void
   ) async throws {
@@ -58,10 +58,10 @@ struct SeedRange: ParsableArguments {
   }
 }
 
-/// What came of the world of a seed.
+/// The result of one seed's simulation.
 protocol Traceable: Sendable {
   var seed: UInt64 { get }
-  /// A number over everything that happened, in order.
+  /// A hash of all events, in order.
   var traceHash: UInt64 { get }
 }
 

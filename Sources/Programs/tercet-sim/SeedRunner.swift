@@ -1,22 +1,22 @@
 import ArgumentParser
 import Foundation
 
-/// Runs many worlds at the same time.
+/// Runs many seeds in parallel.
 enum SeedRunner {
   static var processors: Int { max(1, ProcessInfo.processInfo.activeProcessorCount) }
 
-  /// - Throws: `ValidationError` when there are not so many seeds from the first on.
+  /// - Throws: `ValidationError` if the range of seeds overflows.
   static func check(_ count: UInt64, seedsFrom first: UInt64) throws {
     guard first <= .max - count else {
       throw ValidationError("\(count) seeds from \(first) on reach beyond the last, \(UInt64.max - 1)")
     }
   }
 
-  /// Does the work for each seed of a range, at most `jobs` at once, and hands over the results as they come. After
-  /// the time limit, or an interruption, no more are begun.
+  /// Runs `work` for each seed, at most `jobs` at once, and delivers the results as they finish. No more
+  /// seeds start after the time limit or an interruption.
   ///
-  /// - Parameter command: what shows the run of a seed again, up to the seed; should a run crash, or never end, it is
-  ///   printed. Nil for work that is done in other processes.
+  /// - Parameter command: reproduces a run when the seed is appended; printed if a run crashes or hangs. Nil
+  ///   for work that runs in other processes.
   static func each<Result: Sendable>(
     from first: UInt64, to end: UInt64, jobs: Int, for limit: Duration?, again command: String?,
     work: @escaping @Sendable (UInt64) -> Result, then take: (Result) -> Void

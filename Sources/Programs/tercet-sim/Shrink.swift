@@ -5,23 +5,23 @@ import StandardStreams
 
 struct Shrink: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    abstract: "Makes a failing scenario small.",
+    abstract: "Minimizes a failing scenario.",
     discussion: """
-      The random world of a seed, or a file with a seed, is lived through again and again with less in it, as long as \
-      the same rule is broken. The smallest one is printed as a scenario file.
+      Reruns a seed's random scenario, or a file with a seed, with fewer and fewer steps while the same \
+      invariant is violated. Prints the smallest one as a scenario file.
 
       Exit codes: 0 a scenario was printed, 1 nothing fails there or the file could not be read, 64 usage.
       """)
 
   @Argument(
-    help: "A scenario file; without it, the random world of the seed.", completion: .file(extensions: ["scn"])
+    help: "A scenario file; without it, the seed's random scenario.", completion: .file(extensions: ["scn"])
   )
   var file: String?
 
   @Option(help: "The seed.")
   var seed: UInt64
 
-  @Option(help: "For how long to go on, in seconds.")
+  @Option(help: "The time limit, in seconds.")
   var seconds: Double = 60
 
   mutating func validate() throws {
@@ -34,7 +34,7 @@ struct Shrink: AsyncParsableCommand {
     let scenario = try file.map { try Scenario.read($0) } ?? .drawn(seed: seed)
     let seed = seed
     guard let failure = Self.failure(of: scenario, seed: seed) else {
-      console.diagnostic("\(scenario.name) keeps every promise with seed \(seed)")
+      console.diagnostic("\(scenario.name) violates no invariant with seed \(seed)")
       throw ExitCode(1)
     }
     let clock = ContinuousClock()
@@ -42,14 +42,14 @@ struct Shrink: AsyncParsableCommand {
     var shrinking = Shrinking(
       scenario, mayGoOn: { clock.now < end },
       fails: { candidate in
-        // With fewer goals any cluster counts as well too early, and then does not stay as it is.
+        // With fewer goals any cluster counts as healthy too early, and then appears to relapse.
         if failure.isRelapse, candidate.eventually?.goals != scenario.eventually?.goals { return false }
         return Self.failure(of: candidate, seed: seed)?.isLike(failure) == true
       })
     let smallest = shrinking.run()
     let last = Self.failure(of: smallest, seed: seed) ?? failure
     console.line("# With seed \(seed) this breaks \(last)\(Commit.suffix)")
-    console.line("# (made small in \(shrinking.attempts) attempts).\n")
+    console.line("# (minimized in \(shrinking.attempts) attempts).\n")
     console.write(smallest.text)
   }
 
@@ -60,11 +60,11 @@ struct Shrink: AsyncParsableCommand {
 }
 
 extension Violation {
-  /// Whether the cluster came right, and did not stay so.
+  /// Whether the cluster converged and then changed again. The prefix is that of `ScenarioRun`'s message.
   fileprivate var isRelapse: Bool { invariant == .convergence && text.hasPrefix("all was well") }
 
-  /// Whether the same rule is broken; of one that has many reasons, for the same kind of reason, which the text's
-  /// first word tells.
+  /// Whether the same invariant is violated. Convergence has many causes, which the text's first word
+  /// distinguishes.
   fileprivate func isLike(_ other: Violation) -> Bool {
     invariant == other.invariant
       && (invariant != .convergence || text.prefix { $0 != " " } == other.text.prefix { $0 != " " })

@@ -4,31 +4,32 @@ import StoreSimulation
 
 struct Store: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    abstract: "Lives through random worlds of the log store on a disk that fails.",
+    abstract: "Simulates the log store on a failing disk for each seed.",
     discussion: """
-      The shipped store, with SQLite under it, on a disk in memory: processes open it, write as a manager does, and \
-      end by a kill, a power cut that loses what was not synced, an I/O error, a full disk or a failed sync, at any \
-      call and while the store is being opened or made, too. Between them its files are damaged. A seed draws \
-      everything. What was acknowledged must be there, and what is damaged must be refused. The last line sums up.
+      Runs the real log store and SQLite on a disk in memory. Processes open the store, write as a manager \
+      does, and end by a kill, a power cut that loses unsynced data, an I/O error, a full disk or a failed \
+      sync. That can happen at any call, also while the store is opened or created. Files are damaged \
+      between processes. The seed determines everything. Acknowledged writes must survive, and damage must \
+      be refused. The last line is a summary.
 
-      Ctrl-C ends it with the sum of what was lived so far; a second one at once.
+      Ctrl-C stops it and prints the summary so far; a second Ctrl-C stops it at once.
 
-      Exit codes: 0 every promise was kept, 1 one was broken, 64 usage, 130 interrupted and nothing found.
+      Exit codes: 0 all invariants held, 1 one was violated, 64 usage, 130 interrupted and nothing found.
       """)
 
-  @Option(help: "Tell the world of this seed, step by step, and no other.")
+  @Option(help: "Run only this seed, and print each step.")
   var seed: UInt64?
 
   @OptionGroup var range: SeedRange
 
-  @Flag(help: "With --seed: tell each call to the disk, too.")
+  @Flag(help: "With --seed: print each call to the disk, too.")
   var all = false
 
   mutating func validate() throws {
     // SQLite has one source of random numbers in a process.
     range.jobs = 1
     try range.checkSingleSeed(seed)
-    if all, seed == nil { throw ValidationError("--all tells the calls of one world; give it a --seed") }
+    if all, seed == nil { throw ValidationError("--all prints the calls of one simulation; add --seed") }
   }
 
   mutating func run() async throws {
@@ -46,7 +47,7 @@ struct Store: AsyncParsableCommand {
     try Interruption.check()
   }
 
-  /// What shows a world again, up to its seed.
+  /// The command that reproduces a run, without the seed.
   static let again = "tercet-sim store --seed "
 
   private func printTrace(_ seed: UInt64) throws {
@@ -57,7 +58,7 @@ struct Store: AsyncParsableCommand {
       console.line("\(failure)\(Commit.suffix)")
       throw ExitCode(1)
     }
-    console.line("every promise was kept")
+    console.line("all invariants held")
   }
 }
 

@@ -1,7 +1,7 @@
 import StandardStreams
 import StoreSimulation
 
-/// Adds up what worlds of the store came to, and prints what went wrong as soon as it is known.
+/// Totals the results of log store simulations, and prints each failure at once.
 struct StoreTally {
   private(set) var failed = 0
   private var runs = 0
@@ -16,29 +16,29 @@ struct StoreTally {
     failed += 1
     console.line(
       """
-      FAILED store world, seed \(outcome.seed)\(Commit.suffix)
+      FAILED log store simulation, seed \(outcome.seed)\(Commit.suffix)
         \(failure)
         again: \(Store.again)\(outcome.seed)
       """)
   }
 
-  /// A line a minute, for whoever waits.
+  /// Prints at most one progress line a minute.
   mutating func printProgress() {
     let now = ContinuousClock().now
     guard now - lastProgress >= .seconds(60) else { return }
     lastProgress = now
-    console.diagnostic("\(runs) worlds so far, \(rate) a second, \(failed) failed")
+    console.diagnostic("\(runs) runs so far, \(rate) a second, \(failed) failed")
   }
 
   func printSummary() {
     let kinds = counts.faults.sorted { $0.key < $1.key }.map { "\($0.key) \($0.value)" }
     if !kinds.isEmpty { console.line("faults: " + kinds.joined(separator: ", ")) }
     let parts = [
-      "\(runs) worlds", "\(counts.openings) openings", "\(counts.transactions) transactions",
-      "\(counts.survived) found whole that were under way", "\(counts.checkpoints) checkpoints",
+      "\(runs) runs", "\(counts.openings) openings", "\(counts.transactions) transactions",
+      "\(counts.survived) interrupted transactions found complete", "\(counts.checkpoints) checkpoints",
       "\(counts.faults["power cuts", default: 0]) power cuts", "\(counts.refused) times damage refused",
       "\(counts.whole) times opened with all it held",
-      "\(counts.excepted) times less that nothing could tell", "\(rate) worlds a second", "\(failed) failed",
+      "\(counts.excepted) undetectable losses", "\(rate) runs a second", "\(failed) failed",
     ]
     console.line(parts.joined(separator: ", "))
   }

@@ -3,7 +3,7 @@ import Raft
 import Simulation
 import StandardStreams
 
-/// Adds up what many runs came to, and prints what went wrong as soon as it is known.
+/// Totals the results of cluster simulations, and prints each failure at once.
 struct Tally {
   private(set) var failed = 0
   private var runs = 0
@@ -32,13 +32,13 @@ struct Tally {
       """)
   }
 
-  /// A line a minute, for whoever waits.
+  /// Prints at most one progress line a minute.
   mutating func printProgress() {
     let now = ContinuousClock().now
     guard now - lastProgress >= .seconds(60) else { return }
     lastProgress = now
     console.diagnostic(
-      "\(runs) worlds so far, \(perSecond(Double(simulated.seconds), elapsed)) simulated seconds a second, "
+      "\(runs) runs so far, \(perSecond(Double(simulated.seconds), elapsed)) simulated seconds a second, "
         + "\(failed) failed")
   }
 
@@ -55,7 +55,7 @@ struct Tally {
     console.line(parts.joined(separator: ", "))
   }
 
-  /// By processor time: what others run on the machine does not count.
+  /// Measured in CPU time, so that other load on the machine does not count.
   func printSpeed() {
     let used = SeedRunner.processorSeconds - usedBefore
     let rows = [
@@ -86,9 +86,9 @@ extension Duration {
   var seconds: Int { milliseconds / 1_000 }
 }
 
-/// The source's commit, so that a failure can be shown again later.
+/// The source's commit, so that a failure can be reproduced later.
 enum Commit {
-  /// For the end of a line; empty where it is not known.
+  /// Text to append to a line; empty if the commit is unknown.
   static var suffix: String { current.map { ", commit \($0)" } ?? "" }
 
   /// From the checkout in which the program is run; nil outside of one.

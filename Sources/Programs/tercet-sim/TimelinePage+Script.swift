@@ -37,7 +37,7 @@ extension TimelinePage {
       <span class="legend"><i style="background:#0d9488"></i>entries</span>
       <span class="legend"><i style="background:repeating-linear-gradient(90deg,#7c3aed 0 3px,#fff 3px 6px)"></i>lost</span>
       <span class="legend"><i style="background:#94a3b8;width:4px"></i>does something</span>
-      <span class="legend"><i style="background:#c81e1e"></i>fault, cut link, failed action, broken promise</span>
+      <span class="legend"><i style="background:#c81e1e"></i>fault, cut link, failed action, violated invariant</span>
       <span class="legend"><i style="background:#15803d"></i>end of a fault, request</span>
       <span class="legend">▲ starts</span>
       <span class="legend">1 2 3: entries applied</span>
@@ -61,7 +61,7 @@ extension TimelinePage {
     }
     const seconds = time => (time / 1000).toFixed(3) + " s";
 
-    // What a machine is, stretch by stretch: down, runs, leads, frozen.
+    // A machine's state in each interval: down, runs, leads or frozen.
     function stretches(machine) {
       const found = []; let state = "runs", since = 0, beneath = "runs";
       const turn = (time, next) => {
@@ -82,7 +82,7 @@ extension TimelinePage {
       found.push({state, since, until: run.end});
       return found;
     }
-    // When what a machine sends to another gets lost.
+    // The intervals in which the link from one machine to another is cut.
     function cuts(machine, other) {
       const found = []; let since = null;
       for (const event of run.events) {
@@ -95,9 +95,8 @@ extension TimelinePage {
     }
     const colours = {leads: "#2563eb", runs: "#aebdd4", down: "#ffffff", frozen: "#f2c94c"};
 
-    const words = step => step.text.replace(/^(BEFALLS|step): /, "");
+    const words = step => step.text.replace(/^(FAULT|step): /, "");
 
-    // The beginning of the faults is what one looks at first.
     function draw() {
       const holder = byId("scroll");
       const wide = Math.max(700, window.innerWidth - left - 160);

@@ -6,11 +6,11 @@ import Raft
 import Simulation
 import WireFormat
 
-/// The timeline of one run as a page: what happened as data, and a small script that draws it.
+/// The timeline of one run as a page: the events as JSON, and a small script that draws it.
 struct TimelinePage {
   private let content: Content
 
-  /// What the script reads. Times are milliseconds since the world began.
+  /// The script's input. Times are milliseconds since the simulation began.
   private struct Content: Encodable {
     struct Machine: Encodable {
       var name: String
@@ -48,7 +48,7 @@ struct TimelinePage {
   func html() throws -> String {
     let encoder = JSONEncoder()
     encoder.outputFormatting = [.sortedKeys]
-    // Inside a script element nothing may look like its end.
+    // Escape `<`, so that no text can close the script element.
     let data = String(decoding: try encoder.encode(content), as: UTF8.self)
       .replacingOccurrences(of: "<", with: "\\u003c")
     return Self.page.replacingOccurrences(of: "/*content*/null", with: data)
@@ -58,7 +58,7 @@ struct TimelinePage {
     let trace = run.simulation.trace
     content = Content(
       title: "\(outcome.scenario), seed \(outcome.seed)",
-      verdict: outcome.failure.map { "\($0)" } ?? "every promise was kept",
+      verdict: outcome.failure.map { "\($0)" } ?? "all invariants held",
       isBroken: outcome.failure != nil,
       end: Self.milliseconds(run.simulation.now),
       machines: run.simulation.machines.map { Content.Machine(name: $0.name, zone: $0.zone) },
@@ -96,7 +96,7 @@ struct TimelinePage {
 }
 
 extension Message.Body {
-  /// The kind under which a message is drawn, and what it says; nil for those that are not drawn.
+  /// The kind under which a message is drawn, and its label; nil for those that are not drawn.
   fileprivate var drawn: (kind: String, text: String)? {
     switch self {
     case .append(let append):

@@ -30,7 +30,7 @@ struct CertificateRenewal: ServiceLifecycle.Service {
           (lifetime, notBefore) = (view.state.access.certificateSeconds, .now)
         }
         guard view.isCurrent, ContinuousClock.now >= notBefore else { continue }
-        // Not again at once: with a wrong clock, a new certificate is due too.
+        // Pause after a renewal: with a wrong clock, the new certificate is due at once.
         let pause = Swift.Duration.seconds(min(lifetime / 12, 3_600))
         do {
           try await importAuthority(view)
@@ -48,7 +48,7 @@ struct CertificateRenewal: ServiceLifecycle.Service {
     }
   }
 
-  /// Brings the key that `tercet init` made into the log, once.
+  /// Imports the key that `tercet init` made into the log, once.
   private func importAuthority(_ view: ClusterView) async throws {
     guard let file = configuration.certificateFiles.authorityKey, view.state.access.authorityKey == nil,
       view.state.featureLevel >= .controlsAccess, view.leadership.leader != nil

@@ -1,13 +1,13 @@
 import NIOCore
 import YAMLReader
 
-/// What is wrong with the configuration: every complaint, with its line.
+/// All errors of a configuration file, each with its line.
 struct ConfigurationError: Error, CustomStringConvertible {
   var diagnostics: [String]
   var description: String { diagnostics.joined(separator: "\n") }
 }
 
-/// Gathers complaints, so that all of a file's mistakes are told at once.
+/// Collects errors, so that all of a file's are reported at once.
 final class Diagnostics {
   let file: String
   private(set) var lines: [(line: Int, text: String)] = []
@@ -19,15 +19,15 @@ final class Diagnostics {
     lines.append((line, "\(file):\(line):\(mark?.column ?? 1): error: \(message)"))
   }
 
-  /// What the parser says, on one line and at its place.
+  /// Adds a parser error as one line, with its position.
   func add(invalid failure: YAMLFailure) {
     switch failure.kind {
     case .syntax(let problem, _), .badCharacter(let problem):
-      add(failure.position, "no valid YAML: \(problem)")
+      add(failure.position, "invalid YAML: \(problem)")
     case .duplicateKeys(let keys):
       for key in keys { add(failure.position, "the key \(key) is given twice") }
     case .tooLarge, .aliasAsKey, .tooManyAliases: add(failure.position, failure.description)
-    case .other: add(nil, "no valid YAML: \(failure)")
+    case .other: add(nil, "invalid YAML: \(failure)")
     }
   }
 
@@ -38,8 +38,8 @@ final class Diagnostics {
   }
 }
 
-/// A mapping of the configuration, read key by key; a key that nobody asked for is a mistake. Scalars are read
-/// as text, so that nothing is taken for a number or a truth value that is not asked for as one.
+/// A mapping of the configuration, read key by key; an unknown key is an error. Scalars are read as text, and
+/// converted to numbers or booleans only on request.
 struct Section {
   let path: String
   let diagnostics: Diagnostics
@@ -78,7 +78,7 @@ struct Section {
     return (Section(node, path: "", diagnostics: diagnostics), diagnostics)
   }
 
-  /// Complains of every key that is not one of these.
+  /// Reports every key that is not one of these, and every key that is given under both of its names.
   func expect(_ keys: [String]) {
     for key in keys { checkSynonyms(key) }
     let accepted = keys + keys.compactMap { Self.releasedNames[$0] }
@@ -151,7 +151,7 @@ struct Section {
     return sequence.enumerated().compactMap { place, node in
       if let text = node.text { return text }
       diagnostics.add(
-        node.position, "\(name(key))[\(place)] must be a text, not a list or mapping of its own")
+        node.position, "\(name(key))[\(place)] must be a string, not a list or mapping")
       return nil
     }
   }
@@ -174,8 +174,8 @@ struct Section {
     }
   }
 
-  /// Reads an IP address. Names are not taken: a manager that cannot resolve the others' names while a zone is away is
-  /// away itself.
+  /// Reads an IP address. Host names are rejected: if DNS failed together with a zone, the remaining managers
+  /// could not reach each other.
   func address(_ key: String) -> String {
     let text = text(key)
     guard !text.isEmpty else { return text }
@@ -190,7 +190,7 @@ struct Section {
     return text
   }
 
-  /// Reads an IP address to listen at, or the one that stands for all of the machine's.
+  /// Reads an IP address to listen on, which may be the wildcard address.
   func bindAddress(_ key: String, default fallback: String) -> String {
     let text = text(key, default: fallback)
     if !text.isAddress {
@@ -222,13 +222,13 @@ struct Section {
 
   private func qualified(_ key: String) -> String { path.isEmpty ? key : "\(path).\(key)" }
 
-  /// The key that differs least, if it is by one or two letters and not by all of them.
+  /// The closest key, if it differs by at most two letters and not by all of them.
   private func nearest(to word: String, among keys: [String]) -> String? {
     keys.map { (key: $0, distance: distance(from: $0, to: word)) }
       .filter { $0.distance <= min(2, $0.key.count - 1) }.min { $0.distance < $1.distance }?.key
   }
 
-  /// Letters to insert, leave out or exchange (Levenshtein).
+  /// The Levenshtein distance, ignoring case.
   private func distance(from one: String, to other: String) -> Int {
     let (one, other) = (Array(one.lowercased()), Array(other.lowercased()))
     var row = Array(0...other.count)
@@ -248,7 +248,7 @@ struct Section {
 extension String {
   fileprivate var isAddress: Bool { (try? SocketAddress(ipAddress: self, port: 0)) != nil }
 
-  /// However it is written, such as `0:0:0:0:0:0:0:0`.
+  /// Whether it is the wildcard address, in any spelling such as `0:0:0:0:0:0:0:0`.
   fileprivate var isEveryAddress: Bool {
     ["0.0.0.0", "::"].contains((try? SocketAddress(ipAddress: self, port: 0))?.ipAddress)
   }

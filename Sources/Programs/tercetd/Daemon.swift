@@ -22,9 +22,9 @@ struct Daemon: AsyncParsableCommand {
     commandName: "tercetd",
     abstract: "A node of a Tercet cluster: a manager or a worker.",
     discussion: """
-      Reads its configuration, joins the other managers, and runs the zone's containers, databases and cache \
-      as the cluster's log wants them. SIGTERM stops it cleanly; containers and database servers run on. SIGUSR1 \
-      drains the node first, until its next start.
+      Reads its configuration, connects to the managers, and keeps the node's containers, databases and \
+      cache in the cluster's desired state. SIGTERM stops it cleanly; containers and database servers keep \
+      running. SIGUSR1 drains the node first, until its next start.
 
       Exit codes: 0 stopped by a signal, 1 failed, 64 usage, 78 the configuration is wrong.
       """,
@@ -33,7 +33,7 @@ struct Daemon: AsyncParsableCommand {
   @Option(name: [.customLong("configuration"), .customShort("c")], help: "The configuration file.")
   var configurationFile = "/etc/tercet/tercetd.yaml"
 
-  @Flag(help: "Only check the configuration, and that this machine has what it names; say what is wrong.")
+  @Flag(help: "Only check the configuration, and the files, programs and users that it names.")
   var check = false
 
   @concurrent
@@ -55,7 +55,7 @@ struct Daemon: AsyncParsableCommand {
 
   static let output = ProgramOutput(program: "tercetd")
 
-  /// Help and version are what was asked for; all else is a complaint.
+  /// Help and version go to standard output, errors to standard error.
   private static func end(with error: any Error) -> Never {
     let (text, code) = (fullMessage(for: error), exitCode(for: error))
     if !text.isEmpty { code.isSuccess ? output.line(text) : output.diagnostic(text) }
@@ -70,7 +70,7 @@ struct Daemon: AsyncParsableCommand {
         Self.output.diagnostic("\(configurationFile): warning: \(warning)")
       }
       Self.output.line(
-        "\(configurationFile) is sound: \(configuration.isWorker ? "worker" : "manager") \(configuration.name) of cluster \(configuration.cluster)"
+        "\(configurationFile) is valid: \(configuration.isWorker ? "worker" : "manager") \(configuration.name) of cluster \(configuration.cluster)"
       )
       return
     }
@@ -96,7 +96,8 @@ struct Daemon: AsyncParsableCommand {
       try await serve(configuration, registry, telemetry, store, systemd, logger: logger)
     } catch {
       logger.critical("stopped", metadata: ["reason": "\(error)"])
-      // Started again at once, as on a full disk, it would be heard often enough to be given work that it cannot do.
+      // Delay the exit until this node counts as lost. Restarted at once, as on a full disk, it would report
+      // often enough to be assigned work that it cannot do.
       if error is RuntimeService.Halt { try? await Task.sleep(for: configuration.lostAfter + .seconds(1)) }
       throw ExitCode(1)
     }
@@ -110,7 +111,7 @@ struct Daemon: AsyncParsableCommand {
     let group = MultiThreadedEventLoopGroup.singleton
     try makeDirectory(configuration.dataDirectory, permissions: 0o700)
     if let postgres = configuration.postgres {
-      // The servers' own user passes through it. Without the databases' disk the manager takes part all the same.
+      // The Postgres user must traverse it. The manager starts even if the databases' disk is missing.
       do { try makeDirectory(postgres.dataDirectory, permissions: 0o755) } catch { logger.error("\(error)") }
     }
     if configuration.certificateFiles.key.hasPrefix(configuration.dataDirectory + "/") {
@@ -121,7 +122,7 @@ struct Daemon: AsyncParsableCommand {
     let runtime: ManagerRuntime
     do {
       if configuration.isWorker {
-        // It has no log that another disk could lack.
+        // A worker has no log that a replaced disk could lose, so its incarnation is constant.
         runtime = try await ManagerRuntime.startWorker(
           configuration.manager(), peers: configuration.peers(incarnation: Incarnation(high: 0, low: 1)),
           drivers: drivers, logger: logger)
@@ -165,8 +166,8 @@ struct Daemon: AsyncParsableCommand {
       services: services.map { .init(service: $0, failureTerminationBehavior: .gracefullyShutdownGroup) },
       gracefulShutdownSignals: [.sigterm, .sigint],
       logger: logger)
-    // A client that follows logs and does not read them must not keep the others waiting, nor a manager that has halted
-    // from being started again.
+    // A client that follows logs without reading them must not delay the shutdown, or the restart of a halted
+    // manager.
     whole.maximumGracefulShutdownDuration = .seconds(10)
     whole.maximumCancellationDuration = .seconds(10)
     do {
@@ -183,13 +184,13 @@ private struct ListenFailure: Error, CustomStringConvertible {
   init(_ configuration: DaemonConfiguration, reason: String) {
     let (operators, zoneEndpoint) = (configuration.operators, configuration.zoneEndpoint)
     description =
-      "cannot listen for operators at \(operators.host):\(operators.port) or at the door, "
-      + "\(zoneEndpoint.host):\(zoneEndpoint.port): \(reason); look who has the port (ss -ltnp), or name another in the configuration"
+      "cannot listen for operators at \(operators.host):\(operators.port) or for the zone endpoint at "
+      + "\(zoneEndpoint.host):\(zoneEndpoint.port): \(reason); find the process that uses the port (ss -ltnp), "
+      + "or change `listen` in the configuration"
   }
 }
 
-/// Makes a directory at the first start, inside a directory that exists: one that is missing with its parent may
-/// lie on a disk that is not mounted.
+/// Creates a directory but not its parent: a missing parent may mean that a disk is not mounted.
 private func makeDirectory(_ path: String, permissions: mode_t) throws {
   guard mkdir(path, permissions) != 0, errno != EEXIST else { return }
   throw DirectoryFailure(path: path, reason: String(cString: strerror(errno)))
@@ -199,13 +200,13 @@ private struct DirectoryFailure: Error, CustomStringConvertible {
   let path: String
   let reason: String
   var description: String {
-    "the folder \(path) cannot be made: \(reason); make it for tercetd's user, or name another in the configuration"
+    "the directory \(path) cannot be created: \(reason); create it for tercetd's user, or name another in the configuration"
   }
 }
 
 extension Monitor: Service {}
 
-/// The manager among the daemon's services: first to start, last to end.
+/// The manager as a service of the daemon. It starts first and stops last.
 struct RuntimeService: Service {
   let runtime: ManagerRuntime
   let monitor: Monitor
@@ -224,7 +225,7 @@ struct RuntimeService: Service {
     if let reason { throw Halt(reason: reason) }
   }
 
-  /// The manager has stopped for good by itself; a restart is the operator's choice.
+  /// The manager has halted itself; restarting it is the operator's choice.
   struct Halt: Error, CustomStringConvertible {
     var reason: String
     var description: String { reason }

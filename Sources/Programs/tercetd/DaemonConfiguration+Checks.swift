@@ -2,15 +2,16 @@ import ClusterAuthority
 import Foundation
 import Raft
 
-// What is checked of a configuration as a whole, and on the machine it is for.
+// Checks across keys, and checks against this machine.
 
 extension DaemonConfiguration {
-  /// Each listener needs an address and port of its own. One that listens everywhere takes its port from all addresses.
+  /// Each listener needs an address and port of its own. A wildcard listener occupies its port on all
+  /// addresses.
   func checkListeners(_ section: Section) {
     let listeners = [("operators", operators), ("peers", peers), ("zoneEndpoint", zoneEndpoint)]
     for (place, (key, listener)) in listeners.enumerated() where listener.port > 0 {
       guard let other = listeners[..<place].first(where: { $0.1.overlaps(listener) }) else { continue }
-      // The second one in the file, where a default stands for the other.
+      // Report at a key that is in the file; the other listener may be a default.
       let second = section.has(key) ? key : other.0
       section.report(
         second,
@@ -20,7 +21,7 @@ extension DaemonConfiguration {
     }
   }
 
-  /// The others dial what `managers` says.
+  /// The peer port must match this manager's entry in `managers`, which the others dial.
   func checkPorts(_ root: Section) {
     guard let own = managers.firstIndex(where: { $0.id == id }), peers.port > 0 else { return }
     let named = managers[own].peers
@@ -32,7 +33,8 @@ extension DaemonConfiguration {
         + "(listen.peers): give both the same, at all managers")
   }
 
-  /// The managers ignore what a worker may not say of itself, so it is refused here, where it can be explained.
+  /// Managers silently ignore settings that a worker may not have, so they are rejected here, with an
+  /// explanation.
   func checkWorker(_ root: Section) {
     if managers.isEmpty { root.report("managers", "a worker needs the list of managers") }
     if postgres != nil { root.report("postgres", "a worker holds no databases; remove the section") }
@@ -47,24 +49,24 @@ extension DaemonConfiguration {
     }
   }
 
-  /// Certificate, key and authority belong together.
+  /// Checks that certificate, key and authority match.
   func checkCredentials(_ root: Section) {
     let parts = [credentials.authorityPEM, credentials.certificatePEM, credentials.keyPEM]
-    // Of what is missing or no manager's it has been said already.
+    // A missing file or a certificate without an identity has been reported already.
     guard parts.allSatisfy({ !$0.isEmpty }), (try? credentials.identity) != nil,
       let section = root.section("certificates"), let misfit = credentials.misfit()
     else { return }
     report(
-      section, of: misfit.part, "\(misfit.reason); copy the manager's folder that `tercet bootstrap` made")
+      section, of: misfit.part, "\(misfit.reason); restore the files that `tercet` wrote for this node")
   }
 
-  /// Only when asked: at a start the machine's clock may not have been set yet.
+  /// Only for `--check`: at startup the machine's clock may not be set yet.
   func checkExpiry(_ root: Section) {
     guard let section = root.section("certificates"), let expiry = credentials.expiry() else { return }
     let remedy =
       switch expiry.part {
       case .authority:
-        "set the clock if it is wrong; an authority has to be made anew, with all its certificates"
+        "set the clock if it is wrong; otherwise create a new authority and reissue all certificates"
       case .certificate, .key:
         "set the clock if it is wrong, or renew it: `tercet authority renew`"
       }
@@ -81,7 +83,7 @@ extension DaemonConfiguration {
     section.report(key, "certificates.\(key): \(file): \(reason)")
   }
 
-  /// The manager's directory is its own: the user of the database servers could not pass through it.
+  /// The Postgres user cannot traverse the manager's directory, so the databases must be outside it.
   func checkServersDirectory(_ root: Section) {
     guard let postgres, let section = root.section("postgres") else { return }
     let own = URL(fileURLWithPath: dataDirectory).standardizedFileURL.path
@@ -93,8 +95,7 @@ extension DaemonConfiguration {
         + "name another, such as \(own)-postgres")
   }
 
-  /// The directories that the data directories lie in. Only when asked: at a start the disk may be on its way, and then to try
-  /// again is right.
+  /// Only for `--check`: at startup the disk may not be mounted yet, and systemd should retry.
   func checkParentDirectories(_ root: Section) {
     checkDirectory(dataDirectory, root)
     if let postgres, let section = root.section("postgres") {
@@ -102,8 +103,8 @@ extension DaemonConfiguration {
     }
   }
 
-  /// It is made at the first start, but not the directory around it: that may be missing because the disk that it lies on
-  /// is not mounted.
+  /// A data directory is created at the first start, but its parent is not: that may be missing because its
+  /// disk is not mounted.
   private func checkDirectory(_ path: String, _ section: Section) {
     let parent = URL(fileURLWithPath: path).deletingLastPathComponent().path
     guard !Self.isDirectory(parent), !FileManager.default.fileExists(atPath: path) else { return }
@@ -113,7 +114,7 @@ extension DaemonConfiguration {
         + "create it, or mount its disk")
   }
 
-  /// Programs and secrets that are not there will not come by themselves, as sockets do when their server starts.
+  /// Checks programs and secret files. Sockets are not checked, because they appear when their server starts.
   func checkTools(_ root: Section) {
     checkPostgres(root)
     if let varnish, let section = root.section("varnish"), section.has("secret"),
@@ -143,10 +144,10 @@ extension DaemonConfiguration {
     section.report(
       "binaries",
       "postgres.binaries: there is no program \(missing) in \(postgres.binaries); install Postgres 15 (on Debian: "
-        + "apt install postgresql-15) or name the folder of its programs")
+        + "apt install postgresql-15) or name the directory of its programs")
   }
 
-  /// With the directory of servers, which the daemon's path has, and a person's may not.
+  /// Includes `/usr/sbin`, which is on the daemon's `PATH` but may not be on the user's.
   private static var searchPath: [Substring] {
     (ProcessInfo.processInfo.environment["PATH"] ?? "").split(separator: ":") + ["/usr/sbin"]
   }

@@ -17,7 +17,7 @@ import SwarmAPI
 import VarnishCache
 import ZoneEndpoint
 
-/// What each part of the daemon is told.
+/// Builds the configuration of each component.
 extension DaemonConfiguration {
   func manager() -> Manager.Configuration {
     var node = NodeDescription(name: name, zone: zone, address: address)

@@ -24,7 +24,7 @@ struct DaemonConfiguration: Sendable {
   var peers: Listener
   var zoneEndpoint: Listener
   var allowed: NetworkList
-  /// Who may purge at the door; nil for all who may come in.
+  /// The networks that may purge at the zone endpoint; nil for all of `allowed`.
   var purgers: NetworkList?
   var credentials: Credentials
   var certificateFiles: CertificateFiles
@@ -42,7 +42,7 @@ struct DaemonConfiguration: Sendable {
   var control: ControlSettings
   var logLevel: Logger.Level
 
-  /// After so long in silence the others take this node for lost.
+  /// The silence after which the other nodes consider this one lost.
   var lostAfter: Swift.Duration { .milliseconds(control.nodeLostAfter.milliseconds) }
 
   struct Listener: Sendable {
@@ -100,9 +100,9 @@ struct DaemonConfiguration: Sendable {
 extension DaemonConfiguration {
   /// Reads a file and the certificates that it names.
   ///
-  /// - Parameter isChecked: whether programs and secrets that this machine lacks are mistakes. To a manager that starts
-  ///   they are not: it takes part, and says in the status what its node cannot do.
-  /// - Throws: every mistake with its line.
+  /// - Parameter isChecked: whether missing programs and secrets are errors. At startup they are not: the
+  ///   manager runs, and the status shows what its node cannot do.
+  /// - Throws: every error with its line.
   static func read(file: String, isChecked: Bool = false) throws(ConfigurationError) -> DaemonConfiguration {
     guard let data = FileManager.default.contents(atPath: file) else {
       throw ConfigurationError(diagnostics: [
@@ -225,7 +225,7 @@ extension DaemonConfiguration {
       return Setting(parts[0], parts.count > 1 ? parts[1] : "")
     }.sorted()
     for (one, other) in zip(labels, labels.dropFirst()) where one.name == other.name {
-      root.report("labels", "labels: \(one.name) stands twice")
+      root.report("labels", "labels: \(one.name) is given twice")
     }
     return labels
   }
@@ -272,7 +272,7 @@ extension DaemonConfiguration {
       guard !file.isEmpty else { return "" }
       guard let text = try? String(contentsOfFile: file, encoding: .utf8) else {
         root.report(
-          "certificates", "\(file) cannot be read; copy the manager's folder that `tercet bootstrap` made")
+          "certificates", "\(file) cannot be read; restore the files that `tercet` wrote for this node")
         return ""
       }
       return text
@@ -353,7 +353,7 @@ extension DaemonConfiguration {
     let named = sites.all + section.texts("hosts")
     if let bad = named.first(where: { $0.isEmpty || $0.contains { " /#?".contains($0) } }) {
       section.report(
-        "sites", "purge: '\(bad)' is no host; write it as browsers send it, like www.example.org")
+        "sites", "purge: '\(bad)' is not a host; write it as browsers send it, like www.example.org")
     }
     return Purge(
       sites: sites,

@@ -3,32 +3,32 @@ import Synchronization
 
 /// The daemon's log lines on standard error.
 ///
-/// Lines come from every thread, the manager's loop among them: a reader that is slow or stands still must not hold it
-/// up, and a disk that is full must not end it. What cannot be written is lost, and how much was is text as soon as
-/// something can be. A line costs the loop one write(2) and, once in a second at most, the wait for a reader that lags.
+/// Every thread logs, including the manager's loop, so a slow or stalled reader must not block it and a full
+/// disk must not end it. Lines that cannot be written are dropped, and their count is logged once writing
+/// works again. A line costs one write(2), plus a short wait for a lagging reader at most once a second.
 final class LogOutput: Sendable {
   static let standardError = LogOutput()
 
-  /// For a reader that only lags behind a burst; far less than the time between two heartbeats.
+  /// Enough for a reader that lags behind a burst, and far less than the heartbeat interval.
   private static let maximumWaitMilliseconds: CInt = 20
 
-  /// A reader that always just keeps up would otherwise cost the loop a wait a line.
+  /// A reader that always just keeps up would otherwise cost the loop a wait for every line.
   private static let betweenWaits = Duration.seconds(1)
 
   private struct Losses {
     var lines = 0
-    /// Before this time nobody is waited for.
+    /// Writes do not wait before this time.
     var mayWaitFrom = ContinuousClock.now
-    /// Whether the last thing that was written is the beginning of a line.
+    /// Whether the last write ended in the middle of a line.
     var isWithinLine = false
   }
 
-  /// Guards what is lost, and keeps each line whole among those of other threads.
+  /// Guards the count of dropped lines, and keeps the lines of different threads from interleaving.
   private let losses = Mutex(Losses())
 
   /// - Parameters:
-  ///   - line: with its end.
-  ///   - notice: a line that tells how many were lost before.
+  ///   - line: includes its newline.
+  ///   - notice: builds the line that reports how many were dropped.
   func write(_ line: String, notice: (_ lost: Int) -> String) {
     losses.withLock { losses in
       if losses.lines > 0 {

@@ -13,7 +13,7 @@ struct Main {
     }
     Memory.configure()
     StandardStream.fillGaps()
-    // A reader of the log that goes away must not take the manager with it, not before there is a network either.
+    // A closed log pipe must not kill the manager, even before NIO has been set up.
     signal(SIGPIPE, SIG_IGN)
     await Daemon.start()
   }

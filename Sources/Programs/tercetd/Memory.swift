@@ -1,12 +1,13 @@
 import CMalloc
 
-/// How much of the memory that was needed once stays with the process. The C library's standard settings are for
-/// speed alone: an arena for each thread, and what a burst of work left free is kept.
+/// Makes the allocator return unused memory. glibc's defaults favour speed: an arena for each thread, and
+/// memory that a burst has freed is kept.
 enum Memory {
-  /// Two cores hardly contend for two arenas, and each arena more is a heap more with holes of its own.
+  /// Two cores hardly contend for two arenas, and each further arena adds fragmentation.
   private static let arenas: CInt = 2
-  /// Larger blocks are mapped, and unmapped when they are freed; free memory at a heap's end beyond as much is given
-  /// back at once. Said explicitly, because otherwise both grow with the largest block ever freed.
+  /// The mmap and trim threshold: larger blocks are unmapped when freed, and more free memory than this at a
+  /// heap's end is returned at once. Set explicitly, because otherwise both grow with the largest block ever
+  /// freed.
   private static let keptBytes: CInt = 1 << 20
   private static let interval = Duration.seconds(10)
 
@@ -17,7 +18,7 @@ enum Memory {
     mallopt(M_TRIM_THRESHOLD, keptBytes)
   }
 
-  /// Gives back the holes too, now and then, until cancelled.
+  /// Periodically returns free pages inside the heaps too, until cancelled.
   static func trimRegularly() async {
     while !Task.isCancelled {
       try? await Task.sleep(for: interval)

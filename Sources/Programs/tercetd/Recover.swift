@@ -9,16 +9,16 @@ import NIOPosix
 import Raft
 import StandardStreams
 
-/// `tercetd recover`: an operator's act on a stopped manager's log, when a majority of the managers is lost for good.
+/// `tercetd recover`: rewrites a stopped manager's log after a majority of the managers is permanently lost.
 struct Recover: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    abstract: "Lets the cluster go on with this manager alone, after a majority of them was lost for good.",
+    abstract: "Continues the cluster with this manager alone, after a majority of the managers is permanently lost.",
     discussion: """
-      Without --accept-lost-entries it only shows how far this manager's log goes, and what would be given up. Entries \
-      that only the lost managers had are lost for ever, though the cluster had acknowledged them. The act stands in \
-      the log: see `tercet log`.
+      Without --accept-lost-entries it only shows where this manager's log ends, and which managers would \
+      be excluded. Entries that only the lost managers had are lost permanently, although the cluster had \
+      acknowledged them. The recovery is recorded in the history: see `tercet log`.
 
-      The manager must be stopped, its log sound, and none of the others reachable. Its configuration is named as for \
+      The manager must be stopped, its log intact, and none of the others reachable. Its configuration is named as for \
       tercetd itself.
 
       Example:
@@ -27,27 +27,27 @@ struct Recover: AsyncParsableCommand {
       Exit codes: 0 done, 1 refused, 64 usage, 78 the configuration is wrong.
       """)
 
-  /// Its option `--configuration` is taken before and after the word `recover`.
+  /// Its option `--configuration` is accepted before and after `recover`.
   @ParentCommand var daemon: Daemon
 
   @Option(
     help: ArgumentHelp(
-      "Go on, and accept that entries may be lost. The cluster's name, as it is shown without this.",
+      "Recover, and accept that entries may be lost. The value is the cluster's name, as the preview shows it.",
       valueName: "cluster"))
   var acceptLostEntries: String?
 
   @Option(
-    name: .customLong("operator"), help: ArgumentHelp("Who does it, as the log will show.", valueName: "name")
+    name: .customLong("operator"), help: ArgumentHelp("Your name, for the history.", valueName: "name")
   )
   var operatorName: String?
 
-  @Option(help: ArgumentHelp("Why, as the log will show.", valueName: "text"))
+  @Option(help: ArgumentHelp("The reason, for the history.", valueName: "text"))
   var reason: String?
 
   func validate() throws {
     guard acceptLostEntries != nil else { return }
     guard let operatorName, isValidName(operatorName), let reason, !reason.isEmpty else {
-      throw ValidationError("say who does it with --operator, and why with --reason: the log keeps it")
+      throw ValidationError("give your name with --operator and the reason with --reason; the history records both")
     }
   }
 
@@ -64,7 +64,7 @@ struct Recover: AsyncParsableCommand {
       key: try StorageKey(configuration.credentials))
     let lost = LostMajority(node: configuration.id, restored: log.restored)
     let excluded = ExcludedManagers(lost, configuration)
-    // Before it is shown: a log that cannot be gone on with must not be the one that is chosen.
+    // Validate before the preview, so that the operator does not choose a log that cannot be recovered.
     let recovered = try lost.recovered(
       by: "operator/\(operatorName ?? "")", because: reason ?? "",
       wallClockMilliseconds: Int64(Date().timeIntervalSince1970 * 1_000))
@@ -96,28 +96,28 @@ struct Recover: AsyncParsableCommand {
     return """
       Manager \(configuration.name) of cluster \(configuration.cluster): its log ends at entry \(lost.last.index) of \
       term \(lost.last.term).\(newest ?? "")
-      Given up would be \(excluded.names). What they acknowledged beyond this log would be lost.
+      Recovery would exclude \(excluded.names). Entries that they acknowledged beyond this log would be lost.
 
-      Nothing was changed. Look at every manager that is left in this way, and go on with the one whose log ends last: \
-      in the highest term, then at the highest entry. Make sure that no other starts again with its old data folder. Then:
+      Nothing was changed. Run this on every remaining manager, and continue with the one whose log ends last: \
+      in the highest term, then at the highest entry. Make sure that no other starts again with its old data directory. Then:
         tercetd recover --configuration \(file) --accept-lost-entries \(configuration.cluster) --operator NAME --reason WHY
       """
   }
 
   private static func nextSteps(_ excluded: ExcludedManagers, _ configuration: DaemonConfiguration) -> String {
     let replacing = excluded.members.map {
-      "  tercet manager replace \($0.name) --authority FOLDER --output FOLDER"
+      "  tercet manager replace \($0.name) --authority DIRECTORY --output DIRECTORY"
     }
     return """
-      The cluster goes on with \(configuration.name) alone, without \(excluded.names). Now start tercetd here; `tercet log` \
-      shows what was done. Move the old data folders of the others away. Then, one after the other:
+      The cluster continues with \(configuration.name) alone, without \(excluded.names). Now start tercetd here; `tercet log` \
+      shows what was done. Move the old data directories of the others away. Then, one after the other:
       \(replacing.joined(separator: "\n"))
       Until two of them vote the cluster does not survive the loss of this manager.
       """
   }
 }
 
-/// The managers that the cluster goes on without, as far as this one knows them.
+/// The managers that the recovery excludes, as far as this one knows them.
 private struct ExcludedManagers {
   struct Member {
     var name: String
@@ -143,10 +143,11 @@ private struct ExcludedManagers {
 
   var names: String { members.map(\.name).joined(separator: " and ") }
 
-  /// One that keeps failing, as on a full disk, is started again every few seconds and listens for moments only.
+  /// How long to probe. A manager that keeps failing, as on a full disk, restarts every few seconds and
+  /// listens only briefly.
   private let probeDuration: Swift.Duration
 
-  /// - Throws: if one of them answers, for then it is not lost.
+  /// - Throws: if one of them answers, because then it is not lost.
   func checkUnreachable() async throws {
     try await withThrowingTaskGroup(of: Void.self) { group in
       for member in members {
@@ -168,14 +169,14 @@ extension ExcludedManagers.Member {
         throw RecoveryRefusal(
           description:
             "\(name) answers at \(address) port \(port), so it is not lost: with it there may be "
-            + "a majority. If it must be given up all the same, stop it first")
+            + "a majority. To exclude it anyway, stop it first")
       }
       try await _Concurrency.Task.sleep(for: .milliseconds(200))
     } while ContinuousClock.now < deadline
   }
 }
 
-/// Why nothing was done.
+/// The reason why the recovery was refused.
 private struct RecoveryRefusal: Error, CustomStringConvertible {
   let description: String
 }

@@ -13,7 +13,7 @@ struct ShutdownDrain: ServiceLifecycle.Service {
   let logger: Logger
 
   private static let limit = Swift.Duration.seconds(60)
-  /// Without a quorum no drain comes.
+  /// How long to wait for the drain to start, which needs a quorum.
   private static let answerLimit = Swift.Duration.seconds(10)
   /// Load balancers need a few failed checks of `/serving`.
   private static let shortest = Swift.Duration.seconds(6)
@@ -48,7 +48,7 @@ struct ShutdownDrain: ServiceLifecycle.Service {
     }
   }
 
-  /// Whether something is still leaving the node. What has no other place is not waited for.
+  /// Whether something is still leaving the node. Work that no other node can take is not waited for.
   private static func isMoving(_ view: ClusterView) -> Bool {
     let (state, node) = (view.state, view.node)
     func isAvailable(_ other: String) -> Bool {

@@ -32,7 +32,7 @@ private func hexadecimal(_ bytes: some Sequence<UInt8>) -> String {
 extension Certificate.PublicKey {
   init(reading pem: String) throws(AuthorityError) {
     guard let key = try? P256.Signing.PublicKey(pemRepresentation: pem) else {
-      throw .unreadable(what: "public key", reason: "it is no P-256 key in PEM")
+      throw .unreadable(what: "public key", reason: "it is not a P-256 key in PEM")
     }
     self.init(key)
   }

@@ -1,10 +1,10 @@
-/// ClusterAuthority: the cluster's own certificate authority. It says who is a manager and who is an
-/// operator; nobody else's word counts.
+/// ClusterAuthority: the cluster's own certificate authority. Only its certificates identify managers,
+/// workers and operators.
 ///
-/// `tercet bootstrap` makes one authority a cluster and issues a certificate to each manager and operator,
-/// and to each node's Postgres.
-/// The authority's key is needed only to issue; managers hold it only after `tercet init` or `tercet authority import`.
-/// All keys are P-256: the one curve that TLS 1.3, Postgres 15 and every other tool of the cluster speaks.
+/// `tercet init` or `tercet bootstrap` creates one authority for each cluster. It issues a certificate to
+/// each node and operator, and to each node's Postgres. The authority's key is needed only for issuing;
+/// managers hold it only after `tercet init` or `tercet authority import`. All keys are P-256, the one curve
+/// that TLS 1.3, Postgres 15 and all other tools of the cluster support.
 import Crypto
 import FoundationEssentials
 import SwiftASN1
@@ -12,7 +12,7 @@ import X509
 
 /// A certificate authority with its private key.
 public struct Authority: Sendable {
-  /// The cluster's identity, as it stands in every certificate.
+  /// The cluster's identity, as written in every certificate.
   public let cluster: String
   let certificate: Certificate
   private let key: P256.Signing.PrivateKey
@@ -48,8 +48,8 @@ public struct Authority: Sendable {
   /// Reads an authority that was made before.
   ///
   /// - Parameters:
-  ///   - certificatePEM: what `certificatePEM` gave.
-  ///   - keyPEM: what `keyPEM` gave; PKCS #8 or SEC 1.
+  ///   - certificatePEM: the value of `certificatePEM`.
+  ///   - keyPEM: the value of `keyPEM`; PKCS #8 or SEC 1.
   /// - Throws: `AuthorityError.unreadable` when either is not PEM of the right kind, or the certificate is
   ///   not an authority of Tercet; `.keyDoesNotMatch` when the key belongs to another certificate.
   public init(certificatePEM: String, keyPEM: String) throws(AuthorityError) {
@@ -71,14 +71,14 @@ public struct Authority: Sendable {
     self.key = key
   }
 
-  /// The authority's certificate: what every manager and client trusts. Not a secret.
+  /// The authority's certificate, which every manager and client trusts. Not a secret.
   public var certificatePEM: String {
     get throws(AuthorityError) {
       try Authority.rethrowing { try certificate.serializeAsPEM().pemString } + "\n"
     }
   }
 
-  /// The authority's private key in PKCS #8. Whoever holds it can make managers and operators: write it with
+  /// The authority's private key in PKCS #8. It can issue manager and operator certificates, so write it with
   /// `SecretFile`.
   public var keyPEM: String { key.pemRepresentation + "\n" }
 
@@ -92,8 +92,8 @@ public struct Authority: Sendable {
   ///   - name: the manager's name, 1 to 48 letters, digits and inner hyphens and dots.
   ///   - id: the manager's number in the cluster.
   ///   - addresses: IP addresses and DNS names under which clients reach it.
-  ///   - validity: ten years unless told otherwise, because a certificate that runs out takes all zones down
-  ///     at once; a manager is shut out by removing it from the members. Never longer than the authority's.
+  ///   - validity: ten years by default, because an expired certificate takes all zones down at once; a
+  ///     manager is shut out by removing it from the members. Never longer than the authority's.
   /// - Throws: `AuthorityError.badName`, `.badAddress`.
   public func issueManager(
     name: String, id: UInt64, addresses: [String], validity: Validity = .years(10)
@@ -113,7 +113,7 @@ public struct Authority: Sendable {
   /// - Parameters:
   ///   - node: the name of the node's manager.
   ///   - addresses: IP addresses and DNS names under which clients reach the servers.
-  ///   - validity: ten years unless told otherwise, as a manager's.
+  ///   - validity: ten years by default, as a manager's.
   /// - Throws: `AuthorityError.badName`, `.badAddress`, `.reservedName`.
   public func issuePostgres(
     node: String, addresses: [String], validity: Validity = .years(10)
@@ -126,7 +126,7 @@ public struct Authority: Sendable {
   ///
   /// - Parameters:
   ///   - name: the operator's name, 1 to 48 letters, digits and inner hyphens, dots and underscores.
-  ///   - validity: two years unless told otherwise, never longer than the authority's.
+  ///   - validity: two years by default, never longer than the authority's.
   ///   - needsRecord: it is valid only while the cluster lists its key.
   /// - Throws: `AuthorityError.badName`.
   public func issueOperator(
@@ -137,7 +137,7 @@ public struct Authority: Sendable {
     return try issue(profile, validity)
   }
 
-  /// What a certificate says of its holder.
+  /// The subject, names and usages of a certificate.
   struct Profile {
     var commonName: String
     var uri: String
@@ -153,7 +153,7 @@ public struct Authority: Sendable {
       return Profile(commonName: "tercet-operator-\(name)", uri: identity.uri, usages: [.clientAuth])
     }
     var profile = Profile(commonName: "tercet-worker-\(name)", uri: identity.uri)
-    // A worker chooses its own name, so only its address stands for it.
+    // A worker chooses its own name, so only its address is certified as a host name.
     if case .manager = identity {
       profile.commonName = "tercet-manager-\(name)"
       profile.names = [.dnsName(name), .dnsName("\(name).\(cluster).tercet")]
@@ -257,8 +257,7 @@ public struct Authority: Sendable {
     }
   }
 
-  /// What fails here can only be the encoding of a name that passed `Name.check`, or the machine's source of
-  /// randomness.
+  /// Only the random number source, or the encoding of a name that passed `Name.check`, can fail here.
   private static func rethrowing<Value>(_ body: () throws -> Value) throws(AuthorityError) -> Value {
     do {
       return try body()

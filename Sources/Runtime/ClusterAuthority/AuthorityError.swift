@@ -2,13 +2,13 @@ public import Foundation
 
 /// Why a certificate or key could not be made, read or written.
 public enum AuthorityError: Error, Equatable, Sendable, CustomStringConvertible {
-  /// A cluster's, manager's or operator's name that cannot stand in a certificate.
+  /// A cluster's, manager's or operator's name that is not allowed in a certificate.
   case badName(kind: String, name: String, rule: String)
   /// Neither an IP address nor a DNS name.
   case badAddress(String)
   /// A name by which clients recognize a manager, asked for in a Postgres certificate.
   case reservedName(String)
-  /// Text that is not the PEM it should be.
+  /// Text that is not the expected PEM.
   case unreadable(what: String, reason: String)
   /// A private key that belongs to another certificate.
   case keyDoesNotMatch
@@ -34,7 +34,7 @@ public enum AuthorityError: Error, Equatable, Sendable, CustomStringConvertible 
     case .reservedName(let name):
       "'\(name)' is reserved for managers: Postgres could pass for one with it; give another name or an IP address"
     case .unreadable(let what, let reason):
-      "the \(what) cannot be read (\(reason)); use the files that `tercet bootstrap` made"
+      "the \(what) cannot be read (\(reason)); use the files that `tercet` wrote"
     case .keyDoesNotMatch:
       "the private key does not belong to the certificate; use the two files that were made together"
     case .outOfDate(let from, let until, let moment):

@@ -2,7 +2,7 @@ public import Foundation
 import SwiftASN1
 import X509
 
-/// What authorization and renewal need to know of a certificate. Reading it does not check who issued it.
+/// The fields of a certificate that authorization and renewal need. Reading it does not check who issued it.
 public struct CertificateDetails: Hashable, Sendable {
   /// The fingerprint of its public key.
   public let key: String
@@ -31,8 +31,9 @@ public struct CertificateDetails: Hashable, Sendable {
     pem = try Authority.reading("certificate") { try certificate.serializeAsPEM().pemString + "\n" }
   }
 
-  /// Whether it should be renewed: when 50 to 65 percent of its life are over, by its key, so that the nodes' dates drift
-  /// apart; or when it would outlive a new one, because the lifetime was shortened.
+  /// Whether it should be renewed: when 50 to 65 percent of its lifetime have passed, depending on its key,
+  /// so that the nodes' dates drift apart; or when it would outlive a new one, because the lifetime was
+  /// shortened.
   public func isDue(lifetime: Validity, at now: Date = Date()) -> Bool {
     let (left, seconds) = (expiry.timeIntervalSince(now), Double(lifetime.seconds))
     let jitter = Double(Int(key.prefix(2), radix: 16) ?? 0) / 255 * 0.15

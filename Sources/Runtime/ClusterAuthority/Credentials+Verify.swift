@@ -3,7 +3,7 @@ import SwiftASN1
 import X509
 
 extension Credentials {
-  /// Which of the three does not fit the others.
+  /// One of the three files.
   public enum Part: Sendable {
     case authority
     case certificate
@@ -12,10 +12,10 @@ extension Credentials {
 
   /// The first part that cannot be used with the others, and why.
   ///
-  /// With a key of another certificate TLS does not begin at all. With a foreign authority it does, and then refuses
-  /// every peer: neither may be found out only when a manager runs.
+  /// With the wrong key TLS does not start. With the wrong authority it starts and then rejects every peer.
+  /// Both must be detected before a manager runs.
   ///
-  /// - Returns: nil when the key is the certificate's, and the authority has issued that.
+  /// - Returns: nil if the key matches the certificate and the authority issued it.
   public func misfit() -> (part: Part, reason: AuthorityError)? {
     do {
       let certificate = try read(.certificate) { try Certificate(pemEncoded: certificatePEM) }
@@ -38,7 +38,7 @@ extension Credentials {
 
   /// Why the certificate, or all authorities, cannot be used at a moment; nil while they can. Peers refuse it then.
   ///
-  /// - Returns: nil, too, for what cannot be read: that is a `misfit`.
+  /// - Returns: also nil for unreadable files, which `misfit` reports.
   public func expiry(at moment: Date = Date()) -> (part: Part, reason: AuthorityError)? {
     guard let certificate = try? Certificate(pemEncoded: certificatePEM),
       let authorities = try? PEMDocument.parseMultiple(pemString: authorityPEM).map(

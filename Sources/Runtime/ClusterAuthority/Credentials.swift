@@ -1,4 +1,4 @@
-/// What a manager or operator shows to prove who it is, and by whom it knows the others.
+/// The certificate and key of a node or operator, and the authority that it trusts.
 public struct Credentials: Hashable, Sendable, CustomStringConvertible, CustomDebugStringConvertible {
   /// The authority's certificate.
   public let authorityPEM: String
@@ -13,7 +13,7 @@ public struct Credentials: Hashable, Sendable, CustomStringConvertible, CustomDe
     self.keyPEM = keyPEM
   }
 
-  /// Whom the certificate names.
+  /// The identity in the certificate.
   public var identity: PeerIdentity {
     get throws(AuthorityError) { try PeerIdentity(certificatePEM: certificatePEM) }
   }

@@ -1,4 +1,4 @@
-/// Which names may stand in a certificate.
+/// The rules for names in a certificate.
 enum Name {
   case cluster
   case manager

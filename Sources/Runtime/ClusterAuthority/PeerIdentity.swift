@@ -1,11 +1,11 @@
 import SwiftASN1
 public import X509
 
-/// Who stands behind a certificate of the cluster's authority.
+/// The holder of a certificate of the cluster's authority.
 ///
 /// The identity is the certificate's one URI of the scheme `tercet`: `tercet://CLUSTER/manager/ID/NAME`,
-/// `tercet://CLUSTER/worker/ID/NAME` or `tercet://CLUSTER/operator/NAME`. Reading it says nothing about whether the certificate is genuine: that is
-/// TLS's part, against the authority's certificate.
+/// `tercet://CLUSTER/worker/ID/NAME` or `tercet://CLUSTER/operator/NAME`. Reading it does not verify the
+/// certificate; TLS does that.
 public enum PeerIdentity: Hashable, Sendable, CustomStringConvertible {
   /// A machine that runs `tercetd`. `id` is its number in the cluster.
   case manager(cluster: String, id: UInt64, name: String)
@@ -17,7 +17,7 @@ public enum PeerIdentity: Hashable, Sendable, CustomStringConvertible {
   /// No worker's certificate can name a manager's number. The core has the same bound, `NodeID.firstWorker`.
   public static let firstWorkerID: UInt64 = 1 << 48
 
-  /// - Throws: `AuthorityError.badName` unless the name can stand in a certificate.
+  /// - Throws: `AuthorityError.badName` unless the name is allowed in a certificate.
   public func checkName() throws(AuthorityError) {
     switch self {
     case .manager, .worker: try Name.check(name, is: .manager)
@@ -41,7 +41,7 @@ public enum PeerIdentity: Hashable, Sendable, CustomStringConvertible {
     }
   }
 
-  /// The identity as it stands in the certificate.
+  /// The identity as written in the certificate.
   public var uri: String {
     switch self {
     case .manager(let cluster, let id, let name): "tercet://\(cluster)/manager/\(id)/\(name)"

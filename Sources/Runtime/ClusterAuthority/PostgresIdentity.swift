@@ -3,13 +3,13 @@ import X509
 
 /// The node whose Postgres servers a certificate belongs to: the URI `tercet://CLUSTER/postgres/NODE`.
 ///
-/// It is deliberately no `PeerIdentity`. The peer port and the operator API of every release refuse a certificate
-/// without one, so the system user that runs Postgres gains nothing there from its key.
+/// It is deliberately not a `PeerIdentity`. The peer port and the operator API of every release refuse a
+/// certificate without one, so the system user that runs Postgres gains nothing there from its key.
 public struct PostgresIdentity: Hashable, Sendable, CustomStringConvertible {
   public let cluster: String
   public let node: String
 
-  /// The file names that `tercet` writes and `tercetd` looks for beside the manager's certificate.
+  /// The file names that `tercet` writes and `tercetd` expects beside the manager's certificate.
   public static let certificateFileName = "postgres.pem"
   public static let keyFileName = "postgres.key"
 
@@ -34,7 +34,7 @@ public struct PostgresIdentity: Hashable, Sendable, CustomStringConvertible {
     guard self.uri == uri else { return nil }
   }
 
-  /// The identity as it stands in the certificate.
+  /// The identity as written in the certificate.
   public var uri: String { "tercet://\(cluster)/postgres/\(node)" }
 
   public var description: String { "Postgres on node \(node) of cluster \(cluster)" }

@@ -2,9 +2,9 @@ import PlantedBugs
 
 /// A small file beside the log that holds the number of the latest transaction that was reported durable.
 ///
-/// SQLite ends its recovery at the first invalid frame of the write-ahead log and silently drops what
-/// follows; a log that was deleted, cut or replaced by an older copy looks like a shorter one. This number
-/// is the second witness: a log that ends before it has lost what this node promised to remember.
+/// SQLite ends its recovery at the first invalid frame of the write-ahead log and silently drops the rest, so
+/// a log that was deleted, truncated or replaced by an older copy just appears shorter. This number detects
+/// that: a log that ends before it has lost acknowledged writes.
 ///
 /// It is written after each durable transaction and not synced, so it costs microseconds: exact after a
 /// crash of the process, and after a power failure as old as the system's write-back (30 s by default).
@@ -23,12 +23,11 @@ struct AcknowledgedFile: ~Copyable {
 
   var path: String { file.path }
 
-  /// Returns false if another opening has the directory.
+  /// Returns false if the directory is already locked.
   func lock() throws(SystemFailure) -> Bool {
     try file.lock()
   }
 
-  /// What the file holds.
   func read() throws(SystemFailure) -> Content {
     let bytes = try file.contents()
     // After a power failure the file may have its length and not yet its content.

@@ -1,5 +1,5 @@
-/// CRC-32C (Castagnoli; RFC 3720, appendix B.4), eight bytes a step ("slicing by 8"): every error of up to
-/// 32 neighbouring bits is found, any other but one in four thousand million.
+/// CRC-32C (Castagnoli; RFC 3720, appendix B.4), eight bytes a step ("slicing by 8"): every error of up to 32
+/// neighbouring bits is found, and any other with a probability of 1 - 2^-32.
 package struct Checksum {
   private var register: UInt32 = .max
 

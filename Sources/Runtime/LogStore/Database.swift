@@ -29,8 +29,8 @@ final class Database {
     sqlite3_close_v2(handle)
   }
 
-  /// Has SQLite tell the log's length after each commit. This takes the place of its automatic checkpoints,
-  /// whose errors nobody would see.
+  /// Has SQLite report the write-ahead log's length after each commit. This replaces its automatic
+  /// checkpoints, whose errors would go unnoticed.
   private func reportFramesInLog() {
     let context = Unmanaged.passUnretained(self).toOpaque()
     sqlite3_wal_hook(
@@ -73,7 +73,7 @@ final class Database {
     return number
   }
 
-  /// Brings the write-ahead log's pages into the main file and syncs that. The next transaction then starts
+  /// Copies the write-ahead log's pages into the main file and syncs that. The next transaction then starts
   /// at the log's beginning, in a file of the old size or, if `truncating`, in an empty one.
   func checkpoint(truncating: Bool = false) throws(SQLiteFailure) {
     let mode = truncating ? SQLITE_CHECKPOINT_TRUNCATE : SQLITE_CHECKPOINT_PASSIVE
@@ -156,7 +156,7 @@ final class Statement {
     sqlite3_reset(handle)
   }
 
-  /// Lets go of what is bound, which may be large.
+  /// Releases the bound values, which may be large.
   func clear() {
     sqlite3_clear_bindings(handle)
   }
@@ -193,8 +193,8 @@ struct SQLiteFailure: Error {
     self.message = message
   }
 
-  /// The I/O error that SQLite's check of a file met, and reports as if it were damage; nil if it met none. The check
-  /// looks at numbers of pages before it reads them, so only reading can have failed.
+  /// The I/O error that SQLite's integrity check hit and reports as damage; nil if there was none. The check
+  /// validates page numbers before it reads the pages, so only the read can have failed.
   init?(ofCheck answer: String) {
     let isOne = answer.contains("failed to get page") || answer.contains("unable to get the page")
     guard isOne, !answer.contains("code=\(SQLITE_CORRUPT)") else { return nil }

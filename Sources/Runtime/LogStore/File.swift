@@ -1,6 +1,6 @@
 import Glibc
 
-/// A plain file, opened for reading or for both; closed when the value goes.
+/// A plain file, opened for reading or for both; closed on deinitialization.
 struct File: ~Copyable {
   private let descriptor: CInt
   private let host: any StoreHost
@@ -27,13 +27,13 @@ struct File: ~Copyable {
 
   let path: String
 
-  /// Takes from everybody but its owner what they may do with the file.
+  /// Restricts the file's permissions to its owner.
   func makePrivate() throws(SystemFailure) {
     guard host.makePrivate(descriptor) == 0 else { throw SystemFailure("change the mode of", path) }
   }
 
-  /// Takes the file for this opening alone, in this process and all others, until it is closed. Returns
-  /// false if another has it.
+  /// Locks the file exclusively, also within this process, until it is closed. Returns false if it is already
+  /// locked.
   func lock() throws(SystemFailure) -> Bool {
     if host.lock(descriptor) == 0 { return true }
     guard errno == EWOULDBLOCK else { throw SystemFailure("lock", path) }

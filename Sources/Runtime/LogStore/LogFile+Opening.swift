@@ -3,7 +3,7 @@ import PlantedBugs
 package import Raft
 import WireFormat
 
-/// What an opening found.
+/// The result of opening a log.
 package struct OpenedLog {
   package let log: LogFile
   package let restored: Restored
@@ -13,7 +13,7 @@ package struct OpenedLog {
 }
 
 extension LogFile {
-  /// Takes the directory, creates the log there or checks the one it finds, and reads it.
+  /// Locks the directory, creates the log there or checks the one it finds, and reads it.
   package static func open(
     directory: String, identity: StoreIdentity, founding: Membership, key: (any StoreKey)? = nil,
     on host: any StoreHost = SystemHost(),
@@ -56,8 +56,8 @@ extension LogFile {
     return acknowledged
   }
 
-  /// Takes the lock, within a second: a child that a former process was just starting when it ended holds the lock,
-  /// too, until it runs its own program (`flock(2)`, `fork(2)`).
+  /// Tries to lock for up to a second: a child that the previous process had just forked holds the lock until
+  /// it calls exec (`flock(2)`, `fork(2)`).
   private static func isLocked(_ acknowledged: borrowing AcknowledgedFile) throws -> Bool {
     for _ in 0..<100 {
       if try acknowledged.lock() { return true }
@@ -92,10 +92,10 @@ extension LogFile {
     return bytes
   }
 
-  /// The process before this one may have ended because a sync failed: then the system's cache holds pages that the
-  /// disk does not, marked as clean, and only writing them once more brings them there
-  /// (<https://lwn.net/Articles/752063>). It has to be done before SQLite brings them into the main file: a shorter
-  /// write-ahead log that came back after that would put older pages over newer ones.
+  /// The previous process may have ended because a sync failed. The page cache then holds pages that are
+  /// marked clean but are not on disk, and only rewriting them saves them
+  /// (<https://lwn.net/Articles/752063>). This must precede the checkpoint: a shorter write-ahead log that
+  /// reappeared after it would overwrite newer pages with older ones.
   private static func rewriteAndSync(_ writeAheadLog: [UInt8], _ files: LogDirectory) throws {
     guard !writeAheadLog.isEmpty, !planted(.lostPagesTrusted) else { return }
     let file = try files.open(files.writeAheadLog, .readWrite)
@@ -103,8 +103,8 @@ extension LogFile {
     try file.synchronize()
   }
 
-  /// SQLite would let everybody read the log, and so did earlier versions. SQLite's other files take over what the
-  /// first one allows.
+  /// SQLite makes its files readable by all users, and so did earlier versions of Tercet. Its other files
+  /// inherit the main file's permissions.
   private static func keepPrivate(_ files: LogDirectory) throws {
     try files.open(files.database, .readWrite).makePrivate()
     if files.exists(files.writeAheadLog) {
@@ -136,8 +136,9 @@ extension LogFile {
     // and more would stay resident for nothing. The write-ahead log grows with a large snapshot, and is cut to
     // 64 MiB afterwards.
     try database.execute("PRAGMA cache_size = -2048; PRAGMA journal_size_limit = \(64 << 20)")
-    // Debian's SQLite fills freed pages with zeros: each entry and snapshot would be written once more when it goes. So
-    // what is compacted stays in the file, which only its owner reads, until its pages are used again.
+    // Debian's SQLite zeroes freed pages, which would write each entry and snapshot a second time on
+    // deletion. With FAST, compacted data stays in the file, which only its owner can read, until its pages
+    // are reused.
     try database.execute("PRAGMA secure_delete = FAST")
     return database
   }
@@ -162,7 +163,7 @@ extension LogFile {
     return version == 0
   }
 
-  /// A log of a program that knew nothing of admissions belongs to the cluster if it has ever taken part.
+  /// A log from before admissions existed belongs to the cluster if it has ever seen a term.
   private static func admitOlderLog(_ database: Database) throws {
     guard try database.number("SELECT term FROM state") > 0 else { return }
     try LogStatements(database).put(AdmissionRecord(disks: Admission().encoded()))
@@ -201,8 +202,8 @@ extension LogFile {
     if required == nil, number > 1 { throw LogStoreError.damaged(file: files.acknowledged, .checksum) }
   }
 
-  /// Makes durable what was read, before anyone relies on it. What is in the write-ahead log is written to the main
-  /// file once more, whatever became of it the last time.
+  /// Makes the restored state durable before it is used. The write-ahead log is checkpointed again, whatever
+  /// the outcome of the last checkpoint was.
   private static func settle(
     _ database: Database, _ acknowledged: borrowing AcknowledgedFile, _ state: StateRecord,
     _ files: LogDirectory

@@ -18,8 +18,8 @@ package final class LogFile {
   private let identity: StoreIdentity
   private var encryption: Encryption?
 
-  /// The write-ahead log's length, in frames of one page each, from which on it is brought into the main
-  /// file. SQLite's own default; a log that only grows is slower, since it cannot reuse its disk space.
+  /// The write-ahead log's length, in frames of one page each, at which it is checkpointed. SQLite's own
+  /// default; a log that only grows is slower, since it cannot reuse its disk space.
   package static let usualCheckpointFrames = 1000
 
   init(
@@ -76,9 +76,10 @@ package final class LogFile {
     if encryption?.isScrubbed == false { try encryption?.scrub(database) }
   }
 
-  /// Leaves a number out. Were it used again, a write-ahead log that came back with the unfinished transaction would pass
-  /// for the one with the acknowledged transaction. It takes an empty transaction, since this one may stay unfinished
-  /// too; and it is not done at the opening, which has to succeed on a full disk.
+  /// Skips a transaction number. If it were reused, a write-ahead log that reappeared with the unfinished
+  /// transaction would pass for the one with the acknowledged transaction. Skipping takes an empty
+  /// transaction, because this one may stay unfinished too. It is not done on opening, which must succeed on
+  /// a full disk.
   private func skipTransactionNumber() throws {
     isNextNumberUsed = false
     state.number += 1
@@ -101,7 +102,7 @@ package final class LogFile {
     return true
   }
 
-  /// Leaves the files tidy: everything in the main file, the other two small and synced.
+  /// Checkpoints everything into the main file, truncates the write-ahead log, and syncs.
   package func tidy() throws {
     try database.checkpoint(truncating: true)
     try acknowledged.synchronize()
@@ -164,7 +165,7 @@ package final class LogFile {
     return plain.count
   }
 
-  /// The checksums' chain as it stood after the entry at `index`, which is stored or the compacted one.
+  /// The checksum chain after the entry at `index`, which is stored or the compacted one.
   private func link(at index: Index) throws(SQLiteFailure) -> ChainLink {
     if index == state.base.index { return state.base }
     if index == state.last.index { return state.last }

@@ -2,7 +2,7 @@ import PlantedBugs
 import Raft
 import WireFormat
 
-/// All that a file holds.
+/// The whole content of a log file.
 struct LogContent {
   let owner: IdentityRecord
   let state: StateRecord
@@ -14,7 +14,7 @@ struct LogContent {
   var restored: Restored {
     Restored(
       hardState: state.hardState, snapshot: snapshot, entries: entries,
-      // Only a hint, so it is made to fit rather than refused.
+      // Only a hint, so it is clamped rather than rejected.
       commit: max(snapshot.position.index, min(state.commit, state.last.index)), admission: admission)
   }
 }
@@ -70,7 +70,8 @@ struct LogReader {
     return record
   }
 
-  /// The row, which has to fit those beside it unless a program wrote it that binds none to each other.
+  /// Reads the state row. It must match the snapshot and admission rows, unless a version that does not bind
+  /// them wrote it.
   private func state(beside snapshot: SnapshotRecord, _ admission: AdmissionRecord?) throws -> StateRecord {
     let row = try onlyRow(
       "state",
@@ -169,7 +170,7 @@ struct LogReader {
     do {
       return try Value(decoding: bytes)
     } catch {
-      // The checksum is right, so the bytes are what was written: by a program that knows more.
+      // The checksum matches, so the bytes are intact: a newer version wrote them.
       throw LogStoreError.newerContent(file: path, place: place, reason: "\(error)")
     }
   }

@@ -1,24 +1,24 @@
 public import Raft
 
-/// LogStore: the memory of one manager — its term and vote, its log and its snapshot, in the SQLite file
-/// `raft.sqlite` of the data directory.
+/// LogStore: the durable state of one manager — its term and vote, its log and its snapshot, in the SQLite
+/// file `raft.sqlite` of the data directory.
 ///
-/// One thread writes. It gathers all waiting writes into one transaction and syncs it (group commit), so
-/// the rate rises with the load while each write waits for one or two syncs. At the opening every row is
-/// checked. What an interrupted, never acknowledged transaction left behind is dropped; anything else that
-/// does not fit is damage, and refused. Three witnesses tell the two apart:
+/// One thread writes. It batches all waiting writes into one transaction and syncs it (group commit), so
+/// throughput rises with the load while each write waits for one or two syncs. Every row is checked on
+/// opening. The remains of an interrupted, unacknowledged transaction are dropped; any other inconsistency is
+/// damage, and the log is refused. Three checks distinguish the two:
 /// - SQLite's checks of its pages, and a checksum on every row; entries are chained (`LogReader`);
 /// - frames of later transactions behind an invalid one in the write-ahead log (`WriteAheadLog`);
 /// - the number of the last acknowledged transaction, in a file of its own (`AcknowledgedFile`).
 ///
-/// After a crash of the process no loss of an acknowledged write goes unnoticed. After a power failure the
-/// third witness may be some seconds old, and one case remains: the disk lost or damaged the last
-/// transaction that it had confirmed (`WriteAheadLog` says when it can be two), or the write-ahead log was
-/// cut or removed afterwards, with all that it held of those seconds. No file can tell that from transactions that
-/// never ended.
+/// After a process crash, every loss of an acknowledged write is detected. After a power failure the third
+/// check's number may be some seconds old, and one case remains: the disk lost or damaged the last
+/// transaction that it had confirmed (`WriteAheadLog` explains when it can be two), or the write-ahead log
+/// was later truncated or removed, with its transactions of those seconds. That is indistinguishable from
+/// transactions that never finished.
 public final class LogStore: Sendable {
-  /// Drawn when the file was made. A manager whose disk was wiped comes back with others,
-  /// so its peers can tell: it has forgotten votes and entries that it once acknowledged.
+  /// A random ID, chosen when the file was created. A manager whose disk was wiped returns with another, so
+  /// its peers know that it has lost votes and entries that it acknowledged.
   public let incarnation: Incarnation
   /// Whether this opening created the file.
   public let isNew: Bool
@@ -38,11 +38,11 @@ public final class LogStore: Sendable {
   ///
   /// - Parameters:
   ///   - directory: The data directory, which exists. Nothing else may write there; a second opening is refused.
-  ///   - identity: Whose log it must be, or will be.
+  ///   - identity: The expected owner, or the owner of a new log.
   ///   - founding: The membership with which a new log begins.
   ///   - key: Encrypts a new log, and opens an encrypted one. A plain log stays plain until `encrypt`.
   ///   - onCompletion: Called on the writer's thread, in the order of the writes. It must not block.
-  /// - Throws: What is wrong, where, and what to do; a log that was there is unchanged then.
+  /// - Throws: An error with the place and the remedy. An existing log is left unchanged.
   public static func open(
     directory: String, identity: StoreIdentity, founding: Membership, key: (any StoreKey)? = nil,
     onCompletion: @escaping @Sendable (Completion) -> Void
@@ -55,8 +55,8 @@ public final class LogStore: Sendable {
     }
   }
 
-  /// Hands over a write; ids rise from call to call. Never blocks. After a failure, and after `close`, the
-  /// write is dropped.
+  /// Queues a write; IDs must increase. Never blocks. After a failure, and after `close`, the write is
+  /// dropped.
   public func submit(_ write: Write) {
     writer.queue.add(write)
   }
@@ -76,7 +76,7 @@ public final class LogStore: Sendable {
 }
 
 extension LogStore {
-  /// What became of the writes submitted.
+  /// The outcome of submitted writes.
   public enum Completion: Hashable, Sendable {
     /// All writes up to and including this one are durable.
     case stored(through: WriteID)

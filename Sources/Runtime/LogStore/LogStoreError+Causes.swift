@@ -2,7 +2,7 @@ import CSQLite
 import Glibc
 
 extension LogStoreError {
-  /// What an error met at `file` means to the one who reads it.
+  /// Converts an error that occurred on `file` into one for the operator.
   package init(_ error: any Error, file: String) {
     switch error {
     case let error as LogStoreError: self = error

@@ -22,7 +22,7 @@ public enum LogStoreError: Error, Hashable, Sendable {
   case newerContent(file: String, place: String, reason: String)
   /// The log is encrypted, and the key is missing or is another one.
   case wrongKey(file: String)
-  /// The content is not what was once acknowledged.
+  /// The content differs from what was acknowledged.
   case damaged(file: String, Damage)
   /// There is no room on the disk.
   case diskFull(file: String)
@@ -31,9 +31,9 @@ public enum LogStoreError: Error, Hashable, Sendable {
 }
 
 extension LogStoreError {
-  /// What is wrong with a file's content.
+  /// The kind of damage in a file.
   public enum Damage: Hashable, Sendable {
-    /// The file is missing, although the other files tell that it was there.
+    /// The file is missing, although the other files show that it existed.
     case missing
     /// SQLite's own check of the file's pages and tables fails.
     case structure(String)
@@ -55,24 +55,24 @@ extension LogStoreError: CustomStringConvertible {
   public var description: String {
     switch self {
     case .directoryMissing(let directory):
-      "the data folder \(directory) does not exist; create it, or mount the disk it lies on"
+      "the data directory \(directory) does not exist; create it, or mount its disk"
     case .noLog(let directory):
-      "there is no log in \(directory); name the data folder of a manager that took part"
+      "there is no log in \(directory); name the data directory of a manager that took part"
     case .unusable(let file, let reason):
-      "\(file) cannot be used: \(reason); it has to be a folder in which this user may read and write"
+      "\(file) cannot be used: \(reason); it has to be a directory in which this user may read and write"
     case .inUse(let path):
       "\(path) is in use by another process; stop that one first"
     case .notALog(let file):
-      "\(file) is not a Raft log of Tercet; name another data folder, or move the file away"
+      "\(file) is not a Raft log of Tercet; name another data directory, or move the file away"
     case .foreignCluster(let file, let found, let expected):
       """
       \(file) belongs to the cluster \(found), but this manager is configured for \(expected); \
-      correct the configuration, or name another data folder
+      correct the configuration, or name another data directory
       """
     case .foreignNode(let file, let found, let expected):
       """
       \(file) belongs to the manager \(found), but this one is \(expected); two managers must never share \
-      a log: correct the configuration, or name another data folder
+      a log: correct the configuration, or name another data directory
       """
     case .newerFormat(let file, let found, let supported):
       "\(file) has format \(found), and this version knows up to \(supported); upgrade this manager"
@@ -86,7 +86,7 @@ extension LogStoreError: CustomStringConvertible {
     case .damaged(let file, let damage):
       """
       \(file) is damaged: \(damage). Entries or votes that this manager acknowledged may be lost, so it must \
-      not go on: check the disk, take this manager out of the cluster, move its data folder away and let it \
+      not go on: check the disk, take this manager out of the cluster, move its data directory away and let it \
       join again as a new member
       """
     case .diskFull(let file):

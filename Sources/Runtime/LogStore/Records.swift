@@ -31,9 +31,9 @@ struct ChainLink: Equatable {
   }
 }
 
-/// The row of table `state`: what changes with every transaction.
+/// The row of table `state`, which changes with every transaction.
 struct StateRecord: Equatable {
-  /// The number of the transaction that wrote the row, from 1 on. Each later process that writes leaves one out.
+  /// The number of the transaction that wrote the row, from 1 on. Each later process that writes skips one.
   var number: UInt64
   var hardState: HardState
   var commit: Index
@@ -49,9 +49,9 @@ struct StateRecord: Equatable {
   /// Over this row alone.
   var checksum: UInt32 { ownChecksum.value }
 
-  /// Covers the two other rows that change, too: one of them that came back from an older state of its page does not
-  /// fit. It stands in the upper half of `base_checksum`, which programs that do not know it neither read nor keep: a
-  /// row that one of them has written is not bound.
+  /// A checksum that also covers the snapshot and admission rows, to detect one that has reverted to an older
+  /// version of its page. It is stored in the upper half of `base_checksum`, which older versions neither
+  /// read nor preserve: a row that they wrote is not bound.
   var binding: UInt32 {
     var checksum = ownChecksum
     checksum.add(UInt64(snapshot))

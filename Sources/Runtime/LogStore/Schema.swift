@@ -1,7 +1,7 @@
-/// The tables, and how a file of an older version becomes one of this.
+/// The tables, and the migrations from older versions.
 ///
-/// The version stands in SQLite's `user_version`, which can be read whatever the tables look like;
-/// `application_id` tells a Tercet log from any other SQLite file.
+/// The version is in SQLite's `user_version`, which is readable with any schema; `application_id` tells a
+/// Tercet log from any other SQLite file.
 enum Schema {
   /// "Trct".
   static let applicationID = 0x5472_6374
@@ -26,7 +26,7 @@ enum Schema {
       """)
   }
 
-  /// The statements at place `n` turn version `n` into version `n + 1`. They are never changed once released.
+  /// The statements at index `n` turn version `n` into version `n + 1`. They are never changed once released.
   private static let migrations = [version1, version2]
 
   /// Brings the tables from a version to this program's. To be called inside a transaction.
@@ -75,7 +75,8 @@ enum Schema {
     ) STRICT;
     """
 
-  /// Which disks belong to the cluster, as `Admission` encodes it. Without a row this one is not known to.
+  /// Which disks belong to the cluster, as `Admission` encodes it. Without a row, this disk has not been
+  /// admitted.
   private static let version2 = """
     CREATE TABLE admission (
       one INTEGER PRIMARY KEY CHECK (one = 1),

@@ -1,11 +1,11 @@
 public import Raft
 
 extension LogStore {
-  /// What a store has done since it was opened, for metrics.
+  /// Counters since the store was opened, for metrics.
   public struct Statistics: Hashable, Sendable {
     /// Writes made durable.
     public internal(set) var writes: UInt64 = 0
-    /// Durable transactions; `writes / transactions` tells how well group commit works.
+    /// Durable transactions; `writes / transactions` is the mean batch size of group commit.
     public internal(set) var transactions: UInt64 = 0
     /// Entries appended.
     public internal(set) var entries: UInt64 = 0

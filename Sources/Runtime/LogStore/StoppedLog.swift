@@ -1,13 +1,13 @@
 public import Raft
 
-/// The log of a manager that is stopped, for an operator who has to rewrite it. It is taken like an open store: while
-/// it is held no manager starts on it, and none that runs lets go of it.
+/// The log of a stopped manager, opened for a recovery. It takes the same lock as an open store, so it cannot
+/// be opened while a manager runs, and no manager can start while it is open.
 public final class StoppedLog {
-  /// What it holds, every row checked.
+  /// The log's verified content.
   public let restored: Restored
   private let log: LogFile
 
-  /// Takes the log in `directory`. One that is not there is not made.
+  /// Opens the log in `directory`. A missing log is not created.
   ///
   /// - Throws: `LogStoreError`: the manager runs, the log is damaged or another one's, or there is none.
   public init(directory: String, identity: StoreIdentity, key: (any StoreKey)? = nil) throws(LogStoreError) {

@@ -1,11 +1,11 @@
 import Glibc
 
-/// What a store asks of the machine it runs on: files, chance and the time. In the shipped program this is
-/// `SystemHost`; store worlds bring their own, whose disk loses what was not synced.
+/// The store's access to files, randomness and time. Production uses `SystemHost`; the simulator supplies a
+/// host whose disk loses unsynced writes.
 ///
-/// The calls are POSIX's: a result below zero is a failure, and its reason stands in `errno`.
+/// The calls are POSIX's: a result below zero is a failure, and its reason is in `errno`.
 package protocol StoreHost: Sendable {
-  /// SQLite's name for its way to the same files (<https://sqlite.org/vfs.html>); nil for its usual one.
+  /// The name of the SQLite VFS for the same files (<https://sqlite.org/vfs.html>); nil for the default.
   var sqliteName: String? { get }
   func exists(_ path: String) -> Bool
   /// A descriptor of the file or directory.
@@ -16,14 +16,14 @@ package protocol StoreHost: Sendable {
   func write(_ descriptor: CInt, _ bytes: UnsafeRawBufferPointer, at offset: Int) -> Int
   func synchronize(_ descriptor: CInt) -> CInt
   func lock(_ descriptor: CInt) -> CInt
-  /// Takes from everybody but the file's owner what they may do with it.
+  /// Restricts the file's permissions to its owner.
   func makePrivate(_ descriptor: CInt) -> CInt
-  /// 64 bits that nobody can guess.
+  /// 64 cryptographically random bits.
   func randomBits() -> UInt64
   func secondsSince1970() -> UInt64
 }
 
-/// The machine itself.
+/// The real operating system.
 package struct SystemHost: StoreHost {
   package init() {}
 

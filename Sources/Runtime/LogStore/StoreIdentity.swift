@@ -1,9 +1,9 @@
 public import Raft
 
-/// Whose log a file is. It is written when the file is created and compared at every later opening, so that
-/// a directory copied or mounted at the wrong place is refused.
+/// The owner of a log file. It is written when the file is created and compared at every later opening, so
+/// that a directory copied or mounted at the wrong place is refused.
 public struct StoreIdentity: Hashable, Sendable {
-  /// The cluster's identifier, as `tercet bootstrap` made it.
+  /// The cluster's identifier, as `tercet init` or `tercet bootstrap` generated it.
   public var cluster: String
   /// The member that this machine is.
   public var node: NodeID

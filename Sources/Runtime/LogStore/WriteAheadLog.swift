@@ -1,14 +1,14 @@
-/// A look into SQLite's write-ahead log before SQLite reads it, to tell a torn tail from damage.
+/// Scans SQLite's write-ahead log before SQLite reads it, to distinguish a torn tail from damage.
 ///
 /// SQLite takes the frames up to the first invalid one and drops the rest. That is right for the transaction
 /// that was under way when the power failed: its frames reach the disk in any order, or not at all. But each
 /// transaction is synced before the next one is written. So where frames of a later transaction follow an
 /// invalid one, an acknowledged transaction was damaged, and dropping it would be silent loss.
 ///
-/// Not told apart from a torn tail: damage in the last transaction of the log, and in the last two if it
-/// hits the header of the frame between them. One frame in 64 has a header that a sector's end divides before the
-/// salts: if it ends a transaction, all of it, and the header before it, count like that header. There
-/// `AcknowledgedFile` is the only witness.
+/// Indistinguishable from a torn tail: damage in the log's last transaction, or in the last two if it hits
+/// the header of the frame between them. In one frame in 64, a sector boundary splits the header before the
+/// salts. If such a frame ends a transaction, damage anywhere in it or in the header before it has the same
+/// effect. Only `AcknowledgedFile` detects these cases.
 ///
 /// The format: <https://sqlite.org/fileformat2.html#walformat>.
 struct WriteAheadLog {
@@ -19,7 +19,7 @@ struct WriteAheadLog {
 
   private static let headerSize = 32
   private static let frameHeaderSize = 24
-  /// The least that a disk writes whole.
+  /// The unit that a disk writes atomically.
   private static let sectorSize = 512
 
   /// The number of the first frame (from 1 on; 0 is the file's header) that is damaged although it was
@@ -48,8 +48,9 @@ struct WriteAheadLog {
   private func firstDamagedFrame() -> Int? {
     let first = firstInvalidFrame()
     guard first < count else { return nil }
-    // The invalid frame's page may be what is damaged, its header still telling that it ends a transaction. So may the
-    // header of the next one: what comes behind that cannot be seen to follow, and is of this round all the same.
+    // The damage may be in the invalid frame's page, while its header still marks the end of a transaction.
+    // The same holds for the next frame: frames after it cannot be verified by checksum, but their salts show
+    // that they are current.
     var transactionEnded = marksTransactionEnd(first)
     for frame in first + 1..<max(first + 1, count) where isCurrent(frame) {
       if transactionEnded { return first }
@@ -58,8 +59,8 @@ struct WriteAheadLog {
     return nil
   }
 
-  /// Whether the header of a frame that is not confirmed by its checksums can be believed to end a transaction. Where a
-  /// sector ends inside it, the disk may have written this round's salts and not yet what stands before them.
+  /// Whether a frame with invalid checksums can be trusted to end a transaction. If a sector boundary splits
+  /// its header, the disk may have written the current salts but not the fields before them.
   private func marksTransactionEnd(_ frame: Int) -> Bool {
     isCurrent(frame) && isCommit(frame) && (start(of: frame) + 8) % WriteAheadLog.sectorSize != 0
   }
@@ -77,17 +78,17 @@ struct WriteAheadLog {
     WriteAheadLog.headerSize + frame * (WriteAheadLog.frameHeaderSize + pageSize)
   }
 
-  /// Whether the frame was written since the log last began anew; older ones carry other salts.
+  /// Whether the frame was written since the log was last reset; older ones carry other salts.
   private func isCurrent(_ frame: Int) -> Bool {
     WriteAheadLog.pair(bytes, at: start(of: frame) + 8) == salts
   }
 
-  /// The last frame of a transaction tells the main file's size, all others 0.
+  /// The last frame of a transaction holds the main file's size, all others 0.
   private func isCommit(_ frame: Int) -> Bool {
     WriteAheadLog.bigEndian(bytes, at: start(of: frame) + 4) != 0
   }
 
-  /// Whether the frame's checksums continue those that stand in the frame before it, or in the header.
+  /// Whether the frame's checksums continue those in the previous frame, or in the header.
   private func follows(_ frame: Int) -> Bool {
     let start = start(of: frame)
     let page = start + WriteAheadLog.frameHeaderSize

@@ -54,7 +54,7 @@ final class WriteQueue: Sendable {
     wake.signal()
   }
 
-  /// Takes no more writes and forgets those that wait.
+  /// Closes the queue and discards the waiting writes.
   func abandon() {
     state.withLock { state in
       state.isClosed = true
@@ -62,7 +62,7 @@ final class WriteQueue: Sendable {
     }
   }
 
-  /// Says that the writer has ended.
+  /// Signals that the writer has ended.
   func finish() {
     let closers = state.withLock { state in
       state.isFinished = true

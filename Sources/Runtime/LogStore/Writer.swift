@@ -3,10 +3,10 @@ import Raft
 import Synchronization
 
 /// The thread that writes: takes all waiting writes, makes them durable in one transaction, reports the last
-/// one, and looks again. While the disk syncs, the next group gathers.
+/// one, and repeats. The next batch accumulates while the disk syncs.
 ///
-/// It is a thread of its own because a sync blocks for as long as the disk likes, and Swift's cooperative
-/// pool has no thread to spare for that. `log` is touched by this thread alone.
+/// It is a thread of its own because a sync blocks for an unbounded time, and Swift's cooperative pool has no
+/// thread to spare for that. `log` is touched by this thread alone.
 final class Writer: @unchecked Sendable {
   let queue = WriteQueue()
   private let counters = Mutex(LogStore.Statistics())

@@ -1,7 +1,7 @@
 internal import Cluster
 
 extension Action {
-  /// In words, without secrets.
+  /// A description for the log, without secrets.
   var summary: String {
     switch self {
     case .runTask(let launch): "run \(launch.task.containerName)"
@@ -23,7 +23,7 @@ extension Action {
     }
   }
 
-  /// Whether a line for each in the log would drown the others.
+  /// Whether logging each occurrence would flood the log.
   var isFrequent: Bool {
     switch self {
     case .cache: true
@@ -36,7 +36,7 @@ extension Action {
 extension DatabaseAction.Step {
   fileprivate var summary: String {
     switch self {
-    case .initialize: "make"
+    case .initialize: "initialize"
     case .startPrimary(let standby?): "start as the primary, waiting for \(standby),"
     case .startPrimary(nil): "start as the primary"
     case .clone(let upstream): "copy from \(upstream.address)"
@@ -44,11 +44,11 @@ extension DatabaseAction.Step {
     case .admit(let standby): "admit \(standby) to"
     case .configure: "configure"
     case .synchronize(let standby?): "let commits wait for \(standby) in"
-    case .synchronize(nil): "let commits wait for nobody in"
+    case .synchronize(nil): "stop waiting for a secondary in"
     case .stop: "stop"
     case .promote: "promote"
     case .maintain(let step): step.description
-    case .retire: "set aside"
+    case .retire: "retire"
     }
   }
 }
@@ -56,8 +56,8 @@ extension DatabaseAction.Step {
 extension CacheAction {
   fileprivate var summary: String {
     switch step {
-    case .purge(let purges, let through): "purge \(purges.count) things from \(cache) through \(through)"
-    case .flush(let through): "let \(cache) forget everything through \(through)"
+    case .purge(let purges, let through): "purge \(purges.count) items from \(cache) through \(through)"
+    case .flush(let through): "flush \(cache) through \(through)"
     }
   }
 }

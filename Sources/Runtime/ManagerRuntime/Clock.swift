@@ -3,7 +3,7 @@ internal import Raft
 
 /// The machine's clocks.
 enum Clock {
-  /// Nanoseconds since boot, also while the machine is suspended: a process that slept knows how long.
+  /// Nanoseconds since boot, including time in suspension, so that timeouts expire across a suspend.
   static var now: Instant {
     Instant(nanoseconds: read(CLOCK_BOOTTIME))
   }

@@ -3,7 +3,7 @@ internal import Cluster
 internal import DockerEngine
 
 extension DockerEngine {
-  /// A service's lines on this node, in the API's words.
+  /// A service's lines on this node, as API documents.
   func lines(
     of service: ServiceName, node: String, tail: Int?, sinceMilliseconds: Int64?, follows: Bool
   ) -> AsyncThrowingStream<APIDocuments.LogLine, any Error> {

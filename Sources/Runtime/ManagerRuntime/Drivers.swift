@@ -6,7 +6,7 @@ public import NodeNetwork
 public import PostgresServer
 public import VarnishCache
 
-/// The local services of a node, each behind its driver; what is nil is not managed here.
+/// The local services of a node, each behind its driver; nil means that the service is not managed here.
 public struct Drivers: Sendable {
   public var containers: DockerEngine?
   public var databases: PostgresServer?
@@ -16,7 +16,8 @@ public struct Drivers: Sendable {
   public var outside: OutsideProbe?
   /// Adds the settings of this node to a task, such as its telemetry endpoint.
   public var localize: @Sendable (TaskLaunch) -> TaskLaunch = { $0 }
-  /// Ends when the balancer was told something new: whoever rolls out waits for what comes of it.
+  /// The pause between two polls of HAProxy. A new configuration ends it early, because a rollout waits for
+  /// the result.
   private let balancerPause = Pause()
 
   public init(

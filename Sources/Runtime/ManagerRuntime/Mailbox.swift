@@ -3,16 +3,16 @@ internal import Manager
 internal import Raft
 internal import Synchronization
 
-/// What waits for the manager's loop. Any thread puts something in, also before there is a loop; the loop takes
-/// everything at once, so that what waits together is handled together: one write, one message.
+/// The input queue of the manager's loop. Any thread may add to it, even before the loop starts. The loop
+/// takes everything at once, so that inputs are batched into one write and one message.
 final class Mailbox: Sendable {
-  /// Everything that came since the last look.
+  /// Everything added since the last `takeAll`.
   struct Content: Sendable {
     /// In the order they came.
     var inputs: [Manager.Input] = []
     var submissions: [Manager.Submission] = []
     var purges: [Manager.PurgeRequest] = []
-    /// Who is to be answered under which token; they come before or with what bears the token.
+    /// Reply callbacks by token. Each arrives no later than the input that carries its token.
     var waiters: [(token: UInt64, answer: @Sendable (Manager.Answer) -> Void)] = []
     var viewers: [@Sendable (ClusterView) -> Void] = []
     var isClosing = false
@@ -26,14 +26,14 @@ final class Mailbox: Sendable {
     var content = Content()
     var nextToken: UInt64 = 1
     var isClosed = false
-    /// Calls the loop; nil before it has begun, and after its end.
+    /// Wakes the loop; nil before it starts and after it ends.
     var wakeUp: (@Sendable () -> Void)?
   }
 
-  /// Guards what waits; held for a few instructions only.
+  /// Guards the queue; held for a few instructions only.
   private let guarded = Mutex(Guarded())
 
-  /// From now on the loop is called, once for all that waits.
+  /// From now on `wakeUp` is called whenever the queue stops being empty.
   func open(_ wakeUp: @escaping @Sendable () -> Void) {
     let isEmpty = guarded.withLock { guarded in
       guarded.wakeUp = wakeUp

@@ -8,7 +8,7 @@ internal import PostgresServer
 internal import Raft
 internal import ServerSupport
 
-/// Whoever carries effects out.
+/// The components that carry out effects.
 struct EffectHandlers: Sendable {
   /// Nil on a worker.
   var store: LogStore?
@@ -30,7 +30,7 @@ final class ManagerLoop<Core: NodeCore> {
   private let handlers: EffectHandlers
   private let eventLoop: any EventLoop
   private var timer: Scheduled<Void>?
-  /// When the timer rings; never, if there is none.
+  /// When the timer fires; never, if there is none.
   private var timerDue = Instant.never
   private var hasEnded = false
   private var hasRequestedEncryption = false
@@ -47,7 +47,7 @@ final class ManagerLoop<Core: NodeCore> {
     manager.start(at: Clock.now, into: &effects)
     carryOut()
     setTimer()
-    // Run after everything that this turn of the event loop still reads: what comes together is stepped together.
+    // Run after the remaining reads of this event loop tick, so that inputs that arrive together are batched.
     let loop = NIOLoopBound(self, eventLoop: eventLoop)
     mailbox.open { [eventLoop] in eventLoop.execute { loop.value.turn() } }
   }
@@ -74,7 +74,8 @@ final class ManagerLoop<Core: NodeCore> {
     handlers.watchers.endLoop()
   }
 
-  /// A deadline that moved on is looked at when the earlier one comes: most do, with every heartbeat.
+  /// The timer is only ever moved earlier. Most deadlines move later with every heartbeat; that is noticed
+  /// when the timer fires.
   private func setTimer() {
     let due = Self.nextDeadline(of: &manager)
     guard due < timerDue else { return }
@@ -131,14 +132,14 @@ final class ManagerLoop<Core: NodeCore> {
       case .event(let event):
         log(event)
       case .halted(let reason):
-        handlers.logger.critical("the manager has stopped for good", metadata: ["reason": "\(reason)"])
+        handlers.logger.critical("the manager has halted", metadata: ["reason": "\(reason)"])
         handlers.halt.yield(reason)
       }
     }
     effects.removeAll(keepingCapacity: true)
     for (peer, frames) in frames { handlers.peers.send(to: peer, frames: frames) }
     encryptLogIfDue()
-    // After the messages: the way to the others' disks is the longer one.
+    // Write after sending, because replication to the peers' disks takes longer.
     for write in writes { handlers.store?.submit(write) }
     if let settings { handlers.drivers.configure(settings) }
     if hasChanged { handlers.watchers.tick() }
@@ -177,7 +178,7 @@ final class ManagerLoop<Core: NodeCore> {
       let result = await handlers.drivers.perform(action)
       switch result {
       case .failed(let reason), .refused(let reason):
-        // The manager tells whether that is news: it tries again, and again.
+        // Debug level only: the manager retries, and reports the failure when it changes.
         handlers.logger.debug(
           "action failed", metadata: ["action": "\(action.summary)", "reason": "\(reason)"])
       case .partial(let reason):

@@ -11,13 +11,13 @@ public import Raft
 public import ServerSupport
 internal import Synchronization
 
-/// ManagerRuntime: the shell around `Manager`. One loop steps it (`ManagerLoop`): it takes everything that waits, steps,
-/// and hands each effect to whoever carries it out — the log store, the peers, the drivers, the waiting clients —
-/// none of which blocks it. All decisions are the manager's.
+/// ManagerRuntime: the shell around `Manager`. One loop steps it (`ManagerLoop`): it takes everything that
+/// waits, steps, and hands each effect to its handler — the log store, the peers, the drivers, the waiting
+/// clients — none of which blocks it. All decisions are the manager's.
 ///
-/// That loop is an event loop of its own, and the peers' sockets live on it: what a peer says is stepped, and what the
-/// manager says to it is written, without a thread that has to be woken in between. The clients' sockets live on
-/// others: however much they send, the managers hear each other.
+/// The loop has its own event loop, which also serves the peer sockets, so peer messages are handled and
+/// answered without a thread switch. Client sockets are on other event loops, so client load cannot delay
+/// traffic between managers.
 public final class ManagerRuntime: Sendable {
   private let mailbox: Mailbox
   private let node: String
@@ -26,16 +26,16 @@ public final class ManagerRuntime: Sendable {
   private let peers: Peers
   private let watchers = Watchers()
   private let group: MultiThreadedEventLoopGroup
-  /// Its event loop takes no more work then.
+  /// Once set, the event loop accepts no more work.
   private let isShutDown = Atomic<Bool>(false)
   private let halt: AsyncStream<String>.Continuation
-  /// Ends with the reason when the manager has stopped for good by itself.
+  /// Yields the reason when the manager halts itself.
   public let halted: AsyncStream<String>
 
   /// Opens the log, connects the peers and starts the loop.
   ///
   /// - Parameters:
-  ///   - dataFolder: of this manager alone; made by its owner.
+  ///   - dataDirectory: used by this manager alone; the caller creates it.
   ///   - key: encrypts the log.
   ///   - peers: makes the link's configuration from the disk's incarnation, which the log knows.
   /// - Throws: `LogStoreError` or `PeersError`; nothing is left running then.
@@ -157,8 +157,8 @@ public final class ManagerRuntime: Sendable {
     try peers.setCredentials(credentials)
   }
 
-  /// Answers whoever waits, makes the log durable, and closes everything. Containers and servers run on. To be called
-  /// again does nothing.
+  /// Answers pending requests, makes the log durable, and closes everything. Containers and servers keep
+  /// running. A second call does nothing.
   public func shutdown() async {
     mailbox.close()
     await watchers.untilLoopEnded()
@@ -216,7 +216,7 @@ extension ManagerRuntime: ManagerGateway {
   public func logs(
     of service: ServiceName, tail: Int?, sinceMilliseconds: Int64?, follows: Bool
   ) async throws(GatewayError) -> AsyncThrowingStream<APIDocuments.LogLine, any Error> {
-    // A node without containers has nothing to say, and that is all there is of it.
+    // A node without Docker has no container logs.
     guard let containers = drivers.containers else { return AsyncThrowingStream { $0.finish() } }
     return containers.lines(
       of: service, node: node, tail: tail, sinceMilliseconds: sinceMilliseconds, follows: follows)

@@ -2,7 +2,7 @@ internal import Cluster
 internal import Manager
 internal import Raft
 
-/// What `ManagerLoop` steps: a manager or a worker.
+/// The state machine that `ManagerLoop` steps: a manager or a worker.
 protocol NodeCore: Sendable {
   var state: State { get }
   var nextDeadline: Instant { get }

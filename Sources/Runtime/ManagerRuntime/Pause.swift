@@ -1,6 +1,6 @@
 internal import Synchronization
 
-/// A sleep between two looks that anyone can cut short.
+/// A sleep between two polls that can be ended early.
 package final class Pause: Sendable {
   private struct Guarded {
     var sleeping: _Concurrency.Task<Void, Never>?

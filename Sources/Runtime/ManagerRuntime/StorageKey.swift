@@ -3,8 +3,8 @@ internal import Crypto
 internal import FoundationEssentials
 public import LogStore
 
-/// The key that protects a manager's log. It is derived from the manager's private key, which is outside the data
-/// directory, exists on every manager already, and is part of the directory that `tercet bootstrap` wrote.
+/// The key that protects a manager's log. It is derived from the manager's private key, which is outside the
+/// data directory, exists on every manager already, and is written when the node is set up.
 public struct StorageKey: StoreKey {
   private let wrapping: Cipher
 

@@ -1,6 +1,6 @@
 internal import Synchronization
 
-/// Who wants to know when the view changes, and when the loop ends.
+/// The subscribers to view changes and to the end of the loop.
 final class Watchers: Sendable {
   private struct Guarded {
     var streams: [UInt64: AsyncStream<Void>.Continuation] = [:]

@@ -3,12 +3,11 @@ import NIOPosix
 import NIOSSL
 import Raft
 
-/// Takes the peers' connections, and keeps strangers from taking more than their share. Lives on the event
-/// loop.
+/// Accepts peer connections, and limits the number of unauthenticated ones. Confined to the event loop.
 final class Acceptor: LinkOwner {
   private let board: Switchboard
   private let limit: Int
-  /// Those who have not shown who they are, the oldest first.
+  /// Unauthenticated connections, oldest first.
   private var unknown: [Link] = []
   /// At most one connection a peer: the newest, because the peer opens a new one only when the old is dead.
   private var known: [NodeID: Link] = [:]
@@ -42,7 +41,7 @@ final class Acceptor: LinkOwner {
     return bootstrap.bind(host: host, port: port)
   }
 
-  /// Closes the connections of whoever was removed.
+  /// Closes the connections of removed nodes.
   func membersChanged() {
     for link in known.values {
       if let peer = link.peer, !members.takes(peer) { link.close(because: .removed(peer)) }
@@ -63,7 +62,7 @@ final class Acceptor: LinkOwner {
     if unknown.count > limit { unknown.first?.close(because: .crowdedOut(limit: limit)) }
   }
 
-  // MARK: What a link says
+  // MARK: LinkOwner
 
   func opened(_ link: Link, by hello: Hello) {
     forget(link)

@@ -2,7 +2,7 @@ public import ClusterAuthority
 public import Raft
 
 extension Peers {
-  /// A manager as the others find it.
+  /// A peer and its address.
   public struct Member: Hashable, Sendable {
     public var node: NodeID
     /// For logs.
@@ -19,9 +19,10 @@ extension Peers {
     }
   }
 
-  /// What the link needs to know at its start.
+  /// The settings of the peer transport.
   public struct Configuration: Sendable {
-    /// Who this manager is, and whom it trusts. The node and the cluster are those of the certificate.
+    /// This node's certificate, key and trusted authority. The node and the cluster are those of the
+    /// certificate.
     public var credentials: Credentials
     /// This manager's disk.
     public var incarnation: Incarnation
@@ -49,24 +50,24 @@ extension Peers {
     }
   }
 
-  /// How much a peer, or a stranger, may take.
+  /// Resource limits for peers and unauthenticated connections.
   public struct Limits: Hashable, Sendable {
     /// The longest frame, in bytes; equal on all managers.
     public var frameBytes = 4 << 20
-    /// What may wait for one peer while it is connected: frames, and bytes (at least one frame's).
+    /// The queue limits of a connected peer: frames, and bytes (at least one frame's).
     public var queuedFrames = 8192
     public var queuedBytes = 16 << 20
-    /// How many frames are kept for a peer that is not connected. A few: what is older than an election
-    /// only delays what matters when the peer is back.
+    /// How many frames are kept for a peer that is not connected. Few, because frames older than an election
+    /// would only delay current ones when the peer returns.
     public var keptFrames = 64
-    /// Connections that have not yet shown who they are. One more closes the oldest of them, so that a flood
-    /// of silent connections cannot lock the members out.
+    /// The most unauthenticated connections. One more closes the oldest of them, so that a flood of silent
+    /// connections cannot lock the members out.
     public var unknownConnections = 64
 
     public init() {}
   }
 
-  /// How long things may take.
+  /// Timeouts and redial intervals.
   public struct Timings: Hashable, Sendable {
     /// For TCP to connect.
     public var connect = Duration.milliseconds(500)
@@ -78,8 +79,8 @@ extension Peers {
     public var shortestRedial = Duration.milliseconds(50)
     /// Half a second bounds how late a healed network is noticed, for two packets a second and peer.
     public var longestRedial = Duration.milliseconds(500)
-    /// How long sent bytes may stay unacknowledged before the connection is given up. Retransmissions double
-    /// their distance up to here, so it also bounds how late a link that healed in time speaks again.
+    /// How long sent bytes may stay unacknowledged before the connection is closed. The retransmission
+    /// interval doubles up to this limit, so it also bounds how late a link that healed in time resumes.
     public var silence = Duration.seconds(2)
 
     public init() {}

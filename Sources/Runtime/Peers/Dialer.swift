@@ -38,7 +38,7 @@ final class Dialer: LinkOwner {
 
   var members: MemberTable { board.members }
 
-  // MARK: What the switchboard asks
+  // MARK: Calls from the switchboard
 
   /// Dials unless it already does: the peer may be there.
   func dialNow() {
@@ -56,7 +56,7 @@ final class Dialer: LinkOwner {
     dialNow()
   }
 
-  /// Ends for good.
+  /// Stops permanently.
   func stop(because reason: LinkFailure) {
     abandon(because: reason)
     if case .waiting(let due) = state { due?.cancel() }
@@ -73,7 +73,7 @@ final class Dialer: LinkOwner {
     }
   }
 
-  // MARK: What the link says
+  // MARK: LinkOwner
 
   func opened(_ link: Link, by hello: Hello) {
     guard case .greeting(let current) = state, current === link else { return }
@@ -168,7 +168,7 @@ final class Dialer: LinkOwner {
       })
   }
 
-  /// Gives up the present attempt or connection; leaves the dialer waiting for nothing.
+  /// Ends the current attempt or connection, without scheduling another.
   private func abandon(because reason: LinkFailure) {
     let left = state
     if case .stopped = left { return }

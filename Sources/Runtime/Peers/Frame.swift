@@ -3,15 +3,16 @@ package import NIOCore
 /// One unit on the wire: a length (32 bits, network order) that counts what follows it, a kind (one byte),
 /// and the payload.
 package struct Frame: Equatable, Sendable {
-  /// What a frame is to the link. What a payload means is the caller's.
+  /// The frame's role in the protocol. The caller interprets payloads.
   package enum Kind: UInt8, Sendable {
-    /// Who speaks; first in each direction, and only there.
+    /// Identifies the sender. Only valid as the first frame in each direction.
     case hello = 1
     /// Why the sender is about to close the connection, as text.
     case refusal = 2
     /// The caller's bytes.
     case payload = 3
-    /// That the receiver was removed from the cluster, as text, before the sender closes the connection.
+    /// Tells the receiver, as text, that it was removed from the cluster. The sender then closes the
+    /// connection.
     case dismissal = 4
   }
 
@@ -42,8 +43,8 @@ package struct Frame: Equatable, Sendable {
   }
 }
 
-/// Cuts a stream of bytes into frames. It holds no more than what has arrived: a length that is claimed
-/// costs nothing, and one above the limit ends the stream.
+/// Cuts a stream of bytes into frames. It holds no more than what has arrived: an announced length allocates
+/// nothing, and one above the limit ends the stream.
 package struct FrameDecoder: Sendable {
   /// The longest payload that is accepted, in bytes.
   package var maximumPayloadBytes: Int

@@ -1,7 +1,7 @@
 import DequeModule
 
 /// The frames that wait for one peer. It never holds more than its bounds: the oldest frames go first,
-/// because what consensus said last makes what it said before superfluous.
+/// because newer Raft messages supersede older ones.
 package struct FrameQueue: Sendable {
   package struct Bounds: Hashable, Sendable {
     package var frames: Int
@@ -16,7 +16,7 @@ package struct FrameQueue: Sendable {
   private var waiting: Deque<[UInt8]> = []
   /// The payload bytes that wait.
   package private(set) var bytes = 0
-  /// The frames that were let go, since the beginning.
+  /// The total number of dropped frames.
   package private(set) var dropped: UInt64 = 0
   package private(set) var bounds: Bounds
 
@@ -45,7 +45,7 @@ package struct FrameQueue: Sendable {
     return taken
   }
 
-  /// Changes the bounds; what no longer fits is let go.
+  /// Changes the bounds; frames that no longer fit are dropped.
   package mutating func setBounds(_ bounds: Bounds) {
     self.bounds = bounds
     dropExcess()

@@ -1,8 +1,8 @@
 package import ClusterAuthority
 package import Raft
 
-/// The course of one connection, without its sockets: first TLS, then a hello in each direction, then
-/// payloads from the dialer to the acceptor. Whatever comes out of turn is a `LinkFailure` and the end.
+/// The state machine of one connection, without sockets: first TLS, then a hello in each direction, then
+/// payloads from the dialer to the acceptor. A frame out of order is a `LinkFailure` and ends the connection.
 ///
 /// The dialer speaks first. The acceptor answers with its own hello only when it accepts, so that the
 /// dialer's link is open exactly when the other side takes its frames.
@@ -39,7 +39,7 @@ package struct Handshake: Sendable {
   /// Whether frames flow.
   package var isOpen: Bool { if case .open = state { true } else { false } }
 
-  /// TLS is done and `identity` stands in the certificate that it verified.
+  /// Handles the end of the TLS handshake; `identity` is from the verified certificate.
   package mutating func secured(
     by identity: PeerIdentity, members: MemberTable
   ) throws(LinkFailure) -> Action {
@@ -60,7 +60,7 @@ package struct Handshake: Sendable {
     switch (state, frame.kind) {
     case (.greeting, .dismissal) where role != .acceptor, (.open, .dismissal) where role != .acceptor:
       throw .dismissed(Self.reason(in: frame))
-    // Whoever is removed hears so on its own connections, too.
+    // A removed node is also told so on connections that it accepted; there it counts as a plain refusal.
     case (.greeting, .refusal), (.open, .refusal), (.greeting, .dismissal), (.open, .dismissal):
       throw .refusedByPeer(Self.reason(in: frame))
     case (.greeting(let node), .hello):

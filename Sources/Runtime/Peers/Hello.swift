@@ -1,7 +1,7 @@
 import NIOCore
 package import Raft
 
-/// The first frame in each direction of a connection: who speaks, and which versions of the protocol.
+/// The first frame in each direction of a connection: the sender's identity and protocol versions.
 ///
 /// Its payload, numbers in network order: the magic, the lowest and the highest protocol version (16 bits
 /// each), the node (64 bits), the incarnation (16 bytes), the cluster and the software's version (each a
@@ -43,8 +43,8 @@ package struct Hello: Hashable, Sendable {
 
   /// Reads a payload.
   ///
-  /// - Throws: `LinkFailure.malformedHello`; `.noCommonVersion` before anything behind the versions is looked
-  ///   at, because another version may lay it out in another way.
+  /// - Throws: `LinkFailure.malformedHello`; `.noCommonVersion` before anything after the versions is read,
+  ///   because another version may lay it out in another way.
   package init(decoding payload: [UInt8]) throws(LinkFailure) {
     var buffer = ByteBuffer(bytes: payload)
     guard buffer.readBytes(length: Self.magic.count) == Self.magic else {
@@ -87,7 +87,7 @@ package struct Hello: Hashable, Sendable {
     return text
   }
 
-  /// Text from afar ends in logs: only printable ASCII, so that it cannot forge a line.
+  /// Remote text is logged, so only printable ASCII is kept: it must not be able to forge a log line.
   package static func printable(_ text: String, limit: Int) -> String {
     String(
       decoding: text.utf8.lazy.prefix(limit).map { (0x20...0x7e).contains($0) ? $0 : UInt8(ascii: "?") },

@@ -4,7 +4,7 @@ import NIOSSL
 import NIOTLS
 import Raft
 
-/// Who learns what happens to a connection. All calls come on the event loop.
+/// Receives a connection's events. All calls come on the event loop.
 protocol LinkOwner: AnyObject {
   /// The members as they are now.
   var members: MemberTable { get }
@@ -14,11 +14,11 @@ protocol LinkOwner: AnyObject {
   func received(_ frames: [[UInt8]], bytes: Int, on link: Link)
   /// The socket takes bytes again.
   func becameWritable(_ link: Link)
-  /// The connection is over, or never came to be; the last call about it.
+  /// The connection has ended or could not be established. No further call follows.
   func closed(_ link: Link, because failure: LinkFailure)
 }
 
-/// One connection: drives a `Handshake` with what TLS and the socket say. Lives on the event loop.
+/// One connection: drives a `Handshake` with TLS and socket events. Lives on the event loop.
 final class Link: ChannelInboundHandler {
   typealias InboundIn = ByteBuffer
   typealias OutboundOut = ByteBuffer
@@ -30,7 +30,7 @@ final class Link: ChannelInboundHandler {
     var maximumPayloadBytes: Int
   }
 
-  /// Whoever is not yet known gets no more room than a hello needs.
+  /// The frame size limit until the hello has been accepted.
   static let maximumHelloBytes = 4096
 
   private let settings: Settings
@@ -58,7 +58,7 @@ final class Link: ChannelInboundHandler {
     self.owner = owner
   }
 
-  // MARK: What the owner asks
+  // MARK: Calls from the owner
 
   var isWritable: Bool { context?.channel.isWritable ?? false }
 
@@ -73,7 +73,7 @@ final class Link: ChannelInboundHandler {
     context.writeAndFlush(wrapOutboundOut(buffer), promise: nil)
   }
 
-  /// Ends the connection now and tells the other side why, if it has shown who it is.
+  /// Ends the connection now and tells the other side why, if it has authenticated.
   func close(because reason: LinkFailure) {
     guard failure == nil else { return }
     failure = reason
@@ -92,8 +92,8 @@ final class Link: ChannelInboundHandler {
     context.writeAndFlush(wrapOutboundOut(frame.encoded()), promise: nil)
   }
 
-  /// Closes below TLS: TLS would first wait for the other side's farewell, and so let anyone hold a socket.
-  /// Nothing is lost by it: a frame that is cut off is recognised as such by its length.
+  /// Closes below TLS, which would wait for the other side's `close_notify` and so let anyone hold a socket
+  /// open. This is safe, because the length prefix reveals a truncated frame.
   private func closeSocket(_ context: ChannelHandlerContext) {
     if let tls = try? context.pipeline.syncOperations.context(handlerType: NIOSSLHandler.self) {
       tls.close(promise: nil)
@@ -102,7 +102,7 @@ final class Link: ChannelInboundHandler {
     }
   }
 
-  // MARK: What the channel says
+  // MARK: ChannelInboundHandler
 
   func handlerAdded(context: ChannelHandlerContext) {
     self.context = context
@@ -111,7 +111,7 @@ final class Link: ChannelInboundHandler {
 
   func handlerRemoved(context: ChannelHandlerContext) {
     self.context = nil
-    // A channel that never became active tells it only here.
+    // This is the only notification for a channel that never became active.
     close(because: .closed(LinkFailure.byPeer))
   }
 

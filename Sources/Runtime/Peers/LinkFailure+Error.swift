@@ -4,7 +4,7 @@ import NIOPosix
 import NIOSSL
 
 extension LinkFailure {
-  /// What an error of an established channel means.
+  /// Classifies an error of an established channel.
   init(_ error: any Error, whileSecuring: Bool) {
     switch error {
     case NIOSSLError.uncleanShutdown:
@@ -23,10 +23,10 @@ extension LinkFailure {
     self = .unreachable(Self.words(for: error))
   }
 
-  /// The other side's end, without a reason.
+  /// The reason for a connection that the other side closed without giving one.
   static let byPeer = "the other side closed it"
 
-  /// What went wrong, without places in source files and without anything unprintable.
+  /// The error's text, without source locations and unprintable characters.
   private static func words(for error: any Error) -> String {
     let text =
       switch error {

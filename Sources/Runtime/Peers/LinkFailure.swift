@@ -1,15 +1,15 @@
 package import ClusterAuthority
 package import Raft
 
-/// Why a connection between managers ended, or never came to be.
+/// Why a connection between managers ended or could not be established.
 package enum LinkFailure: Error, Hashable, Sendable, CustomStringConvertible {
   /// No connection: refused, no route, timed out, name not found.
   case unreachable(String)
-  /// TLS failed: no certificate, another authority's, an old version, or bytes that are no TLS.
+  /// TLS failed: no certificate, another authority's, an old version, or bytes that are not TLS.
   case tls(String)
-  /// TLS or the hello did not come to an end in time.
+  /// TLS or the hello did not finish in time.
   case tooSlow
-  /// More connections than allowed had not yet shown who they are, and this was the oldest.
+  /// More connections than allowed were unauthenticated, and this was the oldest.
   case crowdedOut(limit: Int)
   /// The certificate is the authority's and names nobody.
   case noIdentity(String)
@@ -27,7 +27,7 @@ package enum LinkFailure: Error, Hashable, Sendable, CustomStringConvertible {
   case identityMismatch(certificate: NodeID, hello: NodeID)
   /// The two programs are too many versions apart.
   case noCommonVersion(theirs: ClosedRange<UInt16>, ours: ClosedRange<UInt16>)
-  /// The first frame is no hello.
+  /// The first frame is not a valid hello.
   case malformedHello(String)
   /// A frame that breaks the format.
   case malformedFrame(String)
@@ -48,7 +48,7 @@ package enum LinkFailure: Error, Hashable, Sendable, CustomStringConvertible {
   /// This manager stops.
   case stopping
 
-  /// A word for logs and metrics; the reasons are few, so that it may be a key.
+  /// A code for logs and metrics. There are few, so it can be a label value.
   package var code: String {
     switch self {
     case .unreachable: "unreachable"
@@ -88,7 +88,7 @@ package enum LinkFailure: Error, Hashable, Sendable, CustomStringConvertible {
     case .notAManager(let identity): "the certificate belongs to \(identity); only managers speak here"
     case .foreignCluster(let cluster): "it belongs to another cluster, '\(cluster)'"
     case .ourselves:
-      "it carries this manager's own identity; each manager needs the folder that was made for it"
+      "it carries this manager's own identity; each manager needs its own certificate"
     case .removed(let node): "\(node) was removed from the cluster"
     case .unexpectedPeer(let expected, let found):
       "\(found) answered where \(expected) was expected; check the members' addresses"
@@ -110,7 +110,7 @@ package enum LinkFailure: Error, Hashable, Sendable, CustomStringConvertible {
     }
   }
 
-  /// Whether it belongs to the ordinary life of a link, rather than being somebody's mistake or attack.
+  /// Whether it is part of normal operation, rather than a misconfiguration or an attack.
   package var isOrdinary: Bool {
     switch self {
     case .closed, .replaced, .moved, .stopping: true

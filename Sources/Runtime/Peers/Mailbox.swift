@@ -2,12 +2,12 @@ import NIOCore
 import Raft
 import Synchronization
 
-/// All that the callers' threads and the event loop share about one peer: the frames that wait for it, and
-/// how the link fares. The lock guards both and is held for a few operations on the queue at most.
+/// The state of one peer that callers share with the event loop: the send queue and the link's status. The
+/// lock guards both and is held for a few queue operations at most.
 final class Mailbox: Sendable {
-  /// Who moves the queue next.
+  /// Determines what drains the queue next.
   private enum Flow {
-    /// Nobody: there is no link.
+    /// There is no connection.
     case closed
     /// The next caller to send wakes the event loop.
     case idle

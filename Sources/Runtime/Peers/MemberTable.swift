@@ -1,7 +1,7 @@
 package import ClusterAuthority
 package import Raft
 
-/// Whom this manager speaks with, and the judgement on whoever claims to be a manager of the cluster.
+/// This node's peers, and the checks on a connecting node's identity.
 package struct MemberTable: Sendable {
   package let own: NodeID
   package let cluster: String
@@ -41,8 +41,7 @@ package struct MemberTable: Sendable {
     return node
   }
 
-  /// Refuses a hello that does not fit the certificate behind which it came. Which disk is the member's is for the
-  /// manager to judge.
+  /// Rejects a hello that does not match the connection's certificate. The manager checks the incarnation.
   package func check(_ hello: Hello, from node: NodeID) throws(LinkFailure) {
     guard hello.cluster == cluster else { throw .foreignCluster(hello.cluster) }
     guard hello.node == node else { throw .identityMismatch(certificate: node, hello: hello.node) }

@@ -1,13 +1,13 @@
 public import Raft
 
-/// How the link with one peer fares.
+/// The status of the link to one peer.
 public struct PeerStatus: Sendable {
   /// The link on which this manager's frames go out.
   public struct Connection: Hashable, Sendable {
     /// The peer's disk.
     public var incarnation: Incarnation
     public var softwareVersion: String
-    /// How long the connection stands.
+    /// How long the connection has been open.
     public var age: Duration
     /// The kernel's smoothed estimate, at most a second old; nil until it was first read.
     public var roundTrip: Duration?
@@ -20,8 +20,8 @@ public struct PeerStatus: Sendable {
   public var isReceiving: Bool
   public var queuedFrames: Int
   public var queuedBytes: Int
-  /// Frames that found no room, since the peer became a member. Frames that were in a connection when it
-  /// broke are not counted: nobody knows whether they arrived.
+  /// Frames dropped from a full queue since the peer became a member. Frames that were in a connection when
+  /// it broke are not counted: nobody knows whether they arrived.
   public var droppedFrames: UInt64
   public var sent: Traffic
   public var received: Traffic
@@ -29,7 +29,7 @@ public struct PeerStatus: Sendable {
   public var lastFailure: String?
 }
 
-/// What went over a link since the peer became a member: payloads only, without TLS and framing.
+/// The traffic of a link since the peer became a member: payloads only, without TLS and framing.
 public struct Traffic: Hashable, Sendable {
   public var frames: UInt64
   public var bytes: UInt64

@@ -1,16 +1,16 @@
 public import ClusterAuthority
-/// Peers: the link between managers. It carries opaque frames, fast and without promise: a frame arrives
-/// once and in order, or it is lost with its connection or its place in the queue. Consensus repeats itself.
+/// Peers: the transport between nodes. It carries opaque frames without a delivery guarantee: a frame arrives
+/// once and in order, or is lost with its connection or dropped from a full queue. Raft retransmits.
 ///
 /// Every manager listens, and dials every other one. **Each direction has a connection of its own**: frames
 /// go out on the connection that was dialed and come in on those that were accepted. So no two managers have
-/// to agree on which of two simultaneous connections lives, a network that passes one direction only costs
-/// only the other, and a full socket never holds up what comes the other way. The price is a second TLS
-/// session for each pair. A peer that reached us is dialed at once, so that both directions heal together.
+/// to agree on which of two simultaneous connections lives, a one-way partition affects only that direction,
+/// and a full socket never blocks the opposite direction. The price is a second TLS session for each pair. A
+/// peer that reached us is dialed at once, so that both directions heal together.
 ///
-/// Nothing that arrives is believed before TLS 1.3 verified a certificate of the cluster's authority, the
-/// certificate names a manager that was not removed, and the hello agrees with it. All sockets share one event
-/// loop; callers on any thread only ever touch a peer's bounded queue.
+/// No frame is accepted until TLS 1.3 has verified a certificate of the cluster's authority, the certificate
+/// names a manager that was not removed, and the hello agrees with it. All sockets share one event loop;
+/// callers on any thread only ever touch a peer's bounded queue.
 public import Logging
 public import NIOCore
 public import Raft
@@ -18,7 +18,7 @@ import Synchronization
 
 /// The link of one manager with all others. End it with `shutdown()`.
 public final class Peers: Sendable {
-  /// Learns what happens, on the event loop's thread: it must not block, and hands on what takes long.
+  /// Receives events on the event loop's thread. It must not block.
   public typealias Handler = @Sendable (PeerEvent) -> Void
 
   private struct Directory {
@@ -77,8 +77,8 @@ public final class Peers: Sendable {
       Directory(members: MemberTable(own: hello.node, cluster: hello.cluster, members: [])))
   }
 
-  /// Queues a frame for a peer; never blocks. When the queue is full the oldest frames go; what is sent to
-  /// nobody's number is let go at once.
+  /// Queues a frame for a peer; never blocks. A full queue drops its oldest frames. Frames for an unknown
+  /// node are dropped.
   public func send(to node: NodeID, frame: [UInt8]) {
     send(to: node, frames: CollectionOfOne(frame))
   }
@@ -106,10 +106,11 @@ public final class Peers: Sendable {
     }
   }
 
-  /// Replaces the members: new ones are dialed, those who are gone no longer, those who moved at their new address.
+  /// Replaces the members: dials new ones, stops dialing former ones, and redials those whose address
+  /// changed.
   ///
-  /// - Parameter removed: managers that are disconnected and refused. Any other manager of the cluster may connect,
-  ///   member or not: only its certificate can say what this manager has not heard yet.
+  /// - Parameter removed: managers that are disconnected and refused. Any other manager of the cluster may
+  ///   connect, member or not: its certificate suffices, since this manager may not have learned of it yet.
   public func setMembers(_ members: [Member], removed: [NodeID] = []) {
     let bounds = (
       open: FrameQueue.Bounds(frames: limits.queuedFrames, bytes: limits.queuedBytes),
@@ -135,14 +136,13 @@ public final class Peers: Sendable {
     eventLoop.execute { [board] in board.value.tls = tls }
   }
 
-  /// How each link fares, in ascending order of the peers' numbers.
+  /// The status of each link, in ascending order of the peers' numbers.
   public func status() -> [PeerStatus] {
     let (members, mailboxes) = directory.withLock { ($0.members.sorted, $0.mailboxes) }
     return members.compactMap { member in mailboxes[member.node]?.status(of: member) }
   }
 
-  /// Closes all connections. No event comes after it returns; frames that still wait are let go. May be
-  /// called twice.
+  /// Closes all connections. No event comes after it returns; queued frames are dropped. May be called twice.
   public func shutdown() async {
     // It can only fail when the event loop itself is gone, and with it all connections.
     try? await eventLoop.flatSubmit { [board] in board.value.stop() }.get()

@@ -10,7 +10,7 @@ public enum PeersError: Error, Equatable, Sendable, CustomStringConvertible {
   public var description: String {
     switch self {
     case .badCredentials(let reason):
-      "the manager's certificate cannot be used: \(reason); use the folder that `tercet bootstrap` made for it"
+      "the manager's certificate cannot be used: \(reason); use the files that `tercet` wrote for this node"
     case .badConfiguration(let reason):
       "the peers' link is configured wrongly: \(reason)"
     case .cannotListen(let host, let port, let reason):

@@ -2,7 +2,7 @@ import Glibc
 import NIOCore
 import Raft
 
-/// What makes the kernel notice a cut link soon.
+/// Socket options that make the kernel detect a cut link quickly.
 enum SocketOptions {
   /// Idle seconds before the first probe, seconds between probes, and probes without an answer. With
   /// `TCP_USER_TIMEOUT` set, that bounds the whole (tcp(7)); the count only has to be higher.

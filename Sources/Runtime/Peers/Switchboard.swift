@@ -4,8 +4,8 @@ import NIOSSL
 import Raft
 import Support
 
-/// Everything of the link that lives on its event loop: the members, a dialer for each, the acceptor, and
-/// the way to the log and to the user's handler.
+/// The transport's state on its event loop: the members, a dialer for each, the acceptor, the logger and the
+/// event handler.
 final class Switchboard {
   let eventLoop: any EventLoop
   var tls: TLSContexts
@@ -39,7 +39,7 @@ final class Switchboard {
 
   // MARK: Start and stop
 
-  /// Opens the door; the future gives the port.
+  /// Starts listening; the future gives the port.
   func listen(_ configuration: Peers.Configuration) -> EventLoopFuture<Int> {
     let acceptor = Acceptor(board: self, limit: configuration.limits.unknownConnections)
     self.acceptor = acceptor
@@ -63,7 +63,7 @@ final class Switchboard {
     dialers = [:]
     acceptor = nil
     let closed = listener?.close() ?? eventLoop.makeSucceededVoidFuture()
-    // A listener that the system closed before is as good.
+    // It does not matter if the listener was closed already.
     return closed.recover { _ in }
   }
 

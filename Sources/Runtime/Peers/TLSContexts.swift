@@ -1,15 +1,16 @@
 import ClusterAuthority
 import NIOSSL
 
-/// TLS 1.3 in both directions, with the cluster's authority as the only root (or with both, while it is replaced). Host names are not compared:
-/// who a peer is stands in its certificate's identity, wherever its address may have moved.
+/// TLS 1.3 in both directions, with the cluster's authority as the only root (or with both, while it is
+/// replaced). Host names are not compared: a peer is identified by its certificate, even if its address
+/// changes.
 struct TLSContexts: Sendable {
   let client: NIOSSLContext
   let server: NIOSSLContext
 
   init(_ credentials: Credentials) throws(PeersError) {
     do {
-      // An old one and its successor stand in one file for a while.
+      // While the authority is replaced, the file holds the old and the new one.
       let authority = try NIOSSLCertificate.fromPEMBytes(Array(credentials.authorityPEM.utf8))
       let certificate = try NIOSSLCertificate(bytes: Array(credentials.certificatePEM.utf8), format: .pem)
       let key = try NIOSSLPrivateKey(bytes: Array(credentials.keyPEM.utf8), format: .pem)

@@ -84,7 +84,7 @@ final class Goals {
       ?? (try? sessions[zone]?.query(statement, seconds: seconds))
   }
 
-  /// In the log and in fact: the leader takes a while to give up a secondary.
+  /// In the log and in fact: the leader takes a while to drop a secondary.
   private func databaseShortfall(_ status: Status) -> String? {
     guard let database = status.database(workload.login.name) else {
       return status.services.contains { $0.name == workload.service.description }

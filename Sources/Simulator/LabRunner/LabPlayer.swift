@@ -30,7 +30,7 @@ package struct LabOptions: Sendable {
 
 package struct LabOutcome: Sendable {
   package var findings: [Finding] = []
-  /// What the clients saw, in one line.
+  /// The clients' results, in one line.
   package var summary = ""
   package var setUpSeconds = 0.0
   package var seconds = 0.0

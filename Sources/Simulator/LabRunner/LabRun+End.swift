@@ -29,7 +29,7 @@ extension LabRun {
     if expected.contains(.freshRow), scenario.start == .settled { try awaitRow() }
   }
 
-  /// Ends drains and a paused database, like an operator who does not give up. Returns what was left.
+  /// Ends drains and a paused database, retrying like an operator. Returns a request that is not applied yet.
   private func undoRequests() -> String? {
     guard let status = goals.currentStatus() else { return nil }
     var requests = status.nodes.filter { $0.availability == "drained" }.map {

@@ -1,4 +1,4 @@
-/* What the lab runner needs of libcurl and Linux, and Swift cannot call: variadic functions and GNU extensions. */
+/* Wrappers for the variadic functions and GNU extensions that the lab runner needs and Swift cannot call. */
 #include <curl/curl.h>
 #include <linux/sched.h>
 #include <sys/syscall.h>

@@ -1,18 +1,18 @@
 import Glibc
 
-/// What a program says to whoever has started it. A program whose result cannot be written has nothing more to do.
+/// A program's output. The program exits if its result cannot be written.
 public struct ProgramOutput: Sendable {
-  /// As the shell would tell of a program that SIGPIPE has ended. Not 0: whoever reads no further does not know the
-  /// rest, and how it ended.
+  /// The exit code that a shell reports after SIGPIPE. Not 0, because the reader has not seen the rest of the
+  /// output or the outcome.
   public static let readerGone: CInt = 128 + SIGPIPE
 
   private let program: String
 
-  /// - Parameter program: the name before its complaints.
+  /// - Parameter program: the prefix of error messages.
   public init(program: String) { self.program = program }
 
-  /// Writes a part of the result to standard output. When that fails the program ends: without a word when the reader
-  /// has gone (`tercet log | head -1`), with the reason and 1 otherwise.
+  /// Writes to standard output. On failure the program exits: silently if the reader has gone (`tercet log |
+  /// head -1`), otherwise with the reason and exit code 1.
   public func write(_ text: String) {
     guard let number = StandardStream.output.write(text).errorNumber else { return }
     guard number != EPIPE else { exit(Self.readerGone) }
@@ -23,7 +23,7 @@ public struct ProgramOutput: Sendable {
 
   public func line(_ text: String) { write(text + "\n") }
 
-  /// Writes a line to standard error. Where that cannot be written nobody can be told so: the exit code has to do.
+  /// Writes a line to standard error. A failure cannot be reported anywhere, so it is ignored.
   public func diagnostic(_ text: String) {
     StandardStream.error.write(text + "\n")
   }

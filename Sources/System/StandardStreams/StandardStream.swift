@@ -1,7 +1,7 @@
 /// StandardStreams: text for standard output and standard error, by write(2) itself.
 ///
-/// Foundation's `FileHandle.write(_:)` ends the process with a crash when a write fails, and `print` does not tell. But
-/// writes do fail: on a disk that is full, and when whoever read the other end of a pipe has gone.
+/// Foundation's `FileHandle.write(_:)` crashes when a write fails, and `print` ignores the failure. Writes do
+/// fail: on a full disk, and on a pipe whose reader has gone.
 import Glibc
 
 /// One of the process's two streams for text.
@@ -11,11 +11,11 @@ public enum StandardStream: CInt, Sendable {
 }
 
 extension StandardStream {
-  /// How far a write came.
+  /// The result of a write.
   public struct Written: Hashable, Sendable {
-    /// So many bytes of the text are out.
+    /// The number of bytes written.
     public var bytes: Int
-    /// Why no more are (errno(3)); nil when all are, or when the time was up.
+    /// The error that ended the write (errno(3)); nil after a complete write or a timeout.
     public var errorNumber: CInt?
   }
 
@@ -45,7 +45,7 @@ extension StandardStream {
       var count = bytes.count - written
       if let milliseconds {
         guard hasRoom(within: milliseconds) else { return Written(bytes: written, errorNumber: nil) }
-        // For so much there is room when poll(2) says that there is any, in a pipe and in a socket (pipe(7)).
+        // When poll(2) reports room, a pipe or socket takes this much without blocking (pipe(7)).
         count = min(count, Int(PIPE_BUF))
       }
       let result = Glibc.write(rawValue, bytes.baseAddress! + written, count)
@@ -55,7 +55,7 @@ extension StandardStream {
       }
       switch errno {
       case EINTR: continue
-      // Someone else who has the other descriptor of this stream made it so, a shell's other program perhaps.
+      // Another process that shares the stream has made it non-blocking.
       case EAGAIN: guard hasRoom(within: milliseconds ?? -1) else { return Written(bytes: written) }
       case let number: return Written(bytes: written, errorNumber: number)
       }
@@ -79,8 +79,8 @@ extension StandardStream.Written {
 }
 
 extension StandardStream {
-  /// Gives a process that was started without one of the three standard descriptors one that leads nowhere: the first
-  /// file that it opens would get the number, and messages would be written into it.
+  /// Opens `/dev/null` for each standard descriptor that is closed. Otherwise the first file that the process
+  /// opens would get that number, and messages would be written into it.
   public static func fillGaps() {
     for descriptor in 0...2 as ClosedRange<CInt> where fcntl(descriptor, F_GETFD) < 0 {
       // It gets the lowest free number, which is this one.

@@ -27,7 +27,7 @@ package func withDeadline<Value: Sendable>(
   }
 }
 
-/// When something last went on.
+/// The time of an operation's last progress.
 package final class Pulse: Sendable {
   private let last = Mutex(ContinuousClock.now)
 
@@ -35,7 +35,7 @@ package final class Pulse: Sendable {
 
   package func beat() { last.withLock { $0 = .now } }
 
-  /// What is left of a time since the last beat; nil when it is over.
+  /// The remainder of `time` since the last beat; nil when it has elapsed.
   func rest(of time: Duration) -> Duration? {
     let rest = time - (ContinuousClock.now - last.withLock { $0 })
     return rest > .zero ? rest : nil

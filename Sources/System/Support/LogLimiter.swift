@@ -1,5 +1,5 @@
-/// Lets a few log lines of each kind through and counts the rest: whoever floods a port must not fill the
-/// disk with lines about it, nor hide a line of another kind.
+/// Rate-limits log lines by kind and counts the rest. A flood on a port must not fill the disk or hide lines
+/// of another kind.
 package struct LogLimiter: Sendable {
   private struct Bucket {
     var tokens: Int

@@ -5,7 +5,7 @@ import Synchronization
 package final class RareNotice: Sendable {
   private let logger: Logger
   private let level: Logger.Level
-  /// Guards when the next may be written, against the event loops.
+  /// Guards the limiter, which several event loops use.
   private let limiter = Mutex(LogLimiter(burst: 1, refill: .seconds(10)))
 
   package init(_ logger: Logger, level: Logger.Level = .warning) {

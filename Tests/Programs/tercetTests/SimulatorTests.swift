@@ -52,7 +52,7 @@ struct SimulatorTests {
       let again = try await Self.simulator("run FOLDER/smaller.scn", in: directory)
       #expect(again.code == 1 && again.output.contains("not >=1000"))
       let nothing = try await Self.simulator("shrink --seed 1 --seconds 5", in: directory)
-      #expect(nothing.code == 1 && nothing.errors.contains("keeps every promise with seed 1"))
+      #expect(nothing.code == 1 && nothing.errors.contains("violates no invariant with seed 1"))
     }
   }
 

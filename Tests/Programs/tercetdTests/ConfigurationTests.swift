@@ -24,17 +24,17 @@ struct Mistake: Sendable, CustomTestStringConvertible {
 
 @Suite("The daemon's configuration")
 struct ConfigurationTests {
-  @Test("a sound file is called sound, with the manager and the cluster that it names")
+  @Test("a valid file is reported as valid, with the manager and the cluster that it names")
   func soundFile() async throws {
     try await ManagerDirectory.with { directory in
       let daemon = try await directory.check()
       #expect(daemon.code == 0)
-      #expect(daemon.output == "\(directory.configuration) is sound: manager a of cluster portal\n")
+      #expect(daemon.output == "\(directory.configuration) is valid: manager a of cluster portal\n")
       #expect(daemon.errors.isEmpty)
     }
   }
 
-  @Test("what is not named has a default or is not managed: a short file is sound too")
+  @Test("omitted keys have defaults or are not managed, so a short file is valid")
   func shortFile() async throws {
     let optional = ["listen:", "door:", "timings:", "docker:", "varnish:", "log:", "caches:", "purge:"]
     let short = ManagerDirectory.sound.split(separator: "\n")
@@ -109,7 +109,7 @@ struct ConfigurationTests {
       says: "purge.hosts: 'plone www.example.org' should be HOST=SITE"),
     Mistake(
       "a site that is an address", "sites: [www.example.org]", "sites: [https://www.example.org/]", line: 19,
-      says: "purge: 'https://www.example.org/' is no host"),
+      says: "purge: 'https://www.example.org/' is not a host"),
     Mistake(
       "a bound that bounds nothing", "maximumStalenessSeconds: 5", "maximumStalenessSeconds: 0", line: 19,
       says: "purge.maximumStalenessSeconds must be a whole number from 1 to 86400"),
@@ -145,14 +145,14 @@ struct ConfigurationTests {
       says: "log must be a mapping of keys to values"),
     Mistake(
       "a mapping where a list has texts", "[\"127.0.0.0/8\", \"::1\"]", "[\"::1\", {a: b}]", line: 13,
-      says: "door.allow[1] must be a text, not a list or mapping of its own"),
+      says: "door.allow[1] must be a string, not a list or mapping"),
     Mistake(
       "a mapping where a list belongs", "[\"127.0.0.0/8\", \"::1\"]", "{a: b}", line: 13,
       says: "door.allow must be a list"),
     Mistake(
       "a manager that is a word", "{name: b, id: 2, zone: zone-b, address: 127.0.0.2}", "b", line: 11,
       says: "managers[1] must be a mapping of keys to values"),
-    Mistake("no YAML", "listen: {", "listen: {[", line: 7, says: "no valid YAML"),
+    Mistake("no YAML", "listen: {", "listen: {[", line: 7, says: "invalid YAML"),
     // Sense.
     Mistake(
       "an election sooner than a heartbeat", "heartbeatMilliseconds: 100", "heartbeatMilliseconds: 600",
@@ -166,7 +166,7 @@ struct ConfigurationTests {
       "electionMinimumMilliseconds: 1500", line: 14,
       says: "timings.electionMaximumMilliseconds must be above the minimum"),
     Mistake(
-      "databases in the folder that only the manager may enter", "docker: {socket: /var/run/docker.sock}",
+      "databases in the directory that only the manager may enter", "docker: {socket: /var/run/docker.sock}",
       "postgres: {dataFolder: log/../log/postgres}", line: 15,
       says: "/log, which only tercetd may enter: name another, such as"),
     Mistake(
@@ -212,7 +212,7 @@ struct ConfigurationTests {
       "docker.sock",
       line: 15, says: "docker.socket must be an absolute path, not docker.sock"),
     Mistake(
-      "a data folder on a disk that is not mounted", "dataFolder: log", "dataFolder: /nonexistent/tercet/log",
+      "a data directory on a disk that is not mounted", "dataFolder: log", "dataFolder: /nonexistent/tercet/log",
       line: 6,
       says:
         "dataFolder: the parent directory /nonexistent/tercet of /nonexistent/tercet/log does not exist; create it"
@@ -227,7 +227,7 @@ struct ConfigurationTests {
       says: "postgres.user: there is no user nobody-at-all on this machine; install Postgres 15"),
     // The machine.
     Mistake(
-      "a folder without the programs of Postgres", "docker: {socket: /var/run/docker.sock}",
+      "a directory without the programs of Postgres", "docker: {socket: /var/run/docker.sock}",
       "postgres: {binaries: /nonexistent/bin, dataFolder: /nonexistent/postgres}", line: 15,
       says: "postgres.binaries: there is no program postgres in /nonexistent/bin; install Postgres 15"),
     Mistake(
@@ -259,7 +259,7 @@ struct ConfigurationTests {
     // Certificates.
     Mistake(
       "a certificate that is not there", "manager.pem", "lost.pem", line: 8,
-      says: "/lost.pem cannot be read; copy the manager's folder that `tercet bootstrap` made"),
+      says: "/lost.pem cannot be read; restore the files that `tercet` wrote for this node"),
     Mistake(
       "a certificate that is none", "certificate: manager.pem", "certificate: tercetd.yaml", line: 8,
       says: "the certificate is not that of a manager"),
@@ -343,14 +343,14 @@ struct ConfigurationTests {
           #expect(
             daemon.errors.hasPrefix("\(directory.configuration):8:")
               && daemon.errors.contains("certificates.\(key): \(directory.path)/\(file): \(reason)")
-              && daemon.errors.contains("copy the manager's folder"), "\(daemon.errors)")
+              && daemon.errors.contains("restore the files that `tercet` wrote"), "\(daemon.errors)")
         }
       }
     }
   }
 
   @Test(
-    "what --check refuses does not start either, and systemd does not try again",
+    "a file that --check rejects does not start either, and systemd does not try again",
     arguments: [
       ("/var/run/docker.sock", "unix:///x.sock"), ("peers: 17444}", "peers: 17445}"),
       ("address: 127.0.0.1\n", "address: \"::\"\n"),

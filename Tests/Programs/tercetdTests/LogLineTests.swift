@@ -10,7 +10,7 @@ struct LogLineTests {
     let text = ManagerDirectory.sound.replacingOccurrences(
       of: "dataFolder: log", with: "dataFolder: \(quoted ?? dataDirectory)")
     return try await ManagerDirectory.with(text) { directory in
-      try directory.write("no folder", to: dataDirectory)
+      try directory.write("no directory", to: dataDirectory)
       let daemon = try await DaemonProgram.run("--configuration", directory.configuration)
       #expect(daemon.code == 1)
       #expect(daemon.output.isEmpty)

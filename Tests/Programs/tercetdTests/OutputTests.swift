@@ -1,7 +1,7 @@
 import Foundation
 import Testing
 
-/// What becomes of a daemon whose log, or whose answer, cannot be written.
+/// The daemon's behaviour when its log or its output cannot be written.
 @Suite("The daemon's output", .timeLimit(.minutes(2)))
 struct OutputTests {
   /// Runs a daemon that can do all but elect a leader, at addresses of its own, and gives what the script printed.

@@ -28,7 +28,7 @@ struct SecretFileTests {
     #expect(try directory.files == ["key.pem"])
   }
 
-  @Test("a missing folder is an error that names the path and the reason")
+  @Test("a missing directory is an error that names the path and the reason")
   func missingDirectory() throws {
     let directory = try TemporaryDirectory()
     let path = directory.file("missing/key.pem")

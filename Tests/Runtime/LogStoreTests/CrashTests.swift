@@ -30,7 +30,7 @@ struct CrashTests {
     for entry in restored.entries { #expect(entry == LogStoreTests.appended(entry.index)) }
   }
 
-  @Test("SIGKILL while the store is being made leaves a folder that can be opened", arguments: 0..<24)
+  @Test("SIGKILL while the store is being made leaves a directory that can be opened", arguments: 0..<24)
   func killedCreation(round: Int) async throws {
     await #expect(processExitsWith: .signal(SIGKILL)) { [path = path as String, round = round as Int] in
       failWrites(after: round) { Glibc.kill(getpid(), SIGKILL) }

@@ -49,7 +49,7 @@ struct LogStoreTests {
     await again.store.close()
   }
 
-  @Test("what was reported durable is there at the next opening")
+  @Test("writes reported as durable are there at the next opening")
   func durability() async throws {
     let joint = Membership(voters: [NodeID(1), NodeID(4)], outgoing: [NodeID(1)], learners: [NodeID(9)])
     let log = [
@@ -186,7 +186,7 @@ struct LogStoreTests {
     #expect(try await reopened(path).entries == entries(1...10))
   }
 
-  @Test("a store that is let go of frees its folder")
+  @Test("a released store frees its directory")
   func abandoning() async throws {
     do { _ = try Session(path) }
     let deadline = ContinuousClock.now + .seconds(60)

@@ -2,7 +2,7 @@ import LogStore
 import Raft
 import Testing
 
-/// What a store should hold, in its simplest form.
+/// A minimal model of a store's expected content.
 private struct Model {
   var restored = newLog
   var base: Index = 0

@@ -20,16 +20,16 @@ struct RefusalTests {
     await session.store.close()
   }
 
-  @Test("a folder that does not exist, rather than make one on the wrong disk")
+  @Test("a directory that does not exist, rather than make one on the wrong disk")
   func missingDirectory() async {
     #expect(await refusal(path + "/data") == .directoryMissing(directory: path + "/data"))
   }
 
-  @Test("a file where the folder should be")
+  @Test("a file where the directory should be")
   func fileForDirectory() async throws {
     try Data().write(to: URL(fileURLWithPath: path + "/data"))
     guard case .unusable = await refusal(path + "/data") else {
-      Issue.record("a file was taken for a folder")
+      Issue.record("a file was taken for a directory")
       return
     }
   }
@@ -53,7 +53,7 @@ struct RefusalTests {
     #expect(await refusal(path) == .newerFormat(file: database, found: 7, supported: 3))
   }
 
-  @Test("what a newer program wrote, though its checksum is right")
+  @Test("content from a newer version, although its checksum is right")
   func newerContent() async throws {
     try await makeStore()
     let unknownField: [UInt8] = [0xf0, 0x01, 0x01]
@@ -66,7 +66,7 @@ struct RefusalTests {
     #expect(reason.contains("upgrade this manager"))
   }
 
-  @Test("what is not a SQLite file, and leaves it untouched")
+  @Test("a file that is not a SQLite file, and leaves it untouched")
   func notSQLite() async throws {
     try await makeStore()
     var image = DirectoryImage(of: path)
@@ -85,7 +85,7 @@ struct RefusalTests {
     #expect(DirectoryImage(of: path).database == before.database)
   }
 
-  @Test("a folder that this process has open")
+  @Test("a directory that this process has open")
   func openHere() async throws {
     let session = try Session(path)
     #expect(await refusal(path) == .inUse(path: path))
@@ -94,7 +94,7 @@ struct RefusalTests {
     #expect(await refusal(path) == nil)
   }
 
-  @Test("a folder that another process has open")
+  @Test("a directory that another process has open")
   func openElsewhere() async throws {
     let session = try Session(path)
     await #expect(processExitsWith: .success) { [path = path as String] in
@@ -104,7 +104,7 @@ struct RefusalTests {
     await session.store.close()
   }
 
-  @Test("a folder in which it may not write")
+  @Test("a directory in which it may not write")
   func readOnly() async throws {
     chmod(path, 0o555)
     defer { chmod(path, 0o755) }
@@ -112,7 +112,7 @@ struct RefusalTests {
       // The superuser may write everywhere, so become nobody.
       if getuid() == 0 { try #require(setuid(65534) == 0) }
       guard case .unusable(_, let reason) = await refusal(path) else {
-        Issue.record("a folder without write permission was taken")
+        Issue.record("a directory without write permission was taken")
         return
       }
       #expect(reason.contains("Permission denied"))
@@ -125,7 +125,7 @@ struct RefusalTests {
       (.directoryMissing(directory: "/data"), "create it"),
       (.unusable(file: "/data/x", reason: "no right"), "may read and write"),
       (.inUse(path: "/data"), "stop that one"),
-      (.notALog(file: "/data/x"), "name another data folder"),
+      (.notALog(file: "/data/x"), "name another data directory"),
       (.foreignCluster(file: "/data/x", found: "a", expected: "b"), "correct the configuration"),
       (.foreignNode(file: "/data/x", found: NodeID(1), expected: NodeID(2)), "correct the configuration"),
       (.newerFormat(file: "/data/x", found: 2, supported: 1), "upgrade"),

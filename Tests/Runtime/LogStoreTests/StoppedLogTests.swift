@@ -30,7 +30,7 @@ struct StoppedLogTests {
     await session.store.close()
   }
 
-  @Test("what a recovery added is there when the manager starts, and nothing else has changed")
+  @Test("the entries of a recovery are there when the manager starts, and nothing else has changed")
   func recovery() async throws {
     let session = try Session(directory.path)
     var admission = Admission()

@@ -4,7 +4,7 @@ import Raft
 
 let cluster = "c-7f3a"
 let founders = Membership(voters: [NodeID(1), NodeID(2), NodeID(3)])
-/// What a log holds that was just made: no cluster knows its disk.
+/// The content of a new log: no cluster knows its disk.
 let newLog = Restored.fresh(founders, admission: nil)
 
 /// A directory that lives as long as the value.
@@ -61,7 +61,7 @@ func reopened(_ directory: String) async throws -> Restored {
   return session.restored
 }
 
-/// What opening the directory is refused with; nil if it is not.
+/// The error from opening the directory; nil if it opens.
 func refusal(_ directory: String, node: UInt64 = 1, cluster: String = cluster) async -> LogStoreError? {
   do {
     let session = try Session(directory, node: node, cluster: cluster)
@@ -89,7 +89,7 @@ func snapshot(_ index: Index, _ term: Term = 1) -> Snapshot {
     state: Array("state after \(index)".utf8))
 }
 
-/// The bytes of a store's files, to put aside, damage and bring back.
+/// The bytes of a store's files, to save, damage and restore.
 struct DirectoryImage: Equatable {
   var database: [UInt8]?
   var writeAheadLog: [UInt8]?

@@ -2,8 +2,8 @@ import LogStore
 import Raft
 import Testing
 
-/// What a power failure leaves: everything synced is on the disk, of the transaction under way any part, and
-/// `raft.acknowledged` may be older than both.
+/// The state after a power failure: everything synced is on the disk, of the transaction under way any part,
+/// and `raft.acknowledged` may be older than both.
 @Suite("After a power failure", .timeLimit(.minutes(2)))
 struct TornTailTests {
   let directory: TemporaryDirectory

@@ -55,7 +55,7 @@ extension Suites {
     }
 
     @Test(
-      "a data folder belongs to its manager until the shutdown, and is free after it", .timeLimit(.minutes(2))
+      "a data directory belongs to its manager until the shutdown, and is free after it", .timeLimit(.minutes(2))
     )
     func directory() async throws {
       try await Managers.run { managers in
@@ -145,7 +145,7 @@ extension Suites {
 extension GatewayError {
   var isStopped: Bool { if case .stopped = self { true } else { false } }
 
-  /// What `body` throws, if it does.
+  /// The error that `body` throws, if any.
   static func thrown(_ body: () async throws -> Void) async -> GatewayError? {
     do {
       try await body()

@@ -9,7 +9,7 @@ import Synchronization
 import Testing
 
 extension Suites {
-  @Suite("What clients ask of a manager")
+  @Suite("Client requests to a manager")
   struct RequestTests {
     @Test(
       "an intent submitted at any manager is answered, and applied at all of them", .timeLimit(.minutes(2)))

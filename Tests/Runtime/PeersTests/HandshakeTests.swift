@@ -126,7 +126,7 @@ struct HandshakeTests {
     }
   }
 
-  @Test("whoever was removed hears so on the connections that others made to it, too")
+  @Test("a removed manager is told so on the connections that others made to it, too")
   func dismissal() throws {
     var handshake = Handshake(.acceptor)
     _ = try handshake.secured(by: Self.manager(2), members: Self.members)

@@ -61,8 +61,8 @@ struct TestManager: Sendable {
     Peers.Member(node: node, name: "zone-\(node.rawValue)", host: "127.0.0.1", port: peers.port)
   }
 
-  /// A machine that runs other tests beside these may let a test wait for seconds between two of its steps. How
-  /// long a manager waits for a stranger is the subject of its own test only.
+  /// A machine that runs other tests beside these may let a test wait for seconds between two of its steps.
+  /// How long a manager waits for an unauthenticated peer is the subject of its own test only.
   static var patient: Peers.Timings {
     var timings = Peers.Timings()
     timings.acceptance = .seconds(300)

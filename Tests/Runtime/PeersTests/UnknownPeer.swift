@@ -55,17 +55,17 @@ struct UnknownPeer: Sendable {
     versions: ClosedRange<UInt16> = 1...1
   ) {
     let hello = Hello(
-      versions: versions, node: NodeID(id), incarnation: incarnation, cluster: cluster, software: "stranger")
+      versions: versions, node: NodeID(id), incarnation: incarnation, cluster: cluster, software: "unknown-peer")
     send(Frame(kind: .hello, payload: hello.encoded()))
   }
 
-  /// What the manager sent.
+  /// The bytes that the manager sent.
   var received: [UInt8] { inbox.bytes }
 
   var isOpen: Bool { channel.isActive }
 
   func close() async throws {
-    // Whoever was closed already is closed.
+    // The connection may be closed already.
     try? await channel.close()
   }
 

@@ -5,8 +5,8 @@ import Peers
 import Raft
 import Testing
 
-/// Whoever is not of the cluster is closed with its reason in the log, and a good link does not notice.
-@Suite("strangers at the port")
+/// A connection from outside the cluster is closed, the reason is logged, and valid links are unaffected.
+@Suite("unrecognized peers at the port")
 struct UnrecognizedManagerTests {
   /// Two managers whose link works before and after `body`, without a break between; n3 is a member that
   /// never came.
@@ -190,7 +190,7 @@ struct UnrecognizedManagerTests {
     }
   }
 
-  @Test("whoever does not show who it is in time is closed")
+  @Test("a connection that does not authenticate in time is closed")
   func slow() async throws {
     var timings = Peers.Timings()
     timings.acceptance = .milliseconds(400)

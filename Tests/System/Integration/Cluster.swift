@@ -2,7 +2,7 @@ import Foundation
 
 /// The cluster, seen through `tercet`.
 enum Cluster {
-  /// What the tests read of `tercet status --json`.
+  /// The fields that the tests read from `tercet status --json`.
   struct Status: Decodable, Sendable {
     struct Leader: Decodable, Sendable {
       var name: String
@@ -96,7 +96,7 @@ enum Cluster {
   }
 }
 
-/// What a zone's own Docker engine says.
+/// A container as a zone's Docker engine reports it.
 struct Container: Hashable, Comparable, Sendable {
   var name: String
   var id: String
@@ -111,7 +111,7 @@ struct Container: Hashable, Comparable, Sendable {
       "name=\(service.replacing("/", with: "_"))"
     ).lines
     guard !ids.isEmpty else { return [] }
-    // One that has been removed since is left out, and makes Docker complain.
+    // One that has been removed since is left out, and makes Docker report an error.
     let inspected = try await Lab.attempt(
       in: zone,
       ["docker", "inspect", "--format", "{{.State.Running}} {{.Name}} {{.Id}} {{.State.StartedAt}}"] + ids)

@@ -7,8 +7,8 @@ extension ThreeZones {
     func cutTheLeader() async throws {
       try await Cluster.whole()
       try await Shop.scale(to: 2)
-      // Where it goes when all is well: with a data zone half of the containers would be lost too, and a node is
-      // taken for lost after two seconds.
+      // Where it goes in a healthy cluster: with a data zone half of the containers would be lost too, and a
+      // node is taken for lost after two seconds.
       let leader = Lab.Zone.c
       try await eventually("the zone without data leads", within: .seconds(30)) {
         try await Cluster.status().leader?.zone == leader.rawValue
@@ -23,7 +23,7 @@ extension ThreeZones {
 
       #expect(scaled.status == 0, "\(scaled.errors)")
       #expect(elapsed < .seconds(3), "it took \(elapsed)")
-      // On a busy machine a node may be taken for lost for a moment, and its containers be more than wanted.
+      // On a busy machine a node may be taken for lost for a moment, and its containers be more than desired.
       try await eventually("four containers run", within: .seconds(60)) {
         try await Shop.containers().count == 4
       }

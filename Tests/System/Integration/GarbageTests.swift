@@ -3,7 +3,7 @@ import Testing
 
 extension ThreeZones {
   @Suite struct Garbage {
-    /// What strangers may send; run in zone c with the target's address in `$address`.
+    /// Invalid input from unauthenticated clients; run in zone c with the target's address in `$address`.
     static let floods = [
       "random bytes": """
       for port in 7443 7444 7480; do
@@ -54,7 +54,7 @@ extension ThreeZones {
       for zone in Lab.Zone.allCases {
         let script = "exec 2>/dev/null; address=\(zone.address)\n\(Self.floods[name]!)\ntrue"
         let finished = try await Lab.attempt(in: .c, ["bash", "-c", script])
-        #expect(finished.status != 9, "zone \(zone) let a stranger in: \(finished.output)")
+        #expect(finished.status != 9, "zone \(zone) accepted an unauthenticated client: \(finished.output)")
       }
 
       let after = try await Cluster.whole(within: .seconds(20))
@@ -64,8 +64,8 @@ extension ThreeZones {
       #expect(after.databases.map(\.epoch) == before.databases.map(\.epoch))
     }
 
-    /// What somebody in the zone, or a cache or proxy there, may send to a zone's door in `$address`: each prints the
-    /// status that it gets.
+    /// Input that a client, cache or proxy in the zone may send to the zone endpoint in `$address`: each
+    /// prints the status that it gets.
     static let purges = [
       "an address of 10 MB": (
         "414",
@@ -79,7 +79,7 @@ extension ThreeZones {
       "what a proxy brings, with a forged origin": (
         "403", "status -X PURGE -H 'X-Forwarded-For: 127.0.0.1' \"http://$address:7480$page\""
       ),
-      "what a cache in front of the door brings": (
+      "requests from a cache in front of the zone endpoint": (
         "403",
         """
         front=$(mktemp -d); chmod 755 $front
@@ -131,7 +131,7 @@ extension ThreeZones {
     }
 
     @Test(
-      "who sends garbage to the door or to the operators' port is told in the log, with address and reason")
+      "garbage at the zone endpoint or the operators' port is logged, with address and reason")
     func told() async throws {
       let before = Lab.log(of: .b).count
       // At most one line in ten seconds each: a flood of garbage must not fill the disk.

@@ -23,7 +23,7 @@ extension ThreeZones {
     }
 
     @Test(
-      "nor does it of managers at work: of a stack's containers, a database, and what its Varnish and HAProxy hold"
+      "nor does it of running managers: of a stack's containers, a database, and what its Varnish and HAProxy hold"
     )
     func leavesNothingOfAStack() async throws {
       let before = try await machine()
@@ -40,7 +40,7 @@ extension ThreeZones {
       let during = try await machine()
       for mark in ["postgres", "containerd-shim", "tercetd", "cgroup", " net "] {
         #expect(
-          during.subtracting(before).contains { $0.contains(mark) }, "\(mark): a lab at work can be seen")
+          during.subtracting(before).contains { $0.contains(mark) }, "\(mark): a running lab can be seen")
       }
       try await lab("down")
 
@@ -49,7 +49,7 @@ extension ThreeZones {
       #expect(before.subtracting(after) == [])
     }
 
-    /// What the lab answers to commands that have nothing to do, or nobody to do it to.
+    /// The lab's answers to commands that have nothing to do, or nobody to do it to.
     private func sayWhatHolds() async throws {
       #expect(
         try await lab("start", "a").output.contains("nothing to start in zone a: there run tercetd dockerd"))
@@ -78,7 +78,7 @@ extension ThreeZones {
       try await Shell.succeed(["\(Lab.repository)/deploy/lab"] + arguments, environment: Self.environment)
     }
 
-    /// What a lab might leave behind: files where its servers write, control groups, mounts (those of network
+    /// Possible remains of a lab: files where its servers write, control groups, mounts (those of network
     /// namespaces too), processes. The brackets keep this script from finding itself.
     private func machine() async throws -> Set<String> {
       let script = """

@@ -65,7 +65,7 @@ struct Pages: Sendable {
     }
   }
 
-  /// What a zone's Varnish goes on serving though it was purged: a line for each page. A page that was being fetched
+  /// The purged pages that a zone's Varnish still serves: a line for each page. A page that was being fetched
   /// during its purge is purged again when it is there; that may be a moment later.
   func stale(at zone: Lab.Zone) async throws -> [String] {
     let deadline = ContinuousClock.now + .seconds(3)
@@ -77,7 +77,8 @@ struct Pages: Sendable {
     }
   }
 
-  /// Edits pages of its own and purges them at the zone's door for so long; returns how many were answered 200.
+  /// Edits pages of its own and purges them at the zone endpoint for the given time; returns how many were
+  /// answered 200.
   func edit(
     in zone: Lab.Zone, pages: Range<Int>, connections: Int, seconds: Int
   ) async throws -> Int {
@@ -95,8 +96,8 @@ struct Pages: Sendable {
       onlyBusy ? "busy" : "all")
   }
 
-  /// Edits every page in a Zope with the real plone.cachepurging, which purges it at a zone's door; returns what its worker had
-  /// to say of failures.
+  /// Edits every page in a Zope with the real plone.cachepurging, which purges it at a zone endpoint; returns
+  /// what its worker had to say of failures.
   /// - Parameter hasVirtualHosts: whether Plone is set to name the public address in the paths that it purges.
   func purgeAsPlone(
     at zone: Lab.Zone, hasVirtualHosts: Bool, python: String

@@ -7,7 +7,7 @@ extension ThreeZones {
     private static let python =
       (ProcessInfo.processInfo.environment["TERCET_PLONE"] ?? "/opt/tercet-plone") + "/bin/python"
 
-    /// What befalls one Varnish while Plone purges.
+    /// A fault of one Varnish while Plone purges.
     enum Trouble: String, CaseIterable, Sendable {
       case frozen, cutOff, restarted
 
@@ -19,7 +19,7 @@ extension ThreeZones {
         }
       }
 
-      /// What befalls it in the middle of the purges, while visitors fill it again.
+      /// Injects the fault in the middle of the purges, while visitors fill it again.
       func goOn(_ pages: Pages) async throws {
         guard self == .restarted else { return }
         let before = try await Cluster.status().appliedIndex

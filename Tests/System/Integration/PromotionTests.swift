@@ -33,8 +33,9 @@ extension ThreeZones {
   }
 }
 
-/// Clients in the zone without data that insert rows with keys of their own, and note each that was acknowledged:
-/// three that look for the primary as applications do, and one at each node, whatever its role.
+/// Clients in the zone without data that insert rows with keys of their own, and note each that was
+/// acknowledged: three that search for the primary as applications do, and one at each node, whatever its
+/// role.
 struct InsertLoad: Sendable {
   private let directory: String
   private let clients: Task<Finished, any Error>

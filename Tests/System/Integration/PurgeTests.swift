@@ -1,7 +1,7 @@
 import Foundation
 import Testing
 
-/// What a command that does not wait prints.
+/// The output of a command that does not wait.
 private struct Accepted: Decodable {
   var index: UInt64
 }
@@ -93,7 +93,7 @@ extension ThreeZones {
       #expect(answers.lines == ["\(count)"], "all were acknowledged: \(answers.errors)")
 
       #expect(try await Cluster.whole().caches.allSatisfy { $0.lag == 0 })
-      // What Varnish itself wrote down, the second passes left out: those come when no fetch is under way.
+      // Varnish's own record, without the second passes: those come when no fetch is under way.
       let query = #"ReqMethod eq "PURGE" and ReqURL ~ "^/order/" and not ReqHeader:X-Tercet-Settle"#
       let log = try await Lab.exec(
         in: .b, "varnishlog", "-d", "-g", "vxid", "-n", "\(Lab.directory)/b/varnish/work", "-q", query, "-i",

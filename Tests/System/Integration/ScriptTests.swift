@@ -1,7 +1,7 @@
 import Foundation
 import Testing
 
-/// What the scripts of `deploy` say to mistakes: without a lab.
+/// The error messages of the scripts in `deploy`. These tests need no lab.
 @Suite("Scripts", .timeLimit(.minutes(2)))
 struct Scripts {
   @Test(
@@ -58,7 +58,7 @@ struct Scripts {
     )
   }
 
-  @Test("the lab does not start in a folder that another user has made")
+  @Test("the lab does not start in a directory that another user has made")
   func foreignDirectory() async throws {
     let directory = "/var/tmp/tercet-foreign"
     // Of a run that was killed.
@@ -84,9 +84,9 @@ struct Scripts {
     let script = """
       set -e
       mount -t tmpfs tmpfs /mnt
-      for folder in /etc /usr; do
-        mkdir -p /mnt$folder/written /mnt$folder/work
-        mount -t overlay -o lowerdir=$folder,upperdir=/mnt$folder/written,workdir=/mnt$folder/work overlay $folder
+      for directory in /etc /usr; do
+        mkdir -p /mnt$directory/written /mnt$directory/work
+        mount -t overlay -o lowerdir=$directory,upperdir=/mnt$directory/written,workdir=/mnt$directory/work overlay $directory
       done
       policy=/usr/sbin/policy-rc.d
       rm -f /usr/bin/wrk $policy
@@ -120,16 +120,16 @@ struct Scripts {
       unit.replacing("\\\n", with: " ").firstMatch(of: #/ExecStartPre=-/bin/sh -c '(.*)'/#)?.1)
     let script = """
       set -e
-      folder=$(mktemp -d)
-      trap 'chattr -i $folder/tercet-postgres; rm -r $folder' EXIT
-      mount --bind $folder /var/lib
+      directory=$(mktemp -d)
+      trap 'chattr -i $directory/tercet-postgres; rm -r $directory' EXIT
+      mount --bind $directory /var/lib
       cd /var/lib
       prepare() { sh -c "$0" || true; }
       made() { if mkdir tercet-postgres/$1; then echo $1; fi; }
       mkdir tercet-postgres
       prepare; made without
-      echo "UUID=0 /var/lib/tercet-postgres ext4 nofail 0 2" >$folder/fstab
-      mount --bind $folder/fstab /etc/fstab
+      echo "UUID=0 /var/lib/tercet-postgres ext4 nofail 0 2" >$directory/fstab
+      mount --bind $directory/fstab /etc/fstab
       prepare; made beneath
       mount -t tmpfs tmpfs tercet-postgres
       prepare; made mounted

@@ -98,7 +98,7 @@ extension ThreeZones {
           set -e
           root=$(mktemp -d)
           mkdir "$root"/{usr,etc,tmp,rules}
-          for folder in bin sbin lib lib64; do ln -s "usr/$folder" "$root/$folder"; done
+          for directory in bin sbin lib lib64; do ln -s "usr/$directory" "$root/$directory"; done
           cp -a /etc/passwd /etc/group /etc/ld.so.cache /etc/alternatives "$root/etc/"
           tar -C "$root" -c . | docker import --change 'ENV PATH=/usr/sbin:/usr/bin' - example/varnish:1
           rm -rf "$root"

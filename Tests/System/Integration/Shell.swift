@@ -3,7 +3,7 @@ import Foundation
 import Subprocess
 import SystemPackage
 
-/// What a program said, and how it ended.
+/// A program's output and exit status.
 struct Finished: Sendable {
   /// 128 and more: a signal.
   var status: Int32

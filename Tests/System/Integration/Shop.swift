@@ -47,7 +47,7 @@ enum Shop {
     return places
   }
 
-  /// What a visitor gets from a zone's Varnish.
+  /// A visitor's response from a zone's Varnish.
   struct Page: Sendable {
     var status: Int
     var cache: String

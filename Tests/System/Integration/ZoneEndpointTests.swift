@@ -3,7 +3,7 @@ import Testing
 
 extension ThreeZones {
   @Suite struct ZoneEndpointCases {
-    @Test("of 10,000 PURGE over 64 connections at each zone's door none is lost")
+    @Test("of 10,000 PURGE over 64 connections at each zone endpoint none is lost")
     func manyPurges() async throws {
       try await Cluster.whole()
 
@@ -14,7 +14,7 @@ extension ThreeZones {
       #expect(answered == ["10000", "10000", "10000"], "\(measured.output)")
     }
 
-    @Test("PURGE at one zone's door makes the page a miss in both zones")
+    @Test("PURGE at one zone endpoint makes the page a miss in both zones")
     func purgeAtEndpoint() async throws {
       try await Cluster.whole()
       let path = try await Shop.cacheNewPage()
@@ -129,7 +129,8 @@ extension ThreeZones {
   }
 }
 
-/// A load balancer in zone c, before the Varnish of both others, that asks each zone's door whether it may serve.
+/// A load balancer in zone c, before the Varnish of both others, that asks each zone endpoint whether it may
+/// serve.
 private struct Balancer {
   private static let address = "127.0.0.1:6990"
   let path: String

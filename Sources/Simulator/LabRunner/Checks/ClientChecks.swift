@@ -5,7 +5,7 @@ import Simulation
 /// The checks of a finished run, from its clients' history alone.
 struct ClientChecks {
   struct Limits: Sendable {
-    /// For so many seconds after a fault's end, requests may still fail.
+    /// For this many seconds after a fault's end, requests may still fail.
     var recovery: Double
     /// The longest time without an answer from any zone, while the faults concern only one.
     var outage: Double
@@ -16,7 +16,7 @@ struct ClientChecks {
   /// The lab's `purge.maximumStalenessSeconds`, and two seconds for the reports that carry it.
   static let stalenessLimit = 12.0
 
-  /// For so many seconds after a rollout's end, the balancers may not have noticed its last task.
+  /// For this many seconds after a rollout's end, the balancers may not have noticed its last task.
   static let rolloutGrace = 5.0
 
   let history: ClientHistory

@@ -1,4 +1,4 @@
-/// Everything that the clients of one run asked and were told. Times are seconds since the scenario's time zero.
+/// All requests and responses of one run's clients. Times are seconds since the scenario's time zero.
 package struct ClientHistory: Codable, Sendable {
   /// One `INSERT`.
   package struct Write: Codable, Sendable {

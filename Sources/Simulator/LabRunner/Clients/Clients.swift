@@ -16,7 +16,7 @@ final class Clients: Sendable {
   let desired: Mutex<Desired>
   private let lastRow = Atomic(0)
 
-  /// What operators have last asked of the web service.
+  /// The latest requested state of the web service.
   struct Desired {
     var release: Release
     var changedAt = -Double.infinity

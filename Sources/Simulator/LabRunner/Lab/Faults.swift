@@ -2,7 +2,7 @@ import Foundation
 import Raft
 import Simulation
 
-/// Carries out a scenario's faults on the lab, and knows which of them last.
+/// Carries out a scenario's faults on the lab, and tracks which are active.
 final class Faults {
   /// A fault that lasts until something ends it.
   enum Kind: Hashable {
@@ -31,7 +31,7 @@ final class Faults {
   let observer: Observer
   let nodes: [Scenario.Participant]
   private(set) var disturbances: [Disturbance] = []
-  /// The places in `disturbances` of those that last.
+  /// The indices in `disturbances` of the active faults.
   private var open: [Fault: Int] = [:]
   /// Their managers are quarantined from then on.
   private(set) var wiped: Set<Zone> = []
@@ -69,7 +69,7 @@ final class Faults {
         preventsFailover: kind == .postgresOverloaded))
   }
 
-  /// Returns whether it had lasted.
+  /// Returns whether the fault was active.
   @discardableResult
   func end(_ kind: Kind, _ zone: Zone) -> Bool {
     guard let place = open.removeValue(forKey: Fault(zone: zone, kind: kind)) else { return false }

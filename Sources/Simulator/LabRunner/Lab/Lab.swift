@@ -51,8 +51,8 @@ final class Lab {
     guard pipe(&ends) == 0 else { throw Finding(.lab, "no pipe: \(String(cString: strerror(errno)))") }
     defer { close(ends[0]) }
     lifeline = ends[1]
-    // The second attempt is for what a command that was still running has started meanwhile.
-    // `down` needs the marker, which an earlier one may have removed. It is written only into root's own directory.
+    // The second attempt removes anything that a still running command has started meanwhile. `down` needs
+    // the marker, which an earlier one may have removed. It is written only into root's own directory.
     let program = """
       read -r _ && exit
       exec >/dev/null 2>&1
@@ -114,7 +114,7 @@ final class Lab {
     do {
       try start(["down"]).wait(seconds: 900)
     } catch {
-      // The cleanupProcess tries again. It is not waited for, because it may hang as well.
+      // The cleanup process tries again. It is not waited for, because it may hang too.
       close(lifeline)
       let variables = "TERCET_LAB=\(layout.directory) TERCET_LAB_NAME=\(environment["TERCET_LAB_NAME"] ?? "")"
       throw Finding(

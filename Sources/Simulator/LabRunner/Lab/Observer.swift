@@ -92,7 +92,7 @@ final class Observer: Sendable {
     }
   }
 
-  // MARK: What the runner and its clients tell
+  // MARK: Reports from the runner and its clients
 
   func note(_ kind: Trace.Kind, in zone: Zone?) {
     // Lines of a manager that has ended must not count for its successor.

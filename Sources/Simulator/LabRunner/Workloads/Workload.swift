@@ -41,7 +41,7 @@ struct Pace: Sendable {
   var reread: Double
 }
 
-/// What a scenario's deployments can change.
+/// The settings that a scenario's deployments can change.
 struct Release: Sendable {
   var image = "shop:1"
   var order = UpdatePolicy.Order.startFirst
