@@ -98,7 +98,8 @@ struct Section {
     guard given.count > 1 else { return }
     diagnostics.add(
       given[1].mark,
-      "\(qualified(given[0].key)) and \(qualified(given[1].key)) are two names of one key; remove one of them")
+      "\(qualified(given[0].key)) and \(qualified(given[1].key)) are two names of one key; remove one of them"
+    )
   }
 
   private func matchingFields(_ key: String) -> [Field] {

@@ -121,9 +121,11 @@ extension DaemonConfiguration {
   ) throws(ConfigurationError) -> DaemonConfiguration {
     let (root, diagnostics) = try Section.root(of: text, file: file)
     root.expect([
-      "cluster", "node", "id", "joining", "zone", "address", "dataDirectory", "labels", "listen", "certificates",
+      "cluster", "node", "id", "joining", "zone", "address", "dataDirectory", "labels", "listen",
+      "certificates",
       "managers",
-      "zoneEndpoint", "purge", "docker", "postgres", "varnish", "caches", "haproxy", "outside", "timings", "log",
+      "zoneEndpoint", "purge", "docker", "postgres", "varnish", "caches", "haproxy", "outside", "timings",
+      "log",
       "monitoring", "role",
     ])
     let listen = root.section("listen")

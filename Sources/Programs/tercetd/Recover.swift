@@ -12,7 +12,8 @@ import StandardStreams
 /// `tercetd recover`: rewrites a stopped manager's log after a majority of the managers is permanently lost.
 struct Recover: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    abstract: "Continues the cluster with this manager alone, after a majority of the managers is permanently lost.",
+    abstract:
+      "Continues the cluster with this manager alone, after a majority of the managers is permanently lost.",
     discussion: """
       Without --accept-lost-entries it only shows where this manager's log ends, and which managers would \
       be excluded. Entries that only the lost managers had are lost permanently, although the cluster had \
@@ -47,7 +48,8 @@ struct Recover: AsyncParsableCommand {
   func validate() throws {
     guard acceptLostEntries != nil else { return }
     guard let operatorName, isValidName(operatorName), let reason, !reason.isEmpty else {
-      throw ValidationError("give your name with --operator and the reason with --reason; the history records both")
+      throw ValidationError(
+        "give your name with --operator and the reason with --reason; the history records both")
     }
   }
 
@@ -104,7 +106,8 @@ struct Recover: AsyncParsableCommand {
       """
   }
 
-  private static func nextSteps(_ excluded: ExcludedManagers, _ configuration: DaemonConfiguration) -> String {
+  private static func nextSteps(_ excluded: ExcludedManagers, _ configuration: DaemonConfiguration) -> String
+  {
     let replacing = excluded.members.map {
       "  tercet manager replace \($0.name) --authority DIRECTORY --output DIRECTORY"
     }

@@ -15,7 +15,8 @@ struct RecoveryTests {
 
       let prospect = try await cluster.recover("a")
       #expect(
-        prospect.code == 0 && prospect.output.contains("Recovery would exclude b and c"), "\(prospect.errors)")
+        prospect.code == 0 && prospect.output.contains("Recovery would exclude b and c"), "\(prospect.errors)"
+      )
       try await refuse(cluster, ["--accept-lost-entries", "other"], "--operator", code: 64)
       let audit = ["--operator", "ana", "--reason", "both burnt"]
       try await refuse(cluster, ["--accept-lost-entries", "other"] + audit, "not of other")

@@ -212,7 +212,8 @@ struct ConfigurationTests {
       "docker.sock",
       line: 15, says: "docker.socket must be an absolute path, not docker.sock"),
     Mistake(
-      "a data directory on a disk that is not mounted", "dataFolder: log", "dataFolder: /nonexistent/tercet/log",
+      "a data directory on a disk that is not mounted", "dataFolder: log",
+      "dataFolder: /nonexistent/tercet/log",
       line: 6,
       says:
         "dataFolder: the parent directory /nonexistent/tercet of /nonexistent/tercet/log does not exist; create it"

@@ -35,7 +35,10 @@ struct KeySynonymTests {
       ("127.0.0.1:17480", "127.0.0.1:http", "listen.\(endpoint) must be an IP address"),
       ("127.0.0.1:17480", "127.0.0.1:17443", "listen.\(endpoint) has the port 17443 of listen.operators"),
       ("127.0.0.0/8", "127.0.0.0/33", "\(endpoint).allow: "),
-      ("{allow:", "{purge: [10.0.0.0/8], allow:", "\(endpoint).purge: 10.0.0.0/8 is not within \(endpoint).allow"),
+      (
+        "{allow:", "{purge: [10.0.0.0/8], allow:",
+        "\(endpoint).purge: 10.0.0.0/8 is not within \(endpoint).allow"
+      ),
       (": log\n", ": /nonexistent/log\n", "\(data): the parent directory /nonexistent "),
       (": servers}", ": /nonexistent/servers}", "postgres.\(data): the parent directory /nonexistent "),
       (": servers}", ": log/servers}", "postgres.\(data) must not be inside"),
@@ -56,7 +59,8 @@ struct KeySynonymTests {
       ("servers}", "servers, dataDirectory: servers}", "postgres.dataFolder and postgres.dataDirectory"),
     ])
   func bothNames(_ valid: String, _ invalid: String, _ names: String) async throws {
-    let errors = try await Self.errors(Self.configuration("door", "dataFolder").replacing(valid, with: invalid))
+    let errors = try await Self.errors(
+      Self.configuration("door", "dataFolder").replacing(valid, with: invalid))
     #expect(errors.contains("error: \(names) are two names of one key; remove one of them"), "\(errors)")
   }
 

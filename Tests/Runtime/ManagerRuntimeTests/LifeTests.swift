@@ -55,7 +55,8 @@ extension Suites {
     }
 
     @Test(
-      "a data directory belongs to its manager until the shutdown, and is free after it", .timeLimit(.minutes(2))
+      "a data directory belongs to its manager until the shutdown, and is free after it",
+      .timeLimit(.minutes(2))
     )
     func directory() async throws {
       try await Managers.run { managers in

@@ -55,7 +55,8 @@ struct UnknownPeer: Sendable {
     versions: ClosedRange<UInt16> = 1...1
   ) {
     let hello = Hello(
-      versions: versions, node: NodeID(id), incarnation: incarnation, cluster: cluster, software: "unknown-peer")
+      versions: versions, node: NodeID(id), incarnation: incarnation, cluster: cluster,
+      software: "unknown-peer")
     send(Frame(kind: .hello, payload: hello.encoded()))
   }
 

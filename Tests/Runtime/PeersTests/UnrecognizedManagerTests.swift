@@ -68,7 +68,8 @@ struct UnrecognizedManagerTests {
   @Test("TLS 1.2 is refused")
   func oldTLS() async throws {
     try await amidGoodLink { one in
-      let unknownPeer = try await UnknownPeer.connect(to: one, as: TestManager.credentials(3), highest: .tlsv12)
+      let unknownPeer = try await UnknownPeer.connect(
+        to: one, as: TestManager.credentials(3), highest: .tlsv12)
       try await unknownPeer.untilClosed()
       try await expectLine("tls", one)
     }
