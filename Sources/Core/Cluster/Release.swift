@@ -1,4 +1,4 @@
-/// The release's version. The programs report it, and `deploy/package` reads it from `tercet --version`.
+/// The version that all programs of one build report.
 public enum Release {
   public static let version = "0.2.0"
 }
