@@ -6,13 +6,13 @@ import StandardStreams
 
 struct Run: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    abstract: "Lives through scenario files.",
+    abstract: "Runs scenario files.",
     discussion: """
-      Each file is run with the seed given, or with several from it on. Its format is taught in simulations/README.md.
+      Each file is run with the seed given, or with several from it on. The format is described in simulations/README.md.
 
       With --lab each file is played once on real zones, which needs root; see deploy/docs/chaos.md.
 
-      Exit codes: 0 every promise was kept, 1 one was broken or a file could not be read, 64 usage, 130 a run on the \
+      Exit codes: 0 all invariants held, 1 one was violated or a file could not be read, 64 usage, 130 a run on the \
       lab was interrupted.
       """)
 
@@ -43,7 +43,7 @@ struct Run: AsyncParsableCommand {
 
   mutating func validate() throws {
     guard seeds ?? 1 >= 1 else { throw ValidationError("--seeds must be at least 1") }
-    try Machinery.check(seeds ?? 1, seedsFrom: seed)
+    try SeedRunner.check(seeds ?? 1, seedsFrom: seed)
     let mostJobs = lab ? 16 : 256
     guard (1...mostJobs).contains(jobs ?? 1) else {
       throw ValidationError("--jobs must be from 1 to \(mostJobs)")
@@ -59,14 +59,14 @@ struct Run: AsyncParsableCommand {
   mutating func run() async throws {
     guard !list else { return try listForLab() }
     guard !lab else { return try await runOnLab() }
-    let (seeds, jobs) = (seeds ?? 1, jobs ?? Machinery.processors)
+    let (seeds, jobs) = (seeds ?? 1, jobs ?? SeedRunner.processors)
     var tally = Tally()
-    // All files are read first: a mistake in the last one is told before an hour of runs.
+    // All files are read first: an error in the last one must not wait for an hour of runs.
     let scenarios = try files.map { (path: $0, scenario: try Scenario.read($0)) }
     let isVerbose = verbose
     for (path, scenario) in scenarios {
       let command = "tercet-sim run \(path) --seed "
-      await Machinery.each(from: seed, to: seed + seeds, jobs: jobs, for: nil, again: command) { seed in
+      await SeedRunner.each(from: seed, to: seed + seeds, jobs: jobs, for: nil, again: command) { seed in
         var run = ScenarioRun(scenario, seed: seed)
         return run.run()
       } then: { outcome in
@@ -80,7 +80,7 @@ struct Run: AsyncParsableCommand {
 }
 
 extension Scenario {
-  /// Reads a scenario file; a mistake in it ends the program with its place.
+  /// Reads a scenario file; an error in it ends the program, with file and line.
   static func read(_ path: String) throws -> Scenario { try readWithText(path).scenario }
 
   static func readWithText(_ path: String) throws -> (scenario: Scenario, text: String) {

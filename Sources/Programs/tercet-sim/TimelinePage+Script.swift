@@ -16,7 +16,6 @@ extension TimelinePage {
       #scroll { overflow-x: auto; border-block: 1px solid var(--line); }
       svg { display: block; } svg text { font: 12px system-ui, sans-serif; fill: var(--ink); }
       .soft { fill: var(--soft) !important; } .befell { fill: var(--bad) !important; } .step { fill: var(--good) !important; }
-      #lanes { position: sticky; left: 0; }
       table { border-collapse: collapse; margin: 14px 20px; font-size: 13px; }
       td { padding: 2px 12px 2px 0; vertical-align: top; border-bottom: 1px solid #f0f2f5; }
       td:first-child { font-variant-numeric: tabular-nums; color: var(--soft); text-align: right; cursor: pointer; }
@@ -38,7 +37,7 @@ extension TimelinePage {
       <span class="legend"><i style="background:#0d9488"></i>entries</span>
       <span class="legend"><i style="background:repeating-linear-gradient(90deg,#7c3aed 0 3px,#fff 3px 6px)"></i>lost</span>
       <span class="legend"><i style="background:#94a3b8;width:4px"></i>does something</span>
-      <span class="legend"><i style="background:#c81e1e"></i>fault, cut link, failed action, broken promise</span>
+      <span class="legend"><i style="background:#c81e1e"></i>fault, cut link, failed action, violated invariant</span>
       <span class="legend"><i style="background:#15803d"></i>end of a fault, request</span>
       <span class="legend">▲ starts</span>
       <span class="legend">1 2 3: entries applied</span>
@@ -47,7 +46,7 @@ extension TimelinePage {
     <table id="list"></table>
     <script>
     const run = /*content*/null;
-    const left = 110, lane = 96, svgNS = "http://www.w3.org/2000/svg";
+    const left = 110, rowHeight = 96, svgNS = "http://www.w3.org/2000/svg";
     const byId = id => document.getElementById(id);
     byId("title").textContent = run.title;
     byId("verdict").textContent = run.verdict;
@@ -62,7 +61,7 @@ extension TimelinePage {
     }
     const seconds = time => (time / 1000).toFixed(3) + " s";
 
-    // What a machine is, stretch by stretch: down, runs, leads, frozen.
+    // A machine's state in each interval: down, runs, leads or frozen.
     function stretches(machine) {
       const found = []; let state = "runs", since = 0, beneath = "runs";
       const turn = (time, next) => {
@@ -83,7 +82,7 @@ extension TimelinePage {
       found.push({state, since, until: run.end});
       return found;
     }
-    // When what a machine sends to another gets lost.
+    // The intervals in which the link from one machine to another is cut.
     function cuts(machine, other) {
       const found = []; let since = null;
       for (const event of run.events) {
@@ -98,7 +97,6 @@ extension TimelinePage {
 
     const words = step => step.text.replace(/^(FAULT|step): /, "");
 
-    // The beginning of the faults is what one looks at first.
     function draw() {
       const holder = byId("scroll");
       const wide = Math.max(700, window.innerWidth - left - 160);
@@ -113,7 +111,7 @@ extension TimelinePage {
         rows[row] = x + text.length * 6.6 + 8;
         fault.row = row;
       }
-      const top = 34 + Math.max(1, rows.length) * 16, height = top + run.machines.length * lane + 10;
+      const top = 34 + Math.max(1, rows.length) * 16, height = top + run.machines.length * rowHeight + 10;
       const width = at(run.end) + 150;
       holder.replaceChildren();
       const svg = document.createElementNS(svgNS, "svg");
@@ -124,7 +122,7 @@ extension TimelinePage {
         element(svg, "line", {x1: at(time), x2: at(time), y1: 18, y2: height, stroke: "#eef0f4"});
         element(svg, "text", {x: at(time) + 3, y: 13, class: "soft"}).textContent = time / 1000 + " s";
       }
-      const middle = machine => top + machine * lane + 30;
+      const middle = machine => top + machine * rowHeight + 30;
       run.machines.forEach((machine, index) => {
         const y = middle(index);
         if (index > 0 && machine.zone !== run.machines[index - 1].zone)

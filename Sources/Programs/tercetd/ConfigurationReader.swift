@@ -1,13 +1,13 @@
 import NIOCore
 import YAMLReader
 
-/// What is wrong with the configuration: every complaint, with its line.
+/// All errors of a configuration file, each with its line.
 struct ConfigurationError: Error, CustomStringConvertible {
   var diagnostics: [String]
   var description: String { diagnostics.joined(separator: "\n") }
 }
 
-/// Gathers complaints, so that all of a file's mistakes are told at once.
+/// Collects errors, so that all of a file's are reported at once.
 final class Diagnostics {
   let file: String
   private(set) var lines: [(line: Int, text: String)] = []
@@ -19,15 +19,15 @@ final class Diagnostics {
     lines.append((line, "\(file):\(line):\(mark?.column ?? 1): error: \(message)"))
   }
 
-  /// What the parser says, on one line and at its place.
+  /// Adds a parser error as one line, with its position.
   func add(invalid failure: YAMLFailure) {
     switch failure.kind {
     case .syntax(let problem, _), .badCharacter(let problem):
-      add(failure.position, "no valid YAML: \(problem)")
+      add(failure.position, "invalid YAML: \(problem)")
     case .duplicateKeys(let keys):
       for key in keys { add(failure.position, "the key \(key) is given twice") }
     case .tooLarge, .aliasAsKey, .tooManyAliases: add(failure.position, failure.description)
-    case .other: add(nil, "no valid YAML: \(failure)")
+    case .other: add(nil, "invalid YAML: \(failure)")
     }
   }
 
@@ -38,13 +38,18 @@ final class Diagnostics {
   }
 }
 
-/// A mapping of the configuration, read key by key; a key that nobody asked for is a mistake. Scalars are read
-/// as text, so that nothing is taken for a number or a truth value that is not asked for as one.
+/// A mapping of the configuration, read key by key; an unknown key is an error. Scalars are read as text, and
+/// converted to numbers or booleans only on request.
 struct Section {
   let path: String
   let diagnostics: Diagnostics
   private let mark: YAMLPosition?
-  private var fields: [(key: String, mark: YAMLPosition?, value: YAMLNode)] = []
+  private var fields: [Field] = []
+
+  private typealias Field = (key: String, mark: YAMLPosition?, value: YAMLNode)
+
+  /// The names that keys had before 0.2.0. They stay valid wherever the current name is.
+  private static let releasedNames = ["zoneEndpoint": "door", "dataDirectory": "dataFolder"]
 
   init(_ node: YAMLNode, path: String, diagnostics: Diagnostics) {
     self.path = path
@@ -73,23 +78,40 @@ struct Section {
     return (Section(node, path: "", diagnostics: diagnostics), diagnostics)
   }
 
-  /// Complains of every key that is not one of these.
+  /// Reports every key that is not one of these, and every key that is given under both of its names.
   func expect(_ keys: [String]) {
-    for field in fields where !keys.contains(field.key) {
+    for key in keys { checkSynonyms(key) }
+    let accepted = keys + keys.compactMap { Self.releasedNames[$0] }
+    for field in fields where !accepted.contains(field.key) {
       guard !field.key.isEmpty else {
         diagnostics.add(field.mark, "a key must be one word; known here: \(keys.joined(separator: ", "))")
         continue
       }
-      let near = nearest(to: field.key, among: keys)
+      let near = nearest(to: field.key, among: accepted)
       let hint = near.map { "; did you mean \($0)?" } ?? "; known here: \(keys.joined(separator: ", "))"
-      diagnostics.add(field.mark, "unknown key \(name(field.key))\(hint)")
+      diagnostics.add(field.mark, "unknown key \(qualified(field.key))\(hint)")
     }
   }
 
-  func has(_ key: String) -> Bool { fields.contains { $0.key == key } }
+  private func checkSynonyms(_ key: String) {
+    let given = matchingFields(key)
+    guard given.count > 1 else { return }
+    diagnostics.add(
+      given[1].mark,
+      "\(qualified(given[0].key)) and \(qualified(given[1].key)) are two names of one key; remove one of them"
+    )
+  }
+
+  private func matchingFields(_ key: String) -> [Field] {
+    fields.filter { $0.key == key || $0.key == Self.releasedNames[key] }
+  }
+
+  private func field(_ key: String) -> Field? { matchingFields(key).first }
+
+  func has(_ key: String) -> Bool { field(key) != nil }
 
   func text(_ key: String, default fallback: String? = nil) -> String {
-    guard let field = fields.first(where: { $0.key == key }) else {
+    guard let field = self.field(key) else {
       if fallback == nil { diagnostics.add(mark, "the key \(name(key)) is missing") }
       return fallback ?? ""
     }
@@ -101,7 +123,7 @@ struct Section {
   }
 
   func integer(_ key: String, in range: ClosedRange<Int>, default fallback: Int? = nil) -> Int {
-    guard let field = fields.first(where: { $0.key == key }) else {
+    guard let field = self.field(key) else {
       if fallback == nil { diagnostics.add(mark, "the key \(name(key)) is missing") }
       return fallback ?? range.lowerBound
     }
@@ -122,7 +144,7 @@ struct Section {
   }
 
   func texts(_ key: String) -> [String] {
-    guard let field = fields.first(where: { $0.key == key }) else { return [] }
+    guard let field = self.field(key) else { return [] }
     guard let sequence = field.value.items else {
       diagnostics.add(field.mark, "\(name(key)) must be a list")
       return []
@@ -130,17 +152,17 @@ struct Section {
     return sequence.enumerated().compactMap { place, node in
       if let text = node.text { return text }
       diagnostics.add(
-        node.position, "\(name(key))[\(place)] must be a text, not a list or mapping of its own")
+        node.position, "\(name(key))[\(place)] must be a string, not a list or mapping")
       return nil
     }
   }
 
   func section(_ key: String) -> Section? {
-    fields.first { $0.key == key }.map { Section($0.value, path: name(key), diagnostics: diagnostics) }
+    field(key).map { Section($0.value, path: name(key), diagnostics: diagnostics) }
   }
 
   func sections(_ key: String) -> [Section] {
-    guard let field = fields.first(where: { $0.key == key }) else {
+    guard let field = self.field(key) else {
       diagnostics.add(mark, "the key \(name(key)) is missing")
       return []
     }
@@ -153,8 +175,8 @@ struct Section {
     }
   }
 
-  /// Reads an IP address. Names are not taken: a manager that cannot resolve the others' names while a zone is away is
-  /// away itself.
+  /// Reads an IP address. Host names are rejected: if DNS failed together with a zone, the remaining managers
+  /// could not reach each other.
   func address(_ key: String) -> String {
     let text = text(key)
     guard !text.isEmpty else { return text }
@@ -169,7 +191,7 @@ struct Section {
     return text
   }
 
-  /// Reads an IP address to listen at, or the one that stands for all of the machine's.
+  /// Reads an IP address to listen on, which may be the wildcard address.
   func bindAddress(_ key: String, default fallback: String) -> String {
     let text = text(key, default: fallback)
     if !text.isAddress {
@@ -193,18 +215,21 @@ struct Section {
   }
 
   func report(_ key: String, _ message: String) {
-    diagnostics.add(fields.first { $0.key == key }?.mark ?? mark, message)
+    diagnostics.add(field(key)?.mark ?? mark, message)
   }
 
-  private func name(_ key: String) -> String { path.isEmpty ? key : "\(path).\(key)" }
+  /// The key's full name for messages, spelled as in the file.
+  func name(_ key: String) -> String { qualified(field(key)?.key ?? key) }
 
-  /// The key that differs least, if it is by one or two letters and not by all of them.
+  private func qualified(_ key: String) -> String { path.isEmpty ? key : "\(path).\(key)" }
+
+  /// The closest key, if it differs by at most two letters and not by all of them.
   private func nearest(to word: String, among keys: [String]) -> String? {
     keys.map { (key: $0, distance: distance(from: $0, to: word)) }
       .filter { $0.distance <= min(2, $0.key.count - 1) }.min { $0.distance < $1.distance }?.key
   }
 
-  /// Letters to insert, leave out or exchange (Levenshtein).
+  /// The Levenshtein distance, ignoring case.
   private func distance(from one: String, to other: String) -> Int {
     let (one, other) = (Array(one.lowercased()), Array(other.lowercased()))
     var row = Array(0...other.count)
@@ -224,7 +249,7 @@ struct Section {
 extension String {
   fileprivate var isAddress: Bool { (try? SocketAddress(ipAddress: self, port: 0)) != nil }
 
-  /// However it is written, such as `0:0:0:0:0:0:0:0`.
+  /// Whether it is the wildcard address, in any spelling such as `0:0:0:0:0:0:0:0`.
   fileprivate var isEveryAddress: Bool {
     ["0.0.0.0", "::"].contains((try? SocketAddress(ipAddress: self, port: 0))?.ipAddress)
   }

@@ -24,7 +24,7 @@ struct DaemonConfiguration: Sendable {
   var peers: Listener
   var zoneEndpoint: Listener
   var allowed: NetworkList
-  /// Who may purge at the door; nil for all who may come in.
+  /// The networks that may purge at the zone endpoint; nil for all of `allowed`.
   var purgers: NetworkList?
   var credentials: Credentials
   var certificateFiles: CertificateFiles
@@ -42,7 +42,7 @@ struct DaemonConfiguration: Sendable {
   var control: ControlSettings
   var logLevel: Logger.Level
 
-  /// After so long in silence the others take this node for lost.
+  /// The silence after which the other nodes consider this one lost.
   var lostAfter: Swift.Duration { .milliseconds(control.nodeLostAfter.milliseconds) }
 
   struct Listener: Sendable {
@@ -100,9 +100,9 @@ struct DaemonConfiguration: Sendable {
 extension DaemonConfiguration {
   /// Reads a file and the certificates that it names.
   ///
-  /// - Parameter isChecked: whether programs and secrets that this machine lacks are mistakes. To a manager that starts
-  ///   they are not: it takes part, and says in the status what its node cannot do.
-  /// - Throws: every mistake with its line.
+  /// - Parameter isChecked: whether missing programs and secrets are errors. At startup they are not: the
+  ///   manager runs, and the status shows what its node cannot do.
+  /// - Throws: every error with its line.
   static func read(file: String, isChecked: Bool = false) throws(ConfigurationError) -> DaemonConfiguration {
     guard let data = FileManager.default.contents(atPath: file) else {
       throw ConfigurationError(diagnostics: [
@@ -121,13 +121,15 @@ extension DaemonConfiguration {
   ) throws(ConfigurationError) -> DaemonConfiguration {
     let (root, diagnostics) = try Section.root(of: text, file: file)
     root.expect([
-      "cluster", "node", "id", "joining", "zone", "address", "dataFolder", "labels", "listen", "certificates",
+      "cluster", "node", "id", "joining", "zone", "address", "dataDirectory", "labels", "listen",
+      "certificates",
       "managers",
-      "door", "purge", "docker", "postgres", "varnish", "caches", "haproxy", "outside", "timings", "log",
+      "zoneEndpoint", "purge", "docker", "postgres", "varnish", "caches", "haproxy", "outside", "timings",
+      "log",
       "monitoring", "role",
     ])
     let listen = root.section("listen")
-    listen?.expect(["operators", "peers", "door"])
+    listen?.expect(["operators", "peers", "zoneEndpoint"])
     let address = root.address("address")
     func listener(_ key: String, _ port: Int) -> Listener {
       guard let listen, listen.has(key) else { return Listener(host: address, port: port) }
@@ -145,8 +147,8 @@ extension DaemonConfiguration {
       isJoining: root.choice("joining", [("yes", true), ("no", false)], default: false), isWorker: isWorker,
       zone: readName(root, "zone"),
       address: address,
-      dataDirectory: root.text("dataFolder"), labels: labels(root), operators: listener("operators", 7443),
-      peers: listener("peers", 7444), zoneEndpoint: listener("door", 7480), allowed: networks.allowed,
+      dataDirectory: root.text("dataDirectory"), labels: labels(root), operators: listener("operators", 7443),
+      peers: listener("peers", 7444), zoneEndpoint: listener("zoneEndpoint", 7480), allowed: networks.allowed,
       purgers: networks.purgers,
       credentials: credentials(files, root), certificateFiles: files, managers: managers(root),
       docker: docker(root), postgres: postgres(root, beside: files, directory: directory),
@@ -163,7 +165,7 @@ extension DaemonConfiguration {
     complete.checkServersDirectory(root)
     complete.checkPostgresCertificate(root, checksExpiry: isChecked)
     if isChecked {
-      complete.checkSurroundings(root)
+      complete.checkParentDirectories(root)
       complete.checkTools(root)
       complete.checkExpiry(root)
     }
@@ -225,19 +227,20 @@ extension DaemonConfiguration {
       return Setting(parts[0], parts.count > 1 ? parts[1] : "")
     }.sorted()
     for (one, other) in zip(labels, labels.dropFirst()) where one.name == other.name {
-      root.report("labels", "labels: \(one.name) stands twice")
+      root.report("labels", "labels: \(one.name) is given twice")
     }
     return labels
   }
 
   private static func networks(_ root: Section) -> (allowed: NetworkList, purgers: NetworkList?) {
-    guard let zoneEndpoint = root.section("door") else { return (NetworkList([]), nil) }
+    guard let zoneEndpoint = root.section("zoneEndpoint") else { return (NetworkList([]), nil) }
     zoneEndpoint.expect(["allow", "purge"])
     let allowed = networks(zoneEndpoint, "allow")
     guard zoneEndpoint.has("purge") else { return (allowed, nil) }
     let purgers = networks(zoneEndpoint, "purge")
     if let outside = purgers.firstOutside(allowed) {
-      zoneEndpoint.report("purge", "door.purge: \(outside) is not within door.allow, and could not come in")
+      let (purgeKey, allowKey) = (zoneEndpoint.name("purge"), zoneEndpoint.name("allow"))
+      zoneEndpoint.report("purge", "\(purgeKey): \(outside) is not within \(allowKey); add it there")
     }
     return (allowed, purgers)
   }
@@ -246,7 +249,7 @@ extension DaemonConfiguration {
     do {
       return try NetworkList(parsing: zoneEndpoint.texts(key))
     } catch {
-      zoneEndpoint.report(key, "door.\(key): \(error)")
+      zoneEndpoint.report(key, "\(zoneEndpoint.name(key)): \(error)")
       return NetworkList([])
     }
   }
@@ -271,7 +274,7 @@ extension DaemonConfiguration {
       guard !file.isEmpty else { return "" }
       guard let text = try? String(contentsOfFile: file, encoding: .utf8) else {
         root.report(
-          "certificates", "\(file) cannot be read; copy the manager's folder that `tercet bootstrap` made")
+          "certificates", "\(file) cannot be read; restore the files that `tercet` wrote for this node")
         return ""
       }
       return text
@@ -310,14 +313,14 @@ extension DaemonConfiguration {
     -> Postgres?
   {
     guard let section = root.section("postgres") else { return nil }
-    section.expect(["binaries", "otherBinaries", "dataFolder", "user", "certificate", "key"])
+    section.expect(["binaries", "otherBinaries", "dataDirectory", "user", "certificate", "key"])
     let others = section.has("otherBinaries") ? section.texts("otherBinaries") : ["/usr/lib/postgresql/*/bin"]
     if let relative = others.first(where: { !$0.hasPrefix("/") }) {
       section.report("otherBinaries", "postgres.otherBinaries must be absolute paths, not \(relative)")
     }
     return Postgres(
       binaries: section.text("binaries", default: "/usr/lib/postgresql/15/bin"), otherBinaries: others,
-      dataDirectory: section.text("dataFolder"), user: section.text("user", default: "postgres"),
+      dataDirectory: section.text("dataDirectory"), user: section.text("user", default: "postgres"),
       certificate: PostgresCertificate(section, beside: files, directory: directory))
   }
 
@@ -352,7 +355,7 @@ extension DaemonConfiguration {
     let named = sites.all + section.texts("hosts")
     if let bad = named.first(where: { $0.isEmpty || $0.contains { " /#?".contains($0) } }) {
       section.report(
-        "sites", "purge: '\(bad)' is no host; write it as browsers send it, like www.example.org")
+        "sites", "purge: '\(bad)' is not a host; write it as browsers send it, like www.example.org")
     }
     return Purge(
       sites: sites,
