@@ -165,7 +165,9 @@ final class EndpointHandler: ChannelDuplexHandler {
   private func begin(_ head: HTTPRequestHead) {
     guard isAllowed else {
       return refuse(
-        head, .text(.forbidden, "this network may not use the zone endpoint; see door.allow in tercetd.yaml"))
+        head,
+        .text(
+          .forbidden, "this network may not use the zone endpoint; see zoneEndpoint.allow in tercetd.yaml"))
     }
     guard head.uri.utf8.count <= routes.configuration.maximumTargetBytes else {
       return refuse(head, .addressTooLong(routes.configuration))
@@ -236,7 +238,9 @@ final class EndpointHandler: ChannelDuplexHandler {
 
   private func refusal(of head: HTTPRequestHead) -> EndpointResponse? {
     if routes.isPurger { return head.method == .PURGE ? nil : .methodNotAllowed("PURGE") }
-    if !mayPurge { return .text(.forbidden, "this network may not purge; see door.purge in tercetd.yaml") }
+    if !mayPurge {
+      return .text(.forbidden, "this network may not purge; see zoneEndpoint.purge in tercetd.yaml")
+    }
     return head.proxyHeader.map(EndpointResponse.cameThroughProxy)
   }
 
@@ -279,7 +283,8 @@ final class EndpointHandler: ChannelDuplexHandler {
     reading = nil
     let response: EndpointResponse =
       if !isAllowed {
-        .text(.forbidden, "this network may not use the zone endpoint; see door.allow in tercetd.yaml")
+        .text(
+          .forbidden, "this network may not use the zone endpoint; see zoneEndpoint.allow in tercetd.yaml")
       } else if parserError == .headerOverflow, isRequestLine(context) {
         .addressTooLong(routes.configuration)
       } else if parserError == .headerOverflow {

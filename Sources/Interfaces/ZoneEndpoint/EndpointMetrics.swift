@@ -66,7 +66,7 @@ struct EndpointMetrics: Sendable {
       [
         "address": "\(address?.endpoint ?? "unknown")", "reason": "\(reason)",
         "remedy":
-          "the zone endpoint uses plain HTTP; check the client at that address, and door.allow in tercetd.yaml",
+          "the zone endpoint uses plain HTTP; check the client at that address, and zoneEndpoint.allow in tercetd.yaml",
       ])
   }
 
