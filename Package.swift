@@ -158,21 +158,17 @@ let package = Package(
     // Pure: no IO, no clock, no `async`, no Foundation; checked by `PurityTests`.
     module("WireFormat", []),
     module("PlantedBugs", []),
-    module("Raft", ["WireFormat", "PlantedBugs"]),
+    module("Raft", ["WireFormat"]),
     module("Cron", ["WireFormat"]),
     module("TextTemplates", []),
     module("BanExpressions", []),
     module("StackSpecification", ["Cron", "Raft", "WireFormat"]),
     module(
       "Cluster",
-      [
-        "StackSpecification", "Cron", "TextTemplates", "BanExpressions", "Raft", "WireFormat", "PlantedBugs",
-        collections,
-      ]),
-    module("Control", ["Cluster", "Raft", "PlantedBugs"]),
-    module("Reconciler", ["Cluster", "Raft", "PlantedBugs"]),
-    module(
-      "Manager", ["Reconciler", "Control", "Cluster", "Raft", "WireFormat", "PlantedBugs", collections]),
+      ["StackSpecification", "Cron", "TextTemplates", "BanExpressions", "Raft", "WireFormat", collections]),
+    module("Control", ["Cluster", "Raft"]),
+    module("Reconciler", ["Cluster", "Raft"]),
+    module("Manager", ["Reconciler", "Control", "Cluster", "Raft", "WireFormat", collections]),
     // Standard output and standard error.
     module("StandardStreams", []),
     // Deadlines, log limits and atomic files, for everything outside the core.
@@ -195,7 +191,7 @@ let package = Package(
       "NodeNetwork",
       ["Cluster", "Raft", "Support", httpClient, nio, nioHTTP1, nioPosix, subprocess, system, logging]),
     // The shell.
-    module("LogStore", ["Raft", "WireFormat", "CSQLite", "PlantedBugs"]),
+    module("LogStore", ["Raft", "WireFormat", "CSQLite"]),
     module("ClusterAuthority", ["Support", x509, crypto, asn1]),
     module(
       "Peers", ["Raft", "Support", "ClusterAuthority", nio, nioPosix, nioSSL, nioTLS, collections, logging]),
@@ -274,7 +270,7 @@ let package = Package(
         "Support", "Dashboard",
         "YAMLReader", arguments, logging, nio, nioSSL, subprocess, system,
       ], linking: selfContained),
-    module("Simulation", ["WireFormat", "Manager", "Control", "Cluster", "Raft", "PlantedBugs", heap]),
+    module("Simulation", ["WireFormat", "Manager", "Control", "Cluster", "Raft", heap]),
     // libcurl and libpq instead of NIO: the simulator with planted bugs is a second build.
     module("LabRunner", ["Simulation", "Cluster", "Raft", "CLab", "CPostgres"]),
     module("StoreSimulation", ["LogStore", "Simulation", "Raft", "CSQLite"]),

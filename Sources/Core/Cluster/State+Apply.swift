@@ -1,4 +1,3 @@
-import PlantedBugs
 public import Raft
 
 /// The result of applying one entry.
@@ -26,7 +25,7 @@ extension State {
   public mutating func apply(_ proposal: Proposal, at index: Index) -> Applied {
     precondition(index == appliedIndex + 1, "entries are applied in order, each once")
     appliedIndex = index
-    if let request = proposal.request, let answer = requests[request], !planted(.requestAppliedTwice) {
+    if let request = proposal.request, let answer = requests[request] {
       return Applied(index: answer.index, outcome: answer.outcome, isRepeated: true)
     }
     let outcome =

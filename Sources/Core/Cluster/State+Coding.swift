@@ -1,5 +1,4 @@
 import DequeModule
-import PlantedBugs
 public import WireFormat
 
 /// The snapshot encoding of the whole state. Field 1 is the format version; a newer one is refused.
@@ -24,7 +23,7 @@ extension State: WireCodable {
     writer.field(10, purges)
     writer.repeated(11, history.intents)
     writer.repeated(12, history.purges)
-    for request in requests.order where !planted(.snapshotForgetsRequests) {
+    for request in requests.order {
       writer.record(13) {
         $0.field(1, request)
         $0.field(2, requests[request]?.index ?? 0)

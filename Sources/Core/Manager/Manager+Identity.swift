@@ -1,5 +1,4 @@
 import Cluster
-import PlantedBugs
 import Raft
 import WireFormat
 
@@ -18,7 +17,7 @@ extension Manager {
   }
 
   func isTaken(_ disk: Incarnation, of manager: NodeID) -> Bool {
-    knownDisk(of: manager).map { $0 == disk } ?? true || planted(.newDiskVotes)
+    knownDisk(of: manager).map { $0 == disk } ?? true
   }
 
   /// Handles a manager that connects from a disk other than its recorded one.
@@ -77,7 +76,7 @@ extension Manager {
   /// return of a manager with a replaced disk.
   mutating func beAdmittedIfAllAgree(at now: Instant, into effects: inout [Effect]) {
     guard !raft.isAdmitted, !configuration.isJoining,
-      others.allSatisfy({ managers.acquaintances.consents[$0.id] != nil }) || planted(.newDiskVotes)
+      others.allSatisfy({ managers.acquaintances.consents[$0.id] != nil })
     else { return }
     stepRaft(.admit(managers.acquaintances.consents), at: now, into: &effects)
     effects.append(

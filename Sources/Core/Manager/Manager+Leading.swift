@@ -1,6 +1,5 @@
 import Cluster
 import Control
-import PlantedBugs
 public import Raft
 import Reconciler
 import WireFormat
@@ -18,9 +17,8 @@ extension Manager {
     considerTransfer(at: now, into: &effects)
     steerMembership(at: now, into: &effects)
     raiseFeatureLevel(at: now, into: &effects)
-    let awaitsDecision = isAwaitingDecision && !planted(.decidesOnOldState) && !planted(.databaseEpochIgnored)
     // The steps above may have ended its leadership.
-    guard raft.isCurrent, !awaitsDecision, now >= leaderBackoff.decideAfter, let since = leading?.since,
+    guard raft.isCurrent, !isAwaitingDecision, now >= leaderBackoff.decideAfter, let since = leading?.since,
       changes.needsPass || changes.hasChanges || now >= leading?.controllers.nextPass ?? .never
     else { return }
     var controllerInput = ControllerInput(

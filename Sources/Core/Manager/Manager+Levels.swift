@@ -1,6 +1,5 @@
 import Cluster
 import Control
-import PlantedBugs
 import Raft
 
 /// The feature level that a manager supports, and when it last announced it.
@@ -25,7 +24,7 @@ extension Manager {
   /// A manager that was not heard recently may have been downgraded.
   private func understoodByAll(at now: Instant) -> FeatureLevel {
     let levels = raft.membership.members.map { understood(by: $0, at: now) ?? .first }
-    return (planted(.levelRaisedEarly) ? levels.max() : levels.min()) ?? .first
+    return levels.min() ?? .first
   }
 
   /// Nil if it was not heard recently. A program that predates feature levels announces none.
@@ -66,7 +65,7 @@ extension Manager {
 
   /// Why the feature level does not allow an intent yet; nil if it does.
   func diagnosticForLevel(_ intent: Intent) -> String? {
-    guard intent.requiredLevel > state.featureLevel, !planted(.newIntentsEarly) else { return nil }
+    guard intent.requiredLevel > state.featureLevel else { return nil }
     return
       "\(intent.summary): not before all managers are heard and understand feature level "
       + "\(intent.requiredLevel.rawValue); `tercet status` shows which managers it waits for"

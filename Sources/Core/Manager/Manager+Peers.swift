@@ -1,6 +1,5 @@
 import Cluster
 import Control
-import PlantedBugs
 import Raft
 import Reconciler
 import WireFormat
@@ -87,7 +86,7 @@ extension Manager {
     if let known = reporting.reports[sender.name] {
       // Ignore a delayed report of the same process. After a restart the sequence starts over.
       let isOlder = report.sequence <= known.sequence && report.process == known.process
-      if isOlder, !planted(.oldReportsBelieved) { return }
+      if isOlder { return }
       if known.saysTheSame(as: report) {
         reporting.reports[sender.name] = report
         return
@@ -106,8 +105,7 @@ extension Manager {
   /// The reports of other nodes that were heard recently. A dead node that is not yet marked lost must not
   /// justify stopping containers here. The leader uses the same limit.
   func freshReports(at now: Instant) -> [Report] {
-    let control = configuration.control
-    let limit = planted(.deadNodeCounts) ? control.nodeLostAfter : control.nodeHeardWithin
+    let limit = configuration.control.nodeHeardWithin
     return reporting.reports.keys.compactMap { name in
       guard name != configuration.node.name, let last = contact.heard[name], now - last < limit else {
         return nil

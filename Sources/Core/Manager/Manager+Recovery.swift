@@ -1,5 +1,4 @@
 import Cluster
-import PlantedBugs
 import Raft
 import WireFormat
 
@@ -10,8 +9,7 @@ import WireFormat
 /// quarantine themselves.
 extension Manager {
   func isExcluded(_ id: NodeID) -> Bool {
-    guard !planted(.givenUpHeard) else { return false }
-    return state.managers.excluded.contains(id) || raft.admission?.excluded.contains(id) ?? false
+    state.managers.excluded.contains(id) || raft.admission?.excluded.contains(id) ?? false
   }
 
   /// Quarantines this excluded or removed manager, also across restarts. Otherwise two that were removed

@@ -1,5 +1,4 @@
 import Cluster
-import PlantedBugs
 import Raft
 import WireFormat
 
@@ -98,13 +97,7 @@ extension Manager {
   mutating func flushPurges(at now: Instant, into effects: inout [Effect]) {
     if clients.requests.purgeEntry == nil { clients.purges.didEnd(at: now) }
     while clients.requests.purgeEntry == nil, clients.purges.isDue(at: now) {
-      var entry = clients.purges.takeEntry()
-      if planted(.purgeAcknowledgedEarly) {
-        for place in entry.waiters.indices {
-          effects.append(.answer(entry.waiters[place].token, .purged))
-          entry.waiters[place].token = .max
-        }
-      }
+      let entry = clients.purges.takeEntry()
       let request = clients.requests.drawIdentity()
       var proposal = propose(.purge(entry.purges), request: request, origin: entry.origin)
       proposal.isShared = true
@@ -135,7 +128,7 @@ extension Manager {
   }
 
   mutating func ask(_ token: UInt64, at now: Instant, into effects: inout [Effect]) {
-    guard clients.barriers.count < Barrier.capacity || planted(.readersWithoutBound) else {
+    guard clients.barriers.count < Barrier.capacity else {
       effects.append(.answer(token, fullness))
       return
     }
@@ -198,7 +191,6 @@ extension Manager {
     for place in clients.barriers.indices {
       if case .idle(let until) = clients.barriers[place].stage, until <= now, raft.leader != nil {
         clients.barriers[place].stage = .asked
-        if planted(.barrierWithoutRead) { clients.barriers[place].stage = .ready(0) }
         stepRaft(.read(token: clients.barriers[place].token), at: now, into: &effects)
       }
     }

@@ -1,6 +1,5 @@
 public import Cluster
 import Control
-import PlantedBugs
 public import Raft
 import Reconciler
 import WireFormat
@@ -164,7 +163,7 @@ public struct Manager: Sendable {
   /// A paused process hears nobody, which must not count as the others' silence.
   private mutating func notePause(at now: Instant) {
     let patience = min(configuration.control.nodeLostAfter, configuration.control.databaseFailoverAfter)
-    if (now - contact.lastStep) * 2 > patience, !planted(.pauseForgotten) {
+    if (now - contact.lastStep) * 2 > patience {
       contact.listeningSince = now
       // Until the next deadline it had no reason to wake up.
       reconciler.passOver(now - max(contact.lastStep, min(nextDeadline, now)))
@@ -196,7 +195,9 @@ public struct Manager: Sendable {
     while let message = contact.heldAppends.takeDue(at: now) { effects.append(.raft(message)) }
     if changes.needsPass || now >= reconciler.nextPass {
       reconcile(at: now, into: &effects)
-    } else if reconciler.caches.cachesNeedPass || now >= reconciler.caches.nextCachePass, mayAct {
+    } else if reconciler.caches.cachesNeedPass || now >= reconciler.caches.nextCachePass,
+      contact.hasBeenCurrent
+    {
       for (id, action) in reconciler.reconcileCaches(state, at: now) { effects.append(.perform(id, action)) }
     }
     // Report before the controllers run, so that they see their own node's changes. The leader's report also
@@ -210,8 +211,6 @@ public struct Manager: Sendable {
     if changes.needsPass || changes.hasChanges || changes.isViewNew { effects.append(.changed) }
     changes = Changes()
   }
-
-  private var mayAct: Bool { contact.hasBeenCurrent || planted(.actsBeforeCurrent) }
 
   /// Records when this node was last in contact with the cluster.
   private mutating func confirm(at now: Instant) {
@@ -228,11 +227,7 @@ public struct Manager: Sendable {
 
   /// Heartbeats step a manager that is in touch often enough, so this needs no deadline.
   private mutating func renewLeases(at now: Instant, into effects: inout [Effect]) {
-    guard now >= contact.nextLeaseRenewal,
-      raft.isCurrent && raft.leader != nil || planted(.leaseWithoutLeader)
-    else {
-      return
-    }
+    guard now >= contact.nextLeaseRenewal, raft.isCurrent, raft.leader != nil else { return }
     contact.nextLeaseRenewal = now + PrimaryFence.renewalInterval
     for (name, database) in state.databases where database.mayServe(on: configuration.node.name) {
       effects.append(.renewLease(database: name))
@@ -246,13 +241,13 @@ public struct Manager: Sendable {
   }
 
   private mutating func reconcile(at now: Instant, into effects: inout [Effect]) {
-    guard mayAct else { return }
+    guard contact.hasBeenCurrent else { return }
     let others = freshReports(at: now)
     // Missed entries may arrive in several steps, and other nodes' reports may be as old as the absence. By
     // the end of this period the leader has marked any node that fell silent as lost.
     let hasJustReturned = (now - contact.returnedAt) * 4 < configuration.control.nodeLostAfter * 5
     let wasAway = isAway(at: now) || hasJustReturned
-    let isCatchingUp = (wasAway || !raft.isCurrent) && !planted(.leftoversJudgedEarly)
+    let isCatchingUp = wasAway || !raft.isCurrent
     let actions = reconciler.reconcile(
       state, others: others, wasAway: wasAway, isCatchingUp: isCatchingUp, at: now)
     for (id, action) in actions { effects.append(.perform(id, action)) }

@@ -1,15 +1,12 @@
-import PlantedBugs
-
 /// Committing and applying entries.
 extension Raft {
   /// Commits what a quorum has on disk; the leader's own log counts as far as it is on its own disk. Only an
   /// entry of the current term is committed by counting (5.4.2).
   mutating func advanceCommitIndex() {
     let leading = self.leading
-    let durable = planted(.ownUnsyncedCounted) ? log.last.index : writes.durableIndex
+    let durable = writes.durableIndex
     let reached = membership.reached { $0 == id ? durable : leading.progress(of: $0)?.matched ?? 0 }
-    guard let reached, reached > commitIndex, log.term(at: reached) == term || planted(.oldTermCommitted)
-    else { return }
+    guard let reached, reached > commitIndex, log.term(at: reached) == term else { return }
     let opensTerm = log.term(at: commitIndex) != term
     toldCommit = reached
     commit(through: reached)

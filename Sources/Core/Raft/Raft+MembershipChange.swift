@@ -1,5 +1,3 @@
-import PlantedBugs
-
 /// Changing who votes, by way of a joint membership in which the old and the new majority must both agree
 /// (section 6). The leader does the second step by itself, so that a change once begun is finished by
 /// any later leader.
@@ -22,7 +20,7 @@ extension Raft {
     guard leading.transfer == nil else { return .transferring }
     guard !voters.isEmpty, !learners.contains(where: voters.contains) else { return .impossibleMembership }
     let isSettled = memberships.currentIndex <= commitIndex && !membership.isJoint
-    let isOwnTerm = log.term(at: commitIndex) == term || planted(.changeBeforeOwnTerm)
+    let isOwnTerm = log.term(at: commitIndex) == term
     return isSettled && isOwnTerm ? nil : .changeUnderWay
   }
 

@@ -1,5 +1,3 @@
-import PlantedBugs
-
 /// Linearizable reads without the log (ReadIndex, thesis 6.4).
 ///
 /// The leader notes its commit index, makes sure that it still leads by a round of answers from a quorum, and
@@ -23,7 +21,7 @@ extension Raft {
   }
 
   private mutating func register(_ asker: ReadQueue.Asker) {
-    guard log.term(at: commitIndex) == term || planted(.readBeforeOwnTerm) else {
+    guard log.term(at: commitIndex) == term else {
       leading.reads.addEarly(asker)
       return
     }
@@ -42,7 +40,7 @@ extension Raft {
     guard !leading.reads.waiting.isEmpty else { return }
     let leading = self.leading
     let confirmed = membership.reached {
-      $0 == id || planted(.readWithoutRound) ? leading.round : leading.progress(of: $0)?.round ?? 0
+      $0 == id ? leading.round : leading.progress(of: $0)?.round ?? 0
     }
     guard let confirmed else { return }
     let answered = self.leading.reads.take(through: confirmed)
@@ -64,7 +62,7 @@ extension Raft {
   /// Puts all waiting reads into one question.
   private mutating func askLeader() {
     guard let leader = following.leader, !following.reads.waiting.isEmpty else { return }
-    let number = planted(.readNumberReused) ? 0 : random.next()
+    let number = random.next()
     // An answer takes two round trips, to the leader and from there to a quorum; an election allows for one.
     let patience = settings.electionTimeout.lowerBound + settings.electionTimeout.lowerBound
     let question = ForwardedReads.Question(

@@ -1,5 +1,3 @@
-import PlantedBugs
-
 /// A leader appends proposals to its log and sends them to all members, while its own disk still writes them
 /// (5.3, thesis 10.2.1).
 extension Raft {
@@ -67,7 +65,7 @@ extension Raft {
         guard !beginSnapshotIfNeeded(to: slot) else { return }
       }
       if case .replicating(let window) = member.phase,
-        window.isFull(settings) && !planted(.windowIgnored) || member.next > log.last.index
+        window.isFull(settings) || member.next > log.last.index
       {
         if member.commitSent < commitIndex { sendAppend(to: slot, withEntries: false) }
         return
@@ -125,7 +123,7 @@ extension Raft {
   private var hearsMajority: Bool {
     let leading = self.leading
     let contact = membership.reached { $0 == id ? now : leading.progress(of: $0)?.lastHeard ?? .origin }
-    return contact.map { now < $0 + settings.electionTimeout.lowerBound } ?? false || planted(.checkQuorumOff)
+    return contact.map { now < $0 + settings.electionTimeout.lowerBound } ?? false
   }
 
   /// Steps down in the same term. If only this node's own disk fails, a follower is asked to take over at

@@ -1,5 +1,3 @@
-import PlantedBugs
-
 /// Snapshots (7): the log before them is forgotten, and members that need it receive the snapshot instead.
 extension Raft {
   /// Takes the applied state after `index` for the snapshot. A few entries before it stay in the log, for
@@ -51,7 +49,7 @@ extension Raft {
   mutating func repeatChunk(to slot: Int) {
     guard case .sendingSnapshot(let transfer) = leading.members[slot].phase else { return }
     let isDue = transfer.mayRepeat && transfer.heartbeats + 1 >= transfer.patience
-    if isDue, !planted(.chunkNotRepeated) { sendChunk(to: slot) }
+    if isDue { sendChunk(to: slot) }
     leading.members[slot].changeTransfer { $0.passHeartbeat(repeating: isDue) }
   }
 
@@ -83,8 +81,7 @@ struct IncomingSnapshot: Hashable, Sendable {
 extension Raft {
   mutating func receive(_ chunk: Message.SnapshotChunk, from sender: NodeID) {
     guard chunk.isWellFormed(in: term), hear(sender) else { return }
-    let isHere = chunk.position.index <= commitIndex || log.contains(chunk.position)
-    if isHere, !planted(.olderSnapshotInstalled) {
+    if chunk.position.index <= commitIndex || log.contains(chunk.position) {
       // Everything up to there is in this log already.
       following.verified = max(following.verified, chunk.position.index)
       commit(through: chunk.position.index)
@@ -106,8 +103,7 @@ extension Raft {
   private mutating func collect(_ chunk: Message.SnapshotChunk) {
     let fits = following.incoming.map { $0.position == chunk.position && $0.total == chunk.total } ?? false
     if !fits { following.incoming = IncomingSnapshot(position: chunk.position, total: chunk.total) }
-    guard UInt64(following.incoming?.state.count ?? 0) == chunk.offset || planted(.chunkOffsetIgnored)
-    else { return }
+    guard UInt64(following.incoming?.state.count ?? 0) == chunk.offset else { return }
     following.incoming?.state.append(contentsOf: chunk.bytes)
   }
 
@@ -117,8 +113,7 @@ extension Raft {
     writes.install(snapshot, keptThrough: commitIndex)
     latestSnapshot = snapshot
     log.reset(to: snapshot.position)
-    let known = planted(.snapshotWithoutMembership) ? membership : snapshot.membership
-    memberships = MembershipHistory(known, at: snapshot.position.index)
+    memberships = MembershipHistory(snapshot.membership, at: snapshot.position.index)
     commitIndex = snapshot.position.index
     appliedIndex = snapshot.position.index
     following.incoming = nil

@@ -1,4 +1,3 @@
-import PlantedBugs
 import WireFormat
 
 /// Raft: the consensus core. It keeps equal logs on the members of a cluster and says what is committed.
@@ -178,7 +177,7 @@ extension Raft {
   /// Sends a message in the current term, as soon as term and vote are on disk.
   mutating func send(_ body: Message.Body, to node: NodeID) {
     let message = Message(from: id, to: node, term: term, body: body)
-    if writes.hardStateIsDurable || planted(.voteBeforeSync) {
+    if writes.hardStateIsDurable {
       output.append(.send(message))
     } else {
       held.hold(message)
@@ -196,7 +195,6 @@ extension Raft {
       toldCommit = 0
     }
     self.hardState = hardState
-    if planted(.termNotStored), hardState.vote == nil { return }
     writes.replace(hardState)
   }
 
@@ -214,7 +212,7 @@ extension Raft {
   /// Whether the disk has not answered for so long that this node must neither lead nor ask to
   /// (hashicorp/raft #503, etcd #15247).
   var diskIsStalled: Bool {
-    guard let oldest = writes.oldestIssuedAt, !planted(.stalledDiskLeads) else { return false }
+    guard let oldest = writes.oldestIssuedAt else { return false }
     return oldest + settings.electionTimeout.lowerBound <= now
   }
 }

@@ -1,5 +1,3 @@
-import PlantedBugs
-
 /// A node's current role.
 public enum Role: Hashable, Sendable {
   case follower
@@ -64,9 +62,7 @@ extension Raft {
   public var durableIndex: Index { writes.durableIndex }
 
   /// The membership in force: the latest in the log, committed or not.
-  public var membership: Membership {
-    planted(.membershipOnCommit) ? memberships.membership(at: commitIndex) : memberships.current
-  }
+  public var membership: Membership { memberships.current }
 
   /// Whether the membership in force is committed and not joint: no change of it is under way.
   public var isMembershipSettled: Bool { memberships.currentIndex <= commitIndex && !membership.isJoint }

@@ -1,5 +1,3 @@
-import PlantedBugs
-
 /// Tracks which writes are in flight and which are durable.
 ///
 /// The changes of one step become one write. Writes are completed in order; a completion counts only for
@@ -118,7 +116,6 @@ struct WriteQueue: Hashable, Sendable {
   }
 
   private mutating func forget(after index: Index) {
-    if planted(.removedStaysDurable) { return }
     durableIndex = min(durableIndex, index)
     for slot in inFlight.indices { inFlight[slot].last = min(inFlight[slot].last, index) }
   }

@@ -1,5 +1,3 @@
-import PlantedBugs
-
 /// A small file beside the log that holds the number of the latest transaction that was reported durable.
 ///
 /// SQLite ends its recovery at the first invalid frame of the write-ahead log and silently drops the rest, so
@@ -31,7 +29,7 @@ struct AcknowledgedFile: ~Copyable {
   func read() throws(SystemFailure) -> Content {
     let bytes = try file.contents()
     // After a power failure the file may have its length and not yet its content.
-    if bytes.allSatisfy({ $0 == 0 && !planted(.lengthTakenForContent) }) { return .nothing }
+    if bytes.allSatisfy({ $0 == 0 }) { return .nothing }
     let number = bytes.dropFirst(8).prefix(8).reversed().reduce(0 as UInt64) { $0 << 8 | UInt64($1) }
     return bytes == AcknowledgedFile.encoded(number) ? .number(number) : .damaged
   }

@@ -1,6 +1,5 @@
 import CSQLite
 import Glibc
-import PlantedBugs
 
 /// One connection to a SQLite file through the C interface, as a durable log needs it.
 ///
@@ -60,7 +59,7 @@ final class Database {
     guard try statement.step() else { return nil }
     let text = statement.text(0)
     // A pragma that writes commits only after its row.
-    if !planted(.pragmaNotFinished) { try statement.run() }
+    try statement.run()
     return text
   }
 

@@ -1,5 +1,4 @@
 import Glibc
-import PlantedBugs
 package import Raft
 import WireFormat
 
@@ -52,7 +51,7 @@ extension LogFile {
     guard try isLocked(acknowledged) else { throw LogStoreError.inUse(path: files.directory) }
     // The file has to be there before the log is, or the check above would refuse a good log.
     try acknowledged.synchronize()
-    if !planted(.folderNotSynced) { try files.open(files.directory, .read).synchronize() }
+    try files.open(files.directory, .read).synchronize()
     return acknowledged
   }
 
@@ -86,7 +85,7 @@ extension LogFile {
   private static func checkedWriteAheadLog(_ files: LogDirectory) throws -> [UInt8] {
     guard files.exists(files.writeAheadLog) else { return [] }
     let bytes = try files.open(files.writeAheadLog, .read).contents()
-    if let frame = WriteAheadLog.firstDamagedFrame(in: bytes), !planted(.damagedFrameIgnored) {
+    if let frame = WriteAheadLog.firstDamagedFrame(in: bytes) {
       throw LogStoreError.damaged(file: files.writeAheadLog, .writeAheadLog(frame: frame))
     }
     return bytes
@@ -97,7 +96,7 @@ extension LogFile {
   /// (<https://lwn.net/Articles/752063>). This must precede the checkpoint: a shorter write-ahead log that
   /// reappeared after it would overwrite newer pages with older ones.
   private static func rewriteAndSync(_ writeAheadLog: [UInt8], _ files: LogDirectory) throws {
-    guard !writeAheadLog.isEmpty, !planted(.lostPagesTrusted) else { return }
+    guard !writeAheadLog.isEmpty else { return }
     let file = try files.open(files.writeAheadLog, .readWrite)
     try file.write(writeAheadLog)
     try file.synchronize()
@@ -131,7 +130,7 @@ extension LogFile {
       try files.open(files.directory, .read).synchronize()
     }
     // FULL syncs the write-ahead log at each commit; NORMAL would only before a checkpoint.
-    try database.execute("PRAGMA synchronous = \(planted(.commitNotSynced) ? "NORMAL" : "FULL")")
+    try database.execute("PRAGMA synchronous = FULL")
     // Appends touch only the end of the log, and the system's own cache serves the compactions: 2 MiB are enough,
     // and more would stay resident for nothing. The write-ahead log grows with a large snapshot, and is cut to
     // 64 MiB afterwards.
@@ -195,7 +194,7 @@ extension LogFile {
   }
 
   private static func check(_ number: UInt64, reaches required: UInt64?, _ files: LogDirectory) throws {
-    if let required, number < required, !planted(.lostWritesIgnored) {
+    if let required, number < required {
       throw LogStoreError.damaged(file: files.database, .writesLost(acknowledged: required, found: number))
     }
     // The creation, number 1, is recorded before any write is taken.

@@ -1,4 +1,3 @@
-import PlantedBugs
 package import Raft
 import WireFormat
 
@@ -45,14 +44,9 @@ package final class LogFile {
     try statements.begin.run()
     var entryBytes = 0
     for write in writes { entryBytes += try apply(write) }
-    if planted(.transactionSplit) {
-      try commit()
-      try statements.begin.run()
-    }
-    if !planted(.numberNotRaised) { state.number += 1 }
+    state.number += 1
     try statements.put(state)
-    if planted(.numberBeforeCommit) { try acknowledged.record(state.number) }
-    try commit()
+    try statements.commit.run()
     try acknowledged.record(state.number)
     return entryBytes
   }
@@ -70,7 +64,7 @@ package final class LogFile {
       for entry in content.entries { _ = try append(entry) }
       state.number += 1
       try statements.put(state)
-      try commit()
+      try statements.commit.run()
       try acknowledged.record(state.number)
     }
     if encryption?.isScrubbed == false { try encryption?.scrub(database) }
@@ -85,14 +79,6 @@ package final class LogFile {
     state.number += 1
     _ = try store([])
     try tidy()
-  }
-
-  private func commit() throws(SQLiteFailure) {
-    do {
-      try statements.commit.run()
-    } catch  where planted(.commitFailureIgnored) {
-      // Goes on as if nothing had happened.
-    }
   }
 
   /// Empties the write-ahead log into the main file if it has grown long. Returns whether it had.
@@ -116,9 +102,7 @@ package final class LogFile {
     if snapshotIndex > state.last.index { try compact(through: snapshotIndex) }
     var entryBytes = 0
     for entry in write.entries { entryBytes += try append(entry) }
-    if let hardState = write.hardState, write.entries.isEmpty || !planted(.voteLostWithEntries) {
-      state.hardState = hardState
-    }
+    if let hardState = write.hardState { state.hardState = hardState }
     if let admission = write.admission { try replaceAdmission(admission) }
     state.commit = max(state.commit, write.commit)
     return entryBytes
@@ -141,7 +125,7 @@ package final class LogFile {
     precondition(index > state.base.index, "entry \(index) is compacted and can no longer conflict")
     guard index <= state.last.index else { return }
     state.last = try link(at: index - 1)
-    if !planted(.oldTailKept) { try statements.removeEntries(from: index) }
+    try statements.removeEntries(from: index)
   }
 
   private func compact(through index: Index) throws(SQLiteFailure) {
@@ -153,7 +137,7 @@ package final class LogFile {
       state.base = ChainLink(startingAfter: index)
       state.last = state.base
     }
-    try statements.removeEntries(through: planted(.compactsOneTooMany) ? index + 1 : index)
+    try statements.removeEntries(through: index)
   }
 
   private func append(_ entry: Entry) throws(SQLiteFailure) -> Int {

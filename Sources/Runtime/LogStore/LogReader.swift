@@ -1,4 +1,3 @@
-import PlantedBugs
 import Raft
 import WireFormat
 
@@ -44,9 +43,7 @@ struct LogReader {
   private func checkStructure() throws {
     let answer = try database.text("PRAGMA quick_check(1)")
     guard answer == "ok" else {
-      if !planted(.readErrorIsDamage), let answer, let failure = SQLiteFailure(ofCheck: answer) {
-        throw failure
-      }
+      if let answer, let failure = SQLiteFailure(ofCheck: answer) { throw failure }
       throw damage(.structure(answer ?? "it has no content"))
     }
   }
@@ -85,7 +82,7 @@ struct LogReader {
       snapshot: snapshot.checksum, admission: admission?.checksum)
     guard row.number(8) == record.checksum else { throw mismatch("state") }
     let binding = row.number(5) >> 32
-    guard binding == record.binding || binding == 0 || planted(.rowsUnbound) else {
+    guard binding == record.binding || binding == 0 else {
       throw damage(
         .record(table: "state", reason: "it does not fit the snapshot and the admission beside it"))
     }
@@ -133,7 +130,7 @@ struct LogReader {
       let payload = row.bytes(2)
       guard index == link.index + 1 else { throw damage(.entry(link.index + 1, reason: "it is missing")) }
       link = link.next(term: term, payload: payload)
-      guard row.number(3) == link.checksum || planted(.entryChainUnchecked) else {
+      guard row.number(3) == link.checksum else {
         throw damage(.entry(index, reason: "it does not match its checksum"))
       }
       try checkTerm(Position(index: index, term: term), after: entries.last, state, snapshot)
@@ -142,7 +139,7 @@ struct LogReader {
           position: Position(index: index, term: term),
           payload: try decode(Payload.self, try decrypt(payload, encryption, "entries"), "entry \(index)")))
     }
-    guard link == state.last || planted(.entryChainUnchecked) else {
+    guard link == state.last else {
       throw damage(.entry(link.index + 1, reason: "it is missing"))
     }
     return entries

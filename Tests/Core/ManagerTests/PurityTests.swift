@@ -9,26 +9,19 @@ struct PurityTests {
   /// The allowed imports of each pure module: lower modules, and swift-collections.
   private static let modules: [(module: String, allowed: [String])] = [
     ("WireFormat", []),
-    ("PlantedBugs", []),
-    ("Raft", ["WireFormat", "PlantedBugs", "DequeModule"]),
+    ("Raft", ["WireFormat", "DequeModule"]),
     ("Cron", ["WireFormat"]),
     ("TextTemplates", []),
     ("BanExpressions", []),
     ("StackSpecification", ["Cron", "Raft", "WireFormat"]),
     (
       "Cluster",
-      [
-        "StackSpecification", "Cron", "TextTemplates", "BanExpressions", "Raft", "WireFormat", "PlantedBugs",
-        "DequeModule",
-      ]
+      ["StackSpecification", "Cron", "TextTemplates", "BanExpressions", "Raft", "WireFormat", "DequeModule"]
     ),
-    ("Control", ["Cluster", "Raft", "PlantedBugs"]),
-    ("Reconciler", ["Cluster", "Raft", "PlantedBugs"]),
-    ("Manager", ["Reconciler", "Control", "Cluster", "Raft", "WireFormat", "PlantedBugs", "DequeModule"]),
-    (
-      "Simulation",
-      ["PlantedBugs", "Manager", "Control", "Cluster", "Raft", "WireFormat", "DequeModule", "HeapModule"]
-    ),
+    ("Control", ["Cluster", "Raft"]),
+    ("Reconciler", ["Cluster", "Raft"]),
+    ("Manager", ["Reconciler", "Control", "Cluster", "Raft", "WireFormat", "DequeModule"]),
+    ("Simulation", ["Manager", "Control", "Cluster", "Raft", "WireFormat", "DequeModule", "HeapModule"]),
   ]
 
   private struct SourceLine: CustomStringConvertible {

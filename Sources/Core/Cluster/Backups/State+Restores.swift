@@ -1,4 +1,3 @@
-import PlantedBugs
 import Raft
 
 // A restore builds its data beside the live database. Only then does it change anything, in committed steps:
@@ -40,7 +39,7 @@ extension State {
       return "node \(node) is in none of its zones"
     }
     // A node stops its own server before it starts the restored one. Any other primary might go on beside it.
-    if database.primary == node || planted(.restoredBesidePrimary) { return nil }
+    if database.primary == node { return nil }
     guard request.node != nil else { return "its primary is no longer on \(node); run the restore again" }
     let other = database.completeCopies.first { $0 != node && nodes[$0, \.health] == .ready }
     return other.map { "it is \(database.mode.summary), and \($0) is reachable; restore without --on" }
@@ -96,7 +95,6 @@ extension State {
   }
 
   private mutating func stopTasks(ofStack stack: String, time: Int64, at index: Index) {
-    guard !planted(.restoredUnderTasks) else { return }
     for name in jobs.keys where name.stack == stack {
       _ = change(job: name, .stop, proposedAt: time, at: index)
     }

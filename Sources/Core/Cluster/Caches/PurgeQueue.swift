@@ -1,5 +1,4 @@
 public import DequeModule
-import PlantedBugs
 public import Raft
 
 /// The purges that some cache may still need, in log order. The queue is bounded by count and by bytes.
@@ -29,10 +28,7 @@ public struct PurgeQueue: Hashable, Sendable {
   public internal(set) var last: Index = 0
 
   /// The most purges held for unreachable caches.
-  public static var capacity: Int {
-    // The planted bug uses a short queue, so that small simulations overflow it.
-    planted(.flushSkipped) ? 10 : 100_000
-  }
+  public static let capacity = 100_000
   /// The limit on the total size of their strings: one URL can have 8 kilobytes.
   public static let maximumBytes = 32 << 20
   /// The size to which a full queue shrinks. It leaves enough room that shrinking stays rare.
@@ -105,9 +101,8 @@ public struct PurgeQueue: Hashable, Sendable {
   /// The pending purges of a cache at `position`: whole batches until they hold `limit` purges. Nil if the
   /// queue has dropped some of them.
   public func pending(after position: Index, limit: Int) -> ArraySlice<Batch>? {
-    guard position >= droppedThrough || planted(.flushSkipped) else { return nil }
+    guard position >= droppedThrough else { return nil }
     var place = firstPlace(after: position)
-    if planted(.replaySkipsOne), batches.count - place > 1 { place += 1 }
     var taken: [Batch] = []
     var purges = 0
     while place < batches.count, purges < limit {

@@ -1,4 +1,3 @@
-import PlantedBugs
 import Raft
 
 // MARK: Purges
@@ -38,8 +37,7 @@ extension State {
 
   mutating func trimPurges() {
     let positions = caches.values.lazy.map(\.position)
-    purges.remove(
-      through: (planted(.purgesTrimmedEarly) ? positions.max() : positions.min()) ?? appliedIndex)
+    purges.remove(through: positions.min() ?? appliedIndex)
   }
 }
 

@@ -1,4 +1,3 @@
-import PlantedBugs
 public import Raft
 
 /// A step on one database server of this node. The epoch is the fence: the driver refuses an action whose
@@ -45,7 +44,7 @@ public struct DatabaseAction: Hashable, Sendable {
   /// Whether a server that has seen one epoch may take a step of another. A deposed leader's late step must
   /// not undo later steps (a fencing token; Kleppmann, 2016-02-08).
   public static func mayTake(epoch: UInt64, after seen: UInt64) -> Bool {
-    epoch >= seen || planted(.epochNotFenced)
+    epoch >= seen
   }
 
   /// The nodes that may connect for replication: names and addresses.

@@ -1,4 +1,3 @@
-import PlantedBugs
 import Raft
 
 extension State {
@@ -10,9 +9,7 @@ extension State {
     var database = known ?? Database(specification: specification, stack: stack, epoch: epoch, mode: .waiting)
     let (inForce, desired) = (known?.specification.parameters ?? [], specification.parameters)
     database.specification = specification
-    if featureLevel < .operatesDatabases || desired == inForce || desired.isEmpty
-      || planted(.parametersNotValidated)
-    {
+    if featureLevel < .operatesDatabases || desired == inForce || desired.isEmpty {
       database.parameterChange = nil
     } else {
       database.specification.parameters = inForce

@@ -1,4 +1,3 @@
-import PlantedBugs
 import Raft
 
 extension State {
@@ -102,7 +101,7 @@ extension State {
     guard var database = databases[step.database] else {
       return .refused(reason: "there is no database \(step.database)")
     }
-    guard database.epoch == step.expectedEpoch || planted(.databaseEpochIgnored) else {
+    guard database.epoch == step.expectedEpoch else {
       return .refused(
         reason: "database \(step.database) is at epoch \(database.epoch), not \(step.expectedEpoch)")
     }
@@ -148,15 +147,13 @@ extension Database.Mode {
   /// only if it holds every acknowledged commit. That holds in `sync`, where each commit waited for it, and
   /// in `stopped`, where it has received all of the old primary's WAL.
   func maySucceed(to next: Database.Mode) -> Bool {
-    if planted(.databaseEpochIgnored) { return true }
-    return switch (self, next) {
+    switch (self, next) {
     case (.waiting, .initializing): true
     // No other node may initialize meanwhile: this one may be partitioned, and may already have accepted
     // commits.
     case (.initializing(let node), .solo(let primary)): node == primary
     case (.solo(let before), .syncing(let primary, let secondary)): before == primary && primary != secondary
     case (.syncing(let before, _), .solo(let primary)): before == primary
-    case (.syncing, .promoting): planted(.promotedFromSyncing)
     case (.syncing(let before, let follower), .sync(let primary, let secondary)):
       before == primary && follower == secondary
     case (.sync(let before, _), .solo(let primary)): before == primary

@@ -1,4 +1,3 @@
-import PlantedBugs
 import Raft
 
 // MARK: Nodes

@@ -1,5 +1,4 @@
 import Cluster
-import PlantedBugs
 import Raft
 
 extension Controllers {
@@ -24,7 +23,7 @@ extension Controllers {
       let reached = max(cache.position, min(report.position, input.state.purges.last))
       let settled: Index
       let isLast = cache.position == last
-      if input.state.purges.isHalfFull && isLast || planted(.placeBeforeSecondPass) {
+      if input.state.purges.isHalfFull && isLast {
         settled = reached
       } else if let told = report.settled {
         // A new cache counts as flushed only once the flush has settled, too.

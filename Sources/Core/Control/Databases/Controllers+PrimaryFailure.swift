@@ -1,5 +1,4 @@
 import Cluster
-import PlantedBugs
 import Raft
 
 extension Controllers {
@@ -13,7 +12,7 @@ extension Controllers {
     let silence = input.silenceAsLeader(of: primary)
     let isSilent = silence >= settings.databaseFailoverAfter
     // Only the manager is away, as in an upgrade.
-    if isSilent, follower?.reachesPrimary == true, !planted(.noManagerGrace) {
+    if isSilent, follower?.reachesPrimary == true {
       guard silence < settings.databaseManagerGrace else { return .primaryManagerLost }
       pass.note(
         "database \(name): the manager on \(primary) is away; its server still streams to \(secondary)")
@@ -29,12 +28,12 @@ extension Controllers {
     let seen = input.database(name, on: primary)
     let reason: DatabaseTransition.Reason
     switch (seen?.health, seen?.server) {
-    case (.hung?, _) where !planted(.hungPrimaryKept): return .primaryHung
+    case (.hung?, _): return .primaryHung
     case (.diskFull?, _): reason = .primaryDiskFull
     case (.damaged?, _):
       reason = input.state.featureLevel >= .verifiedEffects ? .primaryDamaged : .primaryDown
     case (_, .primary?): return nil
-    case (.overloaded?, _) where !planted(.overloadedPrimaryReplaced): return nil
+    case (.overloaded?, _): return nil
     default: reason = .primaryDown
     }
     let isRestarting = database.request?.kind == .restart && database.request?.nodes.first == primary

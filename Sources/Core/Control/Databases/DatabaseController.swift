@@ -1,5 +1,4 @@
 import Cluster
-import PlantedBugs
 import Raft
 
 extension Controllers {
@@ -145,7 +144,6 @@ extension Controllers {
     _ pass: inout ControllerPass
   ) -> Database.Mode? {
     guard input.silence(of: primary) < settings.nodeLostAfter else {
-      if planted(.promotedFromSyncing) { return .promoting(primary: secondary, from: primary) }
       pass.note(
         "database \(name): its only complete copy is on \(primary), which is lost. If that is for good: "
           + "`tercet promote \(name) --on \(secondary) --accept-lost-commits`")
@@ -256,7 +254,7 @@ extension Controllers {
     _ pass: inout ControllerPass
   ) -> Database.Mode? {
     // Postgres lists a silent standby until `wal_sender_timeout`; commits have waited since its last reply.
-    let silence = planted(.relaxCountedLate) ? nil : input.database(name, on: primary)?.standbySilence
+    let silence = input.database(name, on: primary)?.standbySilence
     guard silence != nil || hasFollower(standby, of: name, on: primary, input) == false else {
       return nil
     }
@@ -327,7 +325,7 @@ extension Controllers {
   ) -> Database.Mode? {
     // The shutdown checkpoint ends at `position`. A secondary that has received it has all WAL.
     if case .standby(let received, _, _, _, _)? = input.database(name, on: to)?.server,
-      received >= position || planted(.switchoverLosesTail), isHeard(to, input, &pass)
+      received >= position, isHeard(to, input, &pass)
     {
       return .promoting(primary: to, from: from)
     }

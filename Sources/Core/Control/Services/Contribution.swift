@@ -1,5 +1,4 @@
 import Cluster
-import PlantedBugs
 
 /// A task's current contribution to its service, as far as it is known.
 enum Contribution: Int, Comparable {
@@ -39,7 +38,7 @@ extension ServicePlan {
   }
 
   func isSilent(_ node: String) -> Bool {
-    input.age(of: node) >= settings.nodeHeardWithin && !planted(.silentNodeServes)
+    input.age(of: node) >= settings.nodeHeardWithin
   }
 
   func contribution(of task: Task) -> Contribution { contributions[task.id] ?? .nothing }

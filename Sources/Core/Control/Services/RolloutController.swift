@@ -1,5 +1,4 @@
 import Cluster
-import PlantedBugs
 import Raft
 
 extension ServicePlan {
@@ -79,7 +78,7 @@ extension ServicePlan {
     let idle = outdated.filter { [.nothing, .starting].contains(contribution(of: $0)) }
     let serving = outdated.filter { contribution(of: $0) == .serves }
     let inProgress = places.count + missing - serving.count - updated
-    let limit = policy.parallelism == 0 || planted(.rolloutAllAtOnce) ? Int.max : policy.parallelism
+    let limit = policy.parallelism == 0 ? Int.max : policy.parallelism
     for place in idle { guard replace(place, &pass) else { return } }
     guard !serving.isEmpty, inProgress < limit else { return }
     if updated > 0, !timers.hasHeld(.rolloutMayGoOn(name, updated: updated), for: policy.delay, &pass) {
@@ -91,8 +90,7 @@ extension ServicePlan {
   }
 
   private var awaitedImage: String? {
-    input.state.featureLevel >= .fetchesImages && !planted(.imageNotAwaited)
-      ? input.state.awaitedImage(of: name) : nil
+    input.state.featureLevel >= .fetchesImages ? input.state.awaitedImage(of: name) : nil
   }
 
   /// Up to `limit` places whose tasks may stop now. Their successors must fit on nodes that have the new

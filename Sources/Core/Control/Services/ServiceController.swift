@@ -1,5 +1,4 @@
 import Cluster
-import PlantedBugs
 import Raft
 
 extension Controllers {
@@ -8,7 +7,7 @@ extension Controllers {
     // Shared by all services, so that capacity is not reserved twice in one pass.
     var scheduler = Scheduler(input, settings: settings, setbacks: setbacks)
     for (name, service) in input.state.services where service.specification.job == nil {
-      if input.state.isStoppedForRestore(stack: name.stack), !planted(.restoredUnderTasks) { continue }
+      if input.state.isStoppedForRestore(stack: name.stack) { continue }
       var plan = ServicePlan(
         name: name, service: service, input: input, settings: settings, scheduler: scheduler)
       plan.assess(&timers, &pass)

@@ -1,5 +1,4 @@
 import Cluster
-import PlantedBugs
 import Raft
 
 // MARK: Places: failed, lost, leaving, taken over
@@ -61,7 +60,7 @@ extension ServicePlan {
       && !older.contains(where: \.standing.isGood)
     let serves = (newest.standing.isServing || moves) && contribution(of: newest.task) == .serves
     switch newest.standing {
-    case _ where serves || planted(.stoppedBeforeServing):
+    case _ where serves:
       for old in older { drop(old.task) }
     case .good,
       .outdated where moves:

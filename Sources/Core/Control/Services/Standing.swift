@@ -1,5 +1,4 @@
 import Cluster
-import PlantedBugs
 import Raft
 
 /// A committed task's status relative to the desired state.
@@ -45,7 +44,7 @@ enum Standing: Hashable {
 extension ControllerInput {
   func standing(of task: Task, in service: ServiceState) -> Standing {
     // A done task does not depend on its node's health.
-    if task.isDone, service.specification.isOver(succeeded: !task.hasFailed), !planted(.doneWorkLost) {
+    if task.isDone, service.specification.isOver(succeeded: !task.hasFailed) {
       guard task.revision == service.revision else { return .outdated }
       return task.hasFailed ? .abandoned(message: "it failed") : .finished
     }

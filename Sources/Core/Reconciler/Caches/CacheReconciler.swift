@@ -1,5 +1,4 @@
 package import Cluster
-import PlantedBugs
 package import Raft
 
 /// This process's memory of one local cache.
@@ -132,7 +131,7 @@ package struct CacheReconciler: Sendable {
     // A cache that was removed from the log and added again between two passes has a committed position ahead
     // of the local one.
     if cache.isNew, (memory.position ?? 0) < cache.position { memory.mustForget = true }
-    let position = planted(.purgesGoBack) ? cache.position : max(memory.position ?? 0, cache.position)
+    let position = max(memory.position ?? 0, cache.position)
     memory.position = position
     guard memory.observation?.isReachable == true else { return nil }
     if memory.mustForget { return .flush(through: max(position, queue.last)) }
@@ -153,7 +152,6 @@ package struct CacheReconciler: Sendable {
       memory.position = queue.last
       return nil
     }
-    if planted(.positionBeforeAnswer) { memory.position = last.index }
     return .purge(batches.flatMap(\.purges).folded, through: last.index)
   }
 

@@ -1,5 +1,4 @@
 import Cluster
-import PlantedBugs
 import Raft
 
 /// This process's memory of a database, beyond its observable state.
@@ -56,8 +55,7 @@ struct DatabaseMemory: Hashable, Sendable {
 
   /// Every step writes the server's files from its specification, and a failed step may have done so too.
   mutating func forgetConfiguration(unlessOf specification: DatabaseSpecification) {
-    guard configured?.specification != specification, !planted(.oldConfigurationTrusted) else { return }
-    configured = nil
+    if configured?.specification != specification { configured = nil }
   }
 }
 

@@ -1,5 +1,4 @@
 import Cluster
-import PlantedBugs
 import Raft
 
 /// Brings the node's database servers to the roles that the log gives them.
@@ -140,9 +139,7 @@ struct DatabaseReconciler: Sendable {
   /// Whether a server runs here on a primary's data while another node has that role. It may be too hung or too busy to
   /// say so itself.
   private func isReplaced(_ database: Database, _ seen: DatabaseObservation) -> Bool {
-    guard !planted(.oldPrimaryGoesOn), database.mode != .waiting, !database.mayServe(on: node) else {
-      return false
-    }
+    guard database.mode != .waiting, !database.mayServe(on: node) else { return false }
     switch (seen.server, seen.data) {
     case (.primary, _), (.busy, .present(_, _, standby: false, _)): return true
     default: return false
@@ -179,9 +176,6 @@ struct DatabaseReconciler: Sendable {
   private func next(
     for database: Database, _ seen: DatabaseObservation, _ memory: inout DatabaseMemory, _ state: State
   ) -> DatabaseAction.Step? {
-    if planted(.drainStopsPrimary), state.nodes[node, \.availability] == .drained, seen.server != .stopped {
-      return .stop
-    }
     switch database.mode {
     case .waiting:
       return nil
@@ -194,9 +188,6 @@ struct DatabaseReconciler: Sendable {
       return whileSyncing(seen, standby, &memory)
     case .sync(node, let secondary):
       let standby = Database.standbyName(node: secondary, epoch: database.incarnation)
-      if planted(.relaxedBeforeCommitted), !seen.isFollowed(by: standby) {
-        return asPrimary(seen, synchronousTo: nil, &memory)
-      }
       return asPrimary(seen, synchronousTo: standby, &memory)
     case .syncing(let primary, node):
       return asSecondary(of: primary, database, seen, mayCopy: true, memory, state)
@@ -206,11 +197,11 @@ struct DatabaseReconciler: Sendable {
       if case .primary = seen.server { return nil }
       return database.isAbandoningPromotion ? nil : .promote
     case .switching, .stopped, .promoting:
-      return seen.server == .stopped || planted(.oldPrimaryGoesOn) ? nil : .stop
+      return seen.server == .stopped ? nil : .stop
     case .initializing, .solo, .syncing, .sync:
       // This node has no role, so a server that takes writes is an old primary. A standby may keep running:
       // its data is useful if it rejoins.
-      if case .primary = seen.server, !planted(.oldPrimaryGoesOn) { return .stop }
+      if case .primary = seen.server { return .stop }
       return nil
     }
   }
@@ -260,10 +251,9 @@ struct DatabaseReconciler: Sendable {
     switch seen.server {
     case .stopped:
       // An interrupted promotion may leave a promoted server's data marked as a standby's.
-      if case .present(_, _, standby: true, _) = seen.data, !planted(.halfPromotedStarted) { return .promote }
+      if case .present(_, _, standby: true, _) = seen.data { return .promote }
       return seen.data == .absent ? nil : .startPrimary(synchronousStandby: standby)
-    case .primary(_, var synchronous, _):
-      if planted(.unprovenStandbyIgnored), synchronous == "" { synchronous = nil }
+    case .primary(_, let synchronous, _):
       if synchronous == standby, standby == nil || memory.synchronized == standby { return nil }
       return .synchronize(standby: standby)
     case .busy where !seen.isRecovering:
@@ -337,7 +327,6 @@ struct DatabaseReconciler: Sendable {
       memory.failedCopies = nil
       memory.progress.restart()
     case .follow:
-      if planted(.copiedAfterTimeout), memory.progress.isStalled { memory.needsCopy = true }
       memory.progress.didExamine()
     case .retire:
       memory = DatabaseMemory()
@@ -355,7 +344,7 @@ struct DatabaseReconciler: Sendable {
       memory.forgetConfiguration(unlessOf: action.specification)
       guard memory.epoch == action.epoch else { return }
       switch action.step {
-      case .follow where isRefused && !planted(.standbyBelieved):
+      case .follow where isRefused:
         memory.needsCopy = true
       case .clone:
         memory.failedCopies = .init(
@@ -403,7 +392,7 @@ struct DatabaseReconciler: Sendable {
     reported.maintenance.verdict = memory?.maintenance.verdict
     reported.maintenance.vacuumed = memory?.maintenance.vacuumed ?? 0
     guard case .primary(let position, let synchronous?, let standbys) = seen.server else { return reported }
-    let isCertain = planted(.standbyCountedEarly) || memory?.isCertain(of: seen) == true
+    let isCertain = memory?.isCertain(of: seen) == true
     reported.server = .primary(
       position: position, synchronousStandby: isCertain ? synchronous : "", standbys: standbys)
     // A joining secondary holds nothing up: commits made before it were acknowledged without it.

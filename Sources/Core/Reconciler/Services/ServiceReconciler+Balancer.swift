@@ -1,5 +1,4 @@
 import Cluster
-import PlantedBugs
 import Raft
 
 // MARK: Load balancer
@@ -96,8 +95,6 @@ extension Action {
   private static let longestUnbalanced = Duration.milliseconds(1_600)
 
   static var balancerRetryKey: RetryKey {
-    RetryKey(
-      target: .balancer, word: "balance",
-      longestRetryDelay: planted(.balancerToldLate) ? nil : longestUnbalanced)
+    RetryKey(target: .balancer, word: "balance", longestRetryDelay: longestUnbalanced)
   }
 }

@@ -1,5 +1,4 @@
 import Cluster
-import PlantedBugs
 import Raft
 
 // MARK: Containers
@@ -157,7 +156,7 @@ extension ServiceReconciler {
     }
     // The engine may have started it and then lost the connection, so the container's state takes precedence.
     let wasStarted = container.map { $0.condition != .created } ?? false
-    if let message = launchFailures[task.id], !wasStarted || planted(.launchFailureBelieved) {
+    if let message = launchFailures[task.id], !wasStarted {
       return .ended(succeeded: false, message: message)
     }
     guard let container else { return .preparing }

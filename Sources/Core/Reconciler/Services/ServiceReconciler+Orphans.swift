@@ -1,5 +1,4 @@
 import Cluster
-import PlantedBugs
 import Raft
 
 // MARK: Orphans: containers without a task in the log
@@ -56,9 +55,7 @@ extension ServiceReconciler {
     _ state: State, others: [Report], isCatchingUp: Bool, at now: Instant
   ) -> Orphans {
     var needed = Orphans()
-    guard !dropsOrphans, let containers, orphans.values.contains(where: { $0 != .abandoned }) else {
-      return needed
-    }
+    guard let containers, orphans.values.contains(where: { $0 != .abandoned }) else { return needed }
     let own = taskReports(state)
     let reports = own + others.flatMap(\.tasks)
     let here = own.filter { !state.tasks.has($0.task) && $0.phase == .serving }
@@ -74,7 +71,7 @@ extension ServiceReconciler {
       let candidates = service.specification.mode == .global ? here : here + elsewhere
       let serving = Set(
         candidates.filter { name.named($0.name) }.map(\.task).sorted()
-          .suffix(isCatchingUp || planted(.leftoversKeepAll) ? .max : missing))
+          .suffix(isCatchingUp ? .max : missing))
       // An unreachable load balancer may still route traffic. Its containers stay, though other nodes do not
       // count them.
       let staysAll = isUnavailable("balancer")
@@ -97,7 +94,7 @@ extension ServiceReconciler {
     }
     let desired = state.desiredTasks(of: service)
     // While one task takes over from another there are two in one place, and one of them is about to go.
-    let filled = planted(.takeoverCountsTwice) ? working.count : Set(working.map(\.slot)).count
+    let filled = Set(working.map(\.slot)).count
     return desired - min(desired, service.replacement.replaceable) - filled
   }
 
@@ -112,7 +109,7 @@ extension ServiceReconciler {
       for task in report.tasks where !state.tasks.has(task.task) {
         let since = undesiredElsewhere[task.task] ?? state.appliedIndex
         known[task.task] = since
-        if task.phase == .serving, report.appliedIndex >= since || planted(.tasksTakenForStranded) {
+        if task.phase == .serving, report.appliedIndex >= since {
           retained.append(task)
         }
       }
@@ -120,11 +117,6 @@ extension ServiceReconciler {
     // While this node catches up, an unknown container may belong to a task.
     undesiredElsewhere = isCatchingUp ? SortedMap() : known
     return retained
-  }
-
-  /// The node would mask a leader that removes tasks too early, so those planted bugs also drop orphans.
-  private var dropsOrphans: Bool {
-    planted(.leftoversDropped) || planted(.stoppedBeforeServing) || planted(.rolloutAllAtOnce)
   }
 
   private func isRetained(_ container: ContainerObservation, at now: Instant) -> Bool {

@@ -1,4 +1,3 @@
-import PlantedBugs
 package import Raft
 
 /// A disk that keeps synced writes and loses the rest in a crash. It also checks that every write satisfies
@@ -12,8 +11,6 @@ package struct RaftDisk: Sendable {
   /// The first invalid write.
   package private(set) var diagnostic: String?
   private var lastID: WriteID = 0
-  /// The last write that the node was told to be durable.
-  private var told: WriteID = 0
 
   package init(_ restored: Restored) { durable = restored }
 
@@ -41,17 +38,10 @@ package struct RaftDisk: Sendable {
 
   /// Makes the oldest `count` writes durable and returns the id of the last.
   package mutating func sync(_ count: Int = .max) -> WriteID? {
-    var last: WriteID?
-    var synced = 0
-    for write in waiting.prefix(count) {
-      last = write.id
-      if planted(.storedBeforeSynced), told < write.id { break }
-      apply(write)
-      synced += 1
-    }
-    waiting.removeFirst(synced)
-    told = last ?? told
-    return last
+    let synced = Array(waiting.prefix(count))
+    for write in synced { apply(write) }
+    waiting.removeFirst(synced.count)
+    return synced.last?.id
   }
 
   /// Power fails: of the writes on their way, the first few may have made it.
@@ -59,7 +49,6 @@ package struct RaftDisk: Sendable {
     _ = sync(count)
     waiting = []
     lastID = 0
-    told = 0
   }
 
   private mutating func apply(_ write: Write) {
@@ -67,7 +56,7 @@ package struct RaftDisk: Sendable {
       if snapshot.position.index <= durable.snapshot.position.index { report("snapshot goes back") }
       durable.snapshot = snapshot
     }
-    if let index = write.removeFrom, !planted(.removalNotStored) {
+    if let index = write.removeFrom {
       durable.entries.removeAll { $0.index >= index }
     }
     if let index = write.compactThrough {
@@ -91,7 +80,6 @@ package struct RaftDisk: Sendable {
       report("the vote of term \(old.term) changed from \(vote)")
     }
     durable.hardState = hardState
-    if planted(.storeForgetsVote) { durable.hardState.vote = nil }
   }
 
   private mutating func report(_ text: String) {

@@ -1,6 +1,5 @@
 import Cluster
 import Manager
-import PlantedBugs
 import Raft
 
 // MARK: Postgres

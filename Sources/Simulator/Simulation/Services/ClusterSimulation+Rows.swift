@@ -1,6 +1,5 @@
 import Cluster
 import Manager
-import PlantedBugs
 import Raft
 
 // MARK: Rows and the WAL
@@ -17,9 +16,6 @@ extension ClusterSimulation {
     model.write(row)
     model.waiting.append(.init(row: row, count: model.wal.count, since: now))
     machines[index].databases[database] = model
-    if planted(.unflushedAcknowledged), model.synchronousStandby == nil {
-      acknowledge(through: model.wal.count, of: database, at: index)
-    }
     beginFlush(of: database, on: index)
     return true
   }
@@ -110,7 +106,6 @@ extension ClusterSimulation {
       machines[standby].databases[database]?.limits.required = primary.limits.running
       changed(standby)
     }
-    if planted(.acknowledgedOnReceipt) { reportFlush(of: database, standby: standby) }
     beginFlush(of: database, on: standby)
   }
 
@@ -119,9 +114,8 @@ extension ClusterSimulation {
     guard let index = source(of: database, standby: standby), network.connects(index, standby),
       let model = machines[standby].databases[database]
     else { return }
-    let count = planted(.acknowledgedOnReceipt) ? model.wal.count : model.flushed
     schedule(
-      .flushReported(database, from: standby, to: index, count),
+      .flushReported(database, from: standby, to: index, model.flushed),
       after: network.delay(from: standby, to: index))
   }
 
