@@ -99,7 +99,10 @@ actor HealthProbe {
     } catch PostgresError.connectionRefused(let code, let message), PostgresError.queryFailed(
       let code, let message)
     {
-      if let finding = fault(code: code, message: message, of: server) {
+      let finding = DamageRule.finding(code: code, message: message, database: database) {
+        catalogEntry(on: server)
+      }
+      if let finding {
         results.withLock { $0.fault = (finding, ($0.fault?.count ?? 0) + 1) }
       }
     } catch {
@@ -140,27 +143,11 @@ actor HealthProbe {
     results.withLock { $0.audit = audit }
   }
 
-  /// The meaning of an error from the site's database; nil if it says nothing about its data.
-  private func fault(code: String, message: String, of server: ServerProcess) -> ServerFinding? {
-    // Corruption, I/O errors, and the codes for a missing directory, a missing PG_VERSION and an unreadable file.
-    guard ["XX", "58", "3D000", "55000", "22023", "42501"].contains(where: { code.hasPrefix($0) }) else {
-      return nil
-    }
-    // Postgres has the same codes for missing files as for an operator's statement, which a failover would not undo.
-    if ["3D000", "55000"].contains(code) {
-      guard
-        let rows = try? Connection(to: server).query(
-          "SELECT datallowconn FROM pg_database WHERE datname = $1 AND datconnlimit <> -2", [database])
-      else { return nil }
-      if rows != [["t"]] {
-        return ServerFinding(
-          .closed,
-          rows.isEmpty
-            ? "the database was dropped or renamed; rename it back, create it again or restore a backup"
-            : "the database takes no connections; run `ALTER DATABASE \"\(database)\" ALLOW_CONNECTIONS true`"
-        )
-      }
-    }
-    return ServerFinding(.damaged, "its data is damaged: \(printable(message)); check the node's disk")
+  private func catalogEntry(on server: ServerProcess) -> DamageRule.CatalogEntry? {
+    guard
+      let rows = try? Connection(to: server).query(
+        "SELECT datallowconn FROM pg_database WHERE datname = $1 AND datconnlimit <> -2", [database])
+    else { return nil }
+    return rows == [["t"]] ? .open : rows.isEmpty ? .missing : .refusesConnections
   }
 }

@@ -1,0 +1,37 @@
+package import Cluster
+
+/// Decides whether an error from the site's database means damaged data, which leads to a failover.
+package enum DamageRule {
+  /// The site's database according to `pg_database`.
+  package enum CatalogEntry: Sendable {
+    case open, refusesConnections, missing
+  }
+
+  /// Corruption, I/O errors, and the codes for a missing directory, a missing PG_VERSION and an unreadable file.
+  /// The probe is a superuser, so only a file can deny it permission (42501).
+  private static let damageCodes = ["XX", "58", "3D000", "55000", "22023", "42501"]
+  /// Postgres has these codes both for missing files and for an operator's statement, which a failover would
+  /// not undo.
+  private static let ambiguousCodes = ["3D000", "55000"]
+
+  /// Nil if the error says nothing about the data. `lookUp` is called only for an ambiguous SQLSTATE, and
+  /// returns nil if the catalog cannot be read.
+  package static func finding(
+    code: String, message: String, database: String, lookUp: () -> CatalogEntry?
+  ) -> ServerFinding? {
+    guard damageCodes.contains(where: { code.hasPrefix($0) }),
+      let entry = ambiguousCodes.contains(code) ? lookUp() : .open
+    else { return nil }
+    return switch entry {
+    case .missing:
+      ServerFinding(
+        .closed, "the database was dropped or renamed; rename it back, create it again or restore a backup")
+    case .refusesConnections:
+      ServerFinding(
+        .closed,
+        "the database takes no connections; run `ALTER DATABASE \"\(database)\" ALLOW_CONNECTIONS true`")
+    case .open:
+      ServerFinding(.damaged, "its data is damaged: \(printable(message)); check the node's disk")
+    }
+  }
+}
