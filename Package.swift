@@ -48,7 +48,7 @@ let layers = [
   "Core": [
     "Manager", "Reconciler", "Control", "Cluster", "StackSpecification", "Cron", "TextTemplates",
     "BanExpressions",
-    "Raft", "WireFormat", "PlantedBugs",
+    "Raft", "WireFormat",
   ],
   "System": ["Support", "StandardStreams", "CSQLite", "CPostgres", "CMalloc", "CProcess", "CMount", "CLab"],
 ]
@@ -113,7 +113,7 @@ let package = Package(
   traits: [
     .trait(
       name: "PlantedBugs",
-      description: "Bugs that tercet-sim can switch on, to see that its checkers find them. Never for use.")
+      description: "Has no effect. To test the simulator with planted bugs, run `Tests/run planted`.")
   ],
   dependencies: [
     // Peers: framed mutual TLS between managers, ten times the message rate of gRPC here.
@@ -157,7 +157,6 @@ let package = Package(
     library("CLab", pkgConfig: "libcurl", debian: "libcurl4-openssl-dev"),
     // Pure: no IO, no clock, no `async`, no Foundation; checked by `PurityTests`.
     module("WireFormat", []),
-    module("PlantedBugs", []),
     module("Raft", ["WireFormat"]),
     module("Cron", ["WireFormat"]),
     module("TextTemplates", []),
@@ -278,7 +277,7 @@ let package = Package(
       "tercet-sim",
       [
         "LabRunner", "StoreSimulation", "Simulation", "Manager", "Cluster", "Raft", "WireFormat",
-        "PlantedBugs", "StandardStreams", arguments,
+        "StandardStreams", arguments,
       ], linking: selfContained),
     program(
       "benchmarks",
@@ -299,7 +298,7 @@ let package = Package(
     tests("Control", ["Reconciler", "Cluster", "Raft"]),
     tests("Reconciler", ["ManagerSubject", "Manager", "Control", "Cluster", "Raft", "WireFormat"]),
     tests("Manager", ["ManagerSubject", "Control", "Cluster", "Raft", "WireFormat"]),
-    tests("Simulation", ["PlantedBugs", "Manager", "Control", "Cluster", "Raft"]),
+    tests("Simulation", ["Manager", "Control", "Cluster", "Raft"]),
     tests("StackFile", ["Mutation", "WireFormat", "Cluster", "Raft"]),
     tests("Monitoring", ["MonitoringLabels", "APIDocuments", "Cluster", nioHTTP1]),
     tests("LogStore", ["Raft", "CSQLite"]),

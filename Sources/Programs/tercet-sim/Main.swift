@@ -1,6 +1,5 @@
 import ArgumentParser
 import Foundation
-import PlantedBugs
 import StandardStreams
 
 /// tercet-sim: runs the whole manager in a deterministic simulation.
@@ -15,18 +14,17 @@ struct Main: AsyncParsableCommand {
       Mutants.self, Chaos.self, Workers.self,
     ])
 
-  #if PlantedBugs
-    /// With `TERCET_PLANTED_BUG` in its environment any command runs with that bug.
-    static func main() async {
-      if let name = ProcessInfo.processInfo.environment["TERCET_PLANTED_BUG"] {
-        plantedBug = PlantedBug(rawValue: name)
-        if plantedBug == nil {
-          exit(withError: ValidationError("TERCET_PLANTED_BUG: there is no planted bug named \(name)"))
-        }
+  /// With `TERCET_PLANTED_BUG` in its environment any command runs with that bug.
+  static func main() async {
+    if let name = ProcessInfo.processInfo.environment["TERCET_PLANTED_BUG"] {
+      do {
+        try PlantedBug.named(name).activate()
+      } catch {
+        exit(withError: ValidationError("TERCET_PLANTED_BUG: \(error)"))
       }
-      await main(nil)
     }
-  #endif
+    await main(nil)
+  }
 }
 
 /// The program's output. Unlike `print` it reports write errors, so output lost on a full disk is not

@@ -97,6 +97,18 @@ struct SimulatorTests {
     }
   }
 
+  @Test(
+    "mutants takes its options, and says how to get a program with planted bugs",
+    arguments: [
+      "mutants", "mutants --only vote-before-sync --limit 5 --jobs 1 --matrix --scenarios DIRECTORY",
+    ])
+  func mutants(arguments: String) async throws {
+    try await withDirectory { directory in
+      let result = try await Self.simulator(arguments, in: directory)
+      #expect(result.code == 1 && result.errors.contains("Tests/run planted"))
+    }
+  }
+
   @Test("a file that cannot be read is refused with its place")
   func badFile() async throws {
     try await withDirectory { directory in
