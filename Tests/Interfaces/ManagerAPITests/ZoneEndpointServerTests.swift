@@ -321,7 +321,7 @@ struct ZoneEndpointServerTests {
     let manager = FakeManager()
     try await Self.withEndpoint(manager, purge: ["127.0.0.2/32"]) { port, _ async throws in
       #expect(try await Self.ask(port, "PURGE /x").hasPrefix("HTTP/1.1 403 "))
-      #expect(try await Self.post(port, #"{"urls": ["/x"]}"#).contains("door.purge"))
+      #expect(try await Self.post(port, #"{"urls": ["/x"]}"#).contains("zoneEndpoint.purge"))
       #expect(manager.purgeCalls.isEmpty)
       #expect(try await Self.ask(port, "GET /healthz").hasPrefix("HTTP/1.1 200 "))
     }
