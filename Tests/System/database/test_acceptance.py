@@ -102,8 +102,10 @@ def fail_over_with_tail(drill):
         cut = lab.cut("a")
         session.query("CREATE TABLE tail AS SELECT 1")
     drill.crash("a")
-    lab.run("heal")
+    # Heal only after the promotion: the kernel outlives the zone's processes, and would still deliver their last WAL.
     drill.inserts.seconds_to_first_write("b", cut)
+    lab.run("heal")
+    check(servers.query("b", "SELECT to_regclass('tail')") == [(None,)], "the table never reached b")
 
 
 @pytest.mark.full
