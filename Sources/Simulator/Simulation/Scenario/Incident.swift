@@ -130,7 +130,7 @@ public enum EngineFault: Hashable, Sendable {
   /// Each action's end is reported twice.
   case answersTwice
   /// Ends slow, failing, half-done and answers-twice.
-  case healthy = "well"
+  case healthy
 }
 
 public enum ContainerFault: String, Hashable, Sendable, CaseIterable {
