@@ -20,6 +20,9 @@ public struct ProgressReport: Hashable, Codable, Sendable {
   public var drainedNodes: [String]
   /// Removed databases whose directory a reachable node has not renamed yet, sorted by name. Older managers omit it.
   public var removals: [Removal]?
+  /// By drained node, the containers that still run although their tasks were removed. Missing if there are
+  /// none; older managers omit it.
+  public var orphans: [String: [String]]?
 
   package init(
     appliedIndex: UInt64, answeredBy: String, isCurrent: Bool, leader: String? = nil,

@@ -3,7 +3,6 @@ import Glibc
 import Logging
 import Manager
 import ManagerRuntime
-import Raft
 import ServiceLifecycle
 import UnixSignals
 
@@ -37,38 +36,17 @@ struct ShutdownDrain: ServiceLifecycle.Service {
     var lastBusy = start
     while (try? await _Concurrency.Task.sleep(for: .milliseconds(200))) != nil {
       let (view, now) = (await runtime.view(), ContinuousClock.now)
-      let isDrained = view.state.nodes[view.node, \.availability] == .drained
-      if !isDrained || Self.isMoving(view) { lastBusy = now }
+      let status = DrainStatus(view.drainInput(of: view.node))
+      let isDrained = status.phase != .notDrained
+      // The machine goes down anyway, so only work that is leaving is worth the wait.
+      if status.phase >= .moving { lastBusy = now }
       if now - lastBusy >= Self.quiet, now - start >= Self.shortest {
-        return logger.notice("this node is drained")
+        let left = status.obstacles.map(\.description).joined(separator: "; ")
+        return logger.notice("this node is drained", metadata: left.isEmpty ? nil : ["left": "\(left)"])
       }
       if now - start >= (isDrained ? Self.limit : Self.answerLimit) {
         return logger.warning("this node could not be drained in time, and stops anyway")
       }
     }
-  }
-
-  /// Whether something is still leaving the node. Work that no other node can take is not waited for.
-  private static func isMoving(_ view: ClusterView) -> Bool {
-    let (state, node) = (view.state, view.node)
-    func isAvailable(_ other: String) -> Bool {
-      other != node && state.nodes[other] { $0.availability == .active && $0.health == .ready } == true
-    }
-    let hasTasks = state.tasks(on: node).contains { task in
-      !task.isDone
-        && (state.jobs.has(task.service)
-          || state.tasks(of: task.service).contains { $0.slot == task.slot && $0.node != node })
-    }
-    let own = view.reports.first { $0.report.description.name == node }?.report
-    let hasContainers = own?.tasks.contains { !$0.phase.hasEnded && !state.tasks.has($0.task) } == true
-    let hasDatabases = state.databases.values.contains { database in
-      switch database.mode {
-      case .sync(node, let secondary): isAvailable(secondary) && !database.isPaused
-      case .switching, .stopped, .promoting: database.members.contains(node)
-      default: false
-      }
-    }
-    let handsOver = view.leadership.isLeader && view.managers.contains { $0.isVoter && isAvailable($0.name) }
-    return hasTasks || hasContainers || hasDatabases || handsOver
   }
 }

@@ -22,7 +22,15 @@ struct GoalTests {
   }
 
   private static func progress(_ manager: FakeManager, _ goal: some Goal) async -> Progress {
-    goal.progress(in: ViewReader(await manager.view()).progress(ofStack: nil))
+    let view = await manager.view()
+    let report = ViewReader(view).progress(ofStack: nil)
+    if let drain = goal as? DrainGoal, drain.managers == view.managers.map(\.name) {
+      // Only servers that report are known to the command as members of a switchover.
+      let phases = [view.drainInput(of: drain.node), report.drainInput(of: drain.node, managers: drain.managers)]
+        .map { DrainStatus($0).phase == .waiting ? .moving : DrainStatus($0).phase }
+      #expect(phases[0] == phases[1], "the node and the command agree")
+    }
+    return goal.progress(in: report)
   }
 
   private static func goal(_ index: UInt64 = 1) -> ServicesGoal {
@@ -142,7 +150,7 @@ struct GoalTests {
   func drain() async {
     let manager = await Self.deployed()
     manager.decide(.deploy(FakeManager.webStack("other")))
-    let goal = DrainGoal(index: manager.decide(.drain(node: "a")).index, node: "a")
+    let goal = DrainGoal(index: manager.decide(.drain(node: "a")).index, node: "a", managers: ["a", "b", "c"])
     let old = await manager.view().state.tasks(of: Self.web).first { $0.node == "a" }
     guard let old else {
       Issue.record("a had a task")
@@ -153,6 +161,12 @@ struct GoalTests {
         remove: [], add: [Assignment(service: Self.web, slot: 1, node: "b", revision: old.revision)]))
     #expect(await Self.progress(manager, goal) == .moving)
     manager.decide(.assign(remove: [old.id], add: []))
+    #expect(await Self.progress(manager, goal) == .moving, "its container still runs")
+    var released = ViewReader(await manager.view()).progress(ofStack: nil)
+    #expect(released.orphans == ["a": [old.containerName]])
+    released.orphans = nil
+    #expect(goal.progress(in: released) == .done, "a released manager does not report that")
+    await manager.reportTasks(.serving)
     #expect(await Self.progress(manager, goal) == .done)
     manager.decide(.activate(node: "a"))
     #expect(await Self.progress(manager, goal) == .failed("a was activated meanwhile"))
@@ -161,7 +175,7 @@ struct GoalTests {
   @Test("a drain names the tasks that no other node takes, and gives up waiting for them")
   func drainWithoutPlace() async throws {
     let manager = await Self.deployed()
-    let goal = DrainGoal(index: manager.decide(.drain(node: "a")).index, node: "a")
+    let goal = DrainGoal(index: manager.decide(.drain(node: "a")).index, node: "a", managers: ["a", "b", "c"])
     let reason =
       "no other node takes shop/web.1 (see ports, constraints, limits and reservations): "
       + "unavailable while a is down"
@@ -184,7 +198,7 @@ struct GoalTests {
     arguments: [true, false])
   func drainWithFinished(succeeded: Bool) async {
     let manager = await Self.deployed()
-    let goal = DrainGoal(index: manager.decide(.drain(node: "a")).index, node: "a")
+    let goal = DrainGoal(index: manager.decide(.drain(node: "a")).index, node: "a", managers: ["a", "b", "c"])
     await manager.reportTasks(.ended(succeeded: succeeded, message: ""))
     #expect(await Self.progress(manager, goal) == .done)
   }
@@ -194,7 +208,7 @@ struct GoalTests {
     let manager = FakeManager()
     manager.registerNodes()
     manager.replicateDatabase()
-    let goal = DrainGoal(index: manager.decide(.drain(node: "a")).index, node: "a")
+    let goal = DrainGoal(index: manager.decide(.drain(node: "a")).index, node: "a", managers: ["a", "b", "c"])
     #expect(await Self.progress(manager, goal) == .moving)
     let steps: [Database.Mode] = [
       .switching(from: "a", to: "b"), .stopped(from: "a", to: "b", at: LSN(5_000)),
@@ -225,7 +239,7 @@ struct GoalTests {
       var stack = FakeManager.databaseStack()
       stack.databases[0].zones = zones
       manager.decide(.deploy(stack))
-      let goal = DrainGoal(index: manager.decide(.drain(node: "a")).index, node: "a")
+      let goal = DrainGoal(index: manager.decide(.drain(node: "a")).index, node: "a", managers: ["a", "b", "c"])
       #expect(await Self.progress(manager, goal) == .done, "it waits for a node, and this one is out")
       for (epoch, mode) in [(1, Database.Mode.initializing(primary: "a")), (2, .solo(primary: "a"))] {
         manager.decide(
@@ -239,12 +253,12 @@ struct GoalTests {
   func drainLeader() async {
     let manager = FakeManager()
     manager.registerNodes()
-    let goal = DrainGoal(index: manager.decide(.drain(node: "c")).index, node: "c")
+    let goal = DrainGoal(index: manager.decide(.drain(node: "c")).index, node: "c", managers: ["a", "b", "c"])
     #expect(await Self.progress(manager, goal) == .moving)
     manager.see { $0.leadership.leader = nil }
     #expect(await Self.progress(manager, goal) == .moving)
     #expect(
-      await Self.progress(manager, DrainGoal(index: goal.index, node: "c", transfersLeadership: false))
+      await Self.progress(manager, DrainGoal(index: goal.index, node: "c", managers: ["c"]))
         == .done
     )
     manager.see { $0.leadership.leader = NodeID(1) }

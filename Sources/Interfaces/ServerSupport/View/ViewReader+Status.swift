@@ -34,12 +34,15 @@ extension ViewReader {
   /// `GET /v1/watch`.
   package func progress(ofStack stack: String?) -> ProgressReport {
     let nodes = state.nodes.values
-    return ProgressReport(
+    var report = ProgressReport(
       appliedIndex: state.appliedIndex, answeredBy: view.node, isCurrent: isCurrent,
       leader: leader?.name, services: services(ofStack: stack), databases: databases(ofStack: stack),
       caches: caches,
       lostNodes: nodes.filter { $0.health == .lost }.map(\.name),
       drainedNodes: nodes.filter { $0.availability == .drained }.map(\.name), removals: removals)
+    let orphans = report.drainedNodes.map { ($0, view.orphans(on: $0)) }.filter { !$0.1.isEmpty }
+    if stack == nil, !orphans.isEmpty { report.orphans = Dictionary(uniqueKeysWithValues: orphans) }
+    return report
   }
 
   /// `GET /v1/history`.

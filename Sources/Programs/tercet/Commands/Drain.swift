@@ -24,7 +24,7 @@ struct Drain: ClusterCommand {
     try await Change(client: client, cluster: cluster, waiting: waiting).make(
       .drain(node: node),
       interrupted: "\(node) is still draining; `tercet activate \(node)` takes it back"
-    ) { DrainGoal(index: $0.index, node: node, transfersLeadership: client.managers.count > 1) }
+    ) { DrainGoal(index: $0.index, node: node, managers: client.managers.map(\.name)) }
   }
 }
 

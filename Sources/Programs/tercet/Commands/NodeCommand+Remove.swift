@@ -34,7 +34,7 @@ extension NodeCommand {
       if known?.health == "ready", !force {
         let index = try await client.submit(.drain(node: node)).index
         _ = try await Waiting(client: client, options: .until(timeout), isSilent: cluster.json)
-          .wait(for: DrainGoal(index: index, node: node))
+          .wait(for: DrainGoal(index: index, node: node, managers: status.managers.map(\.name)))
       }
       _ = try await client.submit(.removeWorker(node))
       let deadline = ContinuousClock.now + .seconds(30)

@@ -71,12 +71,10 @@ extension ClusterStatus {
     ].compactMap(\.self) + stale.map { "cache \($0.name) is not up to date" }
   }
 
-  /// The reasons not to stop a drained node: work that has not left it, or has moved back.
-  func obstacles(toStopping name: String, allowingDowntime: Bool) -> [String] {
-    let primaries = databases.filter { $0.primary == name && ($0.zones.count > 1 || !allowingDowntime) }
-    let short = services.filter { $0.serving < $0.desired && !allowingDowntime }
-    return primaries.map { "the primary of database \($0.name) is on \(name)" }
-      + short.map { "service \($0.name): \($0.serving) of \($0.desired) tasks are ready" }
+  /// Describes the services that have fewer ready tasks than desired.
+  var shortServices: [String] {
+    services.filter { $0.serving < $0.desired }
+      .map { "service \($0.name): \($0.serving) of \($0.desired) tasks are ready" }
   }
 
   /// Why the cluster could not spare a node now; empty if it could.

@@ -1,5 +1,6 @@
 import APIClient
 import APIDocuments
+import Cluster
 import Foundation
 import Subprocess
 import SystemPackage
@@ -49,7 +50,7 @@ struct MaintenanceRun {
     say("\(node): draining")
     let goal = DrainGoal(
       index: try await client.submit(.drain(node: node)).index, node: node,
-      transfersLeadership: try await client.status().managers.count > 1)
+      managers: try await client.status().managers.map(\.name))
     let deadline = ContinuousClock.now + timeout.duration
     do {
       _ = try await Waiting(client: client, options: .until(timeout), isSilent: isSilent).wait(for: goal)
@@ -66,7 +67,7 @@ struct MaintenanceRun {
       }
       StandardError.line("tercet: warning: \(reason)")
     }
-    try await Task.sleep(for: settle.duration)
+    try await _Concurrency.Task.sleep(for: settle.duration)
   }
 
   private func checkOthers(besides node: String) async throws {
@@ -76,8 +77,18 @@ struct MaintenanceRun {
         .error, "\(node) is not drained any more; run `tercet drain \(node)`, or resume with --skip")
     }
     var others = status.nodes.filter { $0.name != node }.flatMap { status.obstacles(toUsing: $0.name) }
-    others += status.obstacles(toStopping: node, allowingDowntime: record.allowsDowntime)
+    if !record.allowsDowntime { others += status.shortServices }
+    others += try await unfinishedDrain(of: node, status)
     guard others.isEmpty else { throw CommandFailure(.unfinished, others.joined(separator: "; ")) }
+  }
+
+  /// Describes the work that has not left a drained node, or has moved back.
+  private func unfinishedDrain(of node: String, _ status: ClusterStatus) async throws -> [String] {
+    let report = try await Waiting(client: client, options: .until(timeout), isSilent: true)
+      .wait(for: CurrentReport(index: status.appliedIndex))
+    let drain = DrainStatus(report.drainInput(of: node, managers: status.managers.map(\.name)))
+    guard drain.phase != .notDrained else { return ["\(node) was activated meanwhile"] }
+    return drain.obstacles.filter { $0.phase != .blocked || !record.allowsDowntime }.map(\.description)
   }
 
   private func runCommand(on name: String) async throws {
@@ -144,9 +155,17 @@ struct MaintenanceRun {
       guard ContinuousClock.now < deadline else {
         throw CommandFailure(.unfinished, "waited \(timeout) until \(goal): \(shown.joined(separator: "; "))")
       }
-      try await Task.sleep(for: .milliseconds(500))
+      try await _Concurrency.Task.sleep(for: .milliseconds(500))
     }
   }
 
   private func say(_ text: String) { if !isSilent { Terminal.standardOutput.line(text) } }
+}
+
+/// Met by the first current report.
+private struct CurrentReport: Goal {
+  let index: UInt64
+
+  func progress(in report: ProgressReport) -> Progress { .done }
+  func items(in report: ProgressReport) -> [ProgressDisplay.Item] { [] }
 }

@@ -72,6 +72,8 @@ public enum Invariant: String, Hashable, CaseIterable, Sendable {
   case noStalePage = "no-stale-page"
   /// No container that serves is removed when too few others do.
   case rolloutKeepsMinimum = "rollout-keeps-minimum"
+  /// A node whose drain has finished runs no serving container and no primary, and does not lead.
+  case drainedNodeIsIdle = "drained-node-is-idle"
   /// No node begins work that it knows to be done.
   case workDoneOnce = "work-done-once"
   /// No due time of a cron job starts twice, and with `skip-running` no run starts beside another.

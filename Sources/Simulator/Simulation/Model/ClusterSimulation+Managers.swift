@@ -98,6 +98,7 @@ extension ClusterSimulation {
       checkAddresses(in: state)
       if probesOutside { checkMoves(in: state) }
       if hasUpgrades { noteUpgrade(in: state) }
+      checksDrains = state.nodes.values.contains { $0.availability == .drained }
     }
     carryOut(effects, of: index)
   }
@@ -132,7 +133,7 @@ extension ClusterSimulation {
       case .managers(_, let removed): machines[index].refused = removed
       case .renewLease(let database): renewLease(of: database, on: index)
       case .configureDrivers(let settings): machines[index].process?.drivers = settings
-      case .changed: break
+      case .changed: if checksDrains { checkDrains(seenBy: index) }
       }
     }
     arm(index)

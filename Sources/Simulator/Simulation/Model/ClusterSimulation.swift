@@ -42,6 +42,8 @@ public struct ClusterSimulation: Sendable {
   var checkedMove: UInt64 = 0
   /// Whether the scenario upgrades its database.
   var hasUpgrades = false
+  /// Whether a node is drained in the newest state. Drains are checked only then.
+  var checksDrains = false
   /// The time at which the simulation stops, so that its state can be inspected.
   public var standsStillAt = Instant.never
   /// A readable record of events; nil unless requested.

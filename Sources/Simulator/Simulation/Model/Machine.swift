@@ -128,6 +128,8 @@ struct ManagerStatus: Sendable {
 struct LastObservations: Sendable {
   private var last: [String: Observation] = [:]
 
+  func has(_ service: String) -> Bool { last[service] != nil }
+
   /// Returns whether the observation differs from the last one, and records it.
   mutating func isChange(_ observation: Observation, of service: String) -> Bool {
     guard last[service] != observation else { return false }

@@ -83,6 +83,7 @@ public struct ScenarioRun: Sendable {
     if let eventually = scenario.eventually { converge(eventually) }
     if simulation.isGoingOn { checkHistory() }
     if simulation.isGoingOn { checkReach() }
+    if simulation.isGoingOn, simulation.isDrawn { simulation.checkDrainFinishes(seed: seed) }
     return simulation.violation
   }
 

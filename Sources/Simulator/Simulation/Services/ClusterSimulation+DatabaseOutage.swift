@@ -39,7 +39,7 @@ extension ClusterSimulation {
       "\(name) is \(database.mode.summary) and takes no writes; no accepted command is among \(problems)")
   }
 
-  private func takesWrites(_ name: String, on index: Int) -> Bool {
+  func takesWrites(_ name: String, on index: Int) -> Bool {
     guard let model = machines[index].databases[name], model.isServing, !model.isFenced, !model.isDamaged
     else {
       return false

@@ -1,0 +1,69 @@
+/// The facts that decide whether a node's drain has finished. A node takes them from its `ClusterView`, and
+/// `tercet` from the progress reports of managers of any release.
+public struct DrainInput: Hashable, Sendable {
+  public var node: String
+  public var isDrained: Bool
+  /// Nil while none is known.
+  public var leader: String?
+  /// The managers that could lead.
+  public var managers: [String]
+  /// Nodes that are lost or drained.
+  public var unavailableNodes: Set<String> = []
+  public var services: [Service] = []
+  public var databases: [Database] = []
+  /// The node's containers that still run although their tasks were removed.
+  public var orphans: [String] = []
+
+  public init(node: String, isDrained: Bool, leader: String?, managers: [String]) {
+    (self.node, self.isDrained, self.leader, self.managers) = (node, isDrained, leader, managers)
+  }
+
+  public struct Service: Hashable, Sendable {
+    public var name: String
+    /// On all nodes.
+    public var tasks: [Task]
+    public var isJob: Bool
+    /// A rollout or a rollback is in progress.
+    public var isUpdating: Bool
+    /// It has work to do, and the drained node holds its data.
+    public var isPinned: Bool
+
+    public init(
+      name: String, tasks: [Task], isJob: Bool = false, isUpdating: Bool = false, isPinned: Bool = false
+    ) {
+      (self.name, self.tasks) = (name, tasks)
+      (self.isJob, self.isUpdating, self.isPinned) = (isJob, isUpdating, isPinned)
+    }
+  }
+
+  public struct Task: Hashable, Sendable {
+    public var slot: Int
+    public var node: String
+    public var hasEnded: Bool
+
+    public init(slot: Int, node: String, hasEnded: Bool = false) {
+      (self.slot, self.node, self.hasEnded) = (slot, node, hasEnded)
+    }
+  }
+
+  public struct Database: Hashable, Sendable {
+    public enum Stage: Hashable, Sendable {
+      /// No node is chosen yet.
+      case unplaced
+      case initializing
+      /// - Parameter successor: the synchronous secondary; nil if there is none, or the database is paused.
+      case serving(primary: String, successor: String?)
+      /// In a switchover or a failover.
+      case changingPrimary(members: [String])
+    }
+
+    public var name: String
+    public var stage: Stage
+    /// Whether its stack file gives it a second zone.
+    public var hasSecondZone: Bool
+
+    public init(name: String, stage: Stage, hasSecondZone: Bool = true) {
+      (self.name, self.stage, self.hasSecondZone) = (name, stage, hasSecondZone)
+    }
+  }
+}

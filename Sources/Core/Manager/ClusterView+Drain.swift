@@ -1,0 +1,51 @@
+public import Cluster
+import Raft
+
+extension ClusterView {
+  /// The input of a node's `DrainStatus`.
+  public func drainInput(of node: String) -> DrainInput {
+    var input = DrainInput(
+      node: node, isDrained: state.nodes[node, \.availability] == .drained,
+      leader: managers.first { $0.id == leadership.leader }?.name,
+      managers: managers.filter(\.isVoter).map(\.name))
+    input.unavailableNodes = Set(
+      state.nodes.values.filter { $0.availability == .drained || $0.health == .lost }.map(\.name))
+    let fresh = reports.filter { $0.age <= maximumReportAge }.flatMap(\.report.tasks)
+    let ended = Set(fresh.filter(\.phase.hasEnded).map(\.task))
+    input.services = state.services.map { name, service in
+      let tasks = state.tasks(of: name)
+      let done = tasks.count { $0.isDone && $0.revision == service.revision }
+      return DrainInput.Service(
+        name: name.description,
+        tasks: tasks.map { .init(slot: $0.slot, node: $0.node, hasEnded: $0.isDone || ended.contains($0.id)) },
+        isJob: service.specification.job != nil, isUpdating: service.rollout?.isMoving == true,
+        isPinned: state.pinnedNode(of: name) == node && done < state.desiredTasks(of: service))
+    }
+    input.databases = state.databases.map { name, database in
+      .init(name: name, stage: database.drainStage, hasSecondZone: database.specification.zones.count > 1)
+    }
+    input.orphans = orphans(on: node)
+    return input
+  }
+
+  /// The containers that still run on a node although their tasks were removed. A stale report counts until
+  /// its node is lost.
+  public func orphans(on node: String) -> [String] {
+    guard let received = reports.first(where: { $0.report.description.name == node }),
+      received.age <= maximumReportAge || state.nodes[node, \.health] == .ready
+    else { return [] }
+    return received.report.tasks.filter { !$0.phase.hasEnded && !state.tasks.has($0.task) }.map(\.name)
+  }
+}
+
+extension Database {
+  fileprivate var drainStage: DrainInput.Database.Stage {
+    switch mode {
+    case .waiting: .unplaced
+    case .initializing: .initializing
+    case .solo(let primary), .syncing(let primary, _): .serving(primary: primary, successor: nil)
+    case .sync(let primary, let secondary): .serving(primary: primary, successor: isPaused ? nil : secondary)
+    case .switching, .stopped, .promoting: .changingPrimary(members: members.sorted())
+    }
+  }
+}

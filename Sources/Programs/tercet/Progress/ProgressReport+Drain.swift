@@ -1,0 +1,35 @@
+import APIDocuments
+import Cluster
+
+extension ProgressReport {
+  /// The input of a node's `DrainStatus`. Older managers do not report orphans.
+  func drainInput(of node: String, managers: [String]) -> DrainInput {
+    var input = DrainInput(
+      node: node, isDrained: drainedNodes.contains(node), leader: leader, managers: managers)
+    input.unavailableNodes = Set(drainedNodes + lostNodes)
+    input.services = services.map { service in
+      DrainInput.Service(
+        name: service.name,
+        tasks: service.tasks.map {
+          .init(slot: $0.slot, node: $0.node, hasEnded: $0.phase == .completed || $0.phase == .failed)
+        },
+        isJob: service.job != nil, isUpdating: [.updating, .rollingBack].contains(service.rollout?.phase),
+        isPinned: service.pin?.node == node && service.pin?.waiting != nil)
+    }
+    input.databases = databases.map {
+      .init(name: $0.name, stage: $0.drainStage, hasSecondZone: $0.zones.count > 1)
+    }
+    input.orphans = orphans?[node] ?? []
+    return input
+  }
+}
+
+extension DatabaseStatus {
+  fileprivate var drainStage: DrainInput.Database.Stage {
+    if let primary {
+      return .serving(primary: primary, successor: mode == "sync" && paused != true ? secondary : nil)
+    }
+    if mode == "waiting" { return .unplaced }
+    return mode == "initializing" ? .initializing : .changingPrimary(members: servers.map(\.node))
+  }
+}

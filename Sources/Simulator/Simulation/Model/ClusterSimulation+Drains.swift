@@ -1,0 +1,117 @@
+public import Cluster
+import Manager
+import Raft
+
+// MARK: Drains
+
+extension ClusterSimulation {
+  /// A drain in a healthy cluster ends within this time, apart from the leadership transfer.
+  private static let drainWithin = Duration.seconds(60)
+  /// The longest delay of a leadership transfer, after leadership has flapped.
+  private static let transferWithin = Duration.seconds(600)
+
+  /// The progress of a node's drain as the leader sees it; nil if the leader has no current view.
+  public func drainStatus(of node: String) -> DrainStatus? {
+    leader.flatMap(currentView).map { DrainStatus($0.drainInput(of: node)) }
+  }
+
+  /// A manager's view, if a quorum would confirm it.
+  private func currentView(of index: Int) -> ClusterView? {
+    guard machines[index].status.appliedIndex == invariants.appliedAnywhere, !machines[index].disk.isLost,
+      let leader, machines[index].status.term == machines[leader].status.term,
+      let view = machines[index].manager?.view(at: machines[index].clock.local(at: now)),
+      view.isCurrent, view.unconfirmedFor <= view.maximumReportAge
+    else { return nil }
+    return view
+  }
+
+  // MARK: `Invariant.drainedNodeIsIdle`
+
+  /// Compares each drain that a manager takes for finished with the machine itself.
+  mutating func checkDrains(seenBy viewer: Int) {
+    guard let view = currentView(of: viewer) else { return }
+    for index in machines.indices {
+      let node = machines[index].name
+      guard view.state.nodes[node, \.availability] == .drained,
+        DrainStatus(view.drainInput(of: node)).phase == .finished,
+        let work = work(on: index, in: view)
+      else { continue }
+      violate(.drainedNodeIsIdle, "\(view.node) takes the drain of \(node) for finished, but \(work)")
+    }
+  }
+
+  /// Describes something that would be lost with the machine; nil if there is nothing.
+  private func work(on index: Int, in view: ClusterView) -> String? {
+    let (machine, state) = (machines[index], view.state)
+    if leader == index, view.managers.count(where: \.isVoter) > 1 { return "it leads" }
+    for (name, database) in state.databases where database.mayServe(on: machine.name) {
+      return "the log lets it serve database \(name)"
+    }
+    guard isObserved(index, in: view) else { return nil }
+    for container in machine.containers.running where container.condition == .running {
+      if machine.balancer.had(container.task, before: .never) { return "\(container.name) gets traffic" }
+      if state.tasks[container.task, \.isDone] == false { return "\(container.name) runs" }
+    }
+    // After a recovery or a forced takeover, the log may name another primary than the one that last ran.
+    for (name, database) in state.databases
+    where state.recoveries == 0 && !database.lacksCommits && database.primary != nil {
+      if takesWrites(name, on: index) { return "its server of \(name) takes writes" }
+    }
+    return nil
+  }
+
+  /// Whether the view has the machine's present report, and that report shows its containers. A node that
+  /// cannot be observed is drained by the log alone, or a broken machine could never be taken out of service.
+  private func isObserved(_ index: Int, in view: ClusterView) -> Bool {
+    let machine = machines[index]
+    guard let seen = view.reports.first(where: { $0.report.description.name == machine.name }),
+      seen.age <= view.maximumReportAge, let own = machine.manager?.reporting.reports[machine.name]
+    else { return false }
+    return seen.report.process == own.process && seen.report.tasks == own.tasks && !machine.isPaused
+      && !machine.disk.isLost && !machine.hasHalted && !own.lacksEngine && !machine.containers.isDown
+      && machine.lastObservations.has("containers")
+  }
+
+  // MARK: Convergence
+
+  /// Checks that a node of the converged cluster can be drained. The drain runs in a copy of the simulation,
+  /// which replaces this one only if it fails, so that a passing run keeps its events and counters.
+  mutating func checkDrainFinishes(seed: UInt64) {
+    guard hasRoomForDrain, let leader else { return }
+    let members = taken
+    let node = machines[members[Int(seed % UInt64(members.count))]].name
+    var trial = self
+    trial.drain(node, via: leader)
+    if !trial.isGoingOn { self = trial }
+  }
+
+  /// Whether every task and database that is not pinned could run in another zone.
+  private var hasRoomForDrain: Bool {
+    guard dataZones.count > 1, taken.count == machines.count, !hasDrained, let state = newestState,
+      meets(.oneLeader), meets(.onePrimary), meets(.desiredIsActual)
+    else { return false }
+    let templates = state.tasks.values.compactMap { state.services[$0.service]?.template(of: $0.revision) }
+    return state.nodes.values.allSatisfy { $0.health == .ready }
+      && state.databases.values.allSatisfy { !$0.isPaused }
+      && (templates + state.services.values.map(\.specification.template)).allSatisfy {
+        [nil, .healthy, .slow].contains(images[$0.image])
+      }
+  }
+
+  private mutating func drain(_ node: String, via index: Int) {
+    let start = now
+    var status: DrainStatus?
+    while isGoingOn {
+      // A request may be lost in a leadership transfer.
+      if status?.phase ?? .notDrained == .notDrained { _ = submit(.drain(node: node), to: index) }
+      run(for: .milliseconds(500))
+      status = drainStatus(of: node)
+      var obstacles = status?.obstacles ?? []
+      obstacles.removeAll { $0 == .pinnedService(ExampleStack.store.description) }
+      if let status, status.phase <= .blocked, obstacles.isEmpty { return }
+      let isTransferring = status == nil || obstacles.allSatisfy { $0 == .leadershipTransfer || $0 == .election }
+      guard now - start > Self.drainWithin + (isTransferring ? Self.transferWithin : .zero) else { continue }
+      violate(.convergence, "a drain did not finish on \(node) in a healthy cluster: \(obstacles)")
+    }
+  }
+}
