@@ -198,7 +198,7 @@ let package = Package(
     module(
       "ManagerRuntime",
       [
-        "APIDocuments", "ServerSupport", "Manager", "Control", "Cluster", "Raft", "LogStore", "Peers",
+        "Manager", "Control", "Cluster", "Raft", "LogStore", "Peers",
         "ClusterAuthority", crypto, "DockerEngine",
         "PostgresServer",
         "VarnishCache", "LoadBalancer", "NodeNetwork", nio, nioPosix, logging, lifecycle,

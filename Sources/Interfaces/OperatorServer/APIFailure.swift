@@ -2,6 +2,7 @@ import APIDocuments
 import HTTPTypes
 import Hummingbird
 import Logging
+import Manager
 import ServerSupport
 
 /// An error response.

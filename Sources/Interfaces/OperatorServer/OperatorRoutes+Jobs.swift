@@ -2,6 +2,7 @@ import APIDocuments
 import Cluster
 import HTTPTypes
 import Hummingbird
+import Manager
 import ServerSupport
 
 extension OperatorRoutes {

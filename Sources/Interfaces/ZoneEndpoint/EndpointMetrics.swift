@@ -1,5 +1,6 @@
 import APITransport
 import Logging
+import Manager
 import NIOCore
 import NIOHTTP1
 import ServerSupport

@@ -1,3 +1,4 @@
+import Manager
 import NIOCore
 import NIOHTTP1
 import ServerSupport

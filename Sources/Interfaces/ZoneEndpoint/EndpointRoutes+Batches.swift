@@ -1,5 +1,6 @@
 import APIDocuments
 import Cluster
+import Manager
 import NIOCore
 import NIOHTTP1
 import ServerSupport

@@ -1,4 +1,5 @@
 import Cluster
+import Manager
 import NIOCore
 import ServerSupport
 

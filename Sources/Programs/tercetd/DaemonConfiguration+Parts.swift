@@ -88,7 +88,7 @@ extension DaemonConfiguration {
     guard let seconds = docker?.imageRetentionSeconds, seconds > 0, let engine = drivers.containers else {
       return nil
     }
-    return ImagePruner(engine: engine, gateway: runtime, retentionSeconds: seconds, logger: logger)
+    return ImagePruner(engine: engine, runtime: runtime, retentionSeconds: seconds, logger: logger)
   }
 
   func drivers(group: any EventLoopGroup, logger: Logger) -> Drivers {

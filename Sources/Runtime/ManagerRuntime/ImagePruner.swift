@@ -3,20 +3,19 @@ public import DockerEngine
 public import Logging
 internal import Manager
 internal import Raft
-public import ServerSupport
 public import ServiceLifecycle
 
 /// Regularly removes the images that Tercet fetched and no longer needs. It only reads the state.
 public struct ImagePruner: ServiceLifecycle.Service {
   private let engine: DockerEngine
-  private let gateway: any ManagerGateway
+  private let runtime: ManagerRuntime
   private let retentionSeconds: Int
   private let logger: Logger
 
   /// - Parameter retentionSeconds: how long an unused image is kept.
-  public init(engine: DockerEngine, gateway: any ManagerGateway, retentionSeconds: Int, logger: Logger) {
+  public init(engine: DockerEngine, runtime: ManagerRuntime, retentionSeconds: Int, logger: Logger) {
     self.engine = engine
-    self.gateway = gateway
+    self.runtime = runtime
     self.retentionSeconds = retentionSeconds
     self.logger = logger
   }
@@ -31,8 +30,8 @@ public struct ImagePruner: ServiceLifecycle.Service {
 
   private func prune() async {
     // Without a quorum the state may lack the service that needs an image.
-    guard (try? await gateway.barrier()) != nil else { return }
-    let view = await gateway.view()
+    guard (try? await runtime.barrier()) != nil else { return }
+    let view = await runtime.view()
     guard view.isCurrent else { return }
     do {
       _ = try await engine.pruneImages(

@@ -6,7 +6,6 @@ internal import NIOCore
 internal import Peers
 internal import PostgresServer
 internal import Raft
-internal import ServerSupport
 
 /// The components that carry out effects.
 struct EffectHandlers: Sendable {

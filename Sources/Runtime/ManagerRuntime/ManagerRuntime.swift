@@ -1,4 +1,3 @@
-public import APIDocuments
 public import Cluster
 public import ClusterAuthority
 internal import LogStore
@@ -8,7 +7,6 @@ internal import NIOCore
 internal import NIOPosix
 public import Peers
 public import Raft
-public import ServerSupport
 internal import Synchronization
 
 /// ManagerRuntime: the shell around `Manager`. One loop steps it (`ManagerLoop`): it takes everything that
@@ -20,8 +18,8 @@ internal import Synchronization
 /// traffic between managers.
 public final class ManagerRuntime: Sendable {
   private let mailbox: Mailbox
-  private let node: String
-  private let drivers: Drivers
+  public let node: String
+  public let drivers: Drivers
   private let store: LogStore?
   private let peers: Peers
   private let watchers = Watchers()
@@ -172,9 +170,10 @@ public final class ManagerRuntime: Sendable {
   }
 }
 
-// MARK: Gateway
+// MARK: Requests
 
-extension ManagerRuntime: ManagerGateway {
+// `ManagerGateway` describes these methods.
+extension ManagerRuntime {
   public func submit(
     _ intent: Intent, request: RequestID, origin: String
   ) async throws(GatewayError) -> Applied {
@@ -212,19 +211,6 @@ extension ManagerRuntime: ManagerGateway {
   }
 
   public func changes() async -> AsyncStream<Void> { watchers.stream() }
-
-  public func logs(
-    of service: ServiceName, tail: Int?, sinceMilliseconds: Int64?, follows: Bool
-  ) async throws(GatewayError) -> AsyncThrowingStream<APIDocuments.LogLine, any Error> {
-    // A node without Docker has no container logs.
-    guard let containers = drivers.containers else { return AsyncThrowingStream { $0.finish() } }
-    return containers.lines(
-      of: service, node: node, tail: tail, sinceMilliseconds: sinceMilliseconds, follows: follows)
-  }
-
-  public func backups(of database: DatabaseSpecification) async throws(GatewayError) -> BackupList {
-    try await drivers.backups(of: database)
-  }
 
   private func ask(
     _ put: (@escaping @Sendable (Manager.Answer) -> Void) -> Bool

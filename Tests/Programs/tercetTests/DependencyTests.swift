@@ -2,8 +2,7 @@ import Foundation
 import Repository
 import Testing
 
-/// The command is a client: it builds without the servers and the manager.
-@Suite("Dependencies of the command")
+@Suite("Dependencies between modules")
 struct DependencyTests {
   private static let forbidden: Set = [
     "OperatorServer", "ZoneEndpoint", "ServerSupport", "Manager", "Control", "Hummingbird", "HummingbirdCore",
@@ -49,6 +48,22 @@ struct DependencyTests {
       if found.insert(name).inserted { open += graph[name] ?? [] }
     }
     return found
+  }
+
+  @Test("no module depends on or imports one of a higher layer", arguments: [true, false])
+  func pointsDown(inManifest: Bool) throws {
+    let layers = ["Programs", "Simulator", "Interfaces", "Runtime", "Drivers", "Core", "System"]
+    var depths: [String: Int] = [:]
+    for (depth, layer) in layers.enumerated() {
+      let directory = Self.root.appending(path: "Sources/\(layer)").path
+      for module in try FileManager.default.contentsOfDirectory(atPath: directory) { depths[module] = depth }
+    }
+    let graph = try inManifest ? Self.declared() : Self.imports()
+    #expect(graph["ManagerRuntime"]?.contains("Manager") == true)
+    for (module, used) in graph {
+      guard let own = depths[module] else { continue }
+      #expect(used.filter { depths[$0] ?? own < own } == [], "\(module)")
+    }
   }
 
   @Test(

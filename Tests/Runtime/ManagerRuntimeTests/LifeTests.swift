@@ -1,11 +1,9 @@
-import APIDocuments
 import Cluster
 import Eventually
 import LogStore
 import Manager
 import ManagerRuntime
 import Raft
-import ServerSupport
 import Testing
 
 extension Suites {

@@ -1,10 +1,8 @@
-import APIDocuments
 import Cluster
 import Eventually
 import Manager
 import ManagerRuntime
 import Raft
-import ServerSupport
 import Synchronization
 import Testing
 

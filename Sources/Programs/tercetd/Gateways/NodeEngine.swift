@@ -1,26 +1,26 @@
-public import APIDocuments
-public import Cluster
-public import DockerEngine
-public import NIOCore
-internal import Raft
-public import ServerSupport
-internal import Synchronization
+import APIDocuments
+import Cluster
+import DockerEngine
+import NIOCore
+import Raft
+import ServerSupport
+import Synchronization
 
 /// The node's Docker engine as the operator API sees it.
-public final class NodeEngine: EngineGateway {
+final class NodeEngine: EngineGateway {
   private let engine: DockerEngine
   private let node: String
   /// Guards the running commands, by session.
   private let sessions = Mutex<[String: ExecProcess]>([:])
 
-  public init(_ engine: DockerEngine, node: String) {
+  init(_ engine: DockerEngine, node: String) {
     self.engine = engine
     self.node = node
   }
 
   // MARK: Images
 
-  public func images(_ query: ImageQuery, in state: State) async throws -> NodeImages {
+  func images(_ query: ImageQuery, in state: State) async throws -> NodeImages {
     var answer = NodeImages(node: node)
     for name in query.images { answer.named[name] = try await image(name) }
     guard let stack = query.stack else { return answer }
@@ -44,7 +44,7 @@ public final class NodeEngine: EngineGateway {
     }
   }
 
-  public func digest(of image: String, login: RegistryLogin?) async -> DigestReply {
+  func digest(of image: String, login: RegistryLogin?) async -> DigestReply {
     let seconds = DigestQuery.limitSeconds
     do {
       return DigestReply(
@@ -58,18 +58,18 @@ public final class NodeEngine: EngineGateway {
     }
   }
 
-  public func load<Archive: AsyncSequence & Sendable>(_ archive: Archive, named name: String) async throws
+  func load<Archive: AsyncSequence & Sendable>(_ archive: Archive, named name: String) async throws
     -> NodeImage where Archive.Element == ByteBuffer
   {
     let image = try await engine.load(archive, named: name)
     return NodeImage(id: image.id, digests: image.digests, isPushed: true)
   }
 
-  public func storedImages(in state: State) async throws -> ImageList {
+  func storedImages(in state: State) async throws -> ImageList {
     list(try await engine.storedImages(retained: state.retainedImages))
   }
 
-  public func pruneImages(in state: State) async throws -> ImageList {
+  func pruneImages(in state: State) async throws -> ImageList {
     list(try await engine.pruneImages(retained: state.retainedImages, unusedFor: .zero))
   }
 
@@ -85,7 +85,7 @@ public final class NodeEngine: EngineGateway {
 
   // MARK: Exec
 
-  public func exec(_ request: ExecRequest, in task: Task, send: (ExecFrame) async -> Void) async {
+  func exec(_ request: ExecRequest, in task: Task, send: (ExecFrame) async -> Void) async {
     var command = ExecCommand(request.command)
     command.hasInput = request.hasInput
     command.hasTerminal = request.hasTerminal
@@ -107,14 +107,14 @@ public final class NodeEngine: EngineGateway {
     }
   }
 
-  public func write(_ input: ByteBuffer, closing: Bool, toSession session: String) async -> Bool {
+  func write(_ input: ByteBuffer, closing: Bool, toSession session: String) async -> Bool {
     await use(session) { process in
       if input.readableBytes > 0 { try await process.write(input) }
       if closing { try await process.closeInput() }
     }
   }
 
-  public func resize(session: String, rows: Int, columns: Int) async -> Bool {
+  func resize(session: String, rows: Int, columns: Int) async -> Bool {
     await use(session) { try await $0.resize(rows: rows, columns: columns) }
   }
 

@@ -1,7 +1,8 @@
-internal import APIDocuments
-internal import Cluster
-internal import PostgresServer
-internal import ServerSupport
+import APIDocuments
+import Cluster
+import Manager
+import ManagerRuntime
+import PostgresServer
 
 extension Drivers {
   func backups(of specification: DatabaseSpecification) async throws(GatewayError) -> BackupList {

@@ -1,6 +1,6 @@
-internal import APIDocuments
-internal import Cluster
-internal import DockerEngine
+import APIDocuments
+import Cluster
+import DockerEngine
 
 extension DockerEngine {
   /// A service's lines on this node, as API documents.
