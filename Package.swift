@@ -47,7 +47,7 @@ let layers = [
   "Drivers": ["DockerEngine", "PostgresServer", "VarnishCache", "LoadBalancer", "NodeNetwork"],
   "Core": [
     "Manager", "Reconciler", "Control", "Cluster", "StackSpecification", "Cron", "TextTemplates",
-    "BanExpressions",
+    "BanExpressions", "Spelling",
     "Raft", "WireFormat", "PlantedBugs",
   ],
   "System": ["Support", "StandardStreams", "CSQLite", "CPostgres", "CMalloc", "CProcess", "CMount", "CLab"],
@@ -162,6 +162,7 @@ let package = Package(
     module("Cron", ["WireFormat"]),
     module("TextTemplates", []),
     module("BanExpressions", []),
+    module("Spelling", []),
     module("StackSpecification", ["Cron", "Raft", "WireFormat"]),
     module(
       "Cluster",
@@ -176,7 +177,7 @@ let package = Package(
     // Parsers of configuration and stack files.
     module("YAMLReader", [yams]),
     module("MonitoringLabels", ["Cluster"]),
-    module("StackFile", ["Cluster", "Raft", "YAMLReader", "MonitoringLabels", crypto]),
+    module("StackFile", ["Cluster", "Raft", "YAMLReader", "MonitoringLabels", "Spelling", crypto]),
     // Drivers: each carries out its actions and reports what it observes.
     module(
       "DockerEngine",
@@ -259,7 +260,7 @@ let package = Package(
         "Control", "Cluster", "Raft", "Peers",
         "LogStore", "DockerEngine", "SwarmAPI", "Monitoring", "MonitoringLabels", "APIClient",
         "PostgresServer", "VarnishCache", "LoadBalancer", "NodeNetwork", "StandardStreams", "CMalloc",
-        "YAMLReader", "APIDocuments", "Support", nio, nioPosix, nioSSL, arguments, logging, lifecycle,
+        "YAMLReader", "Spelling", "APIDocuments", "Support", nio, nioPosix, nioSSL, arguments, logging, lifecycle,
         unixSignals,
         subprocess, system,
       ], linking: selfContained),
@@ -270,7 +271,7 @@ let package = Package(
         "Support", "Dashboard",
         "YAMLReader", arguments, logging, nio, nioSSL, subprocess, system,
       ], linking: selfContained),
-    module("Simulation", ["WireFormat", "Manager", "Control", "Cluster", "Raft", heap]),
+    module("Simulation", ["Spelling", "WireFormat", "Manager", "Control", "Cluster", "Raft", heap]),
     // libcurl and libpq instead of NIO: the simulator with planted bugs is a second build.
     module("LabRunner", ["Simulation", "Cluster", "Raft", "CLab", "CPostgres"]),
     module("StoreSimulation", ["LogStore", "Simulation", "Raft", "CSQLite"]),
@@ -292,6 +293,7 @@ let package = Package(
     testSupport("ReleaseFixtures", ["Repository"]),
     testSupport("ManagerSubject", ["Manager", "Control", "Cluster", "Raft", "WireFormat"]),
     tests("WireFormat"),
+    tests("Spelling"),
     tests("Support", in: "Runtime"),
     tests("LabRunner", ["Simulation", "Raft"]),
     tests("Raft", ["Simulation", "WireFormat"]),
@@ -302,7 +304,7 @@ let package = Package(
     tests("Simulation", ["PlantedBugs", "Manager", "Control", "Cluster", "Raft"]),
     tests("StackFile", ["Mutation", "WireFormat", "Cluster", "Raft"]),
     tests("Monitoring", ["MonitoringLabels", "APIDocuments", "Cluster", nioHTTP1]),
-    tests("LogStore", ["Raft", "CSQLite"]),
+    tests("LogStore", ["StoreSimulation", "Raft", "CSQLite"]),
     tests("StoreSimulation", ["LogStore", "Raft", "CSQLite"]),
     tests("ClusterAuthority", [x509, asn1, subprocess, system]),
     tests("Peers", ["Eventually", "ClusterAuthority", "Raft", nio, nioPosix, nioSSL, logging]),

@@ -1,4 +1,5 @@
 internal import Cluster
+import Spelling
 
 /// Values that the Docker engine or its runtime refuses when a container is created or started. Found here, they fail
 /// the deployment before anything changes. Each reader returns nil after an error at the element.

@@ -1,5 +1,6 @@
 public import Cluster
 internal import Raft
+import Spelling
 
 /// Turns services into jobs: those with swarm-cronjob's labels, and those in the modes `replicated-job` and
 /// `global-job`. It runs after all services are read, because a swarm-cronjob service gives the default time zone.

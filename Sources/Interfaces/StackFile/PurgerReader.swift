@@ -1,4 +1,5 @@
 internal import Cluster
+import Spelling
 
 /// Reads `x-purger`: the name of the service that Tercet's purger replaces, or a mapping. Settings that the mapping
 /// lacks come from that service's variables, which are those of kitconcept/cluster-purger.

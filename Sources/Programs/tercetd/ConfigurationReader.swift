@@ -1,4 +1,5 @@
 import NIOCore
+import Spelling
 import YAMLReader
 
 /// All errors of a configuration file, each with its line.
@@ -87,7 +88,7 @@ struct Section {
         diagnostics.add(field.mark, "a key must be one word; known here: \(keys.joined(separator: ", "))")
         continue
       }
-      let near = nearest(to: field.key, among: accepted)
+      let near = Suggestion.nearest(to: field.key, among: accepted)
       let hint = near.map { "; did you mean \($0)?" } ?? "; known here: \(keys.joined(separator: ", "))"
       diagnostics.add(field.mark, "unknown key \(qualified(field.key))\(hint)")
     }
@@ -222,28 +223,6 @@ struct Section {
   func name(_ key: String) -> String { qualified(field(key)?.key ?? key) }
 
   private func qualified(_ key: String) -> String { path.isEmpty ? key : "\(path).\(key)" }
-
-  /// The closest key, if it differs by at most two letters and not by all of them.
-  private func nearest(to word: String, among keys: [String]) -> String? {
-    keys.map { (key: $0, distance: distance(from: $0, to: word)) }
-      .filter { $0.distance <= min(2, $0.key.count - 1) }.min { $0.distance < $1.distance }?.key
-  }
-
-  /// The Levenshtein distance, ignoring case.
-  private func distance(from one: String, to other: String) -> Int {
-    let (one, other) = (Array(one.lowercased()), Array(other.lowercased()))
-    var row = Array(0...other.count)
-    for i in one.indices {
-      var previous = row[0]
-      row[0] = i + 1
-      for j in other.indices {
-        let cost = min(row[j] + 1, row[j + 1] + 1, previous + (one[i] == other[j] ? 0 : 1))
-        previous = row[j + 1]
-        row[j + 1] = cost
-      }
-    }
-    return row[other.count]
-  }
 }
 
 extension String {

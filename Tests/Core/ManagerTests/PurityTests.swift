@@ -13,6 +13,7 @@ struct PurityTests {
     ("Cron", ["WireFormat"]),
     ("TextTemplates", []),
     ("BanExpressions", []),
+    ("Spelling", []),
     ("StackSpecification", ["Cron", "Raft", "WireFormat"]),
     (
       "Cluster",
@@ -21,7 +22,7 @@ struct PurityTests {
     ("Control", ["Cluster", "Raft"]),
     ("Reconciler", ["Cluster", "Raft"]),
     ("Manager", ["Reconciler", "Control", "Cluster", "Raft", "WireFormat", "DequeModule"]),
-    ("Simulation", ["Manager", "Control", "Cluster", "Raft", "WireFormat", "DequeModule", "HeapModule"]),
+    ("Simulation", ["Manager", "Control", "Cluster", "Raft", "WireFormat", "Spelling", "DequeModule", "HeapModule"]),
   ]
 
   private struct SourceLine: CustomStringConvertible {

@@ -1,35 +1,12 @@
 import LogStore
 import Raft
+import StoreSimulation
 import Testing
-
-/// A minimal model of a store's expected content.
-private struct Model {
-  var restored = newLog
-  var base: Index = 0
-  var last: Index { base + Index(restored.entries.count) }
-
-  mutating func apply(_ write: Write) {
-    if let snapshot = write.snapshot { restored.snapshot = snapshot }
-    if let index = write.removeFrom, index <= last { restored.entries.removeLast(Int(last - index + 1)) }
-    if let index = write.compactThrough { compact(through: index) }
-    if restored.snapshot.position.index > last { compact(through: restored.snapshot.position.index) }
-    restored.entries += write.entries
-    if let hardState = write.hardState { restored.hardState = hardState }
-    if let admission = write.admission { restored.admission = admission }
-    restored.commit = max(restored.commit, write.commit, restored.snapshot.position.index)
-  }
-
-  private mutating func compact(through index: Index) {
-    guard index > base else { return }
-    restored.entries.removeFirst(min(restored.entries.count, Int(index - base)))
-    base = index
-  }
-}
 
 /// Draws writes as a Raft core makes them: committed entries never conflict, terms never fall.
 private struct WriteSource {
   var random: SplitMix64
-  var model = Model()
+  var model = StoreModel(founding: founders)
   var id: WriteID = 0
 
   mutating func next() -> Write {

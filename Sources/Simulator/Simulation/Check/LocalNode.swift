@@ -25,18 +25,6 @@ struct LocalNode: Hashable, Sendable {
   }
 }
 
-extension Restored {
-  /// A write becomes durable.
-  mutating func apply(_ write: Write) {
-    if let new = write.snapshot { snapshot = new }
-    if let index = write.removeFrom { entries.removeAll { $0.index >= index } }
-    if let index = write.compactThrough { entries.removeAll { $0.index <= index } }
-    entries += write.entries
-    if let new = write.hardState { hardState = new }
-    commit = max(commit, write.commit)
-  }
-}
-
 /// The properties of a node that the search needs in every state, computed once.
 struct LocalFacts: Sendable {
   let term: Term

@@ -78,21 +78,12 @@ struct Disk: Sendable {
   }
 
   private mutating func apply(_ write: Write) {
-    if let snapshot = write.snapshot { durable.snapshot = snapshot }
-    if let through = write.compactThrough, let first = durable.entries.first, first.index <= through {
-      durable.entries.removeFirst(min(durable.entries.count, Int(through - first.index) + 1))
+    if let from = write.removeFrom, let last = durable.entries.last?.index, last >= from,
+      last > write.compactThrough ?? 0
+    {
+      truncations += 1
     }
-    if let from = write.removeFrom, let first = durable.entries.first {
-      let kept = from > first.index ? Int(from - first.index) : 0
-      if kept < durable.entries.count {
-        durable.entries.removeLast(durable.entries.count - kept)
-        truncations += 1
-      }
-    }
-    durable.entries += write.entries
-    if let hardState = write.hardState { durable.hardState = hardState }
-    if let admission = write.admission { durable.admission = admission }
-    durable.commit = max(durable.commit, write.commit)
+    durable.apply(write)
   }
 }
 

@@ -1,4 +1,5 @@
 import Raft
+import Spelling
 
 /// A line of a scenario file, read from left to right.
 struct ScenarioLine: Sendable {
@@ -58,7 +59,7 @@ struct ScenarioLine: Sendable {
 
   /// The error for an unknown word, with a suggestion.
   func unknown(_ word: Word, expected: String, among known: [String]) -> ScenarioError {
-    let near = NearMiss.nearest(to: word.text, among: known)
+    let near = Suggestion.nearest(to: word.text, among: known)
     return error(
       at: word.column, expected: expected, found: "`\(word.text)`",
       remedy: near.map { "did you mean `\($0)`?" } ?? "known here: " + known.joined(separator: ", "))

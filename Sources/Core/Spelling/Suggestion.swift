@@ -1,9 +1,10 @@
-/// Suggests a correction for a misspelled word.
-enum NearMiss {
-  /// The nearest word that differs by at most a third of its letters.
-  static func nearest(to word: String, among words: [String]) -> String? {
+/// Spelling: suggests a correction for a misspelled word in a stack, configuration or scenario file.
+package enum Suggestion {
+  /// The nearest word that differs by at most a third of its letters, ignoring case.
+  package static func nearest(to word: String, among words: [String]) -> String? {
     guard word.utf8.count <= 40 else { return nil }
-    let distances = words.map { (word: $0, distance: distance(Array(word.utf8), Array($0.utf8))) }
+    let letters = Array(word.lowercased().utf8)
+    let distances = words.map { (word: $0, distance: distance(letters, Array($0.lowercased().utf8))) }
     guard let best = distances.min(by: { $0.distance < $1.distance }) else { return nil }
     return best.distance <= max(1, best.word.utf8.count / 3) ? best.word : nil
   }
