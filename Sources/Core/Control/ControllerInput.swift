@@ -20,6 +20,8 @@ public struct ControllerInput: Sendable {
   public var wallClockMilliseconds: Int64 = 0
   /// The leader's own node.
   public var leader = ""
+  /// Whether the pass evaluates its assertions: see `Controllers.failedAssertion`.
+  public var checksAssertions = false
   /// Nodes whose container engine has been away for so long that their tasks count as lost.
   var engineless: [String] = []
   /// Built at the start of a pass.

@@ -12,6 +12,8 @@ public struct Controllers: Hashable, Sendable {
   public private(set) var problems: [String] = []
   /// When the next pass is due even if nothing changes.
   public private(set) var nextPass: Instant = .origin
+  /// The first invariant that the last pass violated; always nil without `ControllerInput.checksAssertions`.
+  public private(set) var failedAssertion: String?
   var timers = Timers()
   /// Each cache's position when the wait for its second pass began.
   var cacheMarks = SortedMap<String, CacheMark>()
@@ -29,6 +31,7 @@ public struct Controllers: Hashable, Sendable {
   public mutating func decide(_ input: ControllerInput) -> [Intent] {
     timers.begin(at: input.now)
     var pass = ControllerPass(nextPass: input.now + .seconds(1))
+    pass.checksAssertions = input.checksAssertions
     var input = input
     input.index = TaskIndex(input.state, input.reports)
     input.engineless = input.reports.keys.filter { node in
@@ -49,6 +52,7 @@ public struct Controllers: Hashable, Sendable {
     }
     problems = pass.problems.sorted()
     nextPass = pass.nextPass
+    failedAssertion = pass.failedAssertion
     return pass.intents
   }
 }
@@ -58,6 +62,13 @@ struct ControllerPass {
   var intents: [Intent] = []
   var problems: [String] = []
   var nextPass: Instant
+  var checksAssertions = false
+  var failedAssertion: String?
+
+  /// Asserts an invariant, in optimised builds too.
+  mutating func check(_ condition: @autoclosure () -> Bool, _ invariant: StaticString) {
+    if checksAssertions, failedAssertion == nil, !condition() { failedAssertion = "\(invariant)" }
+  }
 
   mutating func propose(_ intent: Intent) { intents.append(intent) }
   mutating func note(_ problem: String) { problems.append(problem) }

@@ -34,6 +34,8 @@ extension Manager {
     public var streamAfter: Duration = .milliseconds(200)
     /// How long a preferred leader must be available before leadership is transferred.
     public var transferAfter: Duration = .seconds(3)
+    /// Whether the manager and its controllers evaluate their assertions. Tests and the simulator set it.
+    public var checksAssertions = false
 
     public init(
       cluster: String, id: NodeID, node: NodeDescription, managers: [Peer], raft: Settings = .standard,

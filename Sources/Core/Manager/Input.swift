@@ -84,6 +84,8 @@ extension Manager {
     indirect case event(ClusterEvent)
     /// The manager has stopped for good and does nothing more.
     case halted(reason: String)
+    /// An invariant does not hold. Emitted only with `Configuration.checksAssertions`.
+    case assertionFailed(String)
   }
 
   /// The reply to a client.

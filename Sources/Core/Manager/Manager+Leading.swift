@@ -29,7 +29,10 @@ extension Manager {
         wallClockMilliseconds + Int64((now - wallClockReadAt).milliseconds)
     }
     controllerInput.leader = configuration.node.name
-    guard let intents = leading?.controllers.decide(controllerInput), !intents.isEmpty else { return }
+    controllerInput.checksAssertions = configuration.checksAssertions
+    let intents = leading?.controllers.decide(controllerInput) ?? []
+    if let failed = leading?.controllers.failedAssertion { effects.append(.assertionFailed(failed)) }
+    guard !intents.isEmpty else { return }
     let origin = "controller/\(configuration.node.name)"
     let commands = intents.map { propose($0, request: nil, origin: origin).encoded() }
     stepRaft(.propose(token: 0, commands: commands), isDecision: true, at: now, into: &effects)

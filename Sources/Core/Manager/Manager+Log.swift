@@ -44,7 +44,9 @@ extension Manager {
       case .restore(let snapshot):
         restore(snapshot, into: &effects)
       case .appended(_, let first, let count, _):
-        if isDecision { leading?.decidedThrough = first + Index(count) - 1 }
+        guard isDecision else { break }
+        check(!isAwaitingDecision, "the leader decides only after its last decision is applied", into: &effects)
+        leading?.decidedThrough = first + Index(count) - 1
       case .refused(let token, let reason):
         refusal = reason
         setBarrier(token, .idle(until: now + Self.readRetry))

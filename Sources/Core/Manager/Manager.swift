@@ -210,6 +210,7 @@ public struct Manager: Sendable {
     configureDrivers(into: &effects)
     if changes.needsPass || changes.hasChanges || changes.isViewNew { effects.append(.changed) }
     changes = Changes()
+    checkParts(into: &effects)
   }
 
   /// Records when this node was last in contact with the cluster.

@@ -36,6 +36,11 @@ struct Requests: Sendable {
   init(nonce: UInt64) { self.nonce = nonce }
 
   var isFull: Bool { bytes >= Self.maximumBytes }
+  /// Whether the order, the byte count and the purge entry fit the pending requests. It takes constant time.
+  var isConsistent: Bool {
+    guard let oldest = order.first else { return pending.isEmpty && bytes == 0 && purgeEntry == nil }
+    return pending[oldest] != nil && bytes > 0 && purgeEntry.map { pending[$0] != nil } != false
+  }
   /// The process's unique number.
   var process: UInt64 { nonce }
 

@@ -133,6 +133,8 @@ final class ManagerLoop<Core: NodeCore> {
       case .halted(let reason):
         handlers.logger.critical("the manager has halted", metadata: ["reason": "\(reason)"])
         handlers.halt.yield(reason)
+      case .assertionFailed(let invariant):
+        handlers.logger.critical("an assertion failed", metadata: ["invariant": "\(invariant)"])
       }
     }
     effects.removeAll(keepingCapacity: true)

@@ -1,6 +1,7 @@
 import Cluster
 import Control
 import Raft
+import Testing
 
 /// A committed state with what its nodes report, made by hand, and the controllers that decide on it.
 struct Scene {
@@ -82,7 +83,10 @@ struct Scene {
       state: state, reports: reports, heard: heard, listeningSince: listeningSince,
       leadingSince: leadingSince, now: now)
     input.wallClockMilliseconds = wallClockOrigin + now.nanoseconds / 1_000_000
-    return controllers.decide(input)
+    input.checksAssertions = true
+    let intents = controllers.decide(input)
+    #expect(controllers.failedAssertion == nil)
+    return intents
   }
 
   mutating func reconcile(after duration: Duration) -> [Intent] {

@@ -2,6 +2,7 @@ package import Cluster
 import Control
 package import Manager
 package import Raft
+import Testing
 import WireFormat
 
 /// One manager driven step by step: the test supplies its inputs and reads its outputs.
@@ -54,6 +55,7 @@ package struct Subject {
     var configuration = Manager.Configuration(
       cluster: "c1", id: NodeID(1), node: node, managers: peers)
     configuration.featureLevel = level
+    configuration.checksAssertions = true
     manager = Manager(
       configuration: configuration,
       restored: restored ?? .fresh(Membership(voters: peers.map(\.id)), admission: admission),
@@ -105,6 +107,7 @@ package struct Subject {
         answers[token] = answer
       case .event(let event): events.append(event)
       case .halted(let reason): halts.append(reason)
+      case .assertionFailed(let invariant): Issue.record("an assertion failed: \(invariant)")
       case .renewLease(let database): leases.append(database)
       case .perform(let id, let action): performed.append((id, action))
       case .configureDrivers(let settings):

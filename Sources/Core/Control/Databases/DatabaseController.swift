@@ -30,7 +30,27 @@ extension Controllers {
       if input.state.featureLevel >= .operatesDatabases {
         step.reason = reason(for: next, of: database, input, &pass)
       }
+      check(step, of: database, input, &pass)
       pass.propose(.database(step))
+    }
+  }
+
+  private func check(
+    _ step: DatabaseStep, of database: Database, _ input: ControllerInput, _ pass: inout ControllerPass
+  ) {
+    pass.check(
+      database.isPaused || input.state.accepts(.database(step)),
+      "a database's next step is one that its state allows")
+    switch step.mode {
+    case .initializing(let node) where database.backups.seed == nil, .syncing(_, let node):
+      pass.check(
+        input.state.nodes[node, { $0.availability == .active && $0.health == .ready }] == true,
+        "a new copy of a database goes to an active, ready node")
+    case .switching(_, let node):
+      pass.check(
+        input.state.nodes[node, \.availability] == .active, "no primary switches over to a drained node")
+    default:
+      break
     }
   }
 
@@ -374,5 +394,14 @@ extension Controllers {
   private func isPrimary(_ name: String, on node: String, _ input: ControllerInput) -> Bool {
     guard case .primary? = input.database(name, on: node)?.server else { return false }
     return input.silence(of: node) < settings.nodeLostAfter
+  }
+}
+
+extension State {
+  /// Applies the intent to a copy.
+  fileprivate func accepts(_ intent: Intent) -> Bool {
+    var copy = self
+    let proposal = Proposal(request: nil, origin: "controller/", wallClockMilliseconds: 0, intent: intent)
+    return !copy.apply(proposal, at: appliedIndex + 1).outcome.isRefused
   }
 }

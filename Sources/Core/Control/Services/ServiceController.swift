@@ -16,6 +16,7 @@ extension Controllers {
       plan.adjustCount(&pass)
       plan.advanceRollout(&timers, &pass)
       plan.rebalance(&timers, &pass)
+      plan.checkAssignments(&pass)
       for intent in plan.intents { pass.propose(intent) }
       scheduler = plan.scheduler
     }
@@ -92,6 +93,22 @@ struct ServicePlan {
     case .failure(let unplaceable):
       pass.note(unplaceable.description)
       return false
+    }
+  }
+
+  /// Asserts the invariants of the finished plan.
+  func checkAssignments(_ pass: inout ControllerPass) {
+    guard pass.checksAssertions else { return }
+    let state = input.state
+    for task in remove {
+      pass.check(state.tasks[task, \.service] == name, "a service removes only its own, existing tasks")
+    }
+    for task in add {
+      pass.check(
+        state.nodes[task.node, \.takesTasks] == true, "a task goes to an active, ready node with an engine")
+      pass.check(service.template(of: task.revision) != nil, "a task's revision has a template")
+      pass.check(
+        state.pinnedNode(of: name) ?? task.node == task.node, "a pinned service's task goes to its data")
     }
   }
 

@@ -36,6 +36,8 @@ public enum Invariant: String, Hashable, CaseIterable, Sendable {
   case noHalt = "no-halt"
 
   // MARK: The product
+  /// The assertions in `Manager` and `Control` hold.
+  case assertionsHold = "assertions-hold"
   /// A request is answered once, and is applied at one log index.
   case appliedOnce = "applied-once"
   /// An acknowledged request was committed between the client's call and the response.

@@ -130,6 +130,8 @@ extension ClusterSimulation {
         counters[.halts] += 1
         trace?.note(now, index, .halted(reason))
         if !machines[index].disk.isFull { violate(.noHalt, "\(machines[index].name) halted: \(reason)") }
+      case .assertionFailed(let invariant):
+        violate(.assertionsHold, "on \(machines[index].name), this is false: \(invariant)")
       case .managers(_, let removed): machines[index].refused = removed
       case .renewLease(let database): renewLease(of: database, on: index)
       case .configureDrivers(let settings): machines[index].process?.drivers = settings

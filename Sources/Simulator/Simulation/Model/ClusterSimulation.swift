@@ -167,6 +167,7 @@ public struct ClusterSimulation: Sendable {
       configuration.control.secondPassWithin = .seconds(1)
       // Exercises the batching of appends under a light load too.
       configuration.streamAfter = .zero
+      configuration.checksAssertions = true
       control(&configuration)
       // Each clock has a different origin, to expose any comparison of two machines' clocks.
       let offset = Duration.seconds(Int(chance.below(100_000, .wallClock, UInt64(place))))

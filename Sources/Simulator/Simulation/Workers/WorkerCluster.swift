@@ -58,7 +58,8 @@ struct WorkerCluster: Sendable {
         name: name, zone: place < 3 ? name : peers[place % 2].zone, address: "10.0.0.\(place + 1)")
       (node.runsContainers, node.runsBalancer, node.cache) = (place != 2, place != 2, place == 2 ? nil : name)
       let id = place < 3 ? peers[place].id : NodeID(NodeID.firstWorker + UInt64(place))
-      let configuration = Manager.Configuration(cluster: "simulated", id: id, node: node, managers: peers)
+      var configuration = Manager.Configuration(cluster: "simulated", id: id, node: node, managers: peers)
+      configuration.checksAssertions = true
       return Host(configuration: configuration, disk: Disk(configuration.foundingMembership, machine: place))
     }
     places = Dictionary(uniqueKeysWithValues: hosts.enumerated().map { ($1.configuration.id, $0) })
@@ -158,6 +159,7 @@ struct WorkerCluster: Sendable {
       case .perform(let id, let action):
         queue.add(.finish(host: place, life: hosts[place].life, id, action), at: now + .milliseconds(50))
       case .halted(let reason): fail("\(hosts[place].name) halted: \(reason)")
+      case .assertionFailed(let invariant): fail("on \(hosts[place].name), this is false: \(invariant)")
       case .event(let event) where event.kind == .frameIgnored: fail(event.reason)
       case .configureDrivers, .managers, .renewLease, .changed, .event: break
       }
