@@ -12,13 +12,14 @@ extension Report: WireCodable {
     writer.repeated(4, tasks)
     writer.repeated(5, databases)
     writer.repeated(6, caches)
-    writer.repeated(7, problems)
+    writer.repeated(7, problems.map(\.message))
     writer.field(8, process)
     writer.repeated(9, images)
     writer.field(10, lacksEngine)
     writer.field(11, network)
     writer.field(58, outside)
     writer.field(64, isShuttingDown)
+    writer.repeated(74, problems.tags)
   }
 
   public init(from reader: inout WireReader) throws(WireError) {
@@ -29,6 +30,7 @@ extension Report: WireCodable {
     var databases: [DatabaseObservation] = []
     var caches: [CacheReport] = []
     var problems: [String] = []
+    var problemTags: [ProblemTag] = []
     var process: UInt64 = 0
     var images: [ImageReport] = []
     var lacksEngine = false
@@ -44,6 +46,7 @@ extension Report: WireCodable {
       case 5: databases.append(try reader.record())
       case 6: caches.append(try reader.record())
       case 7: problems.append(try reader.string())
+      case 74: problemTags.append(try reader.record())
       case 8: process = try reader.uint()
       case 9: images.append(try reader.record())
       case 10: lacksEngine = try reader.bool()
@@ -60,7 +63,7 @@ extension Report: WireCodable {
     self.tasks = tasks
     self.databases = databases
     self.caches = caches
-    self.problems = problems
+    self.problems = [Problem](messages: problems, tags: problemTags)
     self.images = images
     self.lacksEngine = lacksEngine
     self.network = network

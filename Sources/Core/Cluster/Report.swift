@@ -13,8 +13,8 @@ public struct Report: Hashable, Sendable {
   public var databases: [DatabaseObservation]
   /// Sorted by name.
   public var caches: [CacheReport]
-  /// The node's problems, as messages for operators.
-  public var problems: [String]
+  /// The node's problems. The leader adds those of its controllers.
+  public var problems: [Problem]
   /// The results of pulling the images that stop-first updates wait for; sorted.
   public var images: [ImageReport]
   /// The container engine does not answer, so `tasks` may be out of date.

@@ -7,8 +7,11 @@ public struct ResourceID: Hashable, Comparable, Sendable, CustomStringConvertibl
     public let key: String
     /// The words for it in messages.
     public let label: String
+    /// The code of a failed action on a resource of this kind.
+    public let failure: ProblemCode
 
-    init(_ key: String, label: String? = nil) {
+    init(_ key: String, label: String? = nil, failure: ProblemCode) {
+      self.failure = failure
       self.key = key
       self.label = label ?? key
     }

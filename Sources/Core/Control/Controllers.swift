@@ -8,8 +8,8 @@ public import Raft
 /// flight is proposed twice.
 public struct Controllers: Hashable, Sendable {
   public let settings: ControlSettings
-  /// Problems that block progress, for operators; sorted.
-  public private(set) var problems: [String] = []
+  /// Problems that block progress, sorted by message.
+  public private(set) var problems: [Problem] = []
   /// When the next pass is due even if nothing changes.
   public private(set) var nextPass: Instant = .origin
   var timers = Timers()
@@ -47,7 +47,7 @@ public struct Controllers: Hashable, Sendable {
       // timers.
       timers.forgetUnused()
     }
-    problems = pass.problems.sorted()
+    problems = pass.problems.sorted { $0.message < $1.message }
     nextPass = pass.nextPass
     return pass.intents
   }
@@ -56,10 +56,12 @@ public struct Controllers: Hashable, Sendable {
 /// The result of one pass.
 struct ControllerPass {
   var intents: [Intent] = []
-  var problems: [String] = []
+  var problems: [Problem] = []
   var nextPass: Instant
 
   mutating func propose(_ intent: Intent) { intents.append(intent) }
-  mutating func note(_ problem: String) { problems.append(problem) }
+  mutating func note(_ code: ProblemCode, _ message: String, subject: String? = nil, node: String? = nil) {
+    problems.append(Problem(code, message, subject: subject, node: node))
+  }
   mutating func wait(until instant: Instant) { nextPass = min(nextPass, instant) }
 }

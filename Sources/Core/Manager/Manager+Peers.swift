@@ -134,8 +134,12 @@ extension Manager {
     reconciler.fill(&report, state)
     if raft.isLeader {
       report.problems += leading?.controllers.problems ?? []
-      report.problems += [managers.membershipProblem, levelProblem(at: now)].compactMap { $0 }
+      if let text = managers.membershipProblem {
+        report.problems.append(Problem(.managerChangeWaiting, text))
+      }
+      if let text = levelProblem(at: now) { report.problems.append(Problem(.featureLevelHeld, text)) }
     }
+    if state.featureLevel < .passesOverUnknownFields { report.problems = report.problems.map(\.withoutCode) }
     let isChange = reporting.sentReport.map { !$0.saysTheSame(as: report) } ?? true
     guard isChange || now >= reporting.nextReport else { return }
     reporting.reportSequence += 1

@@ -3,9 +3,11 @@ import Cluster
 /// The local services of one resource that cannot be seen.
 struct Outages: Sendable {
   /// By the service's name.
-  private(set) var reasons = SortedMap<String, String>()
+  private(set) var reasons = SortedMap<String, Problem>()
 
-  mutating func begin(_ service: LocalService, reason: String) { reasons["\(service)"] = reason }
+  mutating func begin(_ service: LocalService, reason: String) {
+    reasons["\(service)"] = Problem(service.outage, reason)
+  }
 
   /// Marks a local service as available. Returns whether it was unavailable.
   mutating func sees(_ service: String) -> Bool {
@@ -16,23 +18,33 @@ struct Outages: Sendable {
 
 /// Collects the problems of all resources in the order that operators see: outages, failed actions, notices, the rest.
 struct Problems {
-  private var outages = SortedMap<String, String>()
+  private var outages = SortedMap<String, Problem>()
   private var failures = SortedMap<ResourceID, String>()
   private var notices = SortedMap<ResourceID, String>()
-  private var others: [String] = []
+  private var others: [Problem] = []
 
-  mutating func add(_ outages: Outages, _ attempts: Attempts, others: [String]) {
+  mutating func add(_ outages: Outages, _ attempts: Attempts, others: [Problem]) {
     for (service, reason) in outages.reasons { self.outages[service] = reason }
     for (target, diagnostic) in attempts.diagnostics { failures[target] = diagnostic }
     for (target, notice) in attempts.notices.problems { notices[target] = notice }
     self.others += others
   }
 
-  /// For operators, a line each.
-  func lines(on node: String) -> [String] {
-    var lines = outages.map { "\($0) on \(node): \($1)" }
-    lines += failures.map { "\($0): \($1)" }
-    lines += notices.map { "\($0): \($1)" }
-    return lines + others
+  func all(on node: String) -> [Problem] {
+    var all = outages.map { Problem($1.code, "\($0) on \(node): \($1.message)") }
+    all += failures.map { Problem($0.kind.failure, "\($0): \($1)", subject: $0.name) }
+    all += notices.map { Problem(.fallbackUsed, "\($0): \($1)", subject: $0.name) }
+    return all + others
+  }
+}
+
+extension LocalService {
+  fileprivate var outage: ProblemCode {
+    switch self {
+    case .containers: .dockerUnavailable
+    case .databases: .postgresUnavailable
+    case .cache: .varnishUnavailable
+    case .balancer: .balancerFailed
+    }
   }
 }

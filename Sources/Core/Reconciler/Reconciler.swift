@@ -110,7 +110,7 @@ package struct Reconciler: Sendable {
     network.contribute(to: &report, &problems, state, facts)
     if state.featureLevel >= .passesOverUnknownFields { report.outside = outside }
     report.isShuttingDown = isShuttingDown && state.featureLevel >= .drainsAtShutdown
-    report.problems = problems.lines(on: report.description.name)
+    report.problems = problems.all(on: report.description.name)
   }
 
   /// Whether this process has configured the load balancer, and it answers.

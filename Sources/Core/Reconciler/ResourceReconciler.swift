@@ -6,8 +6,8 @@ import Raft
 protocol ResourceReconciler: Sendable {
   var attempts: Attempts { get set }
   var outages: Outages { get }
-  /// Problems that neither a failed action nor an outage shows, a line each.
-  var problems: [String] { get }
+  /// Problems that neither a failed action nor an outage shows.
+  var problems: [Problem] { get }
 
   /// Takes an observation. Returns whether anything changed; false if it belongs to another resource.
   mutating func take(_ observation: Observation, at now: Instant) -> Bool
@@ -29,7 +29,7 @@ protocol ResourceReconciler: Sendable {
 
 extension ResourceReconciler {
   var outages: Outages { Outages() }
-  var problems: [String] { [] }
+  var problems: [Problem] { [] }
   func limit(of action: Action) -> Attempts.ConcurrencyLimit? { nil }
   static func supersedes(_ action: Action, _ underWay: Action) -> Bool { false }
   mutating func didStart(_ action: Action, at now: Instant) {}

@@ -309,7 +309,7 @@ private let report: Report = {
   report.tasks = [TaskReport(task: TaskID(300), name: "s_web.1.8c", phase: .serving)]
   report.databases = [DatabaseObservation(database: "d", data: .absent, server: .stopped, epoch: 6)]
   report.caches = [CacheReport(cache: "v", isReachable: true, position: 69, bans: 1)]
-  report.problems = ["p"]
+  report.problems = [Problem(.other, "p")]
   return report
 }()
 

@@ -8,13 +8,20 @@ extension RandomValues {
     report.tasks = list { $0.taskReport() }.sorted { $0.task < $1.task }
     report.databases = list { $0.databaseObservation() }
     report.caches = list { $0.cacheReport() }
-    report.problems = texts()
+    report.problems = list { $0.problem() }
     report.images = list { $0.imageReport() }
     report.lacksEngine = bool()
     report.isShuttingDown = bool()
     report.network = optional { $0.networkReport() }
     report.outside = optional { OutsideReport(isReachable: $0.bool(), detectionTime: $0.duration()) }
     return report
+  }
+
+  mutating func problem() -> Problem {
+    let codes = ProblemCode.names.map(\.key) + [.unrecognized("later")]
+    return Problem(
+      codes[below(codes.count)], text(), subject: optional { "s" + $0.text() },
+      node: optional { "n" + $0.text() })
   }
 
   mutating func imageReport() -> ImageReport { ImageReport(image: text(), failure: optional { $0.text() }) }

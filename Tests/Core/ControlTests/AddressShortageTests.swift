@@ -13,7 +13,7 @@ struct AddressShortageTests {
     scene.settle()
     let reason = "a1 has used all 253 addresses of its subnet"
     #expect(scene.tasks.count == 253)
-    #expect(scene.controllers.problems == ["no node for a task of shop/web: \(reason)"])
+    #expect(scene.controllers.problems.map(\.message) == ["no node for a task of shop/web: \(reason)"])
     #expect(
       Forecast(stack: "shop", in: scene.state).shortfalls.map(\.reason) == ["7 of 260 tasks: \(reason)"])
   }

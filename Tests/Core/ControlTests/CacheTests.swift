@@ -187,6 +187,7 @@ struct CacheTests {
     var scene = scene()
     scene.caches["a"] = report(at: 1, isReachable: false)
     #expect(scene.reconcile() == [])
-    #expect(scene.controllers.problems == ["cache one does not answer; its pages may be stale"])
+    #expect(
+      scene.controllers.problems.map(\.message) == ["cache one does not answer; its pages may be stale"])
   }
 }

@@ -108,7 +108,9 @@ struct DatabaseTests {
     scene.databases["a"] = observed(
       .primary(position: LSN(50), synchronousStandby: nil, standbys: []), epoch: 9)
     #expect(scene.reconcile() == [])
-    #expect(scene.controllers.problems.first?.contains("its directory on a holds other data") == true)
+    #expect(
+      scene.controllers.problems.map(\.message).first?.contains("its directory on a holds other data") == true
+    )
   }
 
   @Test("a primary that is up gets a secondary in the other zone, once that node's driver has spoken")
@@ -116,12 +118,12 @@ struct DatabaseTests {
     var scene = scene([Self.initializing, Self.solo])
     scene.databases["b"] = Self.absent
     #expect(scene.reconcile() == [])
-    #expect(scene.controllers.problems == ["database db: its only server, on a, is not up"])
+    #expect(scene.controllers.problems.map(\.message) == ["database db: its only server, on a, is not up"])
     scene.databases["a"] = primary(nil)
     #expect(scene.reconcile().modes == [Self.syncing])
     scene.databases["b"] = nil
     #expect(scene.reconcile() == [])
-    #expect(scene.controllers.problems == ["database db has no secondary: it runs alone"])
+    #expect(scene.controllers.problems.map(\.message) == ["database db has no secondary: it runs alone"])
   }
 
   @Test("a database of one zone stays alone without a problem")
@@ -130,7 +132,7 @@ struct DatabaseTests {
     scene.databases["a"] = primary(nil)
     scene.databases["b"] = Self.absent
     #expect(scene.reconcile() == [])
-    #expect(scene.controllers.problems == [])
+    #expect(scene.controllers.problems.map(\.message) == [])
   }
 
   @Test(
@@ -240,7 +242,10 @@ struct DatabaseTests {
       scene.databases["b"] = server.map { observed($0) }
       scene.silence("a")
       #expect(scene.reconcile(after: .seconds(1)) == [])
-      #expect(scene.controllers.problems == ["database db: a does not answer, and b cannot take over"])
+      #expect(
+        scene.controllers.problems.map(\.message) == [
+          "database db: a does not answer, and b cannot take over"
+        ])
     }
     var scene = synchronous()
     scene.silence("a")
@@ -272,7 +277,7 @@ struct DatabaseTests {
       scene.silence("a")
       scene.act(after: .seconds(2))
       #expect(scene.reconcile(after: .seconds(60)).modes == [])
-      #expect(scene.controllers.problems.contains { $0.contains("tercet promote db --on b") })
+      #expect(scene.controllers.problems.map(\.message).contains { $0.contains("tercet promote db --on b") })
     }
   }
 
@@ -468,7 +473,7 @@ struct DatabaseTests {
     #expect(scene.reconcile() == [])
     #expect(scene.reconcile(after: .seconds(3_600)) == [])
     #expect(
-      scene.controllers.problems == [
+      scene.controllers.problems.map(\.message) == [
         "database db: its secondary does not answer, writes wait for it (relax_after: never); "
           + "deploy it with a time for relax_after to have it go on alone"
       ])
@@ -481,7 +486,7 @@ struct DatabaseTests {
     scene.databases["b"] = Self.absent
     #expect(scene.reconcile() == [])
     let remedy = "deploy it with a time for relax_after to have it copied anew"
-    #expect(scene.controllers.problems.first?.hasSuffix(remedy) == true)
+    #expect(scene.controllers.problems.map(\.message).first?.hasSuffix(remedy) == true)
   }
 
   // MARK: Switchover
@@ -615,7 +620,9 @@ struct DatabaseTests {
     scene.databases["b"] = Self.absent
     #expect(scene.reconcile() == [])
     #expect(scene.reconcile(after: .seconds(30)) == [])
-    #expect(scene.controllers.problems.first?.contains("stopped until its copy on b is there") == true)
+    #expect(
+      scene.controllers.problems.map(\.message).first?.contains("stopped until its copy on b is there")
+        == true)
     scene.databases["b"] = standby(received: 99)
     #expect(scene.reconcile().modes == [Self.promoting])
   }

@@ -76,7 +76,8 @@ struct PlacementTests {
     scene.accept(.deploy(.replicated(1)) { obstacle.service(&$0) })
     obstacle.node(&scene)
     #expect(scene.reconcile() == [])
-    #expect(scene.controllers.problems.contains("no node for a task of shop/web: \(obstacle.words)"))
+    #expect(
+      scene.controllers.problems.map(\.message).contains("no node for a task of shop/web: \(obstacle.words)"))
   }
 
   @Test("a cluster without a node for containers says so")
@@ -84,7 +85,9 @@ struct PlacementTests {
     var scene = Scene(nodes: ["a1"]) { $0.runsContainers = false }
     scene.accept(.deploy(.replicated(1)))
     #expect(scene.reconcile() == [])
-    #expect(scene.controllers.problems == ["no node for a task of shop/web: no node runs containers"])
+    #expect(
+      scene.controllers.problems.map(\.message) == ["no node for a task of shop/web: no node runs containers"]
+    )
   }
 
   @Test("what fits is placed though the rest does not: a host port and a maximum are for each node")
@@ -97,7 +100,10 @@ struct PlacementTests {
       var scene = Scene(nodes: ["a1", "b1"])
       scene.accept(.deploy(.replicated(3), change))
       #expect(scene.reconcile().added.map(\.node) == ["a1", "b1"])
-      #expect(scene.controllers.problems == ["no node for a task of shop/web: a1 \(words), b1 \(words)"])
+      #expect(
+        scene.controllers.problems.map(\.message) == [
+          "no node for a task of shop/web: a1 \(words), b1 \(words)"
+        ])
     }
   }
 
@@ -109,7 +115,9 @@ struct PlacementTests {
     scene.serveAll()
     #expect(scene.reconcile() == [])
     #expect(
-      scene.controllers.problems == ["no node for a task of shop/web: a1 does not have enough free memory"])
+      scene.controllers.problems.map(\.message) == [
+        "no node for a task of shop/web: a1 does not have enough free memory"
+      ])
   }
 
   @Test("two services decided in one pass do not reserve the same memory")

@@ -58,7 +58,9 @@ struct RestartTests {
     scene.phases[scene.task(1).id] = Self.boom
     #expect(scene.reconcile(after: .seconds(60)) == [])
     #expect(
-      scene.controllers.problems == ["shop/web slot 1 failed 3 times and is not restarted: exit code 1"])
+      scene.controllers.problems.map(\.message) == [
+        "shop/web slot 1 failed 3 times and is not restarted: exit code 1"
+      ])
   }
 
   @Test("an abandoned slot stays so when its node is lost, and is tried twice at most by a new leader")

@@ -486,6 +486,7 @@ struct RolloutTests {
       .deploy(image: "web:3") { $0.template.resources.reservedMemoryBytes = 64 << 30 })
     #expect(scene.reconcile() == [])
     #expect(scene.controllers.problems.count == 1)
-    #expect(scene.controllers.problems.first?.contains("does not have enough free memory") == true)
+    #expect(
+      scene.controllers.problems.map(\.message).first?.contains("does not have enough free memory") == true)
   }
 }

@@ -38,7 +38,9 @@ struct LevelTests {
       restored: .fresh(Membership(voters: [NodeID(1)], learners: [NodeID(2)]), admission: Admission()),
       understanding: .current)
     func problems() -> [String] {
-      subject.manager.view(at: subject.now).reports.flatMap(\.report.problems).filter { $0.contains("level") }
+      subject.manager.view(at: subject.now).reports.flatMap(\.report.problems).map(\.message).filter {
+        $0.contains("level")
+      }
     }
     subject.pass(.seconds(2))
     #expect(subject.manager.isLeader)
@@ -97,7 +99,7 @@ struct LevelTests {
   @Test("a report with fields of a later version is read, with what this one knows")
   func laterReport() throws {
     var report = Report(description: Subject.described("b"), process: 5, sequence: 2, appliedIndex: 300)
-    report.problems = ["x"]
+    report.problems = [Problem(.other, "x")]
     var writer = WireWriter()
     writer.record(4) { writer in
       report.encode(into: &writer)

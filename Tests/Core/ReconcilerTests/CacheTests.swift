@@ -315,7 +315,7 @@ extension Subject {
   fileprivate var cacheSteps: [CacheAction.Step] { cacheActions.map(\.step) }
 
   fileprivate var cacheProblems: [String] {
-    manager.view(at: now).reports.flatMap(\.report.problems)
+    manager.view(at: now).reports.flatMap(\.report.problems).map(\.message)
   }
 
   fileprivate var cacheReports: [CacheReport] {

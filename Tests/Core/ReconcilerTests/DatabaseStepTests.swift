@@ -61,7 +61,7 @@ struct DatabaseStepTests {
       }
       #expect(steps.map(\.step) == [.configure(following: nil)])
       subject.finish(try #require(steps.first).id, .failed("restart the server"))
-      #expect(subject.report?.problems == ["database db: restart the server"])
+      #expect(subject.report?.problems.map(\.message) == ["database db: restart the server"])
     }
     #expect(subject.warnings == ["database db: restart the server"])
     see(.stopped)
@@ -74,9 +74,9 @@ struct DatabaseStepTests {
     subject.finish(try #require(databaseSteps().first).id, .done)
     see(.stopped)
     subject.finish(try #require(databaseSteps().first).id, .failed("no answer in time"))
-    #expect(subject.report?.problems == ["database db: no answer in time"])
+    #expect(subject.report?.problems.map(\.message) == ["database db: no answer in time"])
     see(.primary(position: LSN(1), synchronousStandby: nil, standbys: []))
-    #expect(subject.report?.problems == [])
+    #expect(subject.report?.problems.map(\.message) == [])
   }
 
   @Test("what a stack file says anew of a database is brought to its running server, until that has worked")
@@ -230,7 +230,7 @@ struct DatabaseStepTests {
       subject.finish(copy.id, .failed("no space left on device"))
       let times = attempt == 0 ? "once" : "\(attempt + 1) times"
       #expect(
-        subject.report?.problems == [
+        subject.report?.problems.map(\.message) == [
           "database db: the copy from the primary has failed \(times) and is retried after \(delay) s: "
             + "no space left on device"
         ])

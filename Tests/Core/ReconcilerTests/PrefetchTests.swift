@@ -49,11 +49,11 @@ struct PrefetchTests {
     let web = ImageRequest("host:5000/web", pin: ImagePin(digest: Self.digest), login: login)
     #expect(fetches(.failed("no route")) == [web])
     subject.pass(.seconds(2))
-    #expect(subject.report?.problems.contains { $0.contains("no route") } == true)
+    #expect(subject.report?.problems.map(\.message).contains { $0.contains("no route") } == true)
     #expect(fetches() == [web])
     subject.pass(.seconds(30))
     #expect(fetches() == [])
-    #expect(subject.report?.problems == [])
+    #expect(subject.report?.problems.map(\.message) == [])
     // In case somebody has removed it.
     subject.pass(.seconds(600))
     #expect(fetches() == [web])

@@ -194,7 +194,8 @@ struct ReconcilerTests {
       waits.append((subject.now - failed).milliseconds)
     }
     #expect(waits == [100, 200, 400, 800, 1_600, 3_200, 6_400, 10_000, 10_000])
-    #expect(subject.report?.problems == ["container \(task.containerName): the engine is away"])
+    #expect(
+      subject.report?.problems.map(\.message) == ["container \(task.containerName): the engine is away"])
   }
 
   @Test(
@@ -303,7 +304,7 @@ struct ReconcilerTests {
     #expect(first.map(\.action) == [.balance(Balancing())])
     subject.finish(first[0].id, .partial("port 80 is taken"))
     #expect(subject.takeActions().isEmpty)
-    #expect(subject.report?.problems == ["balancer: port 80 is taken"])
+    #expect(subject.report?.problems.map(\.message) == ["balancer: port 80 is taken"])
     subject.pass(.milliseconds(150))
     let second = subject.takeActions()
     #expect(second.map(\.action) == [.balance(Balancing())])
@@ -325,13 +326,13 @@ struct ReconcilerTests {
     for _ in 0..<8 {
       subject.finishActions(.partial("port 80 is taken"))
       subject.step(.observed(.balancer(BalancerObservation(serving: []))))
-      #expect(subject.report?.problems == ["balancer: port 80 is taken"])
+      #expect(subject.report?.problems.map(\.message) == ["balancer: port 80 is taken"])
       while subject.takeActions().isEmpty { subject.pass(.milliseconds(100)) }
     }
     subject.finishActions(.partial("port 80 is taken"))
     subject.pass(.seconds(5))
     #expect(subject.takeActions().isEmpty)
-    #expect(subject.report?.problems == ["balancer: port 80 is taken"])
+    #expect(subject.report?.problems.map(\.message) == ["balancer: port 80 is taken"])
     #expect(subject.warnings == ["balancer: port 80 is taken"])
     var other = service
     other.name = "other"

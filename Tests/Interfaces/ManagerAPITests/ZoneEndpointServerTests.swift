@@ -560,7 +560,11 @@ struct ZoneEndpointServerTests {
     manager.replicateDatabase()
     await manager.place(ServiceName(stack: "shop", service: "web"))
     await manager.reportTasks(.serving)
-    manager.updateReport(of: "a") { $0.problems = ["cache one: it was emptied", "balancer: no answer"] }
+    manager.updateReport(of: "a") {
+      $0.problems = [
+        Problem(.fallbackUsed, "cache one: it was emptied"), Problem(.balancerFailed, "balancer: no answer"),
+      ]
+    }
     try await Self.withEndpoint(manager) { port, _ async throws in
       _ = try await Self.ask(port, "PURGE /x")
       let answer = try await Self.ask(port, "GET /metrics")

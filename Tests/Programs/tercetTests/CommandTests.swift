@@ -467,7 +467,10 @@ struct CommandTests {
           cache: "cache-a", isReachable: true, position: 1_000, bans: 7,
           counts: CacheCounts(objects: 42, hits: 934, misses: 66))
       ]
-      $0.problems = ["cache cache-a: it was emptied in the place of a purge", "containers on a: no answer"]
+      $0.problems = [
+        Problem(.fallbackUsed, "cache cache-a: it was emptied in the place of a purge"),
+        Problem(.dockerUnavailable, "containers on a: no answer"),
+      ]
     }
     manager.decide(.purge([.address(host: nil, path: "/")]))
     try await Operator.withManager(manager) { ana async throws in

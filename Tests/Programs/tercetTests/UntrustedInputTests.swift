@@ -19,7 +19,9 @@ struct UntrustedInputTests {
     manager.decide(.deploy(FakeManager.webStack(image: text)))
     manager.decide(.remove(stack: text))
     await manager.place(ServiceName(stack: "shop", service: "web"))
-    manager.updateReport(of: "a") { $0.problems = [text] }
+    manager.updateReport(of: "a") {
+      $0.problems = [Problem(.unrecognized(text), text, subject: text, node: text)]
+    }
     try await Operator.withManager(manager) { ana async throws in
       for command in ["status", "ps", "log"] {
         let output = try await ana.tercet(command).output

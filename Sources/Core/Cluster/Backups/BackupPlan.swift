@@ -68,7 +68,7 @@ public struct BackupObservation: Hashable, Sendable {
 }
 
 extension ResourceID.Kind {
-  public static var backups: Self { Self("backups") }
+  public static var backups: Self { Self("backups", failure: .backupFailed) }
 }
 
 extension ResourceID {

@@ -1,6 +1,8 @@
 extension ResourceID.Kind {
-  public static var database: Self { Self("database") }
-  public static var databaseParameters: Self { Self("databaseParameters", label: "parameters of database") }
+  public static var database: Self { Self("database", failure: .databaseStepFailed) }
+  public static var databaseParameters: Self {
+    Self("databaseParameters", label: "parameters of database", failure: .databaseStepFailed)
+  }
 }
 
 extension ResourceID {

@@ -1,5 +1,5 @@
 extension ResourceID.Kind {
-  public static var network: Self { Self("network", label: "cluster network") }
+  public static var network: Self { Self("network", label: "cluster network", failure: .networkFailed) }
 }
 
 extension ResourceID {

@@ -1,6 +1,6 @@
 extension ResourceID.Kind {
-  public static var cluster: Self { Self("cluster") }
-  public static var manager: Self { Self("manager") }
+  public static var cluster: Self { Self("cluster", failure: .other) }
+  public static var manager: Self { Self("manager", failure: .other) }
 }
 
 extension ResourceID {

@@ -1,7 +1,7 @@
 extension ResourceID.Kind {
-  public static var balancer: Self { Self("balancer") }
-  public static var container: Self { Self("container") }
-  public static var image: Self { Self("image") }
+  public static var balancer: Self { Self("balancer", failure: .balancerFailed) }
+  public static var container: Self { Self("container", failure: .containerFailed) }
+  public static var image: Self { Self("image", failure: .imagePullFailed) }
 }
 
 extension ResourceID {

@@ -17,7 +17,11 @@ extension Controllers {
       guard let node = input.reports[cache.node],
         let report = node.caches.first(where: { $0.cache == name })
       else { continue }
-      if !report.isReachable { pass.note("cache \(name) does not answer; its pages may be stale") }
+      if !report.isReachable {
+        pass.note(
+          .cacheUnreachable, "cache \(name) does not answer; its pages may be stale", subject: name,
+          node: cache.node)
+      }
       // A lagging node may still report its previous cache.
       guard report.position > 0, !cache.isNew || report.position >= cache.position else { continue }
       // A position past the newest purge is not worth committing.

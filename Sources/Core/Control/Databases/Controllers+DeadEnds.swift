@@ -83,8 +83,10 @@ extension Controllers {
       return
     }
     pass.note(
+      .databasePrimaryLost,
       "database \(name): its only complete copy is on \(only), which \(isLost ? "is lost" : "does not serve"). "
-        + "If that is for good: `tercet promote \(name) --on \(other) --accept-lost-commits`")
+        + "If that is for good: `tercet promote \(name) --on \(other) --accept-lost-commits`", subject: name,
+      node: only)
   }
 
   private func serves(_ database: Database, on node: String, _ input: ControllerInput) -> Bool {

@@ -64,8 +64,9 @@ extension Controllers {
     guard lasted >= delay else {
       pass.wait(until: input.now + Duration(nanoseconds: delay.nanoseconds - lasted.nanoseconds))
       pass.note(
+        .databaseMovePending,
         "database \(name): moves to \(secondary) when \(primary) has been without the outside for "
-          + "\(delay.milliseconds / 1_000) s")
+          + "\(delay.milliseconds / 1_000) s", subject: name, node: primary)
       return follows ? .none : .wait
     }
     guard isHeard(secondary, input, &pass) else { return follows ? .none : .wait }
@@ -120,8 +121,9 @@ extension Controllers {
     }
     guard let other else { return }
     pass.note(
+      .databaseMovePending,
       "database \(database.specification.name): cannot move to \(other.name), which reaches the outside, until that "
-        + "has every commit")
+        + "has every commit", subject: database.specification.name, node: primary)
   }
 
   private func canReplacePrimary(of name: String, _ node: String, _ input: ControllerInput) -> Bool {

@@ -16,7 +16,9 @@ extension Controllers {
     if isSilent, follower?.reachesPrimary == true, !planted(.noManagerGrace) {
       guard silence < settings.databaseManagerGrace else { return .primaryManagerLost }
       pass.note(
-        "database \(name): the manager on \(primary) is away; its server still streams to \(secondary)")
+        .databaseManagerAway,
+        "database \(name): the manager on \(primary) is away; its server still streams to \(secondary)",
+        subject: name, node: primary)
       return nil
     }
     if isSilent { return .primaryLost }

@@ -60,7 +60,9 @@ extension Controllers {
       return afterStopped(name, database, from, to, position, input, &pass)
     case .promoting(let primary, let from):
       if input.silence(of: primary) >= settings.nodeLostAfter {
-        pass.note("database \(name) is being promoted on \(primary), which is lost")
+        pass.note(
+          .databasePrimaryLost, "database \(name) is being promoted on \(primary), which is lost",
+          subject: name, node: primary)
       }
       if isPrimary(name, on: primary, input) { return .solo(primary: primary) }
       return whilePromotionIsUnfinished(of: database, primary, from, input, &pass)
@@ -77,7 +79,9 @@ extension Controllers {
       guard let node = host(in: zone, input) else { continue }
       return isFree(name, on: node, input) ? node : nil
     }
-    pass.note("database \(name): no node of zone \(database.specification.zones[0]) runs databases")
+    pass.note(
+      .databaseUnplaceable,
+      "database \(name): no node of zone \(database.specification.zones[0]) runs databases", subject: name)
     return nil
   }
 
@@ -98,11 +102,14 @@ extension Controllers {
     }
     if input.silence(of: primary) >= settings.nodeLostAfter {
       pass.note(
-        "database \(name) was being created on \(primary), which is lost; waiting for that node, because clients may have written there"
-      )
+        .databasePrimaryLost,
+        "database \(name) was being created on \(primary), which is lost; waiting for that node, because clients may have written there",
+        subject: name, node: primary)
     } else if case .present? = seen?.data, seen?.epoch != database.epoch {
       pass.note(
-        "database \(name): its directory on \(primary) holds other data; stop its server and move it away")
+        .databaseDirectoryInUse,
+        "database \(name): its directory on \(primary) holds other data; stop its server and move it away",
+        subject: name, node: primary)
     }
     return nil
   }
@@ -113,7 +120,9 @@ extension Controllers {
   ) -> String? {
     guard !database.isPaused else { return nil }
     guard isPrimary(name, on: primary, input) else {
-      pass.note("database \(name): its only server, on \(primary), is not up")
+      pass.note(
+        .databaseNotWritable, "database \(name): its only server, on \(primary), is not up", subject: name,
+        node: primary)
       return nil
     }
     // While the primary still waits for a standby, a new epoch would only delay the step that releases it.
@@ -123,12 +132,15 @@ extension Controllers {
       guard let node = host(in: zone, input), isFree(name, on: node, input) else { continue }
       let limit = settings.databaseFlapHoldLimit
       guard let hold = flapDampers[name]?.hold(of: node, limit: limit, at: input.now) else { return node }
-      pass.note("database \(name): \(node) is held back after dropping out \(hold.dropOuts) times in a row")
+      pass.note(
+        .databaseHeldBack,
+        "database \(name): \(node) is held back after dropping out \(hold.dropOuts) times in a row",
+        subject: name, node: node)
       pass.wait(until: hold.until)
       return nil
     }
     if database.specification.zones.count > 1 {
-      pass.note("database \(name) has no secondary: it runs alone")
+      pass.note(.databaseNotReplicated, "database \(name) has no secondary: it runs alone", subject: name)
     }
     return nil
   }
@@ -147,8 +159,9 @@ extension Controllers {
     guard input.silence(of: primary) < settings.nodeLostAfter else {
       if planted(.promotedFromSyncing) { return .promoting(primary: secondary, from: primary) }
       pass.note(
+        .databasePrimaryLost,
         "database \(name): its only complete copy is on \(primary), which is lost. If that is for good: "
-          + "`tercet promote \(name) --on \(secondary) --accept-lost-commits`")
+          + "`tercet promote \(name) --on \(secondary) --accept-lost-commits`", subject: name, node: primary)
       return nil
     }
     let copying = input.state.nodes[secondary]
@@ -161,7 +174,9 @@ extension Controllers {
     }
     let standby = Database.standbyName(node: secondary, epoch: database.incarnation)
     guard isInStep(standby, of: name, primary, secondary, input) else {
-      pass.note("database \(name): the copy on \(secondary) is catching up")
+      pass.note(
+        .databaseNotReplicated, "database \(name): the copy on \(secondary) is catching up", subject: name,
+        node: secondary)
       // Commits may wait for it already.
       guard case .primary(_, .some, _)? = input.database(name, on: primary)?.server else { return nil }
       return withoutSecondary(name, database, primary, standby, input, &pass)
@@ -186,7 +201,10 @@ extension Controllers {
     if isLost, awaitsWitness(name, toHear: primary, input, &pass) { return nil }
     if failure != nil {
       guard canTakeOver(name, on: secondary, input, &pass), isHeard(secondary, input, &pass) else {
-        pass.note("database \(name): \(primary) does not answer, and \(secondary) cannot take over")
+        pass.note(
+          .databasePrimaryLost,
+          "database \(name): \(primary) does not answer, and \(secondary) cannot take over", subject: name,
+          node: primary)
         return nil
       }
       return .promoting(primary: secondary, from: primary)
@@ -224,8 +242,10 @@ extension Controllers {
   ) -> Bool {
     guard database.isInDoubt else { return false }
     pass.note(
+      .databasePrimaryLost,
       "database \(name): \(primary) is lost, and since the recovery nobody knows whether \(secondary) has all its "
-        + "commits. If it is lost for good: `tercet promote \(name) --on \(secondary) --accept-lost-commits`")
+        + "commits. If it is lost for good: `tercet promote \(name) --on \(secondary) --accept-lost-commits`",
+      subject: name, node: primary)
     return true
   }
 
@@ -267,7 +287,9 @@ extension Controllers {
         "; deploy it with a time for relax_after to have it "
         + (data == .absent || database.isInDoubt ? "copied anew" : "go on alone")
       pass.note(
-        "database \(name): its secondary \(fate), writes wait for it (relax_after: never)\(remedy)")
+        .databaseWritesBlocked,
+        "database \(name): its secondary \(fate), writes wait for it (relax_after: never)\(remedy)",
+        subject: name, node: database.members.last)
       return nil
     }
     // A drained secondary was probably switched off; allow only for a brief loss of connection.
@@ -345,8 +367,9 @@ extension Controllers {
     }
     if !mayGoOnAlone {
       pass.note(
+        .databaseWritesBlocked,
         "database \(name): it is stopped until its copy on \(to) is there (relax_after: never); "
-          + "deploy it with a time for relax_after to have it go on without")
+          + "deploy it with a time for relax_after to have it go on without", subject: name, node: to)
     }
     return nil
   }

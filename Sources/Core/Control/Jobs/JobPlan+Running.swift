@@ -95,7 +95,7 @@ extension JobPlan {
     if !assignments.isEmpty {
       propose(.start(run: run.number, assignments), &pass)
     } else if let obstacle, !run.tasks.contains(where: { $0.phase == .running }) {
-      pass.note("job \(name): run \(run.number) cannot go on: \(obstacle)")
+      pass.note(.jobWaiting, "job \(name): run \(run.number) cannot go on: \(obstacle)", subject: "\(name)")
     }
   }
 }

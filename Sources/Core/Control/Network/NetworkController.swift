@@ -12,7 +12,9 @@ extension Controllers {
         guard let key = report(of: node)?.publicKey, key != network.publicKeys[node] else { continue }
         if network.publicKeys.values.contains(key) {
           pass.note(
-            "node \(node) has another node's WireGuard key; delete wireguard.key in its data directory")
+            .networkKeyConflict,
+            "node \(node) has another node's WireGuard key; delete wireguard.key in its data directory",
+            node: node)
         } else if mayRecordChange(of: node, input, &pass) {
           pass.propose(.network(.publicKey(node: node, key)))
         }
@@ -24,6 +26,7 @@ extension Controllers {
         pass.propose(.network(.startEncryption))
       } else {
         pass.note(
+          .networkNotEncrypted,
           "the cluster network is not encrypted yet: waiting for \(waiting.joined(separator: ", ")); nodes need "
             + "wireguard-tools, and wireguard-go if their kernel lacks WireGuard")
       }
@@ -36,11 +39,15 @@ extension Controllers {
         return nodes.contains { $0 != node && !report.reached.contains($0) }
       }
       if nodes.isEmpty {
-        pass.note("the cluster network is not active: no node has `docker` and `haproxy` in its tercetd.yaml")
+        pass.note(
+          .networkNotActive,
+          "the cluster network is not active: no node has `docker` and `haproxy` in its tercetd.yaml")
       } else if waiting.isEmpty {
         pass.propose(.network(.activate(network.settings)))
       } else {
-        pass.note("the cluster network is not active: waiting for " + waiting.joined(separator: ", "))
+        pass.note(
+          .networkNotActive,
+          "the cluster network is not active: waiting for " + waiting.joined(separator: ", "))
       }
       return
     }

@@ -9,7 +9,7 @@ extension Controllers {
       // A report from before a loss is stale, even if this manager has only just begun to listen.
       guard input.silence(of: name) < settings.nodeLostAfter, input.hasHeard(name) else { continue }
       if let diagnostic = input.state.diagnostic(of: report.description) {
-        pass.note(diagnostic)
+        pass.note(.cacheNameConflict, diagnostic, node: name)
       } else if mayRecordChange(of: name, input, &pass) {
         pass.propose(.register(report.description))
       }
@@ -32,7 +32,7 @@ extension Controllers {
           until: input.now
             + Duration(nanoseconds: settings.nodeLostAfter.nanoseconds - silence.nanoseconds))
       } else {
-        pass.note("node \(name) in zone \(node.zone) is lost")
+        pass.note(.nodeLost, "node \(name) in zone \(node.zone) is lost", subject: name, node: name)
       }
     }
   }

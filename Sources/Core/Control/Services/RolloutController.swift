@@ -123,7 +123,7 @@ extension ServicePlan {
       }
       waiting.insert(place.tasks[0].task.node)
     }
-    if chosen.isEmpty, let problem { pass.note(problem.description) }
+    if chosen.isEmpty, let problem { pass.note(.taskUnplaceable, problem.description, subject: "\(name)") }
     return chosen
   }
 

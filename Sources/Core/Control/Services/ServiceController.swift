@@ -79,7 +79,9 @@ struct ServicePlan {
   ) -> Bool {
     if let fixed {
       if let shortage = scheduler.addressShortage(on: fixed) {
-        pass.note(Unplaceable(service: name, reasons: ["\(fixed) \(shortage)"]).description)
+        pass.note(
+          .taskUnplaceable, Unplaceable(service: name, reasons: ["\(fixed) \(shortage)"]).description,
+          subject: "\(name)")
         return false
       }
       scheduler.count(name, on: fixed)
@@ -91,7 +93,7 @@ struct ServicePlan {
       add.append(Assignment(service: name, slot: slot, node: node, revision: revision, attempt: attempt))
       return true
     case .failure(let unplaceable):
-      pass.note(unplaceable.description)
+      pass.note(.taskUnplaceable, unplaceable.description, subject: "\(name)")
       return false
     }
   }

@@ -193,7 +193,10 @@ extension ServicePlan {
     let next = isRare && limit > 0 ? min(task.attempt, limit - 1) + 1 : task.attempt + 1
     let attempt = ranLongEnough || revision != task.revision ? 0 : next
     guard !isAtLimit || attempt == 0 else {
-      pass.note("\(name) slot \(task.slot) failed \(attempt) times and is not restarted: \(message)")
+      pass.note(
+        .taskRestartLimit,
+        "\(name) slot \(task.slot) failed \(attempt) times and is not restarted: \(message)",
+        subject: "\(name)")
       return
     }
     scheduler.release(task)

@@ -2,7 +2,7 @@ import Cluster
 import Raft
 
 extension CacheReconciler: ResourceReconciler {
-  var problems: [String] { cacheProblems }
+  var problems: [Problem] { cacheProblems }
 
   mutating func take(_ observation: Observation, at now: Instant) -> Bool {
     switch observation {

@@ -185,12 +185,14 @@ package struct CacheReconciler: Sendable {
     cacheMemories.update(action.cache) { $0.gap = gap }
   }
 
-  /// For operators, a line each.
-  var cacheProblems: [String] {
+  var cacheProblems: [Problem] {
     cacheMemories.compactMap { name, memory in
       memory.gap.map {
-        "cache \(name): may serve stale pages: \($0.reason); replace the task (`docker kill \(name)` on \(node), or "
-          + "deploy a change of its service), and add purger-flush.vcl to its VCL to prevent this"
+        Problem(
+          .cacheStale,
+          "cache \(name): may serve stale pages: \($0.reason); replace the task (`docker kill \(name)` on \(node), or "
+            + "deploy a change of its service), and add purger-flush.vcl to its VCL to prevent this",
+          subject: name)
       }
     }
   }

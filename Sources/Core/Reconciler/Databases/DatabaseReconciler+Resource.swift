@@ -2,7 +2,7 @@ import Cluster
 import Raft
 
 extension DatabaseReconciler: ResourceReconciler {
-  var problems: [String] { databaseProblems }
+  var problems: [Problem] { databaseProblems }
 
   func configure(_ settings: inout DriverSettings, _ state: State) {
     settings.databases = state.databases.keys

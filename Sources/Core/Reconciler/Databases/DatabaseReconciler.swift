@@ -156,13 +156,15 @@ struct DatabaseReconciler: Sendable {
     return seen.server != .stopped || seen.epoch < database.epoch
   }
 
-  /// For operators, a line each.
-  var databaseProblems: [String] {
+  var databaseProblems: [Problem] {
     databaseMemories.compactMap { name, memory in
       memory.failedCopies.map {
-        "database \(name): the copy from the primary has failed \($0.count == 1 ? "once" : "\($0.count) times") "
-          + "and is retried after \($0.delay.milliseconds / 1_000) s: \($0.reason)"
-          + ($0.isRequested ? ". To keep the old data: `tercet db reinit \(name) \(node) --cancel`" : "")
+        Problem(
+          .databaseCopyFailed,
+          "database \(name): the copy from the primary has failed \($0.count == 1 ? "once" : "\($0.count) times") "
+            + "and is retried after \($0.delay.milliseconds / 1_000) s: \($0.reason)"
+            + ($0.isRequested ? ". To keep the old data: `tercet db reinit \(name) \(node) --cancel`" : ""),
+          subject: name)
       }
     }
   }

@@ -2,7 +2,9 @@ import Cluster
 import Raft
 
 extension NetworkReconciler: ResourceReconciler {
-  var problems: [String] { network.problem.map { ["cluster network: \($0)"] } ?? [] }
+  var problems: [Problem] {
+    network.problem.map { [Problem(.networkFailed, "cluster network: \($0)")] } ?? []
+  }
 
   func share(_ facts: inout LocalFacts) { facts.networkedTasks = network.applied?.tasks ?? [] }
 

@@ -77,7 +77,8 @@ extension ViewReader {
       name: node.name, zone: node.zone, address: node.description.address,
       availability: node.availability == .active ? "active" : "drained",
       health: node.health == .ready ? "ready" : "lost",
-      reportAgeMilliseconds: received?.age.milliseconds, problems: received?.report.problems ?? [],
+      reportAgeMilliseconds: received?.age.milliseconds,
+      problems: received?.report.problems.map(\.message) ?? [],
       version: node.description.version)
     if !node.description.isManager { status.isWorker = true }
     status.reachesOutside = freshReport(of: node.name)?.outside?.isReachable

@@ -124,6 +124,7 @@ extension ClusterSimulation {
   var problems: [String] {
     guard let leader, let manager = machines[leader].manager else { return [] }
     return manager.view(at: machines[leader].clock.local(at: now)).reports.flatMap(\.report.problems)
+      .map(\.message)
   }
 
   /// Describes why a goal is not met.

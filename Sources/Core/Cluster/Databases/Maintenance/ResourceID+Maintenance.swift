@@ -1,7 +1,13 @@
 extension ResourceID.Kind {
-  public static var databaseUpgrade: Self { Self("databaseUpgrade", label: "upgrade of database") }
-  public static var databaseTables: Self { Self("databaseTables", label: "tables of database") }
-  public static var databaseVacuum: Self { Self("databaseVacuum", label: "vacuum of database") }
+  public static var databaseUpgrade: Self {
+    Self("databaseUpgrade", label: "upgrade of database", failure: .databaseStepFailed)
+  }
+  public static var databaseTables: Self {
+    Self("databaseTables", label: "tables of database", failure: .databaseStepFailed)
+  }
+  public static var databaseVacuum: Self {
+    Self("databaseVacuum", label: "vacuum of database", failure: .databaseStepFailed)
+  }
 }
 
 extension ResourceID {

@@ -1,0 +1,98 @@
+import Cluster
+
+extension Problem {
+  /// The operator's next step, in a sentence or two. `deploy/docs/troubleshooting.md` says more.
+  var nextStep: String {
+    let (subject, node) = (subject ?? "NAME", node ?? "the node")
+    return switch code {
+    case .noQuorum:
+      "Start the unreachable managers, or repair the links to them. Until then nothing can be changed, and there is no failover."
+    case .noLeader: "An election takes about a second. If this lasts, run `tercet doctor`."
+    case .statusStale: "Ask another manager with --manager."
+    case .managerUnreachable: "Check that its tercetd runs, and test the links with `tercet doctor`."
+    case .managerQuarantined: "Bring back its original disk, never a copy, or replace the manager."
+    case .managerChangeWaiting: "Start the managers that it waits for, and watch `tercet manager ls`."
+    case .featureLevelHeld: "Upgrade or start the remaining managers."
+    case .zoneLost:
+      "Send visitors to the other zones, and check this zone's power and links. Its nodes rejoin by themselves."
+    case .nodeLost:
+      "Check the machine, its links and its tercetd; it rejoins by itself. If it is gone for good, replace or remove it."
+    case .nodeDrained: "When the work on it is done, run `tercet activate \(subject)`."
+    case .outsideUnreachable:
+      "Check the uplink and `outside.targets`, and send visitors to a zone that is reachable."
+    case .dockerUnavailable: "Check `systemctl status docker` on \(node)."
+    case .balancerFailed: "Remove that cause on \(node); Tercet retries by itself."
+    case .fallbackUsed: "Nothing, unless it repeats. It is shown for an hour."
+    case .other, .unrecognized: "Follow the message, and read `journalctl -u tercetd` on \(node)."
+    case .serviceDegraded: "If this lasts, read `tercet ps` and `tercet logs \(subject)`."
+    case .servicePinned: "Bring the node back. Release the service only if it can do without its data."
+    case .taskUnplaceable: "Add capacity, or change the service's constraints, reservations or replicas."
+    case .taskRestartLimit:
+      "Read `tercet logs \(subject)`, then deploy a fix or run `tercet restart \(subject)`."
+    case .containerFailed: "Remove that cause on \(node); Tercet retries by itself."
+    case .imagePullFailed: "Check the image's name, the registry and its login, or use `tercet image push`."
+    case .rolloutPaused:
+      "Read `tercet logs \(subject)`, then deploy a fix or run `tercet rollback \(subject)`."
+    case .rolloutRolledBack: "Read `tercet logs \(subject)`, and deploy a fix."
+    case .jobFailed: "Read `tercet job history \(subject)` and `tercet job logs \(subject)`."
+    case .jobWaiting: "Remove that cause, or abandon the run with `tercet job stop \(subject)`."
+    case .jobClockAhead:
+      "Check the clocks with `tercet doctor`. Meanwhile `tercet job run \(subject)` starts a run."
+    case .databaseNotWritable: "A failover takes seconds. If this lasts, read `tercet db status \(subject)`."
+    case .databaseNotReplicated:
+      "Keep the primary running, and watch the secondary catch up in `tercet db status \(subject)`."
+    case .databasePrimaryLost:
+      "Bring the primary back. Accept lost commits only if it is gone for good, and switched off."
+    case .databaseWritesBlocked: "Bring the secondary back, or deploy a time for relax_after."
+    case .databaseUnplaceable:
+      "Add `postgres` to tercetd.yaml on a node of that zone, or change the database's zones."
+    case .databaseDirectoryInUse: "Stop the server that uses the directory, and move the directory away."
+    case .databaseHeldBack: "Check that node's link and disk with `tercet doctor`. It rejoins by itself."
+    case .databaseManagerAway: "Start tercetd on \(node), or a failover follows."
+    case .databaseMovePending: "Repair the uplink, or wait for the move."
+    case .databaseCopyFailed: "Remove that cause; Tercet retries the copy by itself."
+    case .databaseStepFailed: "Read log/ in the database's directory on \(node); Tercet retries by itself."
+    case .postgresUnavailable:
+      "Check the `postgres` section of tercetd.yaml and the data directory on \(node)."
+    case .databaseHung: "Tercet fails over or restarts it. Check the disk of \(node)."
+    case .databaseDiskFull: "Free space on \(node) or enlarge the volume. Never delete WAL files."
+    case .databaseOverloaded: "Find the load in pg_stat_activity, with `tercet db psql \(subject)`."
+    case .databaseFenced: "Restore its link to the leader or the secondary; the fence then lifts by itself."
+    case .databaseDamaged: "Check the disk of \(node), and read `tercet db status \(subject)`."
+    case .databaseUnsafe: "Apply the remedy in the message."
+    case .databaseWarning: "Follow the message. A warning about cancelled commits ends after an hour."
+    case .databasePaused: "When the work on it is done, run `tercet db resume \(subject)`."
+    case .databaseParametersRejected: "Correct the parameters in the stack file, and deploy it."
+    case .databaseRestartPending: "Restart it at a quiet time: the primary's clients are disconnected."
+    case .backupArchiveFailed: "Make the repository writable from the primary's node, before WAL is dropped."
+    case .backupGap: "Wait for the backup that follows by itself."
+    case .backupBadPages: "Check the node's disk, then switch to the secondary or restore."
+    case .backupFailed: "Remove that cause; the backup is retried by itself."
+    case .backupDrillFailed: "Remove that cause, then run `tercet backup verify \(subject)`."
+    case .cacheUnreachable: "Check Varnish on \(node). It catches up on purges by itself."
+    case .varnishUnavailable: "Check Varnish and the `varnish` section of tercetd.yaml on \(node)."
+    case .cacheBehind: "Watch it catch up in `tercet cache ls`."
+    case .cacheStale: "Replace the cache's task, and add purger-flush.vcl to its VCL."
+    case .purgeFailed: "Check the cache's VCL; Tercet retries by itself."
+    case .cacheNameConflict:
+      "Change varnish.name in tercetd.yaml on one of the nodes, and restart its tercetd."
+    case .networkFailed: "Follow the message, and test the links with `tercet doctor`."
+    case .networkNotActive: "Read `tercet network status`."
+    case .networkNotJoined: "Run `tercet network join`, which replaces those tasks."
+    case .networkNotEncrypted: "Install WireGuard on the nodes that it waits for."
+    case .networkKeyConflict: "Delete wireguard.key in the data directory of \(node)."
+    }
+  }
+}
+
+extension ProblemCode {
+  /// Whether visitors may get errors through the node that has this problem. An unknown problem counts.
+  var endangersVisitorsOfNode: Bool {
+    switch self {
+    case .balancerFailed, .networkFailed, .networkKeyConflict, .dockerUnavailable, .outsideUnreachable,
+      .cacheUnreachable, .varnishUnavailable, .other, .unrecognized:
+      true
+    default: false
+    }
+  }
+}
