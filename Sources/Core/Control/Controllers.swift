@@ -8,8 +8,8 @@ public import Raft
 /// flight is proposed twice.
 public struct Controllers: Hashable, Sendable {
   public let settings: ControlSettings
-  /// Problems that block progress, for operators; sorted.
-  public private(set) var problems: [String] = []
+  /// Problems that block progress, sorted by message.
+  public private(set) var problems: [Problem] = []
   /// When the next pass is due even if nothing changes.
   public private(set) var nextPass: Instant = .origin
   /// The first invariant that the last pass violated; always nil without `ControllerInput.checksAssertions`.
@@ -50,7 +50,7 @@ public struct Controllers: Hashable, Sendable {
       // timers.
       timers.forgetUnused()
     }
-    problems = pass.problems.sorted()
+    problems = pass.problems.sorted { $0.message < $1.message }
     nextPass = pass.nextPass
     failedAssertion = pass.failedAssertion
     return pass.intents
@@ -60,7 +60,7 @@ public struct Controllers: Hashable, Sendable {
 /// The result of one pass.
 struct ControllerPass {
   var intents: [Intent] = []
-  var problems: [String] = []
+  var problems: [Problem] = []
   var nextPass: Instant
   var checksAssertions = false
   var failedAssertion: String?
@@ -71,6 +71,8 @@ struct ControllerPass {
   }
 
   mutating func propose(_ intent: Intent) { intents.append(intent) }
-  mutating func note(_ problem: String) { problems.append(problem) }
+  mutating func note(_ code: ProblemCode, _ message: String, subject: String? = nil, node: String? = nil) {
+    problems.append(Problem(code, message, subject: subject, node: node))
+  }
   mutating func wait(until instant: Instant) { nextPass = min(nextPass, instant) }
 }
