@@ -47,8 +47,7 @@ let layers = [
   "Drivers": ["DockerEngine", "PostgresServer", "VarnishCache", "LoadBalancer", "NodeNetwork"],
   "Core": [
     "Manager", "Reconciler", "Control", "Cluster", "StackSpecification", "Cron", "TextTemplates",
-    "BanExpressions",
-    "Raft", "WireFormat",
+    "BanExpressions", "Spelling", "Raft", "WireFormat",
   ],
   "System": ["Support", "StandardStreams", "CSQLite", "CPostgres", "CMalloc", "CProcess", "CMount", "CLab"],
 ]
@@ -161,6 +160,7 @@ let package = Package(
     module("Cron", ["WireFormat"]),
     module("TextTemplates", []),
     module("BanExpressions", []),
+    module("Spelling", []),
     module("StackSpecification", ["Cron", "Raft", "WireFormat"]),
     module(
       "Cluster",
@@ -175,7 +175,7 @@ let package = Package(
     // Parsers of configuration and stack files.
     module("YAMLReader", [yams]),
     module("MonitoringLabels", ["Cluster"]),
-    module("StackFile", ["Cluster", "Raft", "YAMLReader", "MonitoringLabels", crypto]),
+    module("StackFile", ["Cluster", "Raft", "YAMLReader", "MonitoringLabels", "Spelling", crypto]),
     // Drivers: each carries out its actions and reports what it observes.
     module(
       "DockerEngine",
@@ -197,7 +197,7 @@ let package = Package(
     module(
       "ManagerRuntime",
       [
-        "APIDocuments", "ServerSupport", "Manager", "Control", "Cluster", "Raft", "LogStore", "Peers",
+        "Manager", "Control", "Cluster", "Raft", "LogStore", "Peers",
         "ClusterAuthority", crypto, "DockerEngine",
         "PostgresServer",
         "VarnishCache", "LoadBalancer", "NodeNetwork", nio, nioPosix, logging, lifecycle,
@@ -258,7 +258,7 @@ let package = Package(
         "Control", "Cluster", "Raft", "Peers",
         "LogStore", "DockerEngine", "SwarmAPI", "Monitoring", "MonitoringLabels", "APIClient",
         "PostgresServer", "VarnishCache", "LoadBalancer", "NodeNetwork", "StandardStreams", "CMalloc",
-        "YAMLReader", "APIDocuments", "Support", nio, nioPosix, nioSSL, arguments, logging, lifecycle,
+        "YAMLReader", "Spelling", "APIDocuments", "Support", nio, nioPosix, nioSSL, arguments, logging, lifecycle,
         unixSignals,
         subprocess, system,
       ], linking: selfContained),
@@ -269,7 +269,7 @@ let package = Package(
         "Support", "Dashboard",
         "YAMLReader", arguments, logging, nio, nioSSL, subprocess, system,
       ], linking: selfContained),
-    module("Simulation", ["WireFormat", "Manager", "Control", "Cluster", "Raft", heap]),
+    module("Simulation", ["Spelling", "WireFormat", "Manager", "Control", "Cluster", "Raft", heap]),
     // libcurl and libpq instead of NIO: the simulator with planted bugs is a second build.
     module("LabRunner", ["Simulation", "Cluster", "Raft", "CLab", "CPostgres"]),
     module("StoreSimulation", ["LogStore", "Simulation", "Raft", "CSQLite"]),
@@ -291,6 +291,7 @@ let package = Package(
     testSupport("ReleaseFixtures", ["Repository"]),
     testSupport("ManagerSubject", ["Manager", "Control", "Cluster", "Raft", "WireFormat"]),
     tests("WireFormat"),
+    tests("Spelling"),
     tests("Support", in: "Runtime"),
     tests("LabRunner", ["Simulation", "Raft"]),
     tests("Raft", ["Simulation", "WireFormat"]),
@@ -301,7 +302,7 @@ let package = Package(
     tests("Simulation", ["Manager", "Control", "Cluster", "Raft"]),
     tests("StackFile", ["Mutation", "WireFormat", "Cluster", "Raft"]),
     tests("Monitoring", ["MonitoringLabels", "APIDocuments", "Cluster", nioHTTP1]),
-    tests("LogStore", ["Raft", "CSQLite"]),
+    tests("LogStore", ["StoreSimulation", "Raft", "CSQLite"]),
     tests("StoreSimulation", ["LogStore", "Raft", "CSQLite"]),
     tests("ClusterAuthority", [x509, asn1, subprocess, system]),
     tests("Peers", ["Eventually", "ClusterAuthority", "Raft", nio, nioPosix, nioSSL, logging]),

@@ -8,10 +8,12 @@ public import Raft
 /// flight is proposed twice.
 public struct Controllers: Hashable, Sendable {
   public let settings: ControlSettings
-  /// Problems that block progress, for operators; sorted.
-  public private(set) var problems: [String] = []
+  /// Problems that block progress, sorted by message.
+  public private(set) var problems: [Problem] = []
   /// When the next pass is due even if nothing changes.
   public private(set) var nextPass: Instant = .origin
+  /// The first invariant that the last pass violated; always nil without `ControllerInput.checksAssertions`.
+  public private(set) var failedAssertion: String?
   var timers = Timers()
   /// Each cache's position when the wait for its second pass began.
   var cacheMarks = SortedMap<String, CacheMark>()
@@ -29,6 +31,7 @@ public struct Controllers: Hashable, Sendable {
   public mutating func decide(_ input: ControllerInput) -> [Intent] {
     timers.begin(at: input.now)
     var pass = ControllerPass(nextPass: input.now + .seconds(1))
+    pass.checksAssertions = input.checksAssertions
     var input = input
     input.index = TaskIndex(input.state, input.reports)
     input.engineless = input.reports.keys.filter { node in
@@ -47,8 +50,9 @@ public struct Controllers: Hashable, Sendable {
       // timers.
       timers.forgetUnused()
     }
-    problems = pass.problems.sorted()
+    problems = pass.problems.sorted { $0.message < $1.message }
     nextPass = pass.nextPass
+    failedAssertion = pass.failedAssertion
     return pass.intents
   }
 }
@@ -56,10 +60,19 @@ public struct Controllers: Hashable, Sendable {
 /// The result of one pass.
 struct ControllerPass {
   var intents: [Intent] = []
-  var problems: [String] = []
+  var problems: [Problem] = []
   var nextPass: Instant
+  var checksAssertions = false
+  var failedAssertion: String?
+
+  /// Asserts an invariant, in optimised builds too.
+  mutating func check(_ condition: @autoclosure () -> Bool, _ invariant: StaticString) {
+    if checksAssertions, failedAssertion == nil, !condition() { failedAssertion = "\(invariant)" }
+  }
 
   mutating func propose(_ intent: Intent) { intents.append(intent) }
-  mutating func note(_ problem: String) { problems.append(problem) }
+  mutating func note(_ code: ProblemCode, _ message: String, subject: String? = nil, node: String? = nil) {
+    problems.append(Problem(code, message, subject: subject, node: node))
+  }
   mutating func wait(until instant: Instant) { nextPass = min(nextPass, instant) }
 }

@@ -15,7 +15,9 @@ extension Controllers {
     if isSilent, follower?.reachesPrimary == true {
       guard silence < settings.databaseManagerGrace else { return .primaryManagerLost }
       pass.note(
-        "database \(name): the manager on \(primary) is away; its server still streams to \(secondary)")
+        .databaseManagerAway,
+        "database \(name): the manager on \(primary) is away; its server still streams to \(secondary)",
+        subject: name, node: primary)
       return nil
     }
     if isSilent { return .primaryLost }

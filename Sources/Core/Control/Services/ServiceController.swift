@@ -16,6 +16,7 @@ extension Controllers {
       plan.adjustCount(&pass)
       plan.advanceRollout(&timers, &pass)
       plan.rebalance(&timers, &pass)
+      plan.checkAssignments(&pass)
       for intent in plan.intents { pass.propose(intent) }
       scheduler = plan.scheduler
     }
@@ -78,7 +79,9 @@ struct ServicePlan {
   ) -> Bool {
     if let fixed {
       if let shortage = scheduler.addressShortage(on: fixed) {
-        pass.note(Unplaceable(service: name, reasons: ["\(fixed) \(shortage)"]).description)
+        pass.note(
+          .taskUnplaceable, Unplaceable(service: name, reasons: ["\(fixed) \(shortage)"]).description,
+          subject: "\(name)")
         return false
       }
       scheduler.count(name, on: fixed)
@@ -90,8 +93,24 @@ struct ServicePlan {
       add.append(Assignment(service: name, slot: slot, node: node, revision: revision, attempt: attempt))
       return true
     case .failure(let unplaceable):
-      pass.note(unplaceable.description)
+      pass.note(.taskUnplaceable, unplaceable.description, subject: "\(name)")
       return false
+    }
+  }
+
+  /// Asserts the invariants of the finished plan.
+  func checkAssignments(_ pass: inout ControllerPass) {
+    guard pass.checksAssertions else { return }
+    let state = input.state
+    for task in remove {
+      pass.check(state.tasks[task, \.service] == name, "a service removes only its own, existing tasks")
+    }
+    for task in add {
+      pass.check(
+        state.nodes[task.node, \.takesTasks] == true, "a task goes to an active, ready node with an engine")
+      pass.check(service.template(of: task.revision) != nil, "a task's revision has a template")
+      pass.check(
+        state.pinnedNode(of: name) ?? task.node == task.node, "a pinned service's task goes to its data")
     }
   }
 

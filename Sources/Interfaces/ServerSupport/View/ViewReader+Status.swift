@@ -34,12 +34,15 @@ extension ViewReader {
   /// `GET /v1/watch`.
   package func progress(ofStack stack: String?) -> ProgressReport {
     let nodes = state.nodes.values
-    return ProgressReport(
+    var report = ProgressReport(
       appliedIndex: state.appliedIndex, answeredBy: view.node, isCurrent: isCurrent,
       leader: leader?.name, services: services(ofStack: stack), databases: databases(ofStack: stack),
       caches: caches,
       lostNodes: nodes.filter { $0.health == .lost }.map(\.name),
       drainedNodes: nodes.filter { $0.availability == .drained }.map(\.name), removals: removals)
+    let orphans = report.drainedNodes.map { ($0, view.orphans(on: $0)) }.filter { !$0.1.isEmpty }
+    if stack == nil, !orphans.isEmpty { report.orphans = Dictionary(uniqueKeysWithValues: orphans) }
+    return report
   }
 
   /// `GET /v1/history`.
@@ -77,7 +80,8 @@ extension ViewReader {
       name: node.name, zone: node.zone, address: node.description.address,
       availability: node.availability == .active ? "active" : "drained",
       health: node.health == .ready ? "ready" : "lost",
-      reportAgeMilliseconds: received?.age.milliseconds, problems: received?.report.problems ?? [],
+      reportAgeMilliseconds: received?.age.milliseconds,
+      problems: received?.report.problems.map(\.message) ?? [],
       version: node.description.version)
     if !node.description.isManager { status.isWorker = true }
     status.reachesOutside = freshReport(of: node.name)?.outside?.isReachable

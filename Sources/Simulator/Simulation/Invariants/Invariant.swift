@@ -36,6 +36,8 @@ public enum Invariant: String, Hashable, CaseIterable, Sendable {
   case noHalt = "no-halt"
 
   // MARK: The product
+  /// The assertions in `Manager` and `Control` hold.
+  case assertionsHold = "assertions-hold"
   /// A request is answered once, and is applied at one log index.
   case appliedOnce = "applied-once"
   /// An acknowledged request was committed between the client's call and the response.
@@ -72,6 +74,8 @@ public enum Invariant: String, Hashable, CaseIterable, Sendable {
   case noStalePage = "no-stale-page"
   /// No container that serves is removed when too few others do.
   case rolloutKeepsMinimum = "rollout-keeps-minimum"
+  /// A node whose drain has finished runs no serving container and no primary, and does not lead.
+  case drainedNodeIsIdle = "drained-node-is-idle"
   /// No node begins work that it knows to be done.
   case workDoneOnce = "work-done-once"
   /// No due time of a cron job starts twice, and with `skip-running` no run starts beside another.

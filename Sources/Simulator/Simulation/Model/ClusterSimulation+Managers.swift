@@ -98,6 +98,7 @@ extension ClusterSimulation {
       checkAddresses(in: state)
       if probesOutside { checkMoves(in: state) }
       if hasUpgrades { noteUpgrade(in: state) }
+      checksDrains = state.nodes.values.contains { $0.availability == .drained }
     }
     carryOut(effects, of: index)
   }
@@ -129,10 +130,12 @@ extension ClusterSimulation {
         counters[.halts] += 1
         trace?.note(now, index, .halted(reason))
         if !machines[index].disk.isFull { violate(.noHalt, "\(machines[index].name) halted: \(reason)") }
+      case .assertionFailed(let invariant):
+        violate(.assertionsHold, "on \(machines[index].name), this is false: \(invariant)")
       case .managers(_, let removed): machines[index].refused = removed
       case .renewLease(let database): renewLease(of: database, on: index)
       case .configureDrivers(let settings): machines[index].process?.drivers = settings
-      case .changed: break
+      case .changed: if checksDrains { checkDrains(seenBy: index) }
       }
     }
     arm(index)

@@ -42,6 +42,8 @@ public struct ClusterSimulation: Sendable {
   var checkedMove: UInt64 = 0
   /// Whether the scenario upgrades its database.
   var hasUpgrades = false
+  /// Whether a node is drained in the newest state. Drains are checked only then.
+  var checksDrains = false
   /// The time at which the simulation stops, so that its state can be inspected.
   public var standsStillAt = Instant.never
   /// A readable record of events; nil unless requested.
@@ -165,6 +167,7 @@ public struct ClusterSimulation: Sendable {
       configuration.control.secondPassWithin = .seconds(1)
       // Exercises the batching of appends under a light load too.
       configuration.streamAfter = .zero
+      configuration.checksAssertions = true
       control(&configuration)
       // Each clock has a different origin, to expose any comparison of two machines' clocks.
       let offset = Duration.seconds(Int(chance.below(100_000, .wallClock, UInt64(place))))
