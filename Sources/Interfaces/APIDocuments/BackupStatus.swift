@@ -1,3 +1,5 @@
+public import Cluster
+
 /// A database's backups as the log and its nodes see them. Property names are the JSON keys; times are milliseconds
 /// since 1970.
 public struct BackupStatus: Hashable, Codable, Sendable {
@@ -25,16 +27,24 @@ public struct BackupStatus: Hashable, Codable, Sendable {
   package init(repository: String) { self.repository = repository }
 
   public struct Run: Hashable, Codable, Sendable {
+    public enum Kind: OpenEnum {
+      case backup, drill, restore
+      case unrecognized(String)
+
+      public static let names: KeyValuePairs<Self, String> = [
+        .backup: "backup", .drill: "drill", .restore: "restore",
+      ]
+    }
+
     /// The index of the entry that began it.
     public var id: UInt64
-    /// `backup`, `drill` or `restore`.
-    public var kind: String
+    public var kind: Kind
     public var node: String
     public var startedMilliseconds: Int64
     /// For people, such as `copying files: 40%`.
     public var progress: String
 
-    package init(id: UInt64, kind: String, node: String, startedMilliseconds: Int64, progress: String) {
+    package init(id: UInt64, kind: Kind, node: String, startedMilliseconds: Int64, progress: String) {
       self.id = id
       self.kind = kind
       self.node = node
@@ -44,16 +54,25 @@ public struct BackupStatus: Hashable, Codable, Sendable {
   }
 
   public struct Result: Hashable, Codable, Sendable {
+    public enum Outcome: OpenEnum {
+      case succeeded, failed, damaged, foreignRepository, cancelled
+      case unrecognized(String)
+
+      public static let names: KeyValuePairs<Self, String> = [
+        .succeeded: .succeeded, .failed: .failed, .damaged: .damaged, .foreignRepository: .foreignRepository,
+        .cancelled: .cancelled,
+      ]
+    }
+
     public var id: UInt64
     public var node: String
     public var startedMilliseconds: Int64
     public var endedMilliseconds: Int64
-    /// `succeeded`, `failed`, `damaged`, `foreignRepository` or `cancelled`.
-    public var outcome: String
+    public var outcome: Outcome
     public var message: String
 
     package init(
-      id: UInt64, node: String, startedMilliseconds: Int64, endedMilliseconds: Int64, outcome: String,
+      id: UInt64, node: String, startedMilliseconds: Int64, endedMilliseconds: Int64, outcome: Outcome,
       message: String
     ) {
       self.id = id
@@ -64,30 +83,33 @@ public struct BackupStatus: Hashable, Codable, Sendable {
       self.message = message
     }
 
-    public var hasSucceeded: Bool { outcome == "succeeded" }
+    public var hasSucceeded: Bool { outcome == .succeeded }
   }
 
   /// The ends of sentences about the database, the worst first.
-  package var problems: [String] {
-    var lines: [String] = []
-    if let archiveFailure { lines.append("WAL is not being archived: \(archiveFailure)") }
+  package var problems: [Problem] {
+    var problems: [Problem] = []
+    func add(_ code: ProblemCode, _ message: String) { problems.append(Problem(code, message)) }
+    if let archiveFailure { add(.backupArchiveFailed, "WAL is not being archived: \(archiveFailure)") }
     if hasGap {
-      lines.append(
+      add(
+        .backupGap,
         "\(gapReason ?? "WAL was dropped"); later times cannot be restored until the next backup, which follows by itself"
       )
     }
     if let backupWithBadPages {
-      lines.append(
+      add(
+        .backupBadPages,
         "backup \(backupWithBadPages) found pages with wrong checksums; switch to the secondary with `tercet promote` "
           + "and `tercet db reinit` the damaged node, or restore an earlier backup")
     }
-    if let last = lastBackup, !last.hasSucceeded, last.outcome != "cancelled" {
-      lines.append("the last backup failed on \(last.node): \(last.message)")
+    if let last = lastBackup, !last.hasSucceeded, last.outcome != .cancelled {
+      add(.backupFailed, "the last backup failed on \(last.node): \(last.message)")
     }
-    if let last = lastDrill, !last.hasSucceeded, last.outcome != "cancelled" {
-      lines.append("the last restore drill failed on \(last.node): \(last.message)")
+    if let last = lastDrill, !last.hasSucceeded, last.outcome != .cancelled {
+      add(.backupDrillFailed, "the last restore drill failed on \(last.node): \(last.message)")
     }
-    return lines
+    return problems
   }
 }
 
@@ -107,9 +129,17 @@ public struct BackupList: Hashable, Codable, Sendable {
   }
 
   public struct Backup: Hashable, Codable, Sendable {
+    public enum Kind: OpenEnum {
+      case full, differential
+      case unrecognized(String)
+
+      public static let names: KeyValuePairs<Self, String> = [
+        .full: .full, .differential: .differential,
+      ]
+    }
+
     public var label: String
-    /// `full` or `differential`.
-    public var type: String
+    public var type: Kind
     public var stanza: String
     public var startedMilliseconds: Int64
     /// The earliest time that a restore from this backup can reach.
@@ -120,7 +150,7 @@ public struct BackupList: Hashable, Codable, Sendable {
     public var postgresVersion: String
 
     package init(
-      label: String, type: String, stanza: String, startedMilliseconds: Int64, endedMilliseconds: Int64,
+      label: String, type: Kind, stanza: String, startedMilliseconds: Int64, endedMilliseconds: Int64,
       databaseBytes: UInt64, storedBytes: UInt64, postgresVersion: String
     ) {
       self.label = label

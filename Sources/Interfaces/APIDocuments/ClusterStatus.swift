@@ -1,3 +1,5 @@
+public import Cluster
+
 /// `GET /v1/status`: the cluster as the answering manager knows it. Property names are the JSON keys.
 public struct ClusterStatus: Hashable, Codable, Sendable {
   /// The cluster's identity.
@@ -39,6 +41,10 @@ public struct ClusterStatus: Hashable, Codable, Sendable {
   public var jobs: [JobStatus]?
   /// Sentences for people, the worst first; empty if the cluster is healthy.
   public var problems: [String]
+  /// The same problems with their codes, each cause before its effects. Older managers omit it.
+  public var problemDetails: [ProblemDetail]?
+  /// Missing if no service publishes a port or has an uptime check. Older managers omit it.
+  public var visitors: VisitorStatus?
 
   package init(
     cluster: String, answeredBy: String, isCurrent: Bool, takesPart: Bool? = nil,
@@ -78,6 +84,15 @@ public struct ClusterStatus: Hashable, Codable, Sendable {
   }
 
   public struct Manager: Hashable, Codable, Sendable {
+    public enum Part: OpenEnum {
+      case voter, learner
+      case unrecognized(String)
+
+      public static let names: KeyValuePairs<Self, String> = [
+        .voter: "voter", .learner: "learner",
+      ]
+    }
+
     public var name: String
     public var zone: String
     /// Heard from by the answering manager within the time after which a node counts as lost.
@@ -88,8 +103,8 @@ public struct ClusterStatus: Hashable, Codable, Sendable {
     public var diagnostic: String?
     /// The Raft ID. A replacement with a new disk gets a new one.
     public var id: UInt64?
-    /// `voter`, or `learner` while it does not vote.
-    public var part: String?
+    /// A learner does not vote.
+    public var part: Part?
     /// Missing for the founding managers: see their nodes' addresses.
     public var address: String?
 
@@ -100,7 +115,7 @@ public struct ClusterStatus: Hashable, Codable, Sendable {
 
     package init(
       name: String, zone: String, reachable: Bool, appliedIndex: UInt64? = nil, diagnostic: String? = nil,
-      id: UInt64? = nil, part: String? = nil, address: String? = nil
+      id: UInt64? = nil, part: Part? = nil, address: String? = nil
     ) {
       self.name = name
       self.zone = zone
@@ -114,13 +129,29 @@ public struct ClusterStatus: Hashable, Codable, Sendable {
   }
 
   public struct Node: Hashable, Codable, Sendable {
+    public enum Availability: OpenEnum {
+      case active, drained
+      case unrecognized(String)
+
+      public static let names: KeyValuePairs<Self, String> = [
+        .active: "active", .drained: "drained",
+      ]
+    }
+
+    public enum Health: OpenEnum {
+      case ready, lost
+      case unrecognized(String)
+
+      public static let names: KeyValuePairs<Self, String> = [
+        .ready: "ready", .lost: "lost",
+      ]
+    }
+
     public var name: String
     public var zone: String
     public var address: String
-    /// `active` or `drained`.
-    public var availability: String
-    /// `ready` or `lost`.
-    public var health: String
+    public var availability: Availability
+    public var health: Health
     /// Since its last report arrived; missing when none has.
     public var reportAgeMilliseconds: Int?
     /// The problems that the node reports.
@@ -132,7 +163,7 @@ public struct ClusterStatus: Hashable, Codable, Sendable {
     public var isWorker: Bool?
 
     package init(
-      name: String, zone: String, address: String, availability: String, health: String,
+      name: String, zone: String, address: String, availability: Availability, health: Health,
       reportAgeMilliseconds: Int? = nil, problems: [String], version: String
     ) {
       self.name = name

@@ -1,3 +1,5 @@
+package import Cluster
+
 /// The problems of one database, from its status document. Each sentence begins with `database NAME`.
 package struct DatabaseDiagnosis {
   private let database: DatabaseStatus
@@ -10,66 +12,77 @@ package struct DatabaseDiagnosis {
   }
 
   /// The worst first.
-  package var problems: [String] {
-    [availability, database.servers.flatMap(problems(of:)), pause, parameters, pendingRestart].flatMap(\.self)
-      + (database.backup?.problems ?? []).map { "\(subject): \($0)" }
-  }
-
-  /// The database controller's notes that say no more than `problems` does.
-  package var restatements: [String] {
-    guard !availability.isEmpty else { return [] }
-    var notes = ["\(subject) has no secondary: it runs alone"]
-    if let secondary = database.secondary {
-      notes.append("\(subject): the copy on \(secondary) is catching up")
-    }
-    if let primary = database.primary, !database.writable {
-      notes.append("\(subject): its only server, on \(primary), is not up")
-    }
-    return notes
+  package var problems: [Problem] {
+    let backups = (database.backup?.problems ?? []).map { problem($0.code, "\(subject): \($0.message)") }
+    return [
+      availability, database.servers.flatMap(problems(of:)), pause, parameters, pendingRestart, backups,
+    ]
+    .flatMap(\.self)
   }
 
   private var subject: String { "database \(database.name)" }
 
-  private var availability: [String] {
+  private func problem(_ code: ProblemCode, _ message: String, on node: String? = nil) -> Problem {
+    Problem(code, message, subject: database.name, node: node)
+  }
+
+  private var availability: [Problem] {
     guard database.writable else {
+      let verdict = isCurrent ? "is not writable" : "is not known to be writable"
       return [
-        "\(subject) \(isCurrent ? "is not writable" : "is not known to be writable"): \(database.summary)"
+        problem(.databaseNotWritable, "\(subject) \(verdict): \(database.summary)", on: database.primary)
       ]
     }
-    let isSafe = database.replicated || database.zones.count < 2
-    return isSafe ? [] : ["\(subject) is not replicated: \(database.promotionObstacle ?? database.summary)"]
+    if database.replicated || database.zones.count < 2 { return [] }
+    let reason = database.promotionObstacle ?? database.summary
+    return [
+      problem(.databaseNotReplicated, "\(subject) is not replicated: \(reason)", on: database.secondary)
+    ]
   }
 
-  private func problems(of server: DatabaseStatus.Server) -> [String] {
-    var lines: [String] = []
+  private func problems(of server: DatabaseStatus.Server) -> [Problem] {
+    var found: [(ProblemCode, String)] = []
     switch server.health {
-    case "hung": lines.append("the server is hung; it does not answer new connections")
-    case "diskFull":
-      lines.append("the disk is full; free space or enlarge the volume, and do not delete WAL files")
-    case "overloaded": lines.append("the server is overloaded; it is slow to answer or out of connections")
-    default: break
+    case .hung: found.append((.databaseHung, "the server is hung; it does not answer new connections"))
+    case .diskFull:
+      found.append(
+        (.databaseDiskFull, "the disk is full; free space or enlarge the volume, and do not delete WAL files")
+      )
+    case .overloaded:
+      found.append(
+        (.databaseOverloaded, "the server is overloaded; it is slow to answer or out of connections"))
+    // Damage comes with a finding.
+    case .healthy, .damaged, .unrecognized, nil: break
     }
     if server.fenced == true {
-      lines.append("the server is fenced; it rejects clients because it may have been replaced")
+      found.append(
+        (.databaseFenced, "the server is fenced; it rejects clients because it may have been replaced"))
     }
-    lines += (server.findings ?? []).map(\.message)
-    return (lines + (server.warnings ?? [])).map { "\(subject) on \(server.node): \($0)" }
+    for finding in server.findings ?? [] {
+      found.append((finding.kind == .damaged ? .databaseDamaged : .databaseUnsafe, finding.message))
+    }
+    for warning in server.warnings ?? [] { found.append((.databaseWarning, warning)) }
+    return found.map { problem($0, "\(subject) on \(server.node): \($1)", on: server.node) }
   }
 
-  private var pause: [String] {
+  private var pause: [Problem] {
     guard database.paused == true else { return [] }
-    return ["\(subject) is paused: there is no failover until `tercet db resume \(database.name)`"]
+    let message = "\(subject) is paused: there is no failover until `tercet db resume \(database.name)`"
+    return [problem(.databasePaused, message)]
   }
 
-  private var parameters: [String] { database.rejection.map { [$0] } ?? [] }
+  private var parameters: [Problem] {
+    database.rejection.map { [problem(.databaseParametersRejected, $0)] } ?? []
+  }
 
-  private var pendingRestart: [String] {
+  private var pendingRestart: [Problem] {
     let servers = database.servers.filter { $0.pendingRestart?.isEmpty == false }
     guard !servers.isEmpty else { return [] }
     let nodes = servers.map(\.node).joined(separator: ", ")
     let names = Set(servers.flatMap { $0.pendingRestart ?? [] }).sorted().joined(separator: ", ")
+    let remedy = "run `tercet db restart \(database.name) --pending`"
     return [
-      "\(subject) has a pending restart on \(nodes) for \(names); run `tercet db restart \(database.name) --pending`"
+      problem(.databaseRestartPending, "\(subject) has a pending restart on \(nodes) for \(names); \(remedy)")
     ]
   }
 }
@@ -87,7 +100,7 @@ extension DatabaseStatus {
   package var rejection: String? {
     guard let reason = parameterChange?.reason else { return nil }
     let consequence =
-      mode == "waiting"
+      mode == .waiting
       ? "the database is not created until valid parameters are deployed"
       : "the last valid parameters stay in force"
     return "database \(name): parameters rejected: \(reason); \(consequence)"

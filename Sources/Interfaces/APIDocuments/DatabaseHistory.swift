@@ -26,15 +26,14 @@ public struct DatabaseHistory: Hashable, Codable, Sendable {
     /// Milliseconds since 1970 by the clock of the manager that proposed the change.
     public var wallClockMilliseconds: Int64
     public var epoch: UInt64
-    /// As in `DatabaseStatus.mode`.
-    public var mode: String
+    public var mode: DatabaseStatus.Mode
     /// The mode in words, with the nodes' names.
     public var summary: String
     /// The cause in words; missing for a routine step.
     public var reason: String?
 
     package init(
-      index: UInt64, wallClockMilliseconds: Int64, epoch: UInt64, mode: String, summary: String,
+      index: UInt64, wallClockMilliseconds: Int64, epoch: UInt64, mode: DatabaseStatus.Mode, summary: String,
       reason: String? = nil
     ) {
       self.index = index

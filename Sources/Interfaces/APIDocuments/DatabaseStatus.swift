@@ -1,12 +1,23 @@
+public import Cluster
+
 /// A database as the log and its nodes see it. Property names are the JSON keys.
 public struct DatabaseStatus: Hashable, Codable, Sendable {
+  public enum Mode: OpenEnum {
+    case waiting, initializing, solo, syncing, sync, switching, stopped, promoting
+    case unrecognized(String)
+
+    public static let names: KeyValuePairs<Self, String> = [
+      .waiting: "waiting", .initializing: "initializing", .solo: "solo", .syncing: "syncing", .sync: "sync",
+      .switching: "switching", .stopped: "stopped", .promoting: "promoting",
+    ]
+  }
+
   public var name: String
   /// The stack whose file holds it.
   public var stack: String
   /// The zones that are to hold a copy, the preferred primary's first.
   public var zones: [String]
-  /// `waiting`, `initializing`, `solo`, `syncing`, `sync`, `switching`, `stopped` or `promoting`.
-  public var mode: String
+  public var mode: Mode
   /// The mode in words, with the nodes' names.
   public var summary: String
   /// The node that may accept writes; missing while none may.
@@ -36,7 +47,7 @@ public struct DatabaseStatus: Hashable, Codable, Sendable {
   public var backup: BackupStatus?
 
   package init(
-    name: String, stack: String, zones: [String], mode: String, summary: String, primary: String? = nil,
+    name: String, stack: String, zones: [String], mode: Mode, summary: String, primary: String? = nil,
     secondary: String? = nil, epoch: UInt64, writable: Bool, replicated: Bool, servers: [Server],
     paused: Bool? = nil, parameterChange: ParameterChange? = nil, request: Request? = nil
   ) {
@@ -57,14 +68,22 @@ public struct DatabaseStatus: Hashable, Codable, Sendable {
   }
 
   public struct ParameterChange: Hashable, Codable, Sendable {
+    public enum State: OpenEnum {
+      case validating, rejected
+      case unrecognized(String)
+
+      public static let names: KeyValuePairs<Self, String> = [
+        .validating: "validating", .rejected: "rejected",
+      ]
+    }
+
     /// The index of the deployment.
     public var id: UInt64
-    /// `validating` or `rejected`.
-    public var state: String
+    public var state: State
     /// Postgres' reason for the rejection; missing while it validates.
     public var reason: String?
 
-    package init(id: UInt64, state: String, reason: String? = nil) {
+    package init(id: UInt64, state: State, reason: String? = nil) {
       self.id = id
       self.state = state
       self.reason = reason
@@ -72,14 +91,22 @@ public struct DatabaseStatus: Hashable, Codable, Sendable {
   }
 
   public struct Request: Hashable, Codable, Sendable {
+    public enum Kind: OpenEnum {
+      case restart, reinit
+      case unrecognized(String)
+
+      public static let names: KeyValuePairs<Self, String> = [
+        .restart: "restart", .reinit: "reinit",
+      ]
+    }
+
     /// The index of the request.
     public var id: UInt64
-    /// `restart` or `reinit`.
-    public var kind: String
+    public var kind: Kind
     /// The nodes that have not finished; it is the first one's turn.
     public var nodes: [String]
 
-    package init(id: UInt64, kind: String, nodes: [String]) {
+    package init(id: UInt64, kind: Kind, nodes: [String]) {
       self.id = id
       self.kind = kind
       self.nodes = nodes
@@ -87,21 +114,49 @@ public struct DatabaseStatus: Hashable, Codable, Sendable {
   }
 
   public struct Finding: Hashable, Codable, Sendable {
-    /// `override`, `setting`, `tablespace`, `unlogged`, `damaged`, `version`, `closed` or `replay`.
-    public var kind: String
+    public enum Kind: OpenEnum {
+      case override, setting, tablespace, unlogged, damaged, version, closed, replay
+      case unrecognized(String)
+
+      public static let names: KeyValuePairs<Self, String> = [
+        .override: "override", .setting: "setting", .tablespace: "tablespace", .unlogged: "unlogged",
+        .damaged: "damaged", .version: "version", .closed: "closed", .replay: "replay",
+      ]
+    }
+
+    public var kind: Kind
     /// The condition and its remedy.
     public var message: String
 
-    package init(kind: String, message: String) {
+    package init(kind: Kind, message: String) {
       self.kind = kind
       self.message = message
     }
   }
 
   public struct Server: Hashable, Codable, Sendable {
+    public enum Role: OpenEnum {
+      case primary, standby, busy, stopped
+      case unrecognized(String)
+
+      public static let names: KeyValuePairs<Self, String> = [
+        .primary: "primary", .standby: "standby", .busy: "busy", .stopped: "stopped",
+      ]
+    }
+
+    public enum Health: OpenEnum {
+      case healthy, overloaded, hung, diskFull, damaged
+      case unrecognized(String)
+
+      public static let names: KeyValuePairs<Self, String> = [
+        .healthy: "healthy", .overloaded: "overloaded", .hung: "hung", .diskFull: "diskFull",
+        .damaged: "damaged",
+      ]
+    }
+
     public var node: String
-    /// `primary`, `standby`, `busy` (runs, takes no connections) or `stopped`.
-    public var role: String
+    /// A busy server runs, but takes no connections.
+    public var role: Role
     /// Postgres' timeline; missing without data.
     public var timeline: UInt64?
     /// The end of what it wrote or replayed, such as `16/B374D848`; missing while it does not run.
@@ -110,8 +165,8 @@ public struct DatabaseStatus: Hashable, Codable, Sendable {
     public var lagBytes: UInt64?
     /// Whether a standby is connected to its primary.
     public var streaming: Bool?
-    /// `healthy`, `overloaded`, `hung`, `diskFull` or `damaged`. Older managers omit this and the following keys.
-    public var health: String?
+    /// Older managers omit this and the following keys.
+    public var health: Health?
     /// Whether the server rejects clients because it may have been replaced.
     public var fenced: Bool?
     /// Parameters whose new values need a restart, sorted.
@@ -132,8 +187,8 @@ public struct DatabaseStatus: Hashable, Codable, Sendable {
     public var completedRequest: UInt64?
 
     package init(
-      node: String, role: String, timeline: UInt64? = nil, position: String? = nil, lagBytes: UInt64? = nil,
-      streaming: Bool? = nil, health: String? = nil, fenced: Bool? = nil, pendingRestart: [String]? = nil,
+      node: String, role: Role, timeline: UInt64? = nil, position: String? = nil, lagBytes: UInt64? = nil,
+      streaming: Bool? = nil, health: Health? = nil, fenced: Bool? = nil, pendingRestart: [String]? = nil,
       warnings: [String]? = nil
     ) {
       self.node = node

@@ -1,11 +1,20 @@
-package import Cluster
+public import Cluster
 
 /// The last upgrade of a database. Property names are the JSON keys.
 public struct DatabaseUpgradeStatus: Hashable, Codable, Sendable {
+  public enum Phase: OpenEnum {
+    case checking, checked, converting, upgraded, rollingBack, rolledBack, finished, failed
+    case unrecognized(String)
+
+    public static let names: KeyValuePairs<Self, String> = [
+      .checking: .checking, .checked: .checked, .converting: .converting, .upgraded: .upgraded,
+      .rollingBack: .rollingBack, .rolledBack: .rolledBack, .finished: .finished, .failed: .failed,
+    ]
+  }
+
   /// The index of the request.
   public var id: UInt64
-  /// `checking`, `checked`, `converting`, `upgraded`, `rollingBack`, `rolledBack`, `finished` or `failed`.
-  public var phase: String
+  public var phase: Phase
   /// The old major version; missing until the checks have passed.
   public var from: Int?
   public var to: Int
@@ -16,13 +25,13 @@ public struct DatabaseUpgradeStatus: Hashable, Codable, Sendable {
     id = upgrade.id
     phase =
       switch upgrade.phase {
-      case .checking: "checking"
-      case .checked: "checked"
-      case .converting: "converting"
-      case .upgraded: upgrade.wantsRollback ? "rollingBack" : "upgraded"
-      case .rolledBack: "rolledBack"
-      case .finished: "finished"
-      case .failed: "failed"
+      case .checking: .checking
+      case .checked: .checked
+      case .converting: .converting
+      case .upgraded: upgrade.wantsRollback ? .rollingBack : .upgraded
+      case .rolledBack: .rolledBack
+      case .finished: .finished
+      case .failed: .failed
       }
     from = upgrade.from == 0 ? nil : upgrade.from
     to = upgrade.to

@@ -1,3 +1,5 @@
+public import Cluster
+
 /// The body of every error response except a refused intent: `{"error": {"code": …, "message": …}}`.
 public struct FailureDocument: Hashable, Codable, Sendable {
   public var error: Failure
@@ -19,7 +21,7 @@ public struct FailureDocument: Hashable, Codable, Sendable {
 }
 
 /// Why a request failed, for programs.
-public enum FailureCode: String, Hashable, Codable, Sendable {
+public enum FailureCode: OpenEnum {
   /// 400: the request cannot be read; the message says where.
   case badRequest
   /// 403: the certificate does not permit it.
@@ -41,4 +43,12 @@ public enum FailureCode: String, Hashable, Codable, Sendable {
   case unavailable
   /// 500: a fault of Tercet's own.
   case internalError
+  case unrecognized(String)
+
+  public static let names: KeyValuePairs<Self, String> = [
+    .badRequest: "badRequest", .forbidden: "forbidden", .notFound: "notFound",
+    .methodNotAllowed: "methodNotAllowed", .tooLarge: "tooLarge", .noQuorum: "noQuorum",
+    .overloaded: "overloaded", .stopped: "stopped", .unavailable: "unavailable",
+    .internalError: "internalError",
+  ]
 }

@@ -77,10 +77,15 @@ public struct ImageList: Hashable, Codable, Sendable {
   public init(images: [Image]) { self.images = images }
 
   public struct Image: Hashable, Codable, Sendable {
-    public enum Source: String, Hashable, Codable, Sendable {
+    public enum Source: OpenEnum {
       case pulled, pushed
       /// Somebody else brought it to the node or tagged it. Tercet never prunes it.
       case external
+      case unrecognized(String)
+
+      public static let names: KeyValuePairs<Self, String> = [
+        .pulled: "pulled", .pushed: "pushed", .external: "external",
+      ]
     }
 
     public var node: String

@@ -38,13 +38,18 @@ public struct IntentRequest: Hashable, Codable, Sendable {
 
 /// The answer to an intent that was applied, now or before.
 public struct IntentReply: Hashable, Codable, Sendable {
-  public enum Outcome: String, Hashable, Codable, Sendable {
+  public enum Outcome: OpenEnum {
     /// It is in force. Status 200.
     case accepted
     /// There was nothing to change. Status 200.
     case unchanged
     /// Status 409.
     case refused
+    case unrecognized(String)
+
+    public static let names: KeyValuePairs<Self, String> = [
+      .accepted: "accepted", .unchanged: "unchanged", .refused: "refused",
+    ]
   }
 
   /// The entry that carried it.

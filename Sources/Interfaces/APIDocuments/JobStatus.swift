@@ -1,9 +1,20 @@
+public import Cluster
+
 /// One job, in `GET /v1/status` and with its service. Property names are the JSON keys.
 public struct JobStatus: Hashable, Codable, Sendable {
+  public enum Kind: OpenEnum {
+    case cron, replicatedJob, globalJob, disabled
+    case unrecognized(String)
+
+    public static let names: KeyValuePairs<Self, String> = [
+      .cron: .cron, .replicatedJob: "replicated-job", .globalJob: "global-job", .disabled: .disabled,
+    ]
+  }
+
   /// `stack/service`.
   public var name: String
-  /// `cron`, `replicated-job`, `global-job`, or `disabled` for a cron job that runs only on request.
-  public var kind: String
+  /// A disabled job is a cron job that runs only on request.
+  public var kind: Kind
   /// Without the time zone.
   public var schedule: String?
   public var timeZone: String?
@@ -23,7 +34,7 @@ public struct JobStatus: Hashable, Codable, Sendable {
   /// Sentences for people; empty if nothing is wrong.
   public var problems: [String] = []
 
-  package init(name: String, kind: String, skipRunning: Bool) {
+  package init(name: String, kind: Kind, skipRunning: Bool) {
     self.name = name
     self.kind = kind
     self.skipRunning = skipRunning
@@ -32,13 +43,30 @@ public struct JobStatus: Hashable, Codable, Sendable {
 
 /// One record of a job's history: a run, or consecutive due times that were skipped or missed.
 public struct JobRunStatus: Hashable, Codable, Sendable {
+  public enum Trigger: OpenEnum {
+    case schedule, manual, deploy, newNode
+    case unrecognized(String)
+
+    public static let names: KeyValuePairs<Self, String> = [
+      .schedule: .schedule, .manual: .manual, .deploy: .deploy, .newNode: "newNode",
+    ]
+  }
+
+  public enum State: OpenEnum {
+    case waiting, running, succeeded, failed, stopped, replaced, skipped, missed
+    case unrecognized(String)
+
+    public static let names: KeyValuePairs<Self, String> = [
+      .waiting: .waiting, .running: .running, .succeeded: .succeeded, .failed: .failed, .stopped: .stopped,
+      .replaced: .replaced, .skipped: "skipped", .missed: .missed,
+    ]
+  }
+
   public var run: Int
-  /// `schedule`, `manual`, `deploy` or `newNode`.
-  public var trigger: String
+  public var trigger: Trigger
   /// The log entry that asked for it; missing for a scheduled run.
   public var index: UInt64?
-  /// `waiting`, `running`, `succeeded`, `failed`, `stopped`, `replaced`, `skipped` or `missed`.
-  public var state: String
+  public var state: State
   /// The first due time, or when the run was asked for.
   public var dueMilliseconds: Int64
   /// The last due time that the record stands for.
@@ -54,20 +82,28 @@ public struct JobRunStatus: Hashable, Codable, Sendable {
   public var tasks: [Task] = []
 
   public struct Task: Hashable, Codable, Sendable {
+    public enum State: OpenEnum {
+      case running, succeeded, failed, stopped, lost
+      case unrecognized(String)
+
+      public static let names: KeyValuePairs<Self, String> = [
+        .running: .running, .succeeded: .succeeded, .failed: .failed, .stopped: .stopped, .lost: .lost,
+      ]
+    }
+
     /// As in `tercet ps --json`, and in the container's name.
     public var id: String
     public var slot: Int
     public var node: String
     /// From 1.
     public var attempt: Int
-    /// `running`, `succeeded`, `failed`, `stopped` or `lost`.
-    public var state: String
+    public var state: State
     public var message: String?
     /// Whether its container is still kept.
     public var hasLogs: Bool
 
     package init(
-      id: String, slot: Int, node: String, attempt: Int, state: String, message: String?, hasLogs: Bool
+      id: String, slot: Int, node: String, attempt: Int, state: State, message: String?, hasLogs: Bool
     ) {
       (self.id, self.slot, self.node, self.attempt) = (id, slot, node, attempt)
       (self.state, self.message, self.hasLogs) = (state, message, hasLogs)
@@ -75,20 +111,20 @@ public struct JobRunStatus: Hashable, Codable, Sendable {
   }
 
   package init(
-    run: Int, trigger: String, state: String, dueMilliseconds: Int64, lastDueMilliseconds: Int64, count: Int
+    run: Int, trigger: Trigger, state: State, dueMilliseconds: Int64, lastDueMilliseconds: Int64, count: Int
   ) {
     (self.run, self.trigger, self.state, self.count) = (run, trigger, state, count)
     (self.dueMilliseconds, self.lastDueMilliseconds) = (dueMilliseconds, lastDueMilliseconds)
   }
 
-  public var isActive: Bool { state == "waiting" || state == "running" }
+  public var isActive: Bool { state == .waiting || state == .running }
 
   /// Such as `run 7 failed: on a: exit code 1`.
   public var summary: String {
     let verb =
       switch state {
-      case "waiting", "running": "is \(state)"
-      case "succeeded", "failed": state
+      case .waiting, .running: "is \(state)"
+      case .succeeded, .failed: "\(state)"
       default: "was \(state)"
       }
     return (count > 1 ? "\(count) due times were \(state)" : "run \(run) \(verb)")

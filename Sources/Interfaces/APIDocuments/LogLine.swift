@@ -2,9 +2,14 @@ public import Cluster
 
 /// One line of a container's output.
 public struct LogLine: Hashable, Codable, Sendable {
-  public enum Stream: String, Codable, Sendable {
-    case output = "stdout"
-    case error = "stderr"
+  public enum Stream: OpenEnum {
+    case output
+    case error
+    case unrecognized(String)
+
+    public static let names: KeyValuePairs<Self, String> = [
+      .output: "stdout", .error: "stderr",
+    ]
   }
 
   public var task: TaskID

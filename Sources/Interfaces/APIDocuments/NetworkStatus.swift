@@ -1,5 +1,16 @@
+public import Cluster
+
 /// The cluster network, in `GET /v1/status`. Property names are the JSON keys.
 public struct NetworkStatus: Hashable, Codable, Sendable {
+  public enum Encryption: OpenEnum {
+    case preparing, on
+    case unrecognized(String)
+
+    public static let names: KeyValuePairs<Self, String> = [
+      .preparing: "preparing", .on: "on",
+    ]
+  }
+
   public var range: String
   public var port: Int
   public var mtu: Int
@@ -9,8 +20,8 @@ public struct NetworkStatus: Hashable, Codable, Sendable {
   public var services: [Service]
   /// The services whose tasks `tercet network join` would replace.
   public var notJoined: [String]
-  /// `preparing` while nodes make their keys, then `on`; missing without encryption.
-  public var encryption: String?
+  /// `preparing` while nodes make their keys; missing without encryption.
+  public var encryption: Encryption?
 
   package init(
     range: String, port: Int, mtu: Int, active: Bool, nodes: [Node], services: [Service], notJoined: [String]

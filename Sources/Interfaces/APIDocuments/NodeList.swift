@@ -15,10 +15,8 @@ public struct NodeList: Hashable, Codable, Sendable {
     public var name: String
     public var zone: String
     public var address: String
-    /// `active` or `drained`.
-    public var availability: String
-    /// `ready` or `lost`.
-    public var health: String
+    public var availability: ClusterStatus.Node.Availability
+    public var health: ClusterStatus.Node.Health
     public var isLeader: Bool
     public var runsContainers: Bool
     /// Tasks that are placed on it and not done.
@@ -41,8 +39,8 @@ public struct NodeList: Hashable, Codable, Sendable {
     nodes = state.nodes.values.map { node in
       Node(
         name: node.name, zone: node.zone, address: node.description.address,
-        availability: node.availability == .active ? "active" : "drained",
-        health: node.health == .ready ? "ready" : "lost", isLeader: node.name == leader,
+        availability: node.availability == .active ? .active : .drained,
+        health: node.health == .ready ? .ready : .lost, isLeader: node.name == leader,
         runsContainers: node.description.runsContainers,
         tasks: state.tasks(on: node.name).count { !$0.isDone },
         labels: Dictionary(node.labels.map { ($0.name, $0.value) }) { $1 }, version: node.description.version,

@@ -1,3 +1,5 @@
+public import Cluster
+
 /// `POST /v1/plan` with a stack: how it would fare on the present nodes. Property names are the JSON keys.
 public struct PlacementForecast: Hashable, Codable, Sendable {
   /// Why the cluster would refuse the deployment; the lists are empty then.
@@ -14,7 +16,14 @@ public struct PlacementForecast: Hashable, Codable, Sendable {
   }
 
   public struct Finding: Hashable, Codable, Sendable {
-    public enum Kind: String, Hashable, Codable, Sendable { case service, database }
+    public enum Kind: OpenEnum {
+      case service, database
+      case unrecognized(String)
+
+      public static let names: KeyValuePairs<Self, String> = [
+        .service: "service", .database: "database",
+      ]
+    }
 
     public var kind: Kind
     /// Without the stack's name.

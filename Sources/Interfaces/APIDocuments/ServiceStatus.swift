@@ -1,4 +1,4 @@
-package import Cluster
+public import Cluster
 
 /// `GET /v1/services`: every service with its tasks. Property names are the JSON keys.
 public struct ServiceList: Hashable, Codable, Sendable {
@@ -70,7 +70,7 @@ public struct ServiceStatus: Hashable, Codable, Sendable {
 
 /// The current task of one slot.
 public struct TaskStatus: Hashable, Codable, Sendable {
-  public enum Phase: String, Hashable, Codable, Sendable {
+  public enum Phase: OpenEnum {
     /// Its node has not reported it yet.
     case pending
     /// The container is being made.
@@ -78,7 +78,7 @@ public struct TaskStatus: Hashable, Codable, Sendable {
     /// It runs and has not passed its first health check.
     case starting
     /// It is healthy, but gets no traffic yet.
-    case healthy = "well"
+    case healthy
     /// It is healthy, and gets traffic if it publishes a port.
     case serving
     /// It runs and fails its health check.
@@ -89,6 +89,13 @@ public struct TaskStatus: Hashable, Codable, Sendable {
     case failed
     /// Its node does not report.
     case unknown
+    case unrecognized(String)
+
+    public static let names: KeyValuePairs<Self, String> = [
+      .pending: "pending", .preparing: "preparing", .starting: "starting", .healthy: "well",
+      .serving: "serving", .unhealthy: "unhealthy", .completed: "completed", .failed: "failed",
+      .unknown: "unknown",
+    ]
   }
 
   public var id: String
@@ -134,8 +141,14 @@ public struct TaskStatus: Hashable, Codable, Sendable {
 
 /// The last change of a service's template.
 public struct RolloutStatus: Hashable, Codable, Sendable {
-  public enum Phase: String, Hashable, Codable, Sendable {
+  public enum Phase: OpenEnum {
     case updating, paused, completed, rollingBack, rolledBack
+    case unrecognized(String)
+
+    public static let names: KeyValuePairs<Self, String> = [
+      .updating: "updating", .paused: "paused", .completed: "completed", .rollingBack: "rollingBack",
+      .rolledBack: "rolledBack",
+    ]
   }
 
   public var phase: Phase

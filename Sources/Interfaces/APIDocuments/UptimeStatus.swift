@@ -1,10 +1,21 @@
+public import Cluster
+
 /// One uptime check, as all zones see it. Property names are the JSON keys.
 public struct UptimeStatus: Hashable, Codable, Sendable {
+  public enum State: OpenEnum {
+    case up, partial, down
+    case unrecognized(String)
+
+    public static let names: KeyValuePairs<Self, String> = [
+      .up: "up", .partial: "partial", .down: "down",
+    ]
+  }
+
   public var service: String
   public var name: String
   public var url: String
-  /// `up`, `down` if most zones cannot reach it, and `partial` if only some cannot.
-  public var state: String
+  /// `down` if most zones cannot reach it, and `partial` if only some cannot.
+  public var state: State
   /// Such as `down from zone a` or `down for everyone`.
   public var summary: String
   public var certificateExpiresMilliseconds: Int64?
@@ -32,7 +43,7 @@ public struct UptimeStatus: Hashable, Codable, Sendable {
       return Zone(zone: zone, failure: best.failure, latencyMilliseconds: best.latencyMilliseconds)
     }.sorted { $0.zone < $1.zone }
     let down = zones.filter { $0.failure != nil }.map(\.zone)
-    state = down.isEmpty ? "up" : down.count * 2 > zones.count ? "down" : "partial"
+    state = down.isEmpty ? .up : down.count * 2 > zones.count ? .down : .partial
     if down.isEmpty {
       summary = "up"
     } else if down.count == zones.count, zones.count > 1 {

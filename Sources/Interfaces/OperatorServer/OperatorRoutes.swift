@@ -104,10 +104,13 @@ struct OperatorRoutes {
   // MARK: Reading
 
   @Sendable private func getStatus(_ request: Request, _ context: OperatorContext) async throws -> Response {
-    guard request.flag("current") else { return .json(await confirmedReader(for: context).status) }
+    let probes = await monitoring?.monitoring().probes ?? []
+    guard request.flag("current") else {
+      return .json(await confirmedReader(for: context).status(probes: probes))
+    }
     // The caller bases a decision on the status, and needs an error rather than a stale answer.
     try await gateway.barrier()
-    return .json(await reader(for: context).status)
+    return .json(await reader(for: context).status(probes: probes))
   }
 
   @Sendable private func getServices(_ request: Request, _ context: OperatorContext) async throws -> Response

@@ -1,3 +1,4 @@
+import APIDocuments
 import Cluster
 import Manager
 import NIOHTTP1
@@ -129,7 +130,7 @@ struct DatabaseHealth {
     let isReplica =
       isUp && report.role == "replica" && reader.view.isCurrent && isWithin(maximumLag, report.lag)
     let own = reader.observation(of: report.database, on: report.node)
-    let isSynchronous = database.mode.parts.name == "sync" && own?.promotionObstacle == nil
+    let isSynchronous = database.mode.parts.name == .sync && own?.promotionObstacle == nil
     return switch check {
     case .primary: report.writable
     case .replica: isReplica
@@ -175,7 +176,7 @@ public struct DatabaseHealthReport: Hashable, Codable, Sendable {
   /// `running`, `starting`, `stopped` or `unknown`.
   public var state: String
   /// As in `DatabaseStatus.mode`.
-  public var mode: String
+  public var mode: DatabaseStatus.Mode
   public var epoch: UInt64
   /// Missing without data.
   public var timeline: UInt64?
@@ -190,6 +191,6 @@ public struct DatabaseHealthReport: Hashable, Codable, Sendable {
   /// The standby that a primary's commits wait for.
   public var synchronousStandby: String?
   /// As in `DatabaseStatus.Server`; missing while the state is `unknown`.
-  public var health: String?
+  public var health: DatabaseStatus.Server.Health?
   public var fenced: Bool?
 }

@@ -6,6 +6,7 @@ struct CommandFailure: Error, Equatable {
     case rolledBack = 3
     case unfinished = 4
     case noQuorum = 5
+    case problems = 6
     case interrupted = 130
   }
 

@@ -15,7 +15,7 @@ extension Drivers {
     return BackupList(
       backups: catalog.backups.map {
         .init(
-          label: $0.label, type: $0.isFull ? "full" : "differential", stanza: $0.stanza,
+          label: $0.label, type: $0.isFull ? .full : .differential, stanza: $0.stanza,
           startedMilliseconds: $0.started * 1_000, endedMilliseconds: ($0.ended + 1) * 1_000,
           databaseBytes: $0.databaseBytes, storedBytes: $0.storedBytes, postgresVersion: $0.version)
       },

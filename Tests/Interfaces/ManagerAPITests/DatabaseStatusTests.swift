@@ -28,7 +28,7 @@ struct DatabaseStatusTests {
     #expect(await Self.problems(manager).isEmpty)
     manager.updateServer(on: "a") { $0.health = health }
     let database = await Self.status(manager).databases[0]
-    #expect(database.writable == isWritable && database.servers.map(\.health) == [name, "healthy"])
+    #expect(database.writable == isWritable && database.servers.map(\.health?.rawValue) == [name, "healthy"])
     #expect(
       await Self.problems(manager).contains { $0.hasPrefix("database plone on a: ") && $0.contains(problem) })
   }
@@ -79,10 +79,10 @@ struct DatabaseStatusTests {
     var stack = FakeManager.databaseStack()
     stack.databases[0].parameters = [Setting("wal_keep_segments", "8")]
     manager.decide(.deploy(stack))
-    #expect(await Self.status(manager).databases[0].parameterChange?.state == "validating")
+    #expect(await Self.status(manager).databases[0].parameterChange?.state == .validating)
     #expect(await Self.problems(manager).isEmpty)
     await manager.validateParameters(rejection: "unknown wal_keep_segments")
-    #expect(await Self.status(manager).databases[0].parameterChange?.state == "rejected")
+    #expect(await Self.status(manager).databases[0].parameterChange?.state == .rejected)
     #expect(
       await Self.problems(manager) == [
         "database plone: parameters rejected: unknown wal_keep_segments; the last valid parameters stay in force"

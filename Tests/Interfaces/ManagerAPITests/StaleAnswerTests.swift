@@ -45,7 +45,7 @@ struct StaleAnswerTests {
     }
     try await TestCluster().run(manager) { client, _ async throws in
       let status = try await client.status()
-      #expect(status.isCurrent && status.databases[0].mode == "promoting")
+      #expect(status.isCurrent && status.databases[0].mode == .promoting)
     }
   }
 

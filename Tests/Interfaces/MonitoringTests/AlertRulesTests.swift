@@ -13,12 +13,12 @@ struct AlertRulesTests {
     managers: [],
     nodes: ["a", "b", "c"].map {
       .init(
-        name: $0, zone: $0, address: "", availability: "active", health: "ready", reportAgeMilliseconds: 0,
+        name: $0, zone: $0, address: "", availability: .active, health: .ready, reportAgeMilliseconds: 0,
         problems: [], version: "")
     }, stacks: ["shop"], services: [.init(name: "shop/web", desired: 2, serving: 2, converged: true)],
     databases: [
       DatabaseStatus(
-        name: "db", stack: "shop", zones: ["a", "b"], mode: "sync", summary: "", primary: "a", secondary: "b",
+        name: "db", stack: "shop", zones: ["a", "b"], mode: .sync, summary: "", primary: "a", secondary: "b",
         epoch: 1,
         writable: true, replicated: true, servers: [])
     ], caches: [], problems: [])
@@ -55,7 +55,7 @@ struct AlertRulesTests {
         "node a in zone a is unreachable; database db failed over from a to b and has no second copy"
       ])
     open = ["node:a"]
-    for health in ["lost", "ready"] {
+    for health in [.lost, .ready] {
       status.nodes[0].health = health
       #expect(findings.map(\.key) == ["node:a"])
     }
@@ -66,7 +66,7 @@ struct AlertRulesTests {
   @Test("each kind of a server's findings is one alert for its database")
   mutating func serverFindings() {
     status.databases[0].servers = ["a", "b"].map { node in
-      var server = DatabaseStatus.Server(node: node, role: "primary")
+      var server = DatabaseStatus.Server(node: node, role: .primary)
       server.findings = ServerFinding.Kind.allCases.map { .init(kind: $0.rawValue, message: "text") }
       return server
     }
@@ -118,7 +118,7 @@ struct AlertRulesTests {
   @Test("a drained node may be away")
   mutating func drained() {
     degrade(.solo(primary: "a"), .secondaryLost, primary: "a")
-    (status.nodes[1].availability, status.nodes[1].health) = ("drained", "lost")
+    (status.nodes[1].availability, status.nodes[1].health) = (.drained, .lost)
     #expect(findings.isEmpty)
   }
 
@@ -156,12 +156,12 @@ struct AlertRulesTests {
 
   @Test("failed jobs and backups, full disks and expiring certificates")
   mutating func others() {
-    status.jobs = [JobStatus(name: "shop/pack", kind: "cron", skipRunning: true)]
+    status.jobs = [JobStatus(name: "shop/pack", kind: .cron, skipRunning: true)]
     status.jobs?[0].last = .init(
-      run: 1, trigger: "schedule", state: "failed", dueMilliseconds: 0, lastDueMilliseconds: 0, count: 1)
+      run: 1, trigger: .schedule, state: .failed, dueMilliseconds: 0, lastDueMilliseconds: 0, count: 1)
     status.databases[0].backup = BackupStatus(repository: "/backups")
     status.databases[0].backup?.lastBackup = .init(
-      id: 1, node: "a", startedMilliseconds: 0, endedMilliseconds: 0, outcome: "failed",
+      id: 1, node: "a", startedMilliseconds: 0, endedMilliseconds: 0, outcome: .failed,
       message: "the disk is full")
     nodes[0].disks = [
       .init(use: "manager", freeBytes: 9, sizeBytes: 100),

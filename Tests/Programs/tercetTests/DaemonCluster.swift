@@ -70,7 +70,7 @@ actor DaemonCluster {
         .write(toFile: file, atomically: false, encoding: .utf8)
       try start(name)
     }
-    try await untilManagers { $0.count == 3 && $0.allSatisfy { $0.isHealthy && $0.part == "voter" } }
+    try await untilManagers { $0.count == 3 && $0.allSatisfy { $0.isHealthy && $0.part == .voter } }
   }
 }
 
@@ -170,7 +170,7 @@ extension DaemonCluster {
   /// Waits until the voters are these identities, and all of them are healthy.
   func untilVoters(_ ids: [UInt64]) async throws {
     try await untilManagers { managers in
-      managers.map(\.id) == ids && managers.allSatisfy { $0.isHealthy && $0.part == "voter" }
+      managers.map(\.id) == ids && managers.allSatisfy { $0.isHealthy && $0.part == .voter }
     }
   }
 }

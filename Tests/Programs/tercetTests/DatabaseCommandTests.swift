@@ -78,7 +78,7 @@ struct DatabaseCommandTests {
       let transitions = try lines.map {
         try JSONDecoder().decode(DatabaseHistory.Transition.self, from: Data($0.utf8))
       }
-      #expect(transitions.map(\.mode) == ["initializing", "solo", "syncing", "sync", "promoting"])
+      #expect(transitions.map(\.mode) == [.initializing, .solo, .syncing, .sync, .promoting])
       let last = Self.rows(try await ana.tercet("db", "history", "plone").output).last
       #expect(last?.hasSuffix("6 promoting being promoted on b the primary's server is hung") == true)
     }

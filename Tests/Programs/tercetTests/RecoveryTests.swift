@@ -24,7 +24,7 @@ struct RecoveryTests {
       #expect(done.code == 0 && done.output.contains("tercet manager replace b"), "\(done.errors)")
 
       try await cluster.start("a")
-      try await cluster.untilManagers { $0.map(\.part) == ["voter", "learner", "learner"] }
+      try await cluster.untilManagers { $0.map(\.part) == [.voter, .learner, .learner] }
       #expect(try await cluster.tercet("activate", "a").code == 0)
       let record = "operator/ana  recovery: manager 1 goes on alone, without 2 and 3: both burnt"
       #expect(try await cluster.tercet("log").output.contains(record))
@@ -48,7 +48,7 @@ struct RecoveryTests {
         #expect(replaced.code == 0, "\(replaced.errors)")
         try await cluster.start(name, from: "\(name)-2")
         try await cluster.untilManagers { managers in
-          managers.filter { $0.part == "voter" && $0.isHealthy }.map(\.id) == voters
+          managers.filter { $0.part == .voter && $0.isHealthy }.map(\.id) == voters
         }
       }
     }

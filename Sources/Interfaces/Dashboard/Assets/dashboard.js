@@ -64,17 +64,33 @@ function choices(id, names, first) {
 
 // --- Problems and rollouts
 
-function verdict(className, text, problems) {
+// Each group is a cause: {message, code, effects, nextStep}, of which only the message is required.
+function verdict(className, text, groups, visitors) {
   Object.assign(byId("verdict"), { className, textContent: text });
   document.title = `${text} · Tercet`;
-  byId("problems").hidden = problems.length === 0;
-  fill("problems", element("h2", "bad", "Problems"), element("ul", "", problems.map((each) => element("li", "", each))));
+  const tone = { ready: "good", down: "bad" }[visitors?.state] ?? "warn";
+  const code = (problem) => problem.code && element("code", "muted", ` ${problem.code}`);
+  byId("problems").hidden = groups.length === 0 && (!visitors || visitors.state === "ready");
+  fill("problems", element("h2", "bad", "Problems"),
+    groups.map((cause) => element("div", "cause",
+      element("b", "", cause.message), code(cause),
+      cause.effects?.length > 0 && element("ul", "", cause.effects.map((effect) => element("li", "", effect.message, code(effect)))),
+      cause.nextStep && element("p", "", span("muted", "Next: "), cause.nextStep))),
+    visitors && element("p", `visitors ${tone}`, visitors.summary));
 }
 
 function drawProblems(moving) {
-  const sites = measured.uptime.filter((site) => site.state !== "up");
-  const problems = [...sites.map((site) => `${site.url} is ${site.summary}`), ...cluster.status.problems];
-  if (problems.length) verdict("bad", problems.length === 1 ? "1 problem" : `${problems.length} problems`, problems);
+  const { problems, problemDetails } = cluster.status;
+  // Older managers send only sentences.
+  const details = problemDetails ?? problems.map((message) => ({ message }));
+  const causes = details.flatMap((problem, index) =>
+    problem.cause == null ? { ...problem, effects: details.filter((each) => each.cause === index) } : []);
+  const sites = measured.uptime.filter((site) => site.state !== "up").map((site) => ({ message: `${site.url} is ${site.summary}` }));
+  // The status knows only the answering manager's uptime checks.
+  const visitors = sites.length && cluster.status.visitors?.state === "ready" ? null : cluster.status.visitors;
+  const groups = [...causes, ...sites];
+  if (groups.length) verdict("bad", groups.length === 1 ? "1 problem" : `${groups.length} problems`, groups, visitors);
+  else if (visitors && visitors.state !== "ready") verdict("warn", "Visitors may get errors", [], visitors);
   else verdict(moving.length ? "warn" : "good", moving.length ? "Rolling out" : "Healthy", []);
 }
 
@@ -270,7 +286,7 @@ async function loadCluster() {
     document.body.classList.remove("stale");
   } catch (error) {
     document.body.classList.add("stale");
-    verdict("bad", "No answer", [error.message]);
+    verdict("bad", "No answer", [{ message: error.message }]);
   }
   draw();
 }

@@ -57,13 +57,13 @@ package struct AlertRules {
     let isSilent =
       [.primaryLost, .primaryManagerLost].contains(cause?.reason)
       || cause != nil && node.reportAgeMilliseconds ?? .max > 900
-    return node.health == "lost" || isSilent || open.contains("node:\(node.name)")
+    return node.health == .lost || isSilent || open.contains("node:\(node.name)")
   }
 
   private var lostNodes: [Finding] {
-    status.nodes.filter { $0.availability != "drained" }.compactMap { node in
+    status.nodes.filter { $0.availability != .drained }.compactMap { node in
       let affected = degraded.filter { absentees(of: $0).contains(node) && explains(node, $0) }
-      guard node.health == "lost" || !affected.isEmpty else { return nil }
+      guard node.health == .lost || !affected.isEmpty else { return nil }
       let effects = affected.filter { causes[$0.name] != nil }.map { "; " + effect(on: $0) }.joined()
       // A manager that only restarts is back by then.
       return Finding(
@@ -80,7 +80,7 @@ package struct AlertRules {
   }
 
   private var databases: [Finding] {
-    let unwritable = status.databases.filter { !$0.writable && $0.mode != "waiting" }.map {
+    let unwritable = status.databases.filter { !$0.writable && $0.mode != .waiting }.map {
       Finding(
         "writes:\($0.name)", "database_down", "database \($0.name) takes no writes: \($0.summary)",
         holdMilliseconds: 60_000)
@@ -88,7 +88,7 @@ package struct AlertRules {
     return unwritable
       + degraded.compactMap { database in
         let (key, others) = ("database:\(database.name)", absentees(of: database))
-        guard !others.contains(where: { $0.availability == "drained" || $0.health == "lost" }) else {
+        guard !others.contains(where: { $0.availability == .drained || $0.health == .lost }) else {
           return nil
         }
         guard let cause = causes[database.name],
@@ -123,7 +123,7 @@ package struct AlertRules {
 
   private var backups: [Finding] {
     status.databases.compactMap { database in
-      guard let backup = database.backup, let problem = backup.problems.last else { return nil }
+      guard let backup = database.backup, let problem = backup.problems.last?.message else { return nil }
       // Archiving is retried within seconds.
       let isPassing = backup.archiveFailure != nil && backup.problems.count == 1
       return Finding(
@@ -179,8 +179,8 @@ package struct AlertRules {
 
   private var jobs: [Finding] {
     (status.jobs ?? []).compactMap { job in
-      guard let last = job.last, last.state != "succeeded",
-        ["failed", "missed", "replaced"].contains(last.state) || open.contains("job:\(job.name)")
+      guard let last = job.last, last.state != .succeeded,
+        [.failed, .missed, .replaced].contains(last.state) || open.contains("job:\(job.name)")
       else { return nil }
       return Finding("job:\(job.name)", "job_failed", "job \(job.name): \(last.summary)")
     }
@@ -191,7 +191,7 @@ package struct AlertRules {
       var findings: [Finding] = []
       let subject = "\(site.service)/\(site.name)"
       let probes = nodes.flatMap(\.probes).filter { $0.service == site.service && $0.name == site.name }
-      if site.state == "down", probes.contains(where: { $0.failure != nil && !$0.isNew }) {
+      if site.state == .down, probes.contains(where: { $0.failure != nil && !$0.isNew }) {
         // By then the other zones have a result too.
         let summary = "\(site.url) is \(site.summary): \(site.failure ?? "")"
         findings.append(Finding("site:\(subject)", "site_down", summary, holdMilliseconds: 1_000))

@@ -93,7 +93,7 @@ actor Prober {
     for (key, each) in running where !each.isPushing && (key.check.pushURL ?? key.check.pushSecret) != nil {
       guard let status = statuses.first(where: { $0.service == key.service && $0.name == key.check.name })
       else { continue }
-      let isUp = status.state != "down"
+      let isUp = status.state != .down
       if let last = each.heartbeat, last.isUp == isUp, .now - last.at < .seconds(key.check.intervalSeconds) {
         continue
       }
@@ -127,7 +127,7 @@ actor Prober {
       check.pushURL ?? secret.map { String(decoding: $0.bytes, as: UTF8.self).filter { !$0.isWhitespace } }
     guard let text, isHTTPURL(text), var url = URLComponents(string: text) else { return nil }
     let items = [
-      URLQueryItem(name: "status", value: status.state == "down" ? "down" : "up"),
+      URLQueryItem(name: "status", value: status.state == .down ? "down" : "up"),
       URLQueryItem(name: "msg", value: status.summary + (status.failure.map { ": \($0)" } ?? "")),
       URLQueryItem(
         name: "ping", value: status.zones.compactMap(\.latencyMilliseconds).max().map(String.init) ?? ""),

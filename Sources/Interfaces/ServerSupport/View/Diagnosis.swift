@@ -1,117 +1,155 @@
 import APIDocuments
+import Cluster
+import Manager
 
-/// Derives a cluster's problems from its status document. `tercet status` prints them first.
+/// Lists a cluster's problems: those that its status document shows, and those that its nodes report.
 struct Diagnosis {
   private let status: ClusterStatus
+  private let reader: ViewReader
 
-  init(_ status: ClusterStatus) { self.status = status }
+  init(_ status: ClusterStatus, _ reader: ViewReader) { (self.status, self.reader) = (status, reader) }
 
   /// The worst first.
-  var problems: [String] {
-    leadership + managers + outside + databases + services + jobs + caches + nodes + network
+  var problems: [Problem] {
+    let derived = [leadership, managers, outside, databases, services, reader.jobProblems, caches].flatMap(
+      \.self)
+    let known = derived + status.nodes.flatMap(condition(of:))
+    let nodes = status.nodes.flatMap { condition(of: $0) + reported(by: $0.name, beyond: known) }
+    return derived + nodes + network
   }
 
-  private var jobs: [String] { status.jobs?.flatMap(\.problems) ?? [] }
-
-  private var network: [String] {
+  private var network: [Problem] {
     guard let network = status.network, network.active, !network.notJoined.isEmpty else { return [] }
-    return [
-      "not on the cluster network yet: \(network.notJoined.joined(separator: ", ")); run `tercet network join`"
-    ]
+    let names = network.notJoined.joined(separator: ", ")
+    return [Problem(.networkNotJoined, "not on the cluster network yet: \(names); run `tercet network join`")]
   }
 
-  private var leadership: [String] {
-    var problems: [String] = []
-    if status.leader == nil { problems.append("no leader is known: nothing can be changed") }
+  private var leadership: [Problem] {
+    var problems: [Problem] = []
+    if status.leader == nil {
+      problems.append(Problem(.noLeader, "no leader is known: nothing can be changed"))
+    }
     if status.takesPart == false {
       problems.append(
-        "\(status.answeredBy) is quarantined, or has not heard from a leader since it started: this status may be stale"
-      )
+        Problem(
+          .statusStale,
+          "\(status.answeredBy) is quarantined, or has not heard from a leader since it started: this status may be stale"
+        ))
     } else if let warning = status.freshness.warning {
-      problems.append(warning)
+      problems.append(Problem(.statusStale, warning))
     }
     return problems
   }
 
-  private var managers: [String] {
+  private var managers: [Problem] {
     status.managers.compactMap { manager in
-      let name = "manager \(manager.name) in zone \(manager.zone)"
-      if let diagnostic = manager.diagnostic { return "\(name): \(diagnostic)" }
-      return manager.reachable ? nil : "\(name) is not reachable from \(status.answeredBy)"
+      func problem(_ code: ProblemCode, _ rest: String) -> Problem {
+        Problem(
+          code, "manager \(manager.name) in zone \(manager.zone)\(rest)", subject: manager.name,
+          node: manager.name)
+      }
+      if let diagnostic = manager.diagnostic { return problem(.managerQuarantined, ": \(diagnostic)") }
+      return manager.reachable
+        ? nil : problem(.managerUnreachable, " is not reachable from \(status.answeredBy)")
     }
   }
 
-  private var outside: [String] {
+  private var outside: [Problem] {
     let cutOff = status.nodes.filter { $0.reachesOutside == false }
     if cutOff.count > 1, !status.nodes.contains(where: { $0.reachesOutside == true }) {
-      return ["no node reaches the outside, so no database is moved; check the uplinks and `outside.targets`"]
+      let message =
+        "no node reaches the outside, so no database is moved; check the uplinks and `outside.targets`"
+      return [Problem(.outsideUnreachable, message)]
     }
-    return cutOff.map { "node \($0.name) in zone \($0.zone) does not reach the outside" }
+    return cutOff.map { $0.problem(.outsideUnreachable, "in zone \($0.zone) does not reach the outside") }
   }
 
-  private var databases: [String] {
+  private var databases: [Problem] {
     status.databases.flatMap { DatabaseDiagnosis($0, isCurrent: status.isCurrent).problems }
   }
 
-  private var services: [String] {
-    status.services.flatMap { service -> [String] in
-      var problems: [String] = []
+  private var services: [Problem] {
+    status.services.flatMap { service -> [Problem] in
+      var problems: [Problem] = []
+      func add(_ code: ProblemCode, _ rest: String, on node: String? = nil) {
+        problems.append(Problem(code, "service \(service.name)\(rest)", subject: service.name, node: node))
+      }
       if service.serving < service.desired {
-        problems.append("service \(service.name): \(service.serving) of \(service.desired) tasks ready")
+        add(.serviceDegraded, ": \(service.serving) of \(service.desired) tasks ready")
       }
       if let pin = service.pin, pin.waiting != nil {
-        problems.append(
-          "service \(service.name) \(pin.summary); `tercet release \(service.name)` moves it without the data"
-        )
+        add(
+          .servicePinned, " \(pin.summary); `tercet release \(service.name)` moves it without the data",
+          on: pin.node)
       }
       switch service.rollout?.phase {
-      case .paused: problems.append("service \(service.name): rollout paused: \(service.why)")
-      case .rollingBack: problems.append("service \(service.name): rolling back: \(service.why)")
-      case .rolledBack: problems.append("service \(service.name): rolled back: \(service.why)")
-      case .updating, .completed, nil: break
+      case .paused: add(.rolloutPaused, ": rollout paused: \(service.why)")
+      case .rollingBack: add(.rolloutRolledBack, ": rolling back: \(service.why)")
+      case .rolledBack: add(.rolloutRolledBack, ": rolled back: \(service.why)")
+      case .updating, .completed, .unrecognized, nil: break
       }
       return problems
     }
   }
 
-  private var caches: [String] {
-    status.caches.flatMap { cache -> [String] in
-      if !cache.reachable { return ["cache \(cache.name) is unreachable (\(cache.backlog))"] }
-      guard let lag = cache.lag, lag < Self.noticeableLag else {
-        return ["cache \(cache.name): \(cache.backlog)"]
+  private var caches: [Problem] {
+    status.caches.compactMap { cache in
+      func problem(_ code: ProblemCode, _ rest: String) -> Problem {
+        Problem(code, "cache \(cache.name)\(rest)", subject: cache.name, node: cache.node)
       }
-      return []
+      if !cache.reachable { return problem(.cacheUnreachable, " is unreachable (\(cache.backlog))") }
+      return cache.lag ?? .max < Self.noticeableLag ? nil : problem(.cacheBehind, ": \(cache.backlog)")
     }
   }
 
-  private var nodes: [String] {
-    let known = Set(restatements)
-    return status.nodes.flatMap { node -> [String] in
-      let lost = node.health == "lost" ? [node.lostProblem] : []
-      let drained = node.availability == "drained" ? ["node \(node.name) is drained"] : []
-      return lost + drained + node.problems.filter { !known.contains($0) }.map { "node \(node.name): \($0)" }
-    }
+  private func condition(of node: ClusterStatus.Node) -> [Problem] {
+    (node.health == .lost ? [node.problem(.nodeLost, "in zone \(node.zone) is lost")] : [])
+      + (node.availability == .drained ? [node.problem(.nodeDrained, "is drained")] : [])
   }
 
-  /// The leader's report includes its controllers' notes. These are the notes that only repeat a problem listed here,
-  /// in the controllers' wording. A note that adds a cause or a remedy is not among them.
-  private var restatements: [String] {
-    let nodes = status.nodes.filter { $0.health == "lost" }.map(\.lostProblem)
-    let caches = status.caches.filter { !$0.reachable }.map {
-      "cache \($0.name) does not answer; its pages may be stale"
+  /// The problems in a node's last report. The leader's controllers also note some that are `known` already.
+  private func reported(by node: String, beyond known: [Problem]) -> [Problem] {
+    let report = reader.view.reports.first { $0.report.description.name == node }?.report
+    return (report?.problems ?? []).filter { problem in !known.contains { $0.covers(problem) } }.map {
+      var problem = $0
+      problem.message = "node \(node): \(problem.message)"
+      if problem.node == nil, !problem.code.isClusterWide { problem.node = node }
+      return problem
     }
-    let databases = status.databases.flatMap {
-      DatabaseDiagnosis($0, isCurrent: status.isCurrent).restatements
-    }
-    return nodes + caches + databases
   }
 
   /// A busy site always has some purges in flight.
   private static let noticeableLag = 1_000
 }
 
+extension Problem {
+  /// Whether a reported problem adds nothing to this one.
+  fileprivate func covers(_ note: Problem) -> Bool {
+    guard subject == note.subject else { return false }
+    return switch note.code {
+    case .nodeLost, .cacheUnreachable, .databaseNotWritable: code == note.code
+    case .databaseNotReplicated: code == note.code || code == .databaseNotWritable
+    default: false
+    }
+  }
+}
+
+extension ProblemCode {
+  /// Whether the leader reports it about the cluster, and not about its own node.
+  fileprivate var isClusterWide: Bool {
+    switch self {
+    case .managerChangeWaiting, .featureLevelHeld, .taskUnplaceable, .taskRestartLimit, .jobWaiting,
+      .databaseUnplaceable, .databaseNotReplicated, .networkNotActive, .networkNotEncrypted:
+      true
+    default: false
+    }
+  }
+}
+
 extension ClusterStatus.Node {
-  fileprivate var lostProblem: String { "node \(name) in zone \(zone) is lost" }
+  fileprivate func problem(_ code: ProblemCode, _ rest: String) -> Problem {
+    Problem(code, "node \(name) \(rest)", subject: name, node: name)
+  }
 }
 
 extension ClusterStatus.Service {

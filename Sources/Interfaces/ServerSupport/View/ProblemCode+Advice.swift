@@ -77,7 +77,7 @@ extension Problem {
     case .cacheNameConflict:
       "Change varnish.name in tercetd.yaml on one of the nodes, and restart its tercetd."
     case .networkFailed: "Follow the message, and test the links with `tercet doctor`."
-    case .networkNotActive: "Read `tercet network status`."
+    case .networkNotActive: "Read `tercet network ls`."
     case .networkNotJoined: "Run `tercet network join`, which replaces those tasks."
     case .networkNotEncrypted: "Install WireGuard on the nodes that it waits for."
     case .networkKeyConflict: "Delete wireguard.key in the data directory of \(node)."

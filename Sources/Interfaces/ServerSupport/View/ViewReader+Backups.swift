@@ -20,7 +20,7 @@ extension ViewReader {
     }
     status.running = backups.run.map {
       .init(
-        id: $0.id, kind: $0.request.kind.description, node: $0.node,
+        id: $0.id, kind: .init(rawValue: $0.request.kind.description), node: $0.node,
         startedMilliseconds: $0.startedMilliseconds,
         progress: progress(of: $0, database))
     }
@@ -48,13 +48,13 @@ extension ViewReader {
 
 extension BackupResult {
   fileprivate var status: BackupStatus.Result {
-    let name =
+    let name: BackupStatus.Result.Outcome =
       switch outcome.verdict {
-      case .succeeded: "succeeded"
-      case .failed: "failed"
-      case .damaged: "damaged"
-      case .foreignRepository: "foreignRepository"
-      case .cancelled: "cancelled"
+      case .succeeded: .succeeded
+      case .failed: .failed
+      case .damaged: .damaged
+      case .foreignRepository: .foreignRepository
+      case .cancelled: .cancelled
       }
     return .init(
       id: id, node: node, startedMilliseconds: startedMilliseconds, endedMilliseconds: endedMilliseconds,

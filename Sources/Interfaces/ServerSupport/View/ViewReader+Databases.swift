@@ -20,10 +20,10 @@ extension ViewReader {
       name: name, stack: database.stack, zones: database.specification.zones, mode: parts.name,
       summary: database.mode.summary,
       primary: database.primary, secondary: parts.secondary, epoch: database.epoch,
-      writable: isWritable(database), replicated: parts.name == "sync",
+      writable: isWritable(database), replicated: parts.name == .sync,
       servers: servers(of: database), paused: database.isPaused,
       parameterChange: database.parameterChange.map {
-        .init(id: $0.id, state: $0.rejection == nil ? "validating" : "rejected", reason: $0.rejection)
+        .init(id: $0.id, state: $0.rejection == nil ? .validating : .rejected, reason: $0.rejection)
       },
       request: database.request.map { .init(id: $0.id, kind: $0.kind.name, nodes: $0.nodes) })
     if status.promotionObstacle != nil { status.replicated = false }
@@ -88,7 +88,9 @@ extension ViewReader {
       guard let seen = observation(of: name, on: node) else { return nil }
       var status = server(seen, on: node, end: end)
       let found = findings(of: database, seen, on: node)
-      status.findings = found.isEmpty ? nil : found.map { .init(kind: $0.kind.rawValue, message: $0.message) }
+      status.findings =
+        found.isEmpty
+        ? nil : found.map { .init(kind: .init(rawValue: $0.kind.rawValue), message: $0.message) }
       if node == database.mode.parts.secondary { status.promotionObstacle = seen.promotionObstacle }
       return status
     }
@@ -97,7 +99,7 @@ extension ViewReader {
   private func server(
     _ observation: DatabaseObservation, on node: String, end: LSN?
   ) -> DatabaseStatus.Server {
-    var server = DatabaseStatus.Server(node: node, role: "stopped", timeline: observation.timeline)
+    var server = DatabaseStatus.Server(node: node, role: .stopped, timeline: observation.timeline)
     server.health = observation.health.name
     server.fenced = observation.isFenced
     server.pendingRestart = observation.pendingRestart
@@ -110,12 +112,12 @@ extension ViewReader {
     }
     switch observation.server {
     case .stopped: break
-    case .busy: server.role = "busy"
+    case .busy: server.role = .busy
     case .primary(let position, _, _):
-      server.role = "primary"
+      server.role = .primary
       server.position = position.description
     case .standby(_, let replayed, let streaming, _, _):
-      server.role = "standby"
+      server.role = .standby
       server.position = replayed.description
       server.streaming = streaming
       server.lagBytes = end.map { replayed.lag(behind: $0) }
@@ -153,23 +155,23 @@ extension DatabaseObservation {
 
 extension DatabaseObservation.Health {
   /// The name in the API.
-  package var name: String {
+  package var name: DatabaseStatus.Server.Health {
     switch self {
-    case .healthy: "healthy"
-    case .overloaded: "overloaded"
-    case .hung: "hung"
-    case .diskFull: "diskFull"
-    case .damaged: "damaged"
+    case .healthy: .healthy
+    case .overloaded: .overloaded
+    case .hung: .hung
+    case .diskFull: .diskFull
+    case .damaged: .damaged
     }
   }
 }
 
 extension DatabaseRequest.Kind {
   /// The name in the API.
-  fileprivate var name: String {
+  fileprivate var name: DatabaseStatus.Request.Kind {
     switch self {
-    case .restart: "restart"
-    case .reinit: "reinit"
+    case .restart: .restart
+    case .reinit: .reinit
     }
   }
 }
@@ -184,16 +186,16 @@ extension DatabaseObservation.Server {
 
 extension Database.Mode {
   /// The mode's name in the API, and the current or designated secondary.
-  package var parts: (name: String, secondary: String?) {
+  package var parts: (name: DatabaseStatus.Mode, secondary: String?) {
     switch self {
-    case .waiting: ("waiting", nil)
-    case .initializing: ("initializing", nil)
-    case .solo: ("solo", nil)
-    case .syncing(_, let secondary): ("syncing", secondary)
-    case .sync(_, let secondary): ("sync", secondary)
-    case .switching(_, let to): ("switching", to)
-    case .stopped(_, let to, _): ("stopped", to)
-    case .promoting: ("promoting", nil)
+    case .waiting: (.waiting, nil)
+    case .initializing: (.initializing, nil)
+    case .solo: (.solo, nil)
+    case .syncing(_, let secondary): (.syncing, secondary)
+    case .sync(_, let secondary): (.sync, secondary)
+    case .switching(_, let to): (.switching, to)
+    case .stopped(_, let to, _): (.stopped, to)
+    case .promoting: (.promoting, nil)
     }
   }
 }

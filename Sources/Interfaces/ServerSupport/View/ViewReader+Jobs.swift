@@ -14,9 +14,9 @@ extension ViewReader {
     guard let record = state.jobs[name], let service = state.services[name]?.specification,
       let job = service.job
     else { return nil }
-    let once = service.mode == .global ? "global-job" : "replicated-job"
+    let once: JobStatus.Kind = service.mode == .global ? .globalJob : .replicatedJob
     var status = JobStatus(
-      name: name.description, kind: job.schedule != nil ? "cron" : job.runsOnDeploy ? once : "disabled",
+      name: name.description, kind: job.schedule != nil ? .cron : job.runsOnDeploy ? once : .disabled,
       skipRunning: job.skipsRunning)
     (status.schedule, status.timeZone) = (job.schedule?.expression, job.schedule?.zone.name)
     if case .replicated(let count) = service.mode { status.replicas = count }
@@ -26,7 +26,7 @@ extension ViewReader {
     status.last = record.runs.last { !$0.phase.isActive && $0.phase != .skipped }.map(document)
     status.lastRequested = record.runs.last { $0.trigger == .manual || $0.trigger == .deploy }.map(document)
     status.lastSuccessMilliseconds = record.runs.last { $0.phase == .succeeded }?.endedMilliseconds
-    status.problems = problems(of: status, record).map { "job \(name): \($0)" }
+    status.problems = problems(of: status, record).map(\.message)
     return status
   }
 
@@ -41,29 +41,39 @@ extension ViewReader {
 
   private var now: Int64 { view.wallClockMilliseconds / 1_000 }
 
-  private func problems(of status: JobStatus, _ record: JobState) -> [String] {
-    var problems: [String] = []
-    if let last = status.last, ["failed", "replaced", "missed"].contains(last.state) {
-      problems.append(last.summary)
+  var jobProblems: [Problem] {
+    state.jobs.flatMap { name, record in job(name).map { problems(of: $0, record) } ?? [] }
+  }
+
+  private func problems(of status: JobStatus, _ record: JobState) -> [Problem] {
+    var problems: [Problem] = []
+    func add(_ code: ProblemCode, _ text: String, on node: String? = nil) {
+      problems.append(Problem(code, "job \(status.name): \(text)", subject: status.name, node: node))
+    }
+    if let last = status.last, [.failed, .replaced, .missed].contains(last.state) {
+      add(.jobFailed, last.summary)
     }
     for run in record.activeRuns {
       if run.phase == .waiting, !run.reason.isEmpty, now - run.due >= Self.noticeableWaitSeconds {
-        problems.append(document(run).summary)
+        add(.jobWaiting, document(run).summary)
       }
       if let task = run.tasks.first(where: { $0.phase == .running && state.nodes[$0.node, \.health] == .lost }
       ) {
-        problems.append(
-          "run \(run.number) counts as running on the lost node \(task.node); `tercet job stop` abandons it")
+        add(
+          .jobWaiting,
+          "run \(run.number) counts as running on the lost node \(task.node); `tercet job stop` abandons it",
+          on: task.node)
       }
       if let task = run.tasks.last(where: { $0.phase == .failed }) {
         let message = ContainerObservation.withoutOutput(task.message)
-        problems.append("run \(run.number): attempt \(task.attempt + 1) failed on \(task.node): \(message)")
+        add(.jobFailed, "run \(run.number): attempt \(task.attempt + 1) failed on \(task.node): \(message)")
       }
     }
     if status.schedule != nil, record.cursor > now + 60,
       status.nextDueMilliseconds.map({ $0 > record.cursor * 1_000 }) == true
     {
-      problems.append(
+      add(
+        .jobClockAhead,
         "a leader's clock was \(record.cursor - now) s ahead of \(view.node)'s; due times that were used do not run again"
       )
     }
@@ -83,7 +93,8 @@ extension ViewReader {
 
   private func document(_ run: JobRun) -> JobRunStatus {
     var status = JobRunStatus(
-      run: run.number, trigger: "\(run.trigger)", state: "\(run.phase)", dueMilliseconds: run.due * 1_000,
+      run: run.number, trigger: .init(rawValue: "\(run.trigger)"), state: .init(rawValue: "\(run.phase)"),
+      dueMilliseconds: run.due * 1_000,
       lastDueMilliseconds: run.lastDue * 1_000, count: run.count)
     status.index = run.index == 0 ? nil : run.index
     status.startedMilliseconds = run.startedMilliseconds == 0 ? nil : run.startedMilliseconds
@@ -92,7 +103,8 @@ extension ViewReader {
     status.reason = run.reason.isEmpty ? nil : ContainerObservation.withoutOutput(run.reason)
     status.tasks = run.tasks.map {
       .init(
-        id: $0.id.description, slot: $0.slot, node: $0.node, attempt: $0.attempt + 1, state: "\($0.phase)",
+        id: $0.id.description, slot: $0.slot, node: $0.node, attempt: $0.attempt + 1,
+        state: .init(rawValue: "\($0.phase)"),
         message: message(of: $0), hasLogs: state.tasks.has($0.id))
     }
     return status

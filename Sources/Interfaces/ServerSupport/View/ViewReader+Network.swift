@@ -17,7 +17,7 @@ extension ViewReader {
       active: network.isActive,
       nodes: nodes, services: network.serviceAddresses.map { .init(name: "\($0)", address: "\($1)") },
       notJoined: state.servicesOutsideNetwork.map(\.description))
-    if network.encryption != .off { status.encryption = network.encryption == .on ? "on" : "preparing" }
+    if network.encryption != .off { status.encryption = network.encryption == .on ? .on : .preparing }
     return status
   }
 }

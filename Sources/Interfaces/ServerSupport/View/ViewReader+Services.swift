@@ -19,7 +19,7 @@ extension ViewReader {
       tasks: tasks.map { self.status(of: $0, service) }, pin: pin(of: name, service))
     if let job = job(name) {
       (status.job, status.serving) = (job, 0)
-      status.converged = !job.active.contains { $0.trigger == "deploy" }
+      status.converged = !job.active.contains { $0.trigger == .deploy }
     }
     return status
   }
@@ -51,7 +51,7 @@ extension ViewReader {
   }
 
   /// A task's ID contains the index of the entry that placed it, and the history has that entry's time.
-  private func placedMilliseconds(_ task: TaskID) -> Int64? {
+  func placedMilliseconds(_ task: TaskID) -> Int64? {
     let index = task.placedAt
     let records = state.history.intents
     var low = records.startIndex

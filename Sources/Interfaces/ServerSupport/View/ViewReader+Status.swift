@@ -8,8 +8,12 @@ extension ViewReader {
     view.managers.first { $0.id == view.leadership.leader }.map { .init(name: $0.name, zone: $0.zone) }
   }
 
+  package var status: ClusterStatus { status(probes: []) }
+
   /// `GET /v1/status`.
-  package var status: ClusterStatus {
+  ///
+  /// - Parameter probes: the results of this manager's uptime checks.
+  package func status(probes: [NodeMonitoring.Probe]) -> ClusterStatus {
     var status = ClusterStatus(
       cluster: state.cluster, answeredBy: view.node, isCurrent: isCurrent, takesPart: view.isCurrent,
       unconfirmedMilliseconds: view.unconfirmedFor.milliseconds, leader: leader, term: view.leadership.term,
@@ -20,7 +24,10 @@ extension ViewReader {
     status.nextManagerID = used.max().flatMap { $0.rawValue < .max ? $0.rawValue + 1 : nil }
     status.network = network
     status.jobs = jobs
-    status.problems = Diagnosis(status).problems
+    let problems = Diagnosis(status, self).problems
+    status.problems = problems.map(\.message)
+    status.problemDetails = ProblemCauses(problems, status, self).details
+    status.visitors = VisitorOutlook(status: status, problems: problems, probes: probes, reader: self).verdict
     return status
   }
 
@@ -66,7 +73,7 @@ extension ViewReader {
     view.managers.map {
       .init(
         name: $0.name, zone: $0.zone, reachable: $0.isReachable, appliedIndex: $0.appliedIndex,
-        diagnostic: $0.diagnostic, id: $0.id.rawValue, part: $0.isVoter ? "voter" : "learner",
+        diagnostic: $0.diagnostic, id: $0.id.rawValue, part: $0.isVoter ? .voter : .learner,
         address: $0.address)
     }
   }
@@ -75,8 +82,8 @@ extension ViewReader {
     let received = view.reports.first { $0.report.description.name == node.name }
     var status = ClusterStatus.Node(
       name: node.name, zone: node.zone, address: node.description.address,
-      availability: node.availability == .active ? "active" : "drained",
-      health: node.health == .ready ? "ready" : "lost",
+      availability: node.availability == .active ? .active : .drained,
+      health: node.health == .ready ? .ready : .lost,
       reportAgeMilliseconds: received?.age.milliseconds,
       problems: received?.report.problems.map(\.message) ?? [],
       version: node.description.version)

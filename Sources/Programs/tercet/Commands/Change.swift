@@ -71,7 +71,7 @@ extension CommandFailure.Code {
     switch self {
     case .rolledBack: "rolledBack"
     case .unfinished: "unfinished"
-    case .error, .changes, .noQuorum, .interrupted: "failed"
+    case .error, .changes, .noQuorum, .problems, .interrupted: "failed"
     }
   }
 }

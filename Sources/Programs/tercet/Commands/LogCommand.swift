@@ -46,6 +46,7 @@ struct LogCommand: ClusterCommand {
       switch record.outcome {
       case .accepted: ""
       case .unchanged: " (nothing to change)"
+      case .unrecognized(let word): " (\(word))"
       case .refused: " (refused: \(record.reason ?? ""))"
       }
     return "\(time)  \(record.index)  \(record.origin)  \(record.summary)\(outcome)".escapingControls

@@ -40,13 +40,13 @@ extension NetworkCommand {
         guard let network = status.network else {
           throw CommandFailure(.error, "the cluster network was disabled")
         }
-        let ready = status.nodes.filter { $0.health == "ready" }.map(\.name)
+        let ready = status.nodes.filter { $0.health == .ready }.map(\.name)
         let nodes = network.nodes.filter { ready.contains($0.name) }
         let isDone = nodes.allSatisfy { node in
           (node.encrypted == true) == isOn
             && nodes.allSatisfy { $0.name == node.name || node.reaches.contains($0.name) }
         }
-        if isDone, network.encryption != "preparing" { return network }
+        if isDone, network.encryption != .preparing { return network }
         guard ContinuousClock.now < deadline else {
           let lines = ["not finished within \(timeout); the nodes continue"] + status.problems
           throw CommandFailure(.unfinished, lines.joined(separator: "\n  "))

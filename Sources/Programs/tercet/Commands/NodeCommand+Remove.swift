@@ -31,7 +31,7 @@ extension NodeCommand {
         throw CommandFailure(.error, "\(node) is a manager; see `tercet manager remove`")
       }
       let known = status.nodes.first { $0.name == node }
-      if known?.health == "ready", !force {
+      if known?.health == .ready, !force {
         let index = try await client.submit(.drain(node: node)).index
         _ = try await Waiting(client: client, options: .until(timeout), isSilent: cluster.json)
           .wait(for: DrainGoal(index: index, node: node))
@@ -60,7 +60,7 @@ extension NodeCommand {
       let isBusy = services.contains {
         $0.job == nil && !$0.converged && $0.tasks.contains { $0.node == node }
       }
-      guard isLast || seen?.health != "ready" && !isBusy else { return nil }
+      guard isLast || seen?.health != .ready && !isBusy else { return nil }
       return try await client.submit(.forget(node: node))
     }
   }

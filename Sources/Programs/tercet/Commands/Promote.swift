@@ -62,7 +62,7 @@ struct Promote: ClusterCommand {
       // A lagging manager may show the roles reversed, and the switchover would then seem abandoned.
       let status = try await client.status(isCurrent: true).databases.first { $0.name == database }
       obstacle = status?.promotionObstacle ?? obstacle
-      guard let obstacle, let status, status.mode == "sync" else { return status }
+      guard let obstacle, let status, status.mode == .sync else { return status }
       if status.replicated, status.servers.contains(where: { $0.streaming == true }) { return status }
       guard ContinuousClock.now < deadline else {
         throw CommandFailure(.error, "nothing was changed: \(obstacle); see `tercet db status \(database)`")

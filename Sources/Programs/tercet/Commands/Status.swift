@@ -6,13 +6,20 @@ struct Status: ClusterCommand {
   static let configuration = CommandConfiguration(
     abstract: "Shows the cluster's status, problems first.",
     discussion: """
+      Each cause is followed by its effects and the next step. The manual's troubleshooting.md explains the codes in \
+      brackets.
+
       A manager with a quorum answers if there is one. Otherwise, or if the one named with --manager has none, the \
-      answer is marked as stale. Exit code 0, even if there are problems.
+      answer is marked as stale. Without --check, the exit code is 0 even if there are problems.
 
       Examples:
         tercet status
+        tercet status --check
         tercet status --manager b --json
       """)
+
+  @Flag(help: "Exit with code 6 if there is a problem.")
+  var check = false
 
   @OptionGroup var cluster: ClusterOptions
 
@@ -21,5 +28,6 @@ struct Status: ClusterCommand {
     let terminal = Terminal.standardOutput
     terminal.write(
       cluster.json ? JSON.text(status) + "\n" : StatusText(status: status, terminal: terminal).text)
+    if check, !status.problems.isEmpty { throw CommandFailure(.problems, nil) }
   }
 }

@@ -5,9 +5,9 @@ extension DatabaseStatus {
   var upgradeProgress: String? {
     guard let upgrade else { return nil }
     return switch upgrade.phase {
-    case "checking": "checking Postgres \(upgrade.to)"
-    case "converting": "converting to Postgres \(upgrade.to)"
-    case "rollingBack": "rolling the upgrade back"
+    case .checking: "checking Postgres \(upgrade.to)"
+    case .converting: "converting to Postgres \(upgrade.to)"
+    case .rollingBack: "rolling the upgrade back"
     default: nil
     }
   }
@@ -17,12 +17,12 @@ extension DatabaseStatus {
     guard let upgrade else { return nil }
     let (command, from) = ("`tercet db upgrade \(name)", upgrade.from ?? 0)
     return switch upgrade.phase {
-    case "checked": "The checks for Postgres \(upgrade.to) have passed."
-    case "failed":
+    case .checked: "The checks for Postgres \(upgrade.to) have passed."
+    case .failed:
       "The upgrade to Postgres \(upgrade.to) has failed: \(upgrade.failure ?? "no reason was given")"
-    case "upgraded":
+    case .upgraded:
       "The data of Postgres \(from) is kept: \(command) --finish` deletes it, `--rollback` returns to it."
-    case "rolledBack": "The data of Postgres \(upgrade.to) is kept: \(command) --finish` deletes it."
+    case .rolledBack: "The data of Postgres \(upgrade.to) is kept: \(command) --finish` deletes it."
     default: nil
     }
   }

@@ -49,11 +49,11 @@ extension DatabaseStatus.Server {
   /// The most important fact about the server.
   fileprivate var state: String {
     if fenced == true { return "fenced" }
-    if let health, health != "healthy" { return health == "diskFull" ? "disk full" : health }
+    if let health, health != .healthy { return health == .diskFull ? "disk full" : "\(health)" }
     return switch role {
-    case "primary": "running"
-    case "standby": streaming == true ? "streaming" : "not streaming"
-    default: role
+    case .primary: "running"
+    case .standby: streaming == true ? "streaming" : "not streaming"
+    case .busy, .stopped, .unrecognized: "\(role)"
     }
   }
 }

@@ -4,7 +4,7 @@ extension NetworkStatus {
   var text: String {
     var lines = [
       "cluster network \(range), UDP port \(port), MTU \(mtu): \(active ? "active" : "not active")"
-        + (encryption.map { $0 == "on" ? ", encrypted" : ", not encrypted yet" } ?? "")
+        + (encryption.map { $0 == .on ? ", encrypted" : ", not encrypted yet" } ?? "")
     ]
     lines += nodes.compactMap { node in node.error.map { "! node \(node.name): \($0)" } }
     if active, !notJoined.isEmpty {

@@ -18,8 +18,7 @@ struct StatusText {
   private var head: String {
     let leader = status.leader.map { "led by \($0.name) (zone \($0.zone))" } ?? "without a leader"
     let title = "\(status.cluster), \(leader), term \(status.term), index \(status.commitIndex)\n"
-    guard !status.problems.isEmpty else { return title + terminal.paint("No problems.", .green) + "\n" }
-    return title + status.problems.map { terminal.paint("! \($0)", .red) + "\n" }.joined()
+    return title + ProblemText(status: status, terminal: terminal).lines.map { $0 + "\n" }.joined()
   }
 
   private var managers: String {
@@ -35,7 +34,7 @@ struct StatusText {
       let outside = node?.reachesOutside.map { $0 ? "reachable" : "unreachable" } ?? "-"
       let cells = [
         manager.name, manager.zone, state, manager.appliedIndex.map(String.init) ?? "-",
-        node.map { $0.health == "lost" ? "no, lost" : $0.availability == "drained" ? "no, drained" : "yes" }
+        node.map { $0.health == .lost ? "no, lost" : $0.availability == .drained ? "no, drained" : "yes" }
           ?? "-",
       ]
       table.add(cells + (hasProbes ? [outside] : []))
@@ -50,7 +49,7 @@ struct StatusText {
     for node in workers {
       table.add([
         node.name, node.zone,
-        node.availability == "drained" && node.health == "ready" ? "drained" : node.health,
+        node.availability == .drained && node.health == .ready ? "drained" : "\(node.health)",
       ])
     }
     return table.text + "\n"
@@ -75,7 +74,7 @@ struct StatusText {
     var table = TextTable(["database", "mode", "primary", "secondary", "writes"])
     for database in status.databases {
       table.add([
-        database.name, database.mode, database.primary ?? "-", database.secondary ?? "-",
+        database.name, "\(database.mode)", database.primary ?? "-", database.secondary ?? "-",
         database.writable ? "yes" : "no",
       ])
     }

@@ -75,11 +75,11 @@ struct Checkup {
         )
     }
     guard let status else { return problems }
-    for node in status.nodes where node.health == "lost" && failures[node.name] == nil {
+    for node in status.nodes where node.health == .lost && failures[node.name] == nil {
       problems.append(
         (.error, "\(node.name) is lost", "start tercetd there, and allow TCP port 7444 in both directions"))
     }
-    let zones = status.managers.filter { $0.part != "learner" }.map(\.zone)
+    let zones = status.managers.filter { $0.part != .learner }.map(\.zone)
     if let zone = zones.first(where: { zone in zones.count { $0 == zone } * 2 >= zones.count }) {
       problems.append(
         (

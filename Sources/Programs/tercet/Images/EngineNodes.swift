@@ -38,7 +38,7 @@ struct EngineNodes {
       for node in nodes {
         group.addTask { [client] in
           do {
-            guard node.health == "ready" else { throw NodeFailure("it is lost") }
+            guard node.health == .ready else { throw NodeFailure("it is lost") }
             let manager = try client.manager(on: node.name)
             let answer = try await question(manager)
             return (node.name, .success((manager, answer)))

@@ -95,7 +95,7 @@ struct Maintain: ClusterCommand {
       }
       record.command = command ?? record.command
       let isDrained = status.nodes.contains {
-        $0.name == record.remaining.first && $0.availability == "drained"
+        $0.name == record.remaining.first && $0.availability == .drained
       }
       if record.step == .drain, !isDrained { record.step = .check }
       if skip, record.step == .command { (record.step, record.boot) = (.recover, nil) }

@@ -60,13 +60,13 @@ extension ClusterStatus {
       return ["there is no node \(name) any more"]
     }
     // The report's age shows a node that has just gone, and is not lost yet.
-    let isHeard = node.health == "ready" && node.reportAgeMilliseconds ?? .max < 2_000
+    let isHeard = node.health == .ready && node.reportAgeMilliseconds ?? .max < 2_000
     let manager = managers.first { $0.name == name }
     let stale = caches.filter { $0.node == name && (!$0.reachable || $0.lag ?? .max >= 1_000) }
     return [
       isCurrent ? nil : "there is no quorum", isHeard ? nil : "node \(name) does not report",
       manager?.diagnostic.map { "manager \(name): \($0)" },
-      manager?.part == "learner" ? "manager \(name) does not vote yet" : nil,
+      manager?.part == .learner ? "manager \(name) does not vote yet" : nil,
       network?.nodes.first { $0.name == name }?.error.map { "node \(name): \($0)" },
     ].compactMap(\.self) + stale.map { "cache \($0.name) is not up to date" }
   }
@@ -83,7 +83,7 @@ extension ClusterStatus {
   var obstaclesToMaintenance: [String] {
     var result = nodes.flatMap { obstacles(toUsing: $0.name) }
     result += managers.filter { !$0.reachable }.map { "manager \($0.name) is not reachable" }
-    result += nodes.filter { $0.availability == "drained" }.map { "node \($0.name) is drained" }
+    result += nodes.filter { $0.availability == .drained }.map { "node \($0.name) is drained" }
     for service in services
     where service.serving < service.desired || [.updating, .rollingBack].contains(service.rollout?.phase) {
       result.append(

@@ -71,7 +71,7 @@ struct MaintenanceRun {
 
   private func checkOthers(besides node: String) async throws {
     let status = try await client.status(isCurrent: true)
-    guard status.nodes.contains(where: { $0.name == node && $0.availability == "drained" }) else {
+    guard status.nodes.contains(where: { $0.name == node && $0.availability == .drained }) else {
       throw CommandFailure(
         .error, "\(node) is not drained any more; run `tercet drain \(node)`, or resume with --skip")
     }
@@ -134,13 +134,16 @@ struct MaintenanceRun {
     let deadline = ContinuousClock.now + timeout.duration
     var lastObstacle = ContinuousClock.now
     var shown: [String] = []
+    var display = ProgressDisplay(isSilent: isSilent)
     while true {
       var found: [String]
       do { found = try await obstacles() } catch { found = ["\(error)"] }
       if !found.isEmpty { lastObstacle = .now }
       if found.isEmpty, ContinuousClock.now - lastObstacle >= steady { return }
-      if !found.isEmpty, found != shown { say("waiting until \(goal): \(found.joined(separator: "; "))") }
-      if !found.isEmpty { shown = found }
+      if !found.isEmpty {
+        shown = found
+        display.show([.init(name: "waiting until \(goal)", text: found.joined(separator: "; "))])
+      }
       guard ContinuousClock.now < deadline else {
         throw CommandFailure(.unfinished, "waited \(timeout) until \(goal): \(shown.joined(separator: "; "))")
       }

@@ -21,17 +21,17 @@ struct DatabaseUpgradeGoal: Goal {
     let isWhole = status.writable && (status.replicated || status.zones.count < 2)
     let reason = upgrade.failure ?? "no reason was given"
     switch (action, upgrade.phase) {
-    case (.check, "checked"): return .done
+    case (.check, .checked): return .done
     case (.cancel, _): return status.writable ? .done : .moving
-    case (.start, "failed"), (.check, "failed"):
+    case (.start, .failed), (.check, .failed):
       guard status.writable, let version else { return .moving }
       return .failed("\(database) was not upgraded and serves with Postgres \(version): \(reason)")
-    case (.start, "upgraded"), (.start, "finished"): return isWhole && version == upgrade.to ? .done : .moving
-    case (.start, "rolledBack"): return .failed("the upgrade was rolled back meanwhile")
-    case (.rollBack, "upgraded"): return .failed("the upgrade was not rolled back: \(reason)")
+    case (.start, .upgraded), (.start, .finished): return isWhole && version == upgrade.to ? .done : .moving
+    case (.start, .rolledBack): return .failed("the upgrade was rolled back meanwhile")
+    case (.rollBack, .upgraded): return .failed("the upgrade was not rolled back: \(reason)")
     // The other node may be lost: that can be the very reason for the rollback.
-    case (.rollBack, "rolledBack"), (.rollBack, "finished"):
-      let isDone = isWhole || status.writable && status.mode == "solo" && !report.lostNodes.isEmpty
+    case (.rollBack, .rolledBack), (.rollBack, .finished):
+      let isDone = isWhole || status.writable && status.mode == .solo && !report.lostNodes.isEmpty
       return isDone && version == upgrade.from ? .done : .moving
     case (.finish, _):
       return status.servers.allSatisfy { $0.keptVersions?.isEmpty != false } ? .done : .moving

@@ -21,7 +21,7 @@ struct DeployGoal: Goal {
     // A repeated deploy starts no run, and must not pass for the failed one.
     for service in report.services where services.names.contains(service.name) {
       guard let job = service.job, job.kind.hasSuffix("-job"), job.replicas != 0,
-        job.lastRequested?.state == "failed"
+        job.lastRequested?.state == .failed
       else { continue }
       return .failed(
         "the last run of job \(service.name) has failed; repeat it with `tercet job run \(service.name)`")

@@ -65,7 +65,7 @@ struct DrainGoal: Goal {
 
 extension DatabaseStatus {
   /// Between two primaries, or before the first.
-  fileprivate var isUnderWay: Bool { primary == nil && mode != "waiting" }
+  fileprivate var isUnderWay: Bool { primary == nil && mode != .waiting }
 
   /// Whether its stack file gives it a second zone.
   fileprivate var mayMove: Bool { zones.count > 1 }

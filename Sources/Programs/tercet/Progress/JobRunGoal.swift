@@ -14,7 +14,7 @@ struct JobRunGoal: Goal {
       return .failed("another run was started meanwhile; see `tercet job history \(name)`")
     }
     if run.isActive { return .moving }
-    guard run.state != "succeeded" else { return .done }
+    guard run.state != .succeeded else { return .done }
     let hint = run.tasks.contains(where: \.hasLogs) ? "; see `tercet job logs \(name) --run \(run.run)`" : ""
     return .failed("job \(name): \(run.summary)\(hint)")
   }
@@ -27,7 +27,7 @@ struct JobRunGoal: Goal {
 extension JobStatus {
   /// The progress that `deploy` shows for the job.
   var progressItems: [ProgressDisplay.Item] {
-    if let run = lastRequested, run.trigger == "deploy" { return JobText.items(run, of: name) }
+    if let run = lastRequested, run.trigger == .deploy { return JobText.items(run, of: name) }
     return [.init(name: name, text: schedule.map { "scheduled: \($0) (\(timeZone ?? "UTC"))" } ?? kind)]
   }
 }

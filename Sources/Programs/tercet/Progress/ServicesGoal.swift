@@ -77,6 +77,7 @@ extension RolloutStatus.Phase {
     case .completed: "completed"
     case .rollingBack: "rolling back"
     case .rolledBack: "rolled back"
+    case .unrecognized(let word): word
     }
   }
 }

@@ -42,7 +42,7 @@ extension DatabaseCommand {
 
     private func cancelCopy(_ client: OperatorClient) async throws {
       let request = try await client.operableDatabase(named: database).database.request
-      guard request?.kind == "reinit", request?.nodes == [node] else {
+      guard request?.kind == .reinit, request?.nodes == [node] else {
         throw CommandFailure(.error, "nothing was changed: \(database) is not being reinitialized on \(node)")
       }
       try await Change(database: database, client: client, cluster: cluster, waiting: waiting).make(

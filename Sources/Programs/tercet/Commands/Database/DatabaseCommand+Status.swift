@@ -1,6 +1,7 @@
 import APIClient
 import APIDocuments
 import ArgumentParser
+import Cluster
 
 extension DatabaseCommand {
   struct Status: ClusterCommand {
@@ -34,7 +35,7 @@ extension DatabaseCommand {
       AgeWarning.show(status.freshness)
       let databases = try database.map { [try status.database(named: $0)] } ?? status.databases
       func problems(_ database: DatabaseStatus) -> [String] {
-        DatabaseDiagnosis(database, isCurrent: status.isCurrent).problems
+        DatabaseDiagnosis(database, isCurrent: status.isCurrent).problems.map(\.message)
       }
       let terminal = Terminal.standardOutput
       guard !cluster.json else {

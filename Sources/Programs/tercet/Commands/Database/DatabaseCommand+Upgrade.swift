@@ -96,12 +96,12 @@ extension DatabaseCommand {
     /// The confirmation prompt. Nil if nothing would be destroyed; the cluster refuses invalid orders.
     private func question(about upgrade: DatabaseUpgradeStatus?) -> String? {
       guard let upgrade, let from = upgrade.from else { return nil }
-      if rollback, upgrade.phase == "upgraded" {
+      if rollback, upgrade.phase == .upgraded {
         return "This returns \(database) to Postgres \(from) and loses all changes since the upgrade."
       }
-      guard finish, ["upgraded", "rolledBack"].contains(upgrade.phase) else { return nil }
+      guard finish, [.upgraded, .rolledBack].contains(upgrade.phase) else { return nil }
       return
-        "This deletes the kept Postgres \(upgrade.phase == "upgraded" ? from : upgrade.to) data of \(database)."
+        "This deletes the kept Postgres \(upgrade.phase == .upgraded ? from : upgrade.to) data of \(database)."
     }
   }
 }

@@ -1,0 +1,175 @@
+import APIDocuments
+import Cluster
+import Manager
+
+/// Groups problems under their root causes. A problem that no other explains is a cause itself.
+struct ProblemCauses {
+  private let problems: [Problem]
+  private let status: ClusterStatus
+  private let reader: ViewReader
+
+  init(_ problems: [Problem], _ status: ClusterStatus, _ reader: ViewReader) {
+    self.problems = Self.summaries(of: status) + problems
+    (self.status, self.reader) = (status, reader)
+  }
+
+  /// Each cause is followed by its effects. The group with the worst problem comes first.
+  var details: [ProblemDetail] {
+    let causes = problems.indices.map(cause(of:))
+    let roots = problems.indices.map { index in
+      var root = index
+      // The rules form no cycle; the bound holds whatever the nodes report.
+      for _ in problems.indices { if let next = causes[root] { root = next } else { break } }
+      return causes[root] == nil ? root : index
+    }
+    var details: [ProblemDetail] = []
+    var listed: Set<Int> = []
+    for root in roots where listed.insert(root).inserted {
+      let position = details.count
+      for index in [root] + problems.indices.filter({ roots[$0] == root && $0 != root }) {
+        let problem = problems[index]
+        details.append(
+          ProblemDetail(problem, cause: index == root ? nil : position, nextStep: problem.nextStep))
+      }
+    }
+    return details
+  }
+
+  /// The causes that stand for several problems, and are not among `ClusterStatus.problems`.
+  private static func summaries(of status: ClusterStatus) -> [Problem] {
+    var summaries: [Problem] = []
+    let voters = status.managers.filter { $0.part == .voter }
+    let reached = voters.count { $0.reachable && $0.diagnostic == nil }
+    if reached * 2 <= voters.count, !voters.isEmpty, status.leader == nil || !status.isCurrent {
+      let message = "no quorum: \(status.answeredBy) reaches \(reached) of \(voters.count) voting managers"
+      summaries.append(Problem(.noQuorum, message))
+    }
+    for (zone, nodes) in Dictionary(grouping: status.nodes, by: \.zone).sorted(by: { $0.key < $1.key })
+    where nodes.count > 1 && nodes.allSatisfy({ $0.health == .lost }) {
+      summaries.append(
+        Problem(.zoneLost, "zone \(zone) is lost, with all its \(nodes.count) nodes", subject: zone))
+    }
+    return summaries
+  }
+
+  // MARK: Direct causes
+
+  private func cause(of index: Int) -> Int? {
+    let problem = problems[index]
+    let quorum = first([.noQuorum])
+    func sibling(_ codes: ProblemCode...) -> Int? { problem.subject.flatMap { first(codes, about: $0) } }
+    func local(_ codes: ProblemCode...) -> Int? { problem.node.flatMap { first(codes, on: $0) } }
+    func server(_ codes: ProblemCode...) -> Int? {
+      problem.node.flatMap { first(codes, about: problem.subject, on: $0) }
+    }
+    let outage = problem.node.flatMap(outage(of:))
+    let candidates: [Int?]
+    switch problem.code {
+    case .noQuorum, .nodeDrained: candidates = []
+    // It needs its own remedy, whatever else is wrong.
+    case .managerQuarantined: candidates = []
+    case .zoneLost, .noLeader, .statusStale: candidates = [quorum]
+    case .nodeLost:
+      let zone = problem.node.flatMap(reader.zone(of:)).flatMap { first([.zoneLost], about: $0) }
+      candidates = [local(.managerQuarantined), zone, local(.managerUnreachable) == nil ? nil : quorum]
+    case .managerUnreachable: candidates = [local(.nodeLost), quorum]
+    case .databaseNotWritable:
+      candidates = [
+        status.isCurrent ? nil : quorum ?? first([.statusStale]), outage,
+        sibling(
+          .databasePrimaryLost, .databaseWritesBlocked, .databaseUnplaceable, .databaseDirectoryInUse),
+        server(.databaseDiskFull, .databaseHung, .databaseDamaged, .databaseFenced, .databaseStepFailed),
+        local(.postgresUnavailable), formerPrimary(of: problem).flatMap(outage(of:)),
+      ]
+    case .databaseNotReplicated:
+      candidates = [
+        outage, sibling(.databaseCopyFailed, .databaseHeldBack),
+        server(.databaseDiskFull, .databaseHung, .databaseDamaged, .databaseStepFailed),
+        problem.node == nil ? secondaryHosts(of: problem).lazy.compactMap(absence(of:)).first : nil,
+      ]
+    case .databaseMovePending: candidates = [outage, local(.outsideUnreachable)]
+    case .serviceDegraded:
+      candidates = [
+        sibling(.servicePinned, .taskRestartLimit, .rolloutPaused, .taskUnplaceable),
+        lossOfTasks(of: problem),
+      ]
+    case .servicePinned: candidates = [outage, local(.nodeDrained, .dockerUnavailable)]
+    case .taskUnplaceable: candidates = [taskHosts(of: problem).lazy.compactMap(absence(of:)).first]
+    case .containerFailed, .imagePullFailed: candidates = [outage, local(.dockerUnavailable)]
+    case .cacheUnreachable: candidates = [outage, local(.varnishUnavailable)]
+    case .cacheBehind: candidates = [outage, sibling(.cacheStale, .purgeFailed)]
+    case .purgeFailed: candidates = [outage, sibling(.cacheUnreachable)]
+    default: candidates = [outage]
+    }
+    return candidates.lazy.compactMap(\.self).first
+  }
+
+  /// The first problem with one of the codes, which are in the order of preference.
+  private func first(_ codes: [ProblemCode], about subject: String? = nil, on node: String? = nil) -> Int? {
+    for code in codes {
+      let found = problems.firstIndex {
+        $0.code == code && (subject == nil || $0.subject == subject) && (node == nil || $0.node == node)
+      }
+      if let found { return found }
+    }
+    return nil
+  }
+
+  /// The problem that says that a node is not heard.
+  private func outage(of node: String) -> Int? {
+    // A manager that is being replaced shares its name with its successor, which reports.
+    first([.nodeLost] + (reader.freshReport(of: node) == nil ? [.managerUnreachable] : []), on: node)
+  }
+
+  /// The problem that says that a node takes no new work.
+  private func absence(of node: String) -> Int? { outage(of: node) ?? first([.nodeDrained], on: node) }
+
+  // MARK: The nodes behind a database's or a service's problem
+
+  private func formerPrimary(of problem: Problem) -> String? {
+    guard case .promoting(_, let from)? = problem.subject.flatMap({ reader.state.databases[$0] })?.mode else {
+      return nil
+    }
+    return from
+  }
+
+  /// The nodes that could hold the database's secondary.
+  private func secondaryHosts(of problem: Problem) -> [String] {
+    guard let database = problem.subject.flatMap({ reader.state.databases[$0] }) else { return [] }
+    let zones = database.specification.zones.filter { $0 != database.primary.flatMap(reader.zone(of:)) }
+    return reader.state.nodes.values.filter { $0.description.runsDatabases && zones.contains($0.zone) }
+      .map(\.name)
+  }
+
+  /// The nodes that the service's constraints allow.
+  private func taskHosts(of problem: Problem) -> [String] {
+    guard let name = problem.subject.flatMap({ ServiceName($0) }), let service = reader.state.services[name]
+    else { return [] }
+    return reader.state.nodes.values.filter {
+      $0.description.runsContainers && $0.satisfies(service.specification.placement.constraints)
+    }.map(\.name)
+  }
+
+  /// The fault of a node, if such faults explain all of the service's tasks that are not ready.
+  private func lossOfTasks(of problem: Problem) -> Int? {
+    guard let name = problem.subject.flatMap({ ServiceName($0) }), let service = reader.state.services[name]
+    else { return nil }
+    let causes = reader.state.tasks(of: name).filter { !reader.isReady($0, service) }.map { task -> Int? in
+      if let cause = outage(of: task.node) { return cause }
+      return first([.dockerUnavailable, .balancerFailed], on: task.node)
+        ?? first([.containerFailed], about: task.containerName) ?? predecessor(of: task).flatMap(outage(of:))
+    }
+    return causes.contains(nil) ? nil : causes.first ?? nil
+  }
+
+  /// The lost node whose task this one replaces: its last report has the slot, and the task was placed soon after.
+  private func predecessor(of task: Task) -> String? {
+    guard task.attempt == 0, let placed = reader.placedMilliseconds(task.id) else { return nil }
+    let slot = "\(task.service.stack)_\(task.service.service).\(task.slot)."
+    return reader.view.reports.first { received in
+      reader.state.nodes[received.report.description.name, \.health] == .lost
+        && placed <= reader.view.wallClockMilliseconds - Int64(received.age.milliseconds) + 60_000
+        && received.report.tasks.contains { $0.name.hasPrefix(slot) }
+    }?.report.description.name
+  }
+}

@@ -1,0 +1,115 @@
+import APIDocuments
+import Cluster
+import Manager
+
+/// Judges whether visitors can be served. Any doubt counts against `ready`. An uptime check counts only if it fails,
+/// because its last success may be older than the fault.
+struct VisitorOutlook {
+  let status: ClusterStatus
+  let problems: [Problem]
+  let probes: [NodeMonitoring.Probe]
+  let reader: ViewReader
+
+  /// Nil if nothing is published or probed.
+  var verdict: VisitorStatus? {
+    let published = services.filter { !ports(of: $0).isEmpty }
+    guard !published.isEmpty || !probes.isEmpty else { return nil }
+    guard status.isCurrent, status.leader != nil else {
+      let sentence = "Whether visitors are served is not known: no quorum confirms this status"
+      return VisitorStatus(.unknown, ([sentence] + failedProbes).joined(separator: "; ") + ".")
+    }
+    // The tasks of a node that is not heard may still serve.
+    if !published.isEmpty, published.allSatisfy({ $0.serving == 0 }), silentHosts.isEmpty {
+      return VisitorStatus(.down, "Visitors are not served: no published service has a ready task.")
+    }
+    let entries = entryNodes(of: published)
+    let usable = entries.filter(takesVisitors)
+    var doubts = services.filter { $0.serving == 0 }.map { "\($0.name) has no ready task" }
+    doubts += status.databases.compactMap(doubt(about:)) + failedProbes
+    if usable.isEmpty, !published.isEmpty { doubts.append("no node is known to take them") }
+    guard doubts.isEmpty else {
+      return VisitorStatus(
+        .impaired, "Visitors may get errors: \(doubts.joined(separator: "; ")).", nodes: usable)
+    }
+    guard !usable.isEmpty else { return nil }
+    let others = entries.filter { !usable.contains($0) }
+    let summary =
+      "Visitors can be served through \(usable.joined(separator: ", ")): every service has a ready task"
+      + (status.databases.isEmpty ? "." : ", and every database takes writes.")
+      + (others.isEmpty ? "" : " Send none to \(others.joined(separator: ", ")).")
+    return VisitorStatus(.ready, summary, nodes: usable)
+  }
+
+  /// Those that should have a task running. A global service desires none once all its nodes are lost or drained.
+  private var services: [ClusterStatus.Service] {
+    status.services.filter { service in
+      guard let specification = specification(of: service), specification.job == nil else { return false }
+      return service.desired > 0 || specification.mode == .global
+    }
+  }
+
+  private func specification(of service: ClusterStatus.Service) -> Service? {
+    ServiceName(service.name).flatMap { reader.state.services[$0]?.specification }
+  }
+
+  private func ports(of service: ClusterStatus.Service) -> [Port] {
+    specification(of: service)?.template.ports ?? []
+  }
+
+  private var silentHosts: [Node] {
+    reader.state.nodes.values.filter {
+      $0.description.runsContainers && reader.freshReport(of: $0.name) == nil
+    }
+  }
+
+  private var failedProbes: [String] {
+    probes.filter { $0.failure != nil }.map { "\($0.url) is down from \(status.answeredBy)" }
+  }
+
+  /// The nodes that have a published port: through their load balancer, or as the host of a task.
+  private func entryNodes(of published: [ClusterStatus.Service]) -> [String] {
+    let isBalanced = published.contains { ports(of: $0).contains { $0.mode == .balanced } }
+    let hosts = hostPortTasks.map(\.node)
+    return reader.state.nodes.values.filter {
+      isBalanced && $0.description.runsBalancer || hosts.contains($0.name)
+    }
+    .map(\.name)
+  }
+
+  private var hostPortTasks: [Task] {
+    reader.state.services.flatMap { name, service -> [Task] in
+      let specification = service.specification
+      let hasHostPort =
+        specification.job == nil && specification.template.ports.contains { $0.mode != .balanced }
+      return hasHostPort ? reader.state.tasks(of: name) : []
+    }
+  }
+
+  private func takesVisitors(_ name: String) -> Bool {
+    guard let node = reader.state.nodes[name], let report = reader.freshReport(of: name),
+      node.health == .ready,
+      node.availability == .active, !report.isShuttingDown, report.outside?.isReachable != false,
+      reader.state.network?.isActive != true || !node.description.runsContainers
+        || report.network?.settings != nil,
+      !problems.contains(where: { $0.node == name && $0.code.endangersVisitorsOfNode })
+    else { return false }
+    return hostPortTasks.filter { $0.node == name }.allSatisfy { task in
+      reader.state.services[task.service].map { reader.isReady(task, $0) } == true
+    }
+  }
+
+  private func doubt(about database: DatabaseStatus) -> String? {
+    let subject = "database \(database.name)"
+    guard database.writable, let primary = database.primary else { return "\(subject) takes no writes" }
+    let codes = problems.filter { $0.subject == database.name }.map(\.code)
+    let seen = reader.observation(of: database.name, on: primary)
+    let isSecondarySilent =
+      database.mode == .sync && database.secondary.flatMap(reader.freshReport(of:)) == nil
+    if codes.contains(.databaseWritesBlocked) || seen?.awaitsStandby == true || seen?.standbySilence != nil
+      || isSecondarySilent
+    {
+      return "commits of \(subject) may wait for its secondary"
+    }
+    return seen?.health == .overloaded ? "\(subject) is overloaded" : nil
+  }
+}

@@ -1,0 +1,52 @@
+import APIDocuments
+import Cluster
+
+/// The head of `tercet status`: each cause with its effects and the next step, then whether visitors can be served.
+struct ProblemText {
+  let status: ClusterStatus
+  let terminal: Terminal
+
+  var lines: [String] {
+    guard !status.problems.isEmpty else {
+      return [terminal.paint("No problems.", .green)] + (status.visitors?.state == .ready ? [] : visitors)
+    }
+    // Older managers send only sentences.
+    guard let details = status.problemDetails else {
+      return status.problems.map { terminal.paint("! \($0)", .red) }
+    }
+    return details.indices.filter { details[$0].cause == nil }.flatMap { index in
+      group(details[index], effects: details.filter { $0.cause == index })
+    } + visitors
+  }
+
+  /// A message stays on one line, so that it can be searched for and its commands copied.
+  private func group(_ cause: ProblemDetail, effects: [ProblemDetail]) -> [String] {
+    [terminal.paint("! \(cause.message) [\(cause.code)]", .red)]
+      + effects.map { terminal.paint("  - \($0.message) [\($0.code)]", .yellow) }
+      + Self.wrapped("Next: \(cause.nextStep)", indent: "  ")
+  }
+
+  private var visitors: [String] {
+    guard let visitors = status.visitors else { return [] }
+    let colour: Terminal.Colour =
+      switch visitors.state {
+      case .ready: .green
+      case .down: .red
+      case .impaired, .unknown, .unrecognized: .yellow
+      }
+    return Self.wrapped(visitors.summary, indent: "").map { terminal.paint($0, colour) }
+  }
+
+  /// Breaks text at spaces into lines of 80 columns, but not within a quoted command.
+  private static func wrapped(_ text: String, indent: String) -> [String] {
+    var lines: [String] = []
+    for word in text.escapingControls.matches(of: #/(?:`[^`]*`|\S)+/#).map(\.output) {
+      if let last = lines.last, last.count + 1 + word.count <= 80 {
+        lines[lines.count - 1] += " " + word
+      } else {
+        lines.append(indent + word)
+      }
+    }
+    return lines
+  }
+}
