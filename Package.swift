@@ -350,7 +350,7 @@ let package = Package(
       "JSONKeyTests",
       [
         "tercet", "tercet-sim", "ManagerRuntime", "OperatorServer", "ZoneEndpoint", "SwarmAPI", "Monitoring",
-        arguments,
+        "Cluster", arguments,
       ],
       in: "Interfaces", exclude: ["json-keys.txt"]),
     // Runs the program, and is not linked with it.

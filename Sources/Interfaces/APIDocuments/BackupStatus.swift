@@ -59,8 +59,9 @@ public struct BackupStatus: Hashable, Codable, Sendable {
       case unrecognized(String)
 
       public static let names: KeyValuePairs<Self, String> = [
-        .succeeded: .succeeded, .failed: .failed, .damaged: .damaged, .foreignRepository: .foreignRepository,
-        .cancelled: .cancelled,
+        .succeeded: "succeeded", .failed: "failed", .damaged: "damaged",
+        .foreignRepository: "foreignRepository",
+        .cancelled: "cancelled",
       ]
     }
 
@@ -134,7 +135,7 @@ public struct BackupList: Hashable, Codable, Sendable {
       case unrecognized(String)
 
       public static let names: KeyValuePairs<Self, String> = [
-        .full: .full, .differential: .differential,
+        .full: "full", .differential: "differential",
       ]
     }
 

@@ -7,8 +7,8 @@ public struct DatabaseUpgradeStatus: Hashable, Codable, Sendable {
     case unrecognized(String)
 
     public static let names: KeyValuePairs<Self, String> = [
-      .checking: .checking, .checked: .checked, .converting: .converting, .upgraded: .upgraded,
-      .rollingBack: .rollingBack, .rolledBack: .rolledBack, .finished: .finished, .failed: .failed,
+      .checking: "checking", .checked: "checked", .converting: "converting", .upgraded: "upgraded",
+      .rollingBack: "rollingBack", .rolledBack: "rolledBack", .finished: "finished", .failed: "failed",
     ]
   }
 

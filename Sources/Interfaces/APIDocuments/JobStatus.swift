@@ -7,7 +7,7 @@ public struct JobStatus: Hashable, Codable, Sendable {
     case unrecognized(String)
 
     public static let names: KeyValuePairs<Self, String> = [
-      .cron: .cron, .replicatedJob: "replicated-job", .globalJob: "global-job", .disabled: .disabled,
+      .cron: "cron", .replicatedJob: "replicated-job", .globalJob: "global-job", .disabled: "disabled",
     ]
   }
 
@@ -48,7 +48,7 @@ public struct JobRunStatus: Hashable, Codable, Sendable {
     case unrecognized(String)
 
     public static let names: KeyValuePairs<Self, String> = [
-      .schedule: .schedule, .manual: .manual, .deploy: .deploy, .newNode: "newNode",
+      .schedule: "schedule", .manual: "manual", .deploy: "deploy", .newNode: "newNode",
     ]
   }
 
@@ -57,8 +57,9 @@ public struct JobRunStatus: Hashable, Codable, Sendable {
     case unrecognized(String)
 
     public static let names: KeyValuePairs<Self, String> = [
-      .waiting: .waiting, .running: .running, .succeeded: .succeeded, .failed: .failed, .stopped: .stopped,
-      .replaced: .replaced, .skipped: "skipped", .missed: .missed,
+      .waiting: "waiting", .running: "running", .succeeded: "succeeded", .failed: "failed",
+      .stopped: "stopped",
+      .replaced: "replaced", .skipped: "skipped", .missed: "missed",
     ]
   }
 
@@ -87,7 +88,7 @@ public struct JobRunStatus: Hashable, Codable, Sendable {
       case unrecognized(String)
 
       public static let names: KeyValuePairs<Self, String> = [
-        .running: .running, .succeeded: .succeeded, .failed: .failed, .stopped: .stopped, .lost: .lost,
+        .running: "running", .succeeded: "succeeded", .failed: "failed", .stopped: "stopped", .lost: "lost",
       ]
     }
 

@@ -96,6 +96,16 @@ struct LevelTests {
     #expect(Subject(restored: restored, understanding: .current).halts.isEmpty)
   }
 
+  @Test("a report's problems keep their codes, and their text is in the field that older managers read")
+  func problemCodes() throws {
+    var report = Report(description: Subject.described("b"), process: 5, sequence: 2, appliedIndex: 300)
+    report.problems = [Problem(.other, "x"), Problem(.unrecognized("later"), "y", subject: "s", node: "a")]
+    #expect(try Report(decoding: report.encoded()) == report)
+    var older = report
+    older.problems = report.problems.map(\.withoutCode)
+    #expect(report.encoded().starts(with: older.encoded()))
+  }
+
   @Test("a report with fields of a later version is read, with what this one knows")
   func laterReport() throws {
     var report = Report(description: Subject.described("b"), process: 5, sequence: 2, appliedIndex: 300)

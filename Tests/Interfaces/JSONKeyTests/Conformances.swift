@@ -3,19 +3,21 @@
 /// It reads the conformance records of the running program. Their layout is part of Swift's stable ABI
 /// (`docs/ABI/TypeMetadata.rst` in the compiler's repository).
 enum Conformances {
-  /// An enumeration without payloads.
+  /// An enumeration without payloads, or with one as an `OpenEnum` has.
   struct PlainEnum {
     let type: Any.Type
+    let hasPayload: Bool
+    /// The cases without a payload.
     let caseCount: Int
     let enclosingStruct: Any.Type?
 
-    /// Such a value is stored as the index of its case.
+    /// Without payloads, a value is stored as the index of its case.
     func cases<Value>(of type: Value.Type) -> [Value] {
       (0..<caseCount).map { index in withUnsafeBytes(of: index) { $0.load(as: Value.self) } }
     }
   }
 
-  /// Every non-generic enumeration without payloads that conforms to any protocol.
+  /// Every non-generic enumeration with at most one payload that conforms to any protocol.
   static func plainEnums() -> [PlainEnum] {
     var descriptors: Set<UnsafeRawPointer> = []
     withUnsafeMutablePointer(to: &descriptors) {
@@ -42,14 +44,14 @@ enum Conformances {
   }
 
   private static func plainEnum(_ descriptor: UnsafeRawPointer) -> PlainEnum? {
-    guard let type = self.type(descriptor, ofKind: .enumeration), (descriptor + 20).word & 0xff_ffff == 0
+    guard let type = self.type(descriptor, ofKind: .enumeration), (descriptor + 20).word & 0xff_ffff <= 1
     else {
       return nil
     }
     var parent = (descriptor + 4).relativeTarget
     while Kind(parent) == .anonymous { parent = (parent + 4).relativeTarget }
     return PlainEnum(
-      type: type, caseCount: Int((descriptor + 24).word),
+      type: type, hasPayload: (descriptor + 20).word & 0xff_ffff == 1, caseCount: Int((descriptor + 24).word),
       enclosingStruct: self.type(parent, ofKind: .structure))
   }
 

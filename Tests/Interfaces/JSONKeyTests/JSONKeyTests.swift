@@ -1,4 +1,5 @@
 import ArgumentParser
+import Cluster
 import Foundation
 import Repository
 import Testing
@@ -36,6 +37,11 @@ struct JSONKeyTests {
     func values(_ type: (some Encodable).Type) throws -> [String] {
       try found.cases(of: type).map { String(decoding: try JSONEncoder().encode($0), as: UTF8.self) }
     }
+    func names(_ type: (some OpenEnum).Type) throws -> [String] {
+      try type.names.map { String(decoding: try JSONEncoder().encode($0.key), as: UTF8.self) }
+    }
+    if let type = found.type as? any OpenEnum.Type { return try names(type) }
+    guard !found.hasPayload else { return [] }
     if let type = found.type as? any CodingKey.Type { return keys(type) }
     if let type = found.type as? any Encodable.Type { return try values(type) }
     return []
@@ -48,6 +54,26 @@ struct JSONKeyTests {
         let words = line.split(separator: " ").map(String.init)
         return (words[0], Set(words.dropFirst()))
       })
+  }
+
+  @Test("an open enumeration names each case once, and passes an unknown value on unchanged")
+  func openEnums() throws {
+    func check<Value: OpenEnum>(_ type: Value.Type, cases: Int) throws {
+      #expect(Set(type.names.map(\.key)).count == cases, "\(type) has a case without a name")
+      #expect(Set(type.names.map(\.value)).count == type.names.count && type.names.count == cases, "\(type)")
+      for (value, name) in Array(type.names) + [(key: Value.unrecognized("later"), value: "later")] {
+        let json = Data("\"\(name)\"".utf8)
+        #expect(try JSONDecoder().decode(type, from: json) == value)
+        #expect(try JSONEncoder().encode(value) == json)
+      }
+    }
+    var count = 0
+    for found in Conformances.plainEnums() {
+      guard let type = found.type as? any OpenEnum.Type else { continue }
+      try check(type, cases: found.caseCount)
+      count += 1
+    }
+    #expect(count > 20)
   }
 
   @Test("no pinned key or value has been renamed or removed")

@@ -9,10 +9,10 @@ import Testing
 @Suite("The status lists each problem once")
 struct DiagnosisTests {
   /// The status after the leader, c, has reported these notes of its controllers.
-  private static func status(_ manager: FakeManager, notes: [String]) async -> ClusterStatus {
+  private static func status(_ manager: FakeManager, notes: [Problem]) async -> ClusterStatus {
     manager.updateReport(of: "c") { $0.problems = notes }
     let status = ViewReader(await manager.view()).status
-    #expect(status.nodes.last?.problems == notes, "a node's own list is complete")
+    #expect(status.nodes.last?.problems == notes.map(\.message), "a node's own list is complete")
     return status
   }
 
@@ -26,7 +26,7 @@ struct DiagnosisTests {
     let manager = FakeManager.withDatabase()
     manager.decide(.health(node: "b", .lost))
     let lost = "node b in zone zone-b is lost"
-    let status = await Self.status(manager, notes: [lost])
+    let status = await Self.status(manager, notes: [Problem(.nodeLost, lost, subject: "b", node: "b")])
     #expect(status.problems.filter { $0.contains("is lost") } == [lost])
   }
 
@@ -39,7 +39,8 @@ struct DiagnosisTests {
     ]
     for (mode, note) in steps {
       try await Self.change(manager, to: mode)
-      let status = await Self.status(manager, notes: [note])
+      let status = await Self.status(
+        manager, notes: [Problem(.databaseNotReplicated, note, subject: "plone")])
       let expected = "database plone is not replicated: \(status.databases[0].summary)"
       #expect(status.problems.filter { $0.contains("plone") } == [expected])
     }
@@ -50,14 +51,19 @@ struct DiagnosisTests {
     let manager = FakeManager.withDatabase()
     try await Self.change(manager, to: .solo(primary: "a"))
     manager.updateServer(on: "a") { $0.server = .stopped }
-    let status = await Self.status(manager, notes: ["database plone: its only server, on a, is not up"])
+    let status = await Self.status(
+      manager,
+      notes: [
+        Problem(.databaseNotWritable, "database plone: its only server, on a, is not up", subject: "plone")
+      ])
     #expect(status.problems.filter { $0.contains("plone") } == ["database plone is not writable: alone on a"])
   }
 
   @Test("an unreachable cache is listed once")
   func cache() async {
     let status = await Self.status(
-      .withDatabase(), notes: ["cache cache-a does not answer; its pages may be stale"])
+      .withDatabase(),
+      notes: [Problem(.cacheUnreachable, "cache cache-a does not answer", subject: "cache-a")])
     #expect(
       status.problems.filter { $0.contains("cache-a") } == [
         "cache cache-a is unreachable (no purges pending)"
@@ -69,9 +75,10 @@ struct DiagnosisTests {
     let manager = FakeManager.withDatabase()
     try await Self.change(manager, to: .solo(primary: "a"))
     let notes = [
-      "database plone: b is held back after dropping out 3 times in a row", "node b in zone zone-b is lost",
+      Problem(.databaseHeldBack, "database plone: b is held back", subject: "plone", node: "b"),
+      Problem(.nodeLost, "node b in zone zone-b is lost", subject: "b", node: "b"),
     ]
     let status = await Self.status(manager, notes: notes)
-    #expect(status.problems.filter { $0.hasPrefix("node c: ") } == notes.map { "node c: \($0)" })
+    #expect(status.problems.filter { $0.hasPrefix("node c: ") } == notes.map { "node c: \($0.message)" })
   }
 }

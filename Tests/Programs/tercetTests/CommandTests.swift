@@ -504,7 +504,7 @@ struct CommandTests {
       let lines = tool.output.split(separator: "\n", omittingEmptySubsequences: false)
       try #require(lines.count > 2, "\(tool)")
       #expect(lines[0] == "lab-1f2e3d4c, led by c (zone zone-c), term 3, index 9")
-      #expect(lines[1] == "! service shop/web: 0 of 2 tasks ready")
+      #expect(lines[1] == "! service shop/web: 0 of 2 tasks ready [service_degraded]")
       #expect(lines.allSatisfy { $0.count <= 80 })
       for word in ["MANAGER", "shop/web", "0/2", "plone", "sync", "cache-a"] {
         #expect(tool.output.contains(word))
@@ -512,6 +512,21 @@ struct CommandTests {
       let json = try await ana.tercet("status", "--json")
       let status = try JSONDecoder().decode(ClusterStatus.self, from: Data(json.output.utf8))
       #expect(status.leader?.name == "c" && status.managers.count == 3)
+    }
+  }
+
+  @Test("status --check exits with 6 while there is a problem, also with --json")
+  func statusCheck() async throws {
+    let manager = Self.scene()
+    for node in ["a", "b"] { manager.updateReport(of: node) { $0.caches[0].isReachable = true } }
+    try await Operator.withManager(manager) { ana async throws in
+      #expect(try await ana.tercet("status", "--check").code == 0)
+      manager.decide(.health(node: "b", .lost))
+      let text = try await ana.tercet("status", "--check")
+      #expect(text.code == 6 && text.output.contains("[node_lost]"))
+      let json = try await ana.tercet("status", "--check", "--json")
+      let status = try JSONDecoder().decode(ClusterStatus.self, from: Data(json.output.utf8))
+      #expect(json.code == 6 && status.problemDetails?.first?.code == .nodeLost)
     }
   }
 

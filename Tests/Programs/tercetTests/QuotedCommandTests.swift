@@ -16,43 +16,83 @@ struct QuotedCommandTests {
     "deploy/examples/shop/stack.yml",
   ]
 
+  /// The README, the manual, and the pages of the examples.
   private static let files: [String] = {
-    let directory = repository.appending(path: "deploy/docs").path
-    let pages = ((try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? [])
-      .filter { $0.hasSuffix(".md") }.map { "deploy/docs/\($0)" }
-    return Set(filesWithCommands + pages + ["deploy/varnish/README.md"]).sorted()
+    let paths = (try? FileManager.default.subpathsOfDirectory(atPath: Repository.url("deploy").path)) ?? []
+    return Set(filesWithCommands + paths.filter { $0.hasSuffix(".md") }.map { "deploy/\($0)" }).sorted()
   }()
 
-  private static let commands: [any ParsableCommand.Type] =
-    Tercet.configuration.subcommands.flatMap { [$0] + $0.configuration.subcommands }
+  private static func descendants(of command: any ParsableCommand.Type) -> [any ParsableCommand.Type] {
+    command.configuration.subcommands.flatMap { [$0] + descendants(of: $0) }
+  }
 
-  @Test("a document's commands are such as the program takes", arguments: files)
+  @Test("every command line in a document parses", arguments: files)
   func documents(_ document: String) throws {
     let text = try String(contentsOf: Self.repository.appending(path: document), encoding: .utf8)
-    let quoted = Quoted.commands(in: text)
-    if Self.filesWithCommands.contains(document) { #expect(!quoted.isEmpty, "no command was found") }
-    for words in quoted { Self.check(words) }
+    if Self.filesWithCommands.contains(document) {
+      #expect(!Quoted.commands(in: text).isEmpty, "no command was found")
+    }
+    #expect(Self.errors(in: text) == [])
   }
 
-  @Test("the examples of the help texts are such as the program takes")
+  @Test("every command line in the help texts parses")
   func helpTexts() {
-    let quoted = Self.commands.flatMap { Quoted.commands(in: $0.configuration.discussion) }
-    #expect(quoted.count > 20)
-    for words in quoted { Self.check(words) }
+    let texts = Self.descendants(of: Tercet.self).map { $0.configuration.discussion }
+    #expect(texts.flatMap(Quoted.commands).count > 20)
+    #expect(texts.flatMap(Self.errors) == [])
   }
 
-  private static func check(_ words: [String]) {
-    #expect(throws: Never.self, "tercet \(words.joined(separator: " "))") {
-      do {
-        _ = try Tercet.parseAsRoot(words)
-      } catch {
-        throw Refused(description: Tercet.message(for: error))
-      }
+  @Test("every command in a problem's next step parses")
+  func nextSteps() throws {
+    let file = Repository.url("Sources/Interfaces/ServerSupport/View/ProblemCode+Advice.swift")
+    let text = try String(contentsOf: file, encoding: .utf8).replacing(#/\\\(\w+\)/#, with: "shop/web")
+    #expect(Quoted.inlineCommands(in: text).count > 20)
+    #expect(Self.errors(in: text) == [])
+  }
+
+  @Test(
+    "a wrong command is noticed",
+    arguments: [
+      "Run `tercet explode`.", "Run `tercet network status`.", "Run `tercet promote --explode`.",
+      "Run `tercet db restart NAME [--explode]`.", "Run `tercet\nstatus now`.",
+      "Run `tercet scale shop/web`.",
+      "Run `tercet db reinit NAME`.", "    tercet promote", "```sh\ntercet status --explode\n```",
+      "    sudo tercet explode",
+    ])
+  func wrong(_ text: String) { #expect(Self.errors(in: text).count == 1) }
+
+  /// A command in a code block must be complete. So must one in a sentence, unless it only names a command or options.
+  private static func errors(in text: String) -> [String] {
+    Quoted.commands(in: text).compactMap(error)
+      + Quoted.inlineCommands(in: text).compactMap { isReference($0) ? nil : error($0) }
+  }
+
+  private static func error(_ words: [String]) -> String? {
+    do {
+      _ = try Tercet.parseAsRoot(
+        words.map { word in samples.reduce(word) { $0.replacing($1.key, with: $1.value) } })
+      return nil
+    } catch {
+      // A request for help is thrown too.
+      if Tercet.exitCode(for: error).isSuccess { return nil }
+      return "tercet \(words.joined(separator: " ")): \(Tercet.message(for: error))"
     }
   }
 
-  private struct Refused: Error, CustomStringConvertible {
-    let description: String
+  /// Values for the placeholders that are not valid as they stand.
+  private static let samples: KeyValuePairs = ["STACK": "shop", "SERVICE": "web", "=N": "=2", "NAME": "shop"]
+
+  /// Whether the words are a command's name followed only by options that it has, such as `promote --on`.
+  private static func isReference(_ words: [String]) -> Bool {
+    var command: any ParsableCommand.Type = Tercet.self
+    var rest = words[...]
+    while let next = command.configuration.subcommands.first(where: { $0._commandName == rest.first }) {
+      (command, rest) = (next, rest.dropFirst())
+    }
+    let options = Tercet.helpMessage(for: command, columns: 1_000).split(separator: "\n")
+      .filter { $0.hasPrefix("  -") }.flatMap { $0.dropFirst(2).split(separator: "  ").prefix(1) }
+      .flatMap { $0.matches(of: #/--?[\w-]+/#).map { String($0.output) } }
+    return rest.allSatisfy(options.contains)
   }
 
   @Test("commands are found as people write them")
@@ -72,26 +112,50 @@ struct QuotedCommandTests {
         ["plan", "--stack", "example", "stack.yml"], ["status"], ["drain", "a"], ["activate", "a"],
         ["maintain", "--run", "a && b"], ["join", "-"], ["purge", "a b", "/c"],
       ])
+    #expect(
+      Quoted.inlineCommands(
+        in: "Run `tercet db psql NAME [--replica]` or `tercet log \\| head`, not `tercetd`.") == [
+          ["db", "psql", "NAME"], ["db", "psql", "NAME", "--replica"], ["log"],
+        ])
   }
 }
 
-/// Finds command lines of tercet in a text: lines that are indented, of which each is one or several commands.
+/// Finds the command lines of tercet in a text.
 private enum Quoted {
+  /// Those in indented or fenced code blocks.
   static func commands(in text: String) -> [[String]] {
-    let whole = text.replacing(#/\\\n\s*/#, with: " ")
-    let lines = whole.split(separator: "\n").filter {
-      $0.hasPrefix("  ") || $0.hasPrefix("#  ") || $0.hasPrefix("$ ")
-    }
-    return lines.flatMap { $0.matches(of: #/(?:'[^']*'|"[^"]*"|(?!&&|\s<\s)[^;|])+/#) }.compactMap {
-      command(in: String($0.0.trimmingPrefix("&")))
+    var isFenced = false
+    return text.replacing(#/\\\n\s*/#, with: " ").split(separator: "\n").flatMap { line -> [[String]] in
+      if line.drop(while: \.isWhitespace).hasPrefix("```") { isFenced.toggle() }
+      let isCode = isFenced || line.hasPrefix("  ") || line.hasPrefix("#  ") || line.hasPrefix("$ ")
+      return isCode ? commands(inLine: String(line)) : []
     }
   }
 
-  /// The words after `tercet`, if that is what the command runs: only a prompt, settings, or `deploy/lab exec` and
-  /// `do` may stand before it.
+  /// Those between backticks, also across a line break.
+  static func inlineCommands(in text: String) -> [[String]] {
+    text.replacing(#/(?s)```.*?```/#, with: "").matches(of: #/`([^`]+)`/#).flatMap {
+      commands(inLine: String($0.1).replacing("\n", with: " ").replacing("\\|", with: "|"))
+    }
+  }
+
+  /// A line may have several commands. One with `[optional parts]` counts without them, and with each.
+  private static func commands(inLine line: String) -> [[String]] {
+    guard line.contains("tercet") else { return [] }
+    return line.matches(of: #/(?:'[^']*'|"[^"]*"|(?!&&|\s[<>]\s)[^;|])+/#).flatMap { match -> [[String]] in
+      let text = String(match.0.trimmingPrefix("&"))
+      let optional = #/\s\[([^\]]*)\]/#
+      let required = text.replacing(optional, with: "")
+      return ([required] + text.matches(of: optional).map { "\(required) \($0.1)" }).compactMap(command)
+    }
+  }
+
+  /// The words after `tercet`, if that is what the command runs: only a prompt, settings, or `deploy/lab exec`,
+  /// `sudo` and `do` may stand before it.
   private static func command(in text: String) -> [String]? {
     guard
-      let match = text.firstMatch(of: #/^[#\s$]*((do|\w+=\S+|deploy/lab\s+exec\s+\S+)\s+)*tercet\s+(.*)$/#)
+      let match = text.firstMatch(
+        of: #/^[#\s$]*((do|sudo|\w+=\S+|deploy/lab\s+exec\s+\S+)\s+)*tercet\s+(.*)$/#)
     else {
       return nil
     }

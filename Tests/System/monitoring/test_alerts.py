@@ -10,12 +10,34 @@ from checks import check, wait_until
 pytestmark = pytest.mark.lab(shop.Shop())
 
 
+def check_status_of_lost(zone):
+    other = "b" if zone == "a" else "a"
+
+    def head():
+        text = lab.tercet("status", "--check", "--manager", other, exit_codes=(6,))
+        return text.split("\n\n")[0].splitlines()[1:]
+
+    def causes():
+        return [line for line in head() if line.startswith("!")]
+
+    lost = f"! node {zone} in zone {zone} is lost [node_lost]"
+    wait_until("the status has one cause", lambda: causes() == [lost])
+    served = f"Visitors can be served through {other}:"
+    wait_until("it names the zone that serves", lambda: any(line.startswith(served) for line in head()))
+    lines = head()
+    print("\n".join(lines))
+    effects = {line.split()[-1] for line in lines if line.startswith("  - ")}
+    check({"[manager_unreachable]", "[database_not_replicated]"} <= effects, "the effects are below the cause")
+    check(lines[0] == lost and any(line.startswith("  Next: ") for line in lines), "so is the next step")
+
+
 def test_zone_cut(receivers):
-    """The primary's zone is cut off: one alert names it, and the failover has a trace."""
+    """The primary's zone is cut off: one alert and one cause in the status name it, and the failover has a trace."""
     zone = shop.database()["primary"]
     alert = receivers.await_alert("node_lost", since=lab.cut(zone))
     check(f"in zone {zone} is unreachable" in alert["summary"] and "failed over" in alert["summary"], "it names both")
     wait_until("the node is lost", lambda: "lost" in [each["health"] for each in lab.status()["nodes"]])
+    check_status_of_lost(zone)
     lab.run("heal")
     shop.wait_until_healthy()
     receivers.check_single(alert)

@@ -106,6 +106,7 @@ def test_dashboard(receivers):
         zone = shop.database()["primary"]
         lab.cut(zone)
         wait_until("problems come first", lambda: f"node {zone} in zone {zone} is lost" in text("#problems"))
+        wait_until("with effects and next step", lambda: "not replicated" in text(".cause ul") and text(".cause p"))
         wait_until("the zone is lost", lambda: f"Zone {zone}" in text(".zone.lost") and "down" in text(".zone.lost"))
         wait_until("the alert is listed", lambda: "firing" in text("#alerts"))
         screenshot("zone-cut")

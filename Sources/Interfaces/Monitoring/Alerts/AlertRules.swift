@@ -108,14 +108,14 @@ package struct AlertRules {
   /// One finding for each database and kind, however many servers or objects it concerns.
   private var servers: [Finding] {
     status.databases.flatMap { database in
-      var kinds: Set<String> = []
+      var kinds: Set<DatabaseStatus.Finding.Kind> = []
       return database.servers.flatMap { server in
         (server.findings ?? []).filter { kinds.insert($0.kind).inserted }.map { found in
           // A standby's restart with higher limits ends a pause within seconds.
           Finding(
             "\(found.kind):\(database.name)", "database_unsafe",
             "database \(database.name) on \(server.node): \(found.message)",
-            holdMilliseconds: found.kind == ServerFinding.Kind.replay.rawValue ? 30_000 : 0)
+            holdMilliseconds: found.kind == .replay ? 30_000 : 0)
         }
       }
     }

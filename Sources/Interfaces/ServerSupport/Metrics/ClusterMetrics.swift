@@ -103,7 +103,7 @@ package struct ClusterMetrics {
     text.family(
       "tercet_database_mode", .gauge, help: "Always 1; the label gives the database's committed mode.")
     for database in databases {
-      text.sample(1, labels: labels(database) + [MetricLabel("mode", database.mode)])
+      text.sample(1, labels: labels(database) + [MetricLabel("mode", "\(database.mode)")])
     }
     text.family(
       "tercet_database_epoch", .gauge, help: "Increases with each state transition of the database.")

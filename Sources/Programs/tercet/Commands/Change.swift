@@ -40,7 +40,7 @@ struct Change {
 
   /// Ends a command that found nothing to change in the state at `index`.
   func skip(at index: UInt64, _ sentence: String) {
-    let report = ChangeReport(index: index, outcome: IntentReply.Outcome.unchanged.rawValue, result: "done")
+    let report = ChangeReport(index: index, outcome: .unchanged, result: "done")
     Terminal.standardOutput.line(cluster.json ? JSON.text(report) : sentence)
   }
 
@@ -53,7 +53,7 @@ struct Change {
   }
 
   private func printResult(_ reply: IntentReply, result: String, _ sentence: String) {
-    let report = ChangeReport(index: reply.index, outcome: reply.outcome.rawValue, result: result)
+    let report = ChangeReport(index: reply.index, outcome: reply.outcome, result: result)
     Terminal.standardOutput.line(cluster.json ? JSON.text(report) : sentence)
   }
 }
@@ -61,7 +61,7 @@ struct Change {
 /// The `--json` output of commands that change the cluster.
 private struct ChangeReport: Encodable {
   let index: UInt64
-  let outcome: String
+  let outcome: IntentReply.Outcome
   /// `done`, `detached`, `rolledBack`, `unfinished` or `failed`.
   let result: String
 }

@@ -145,7 +145,7 @@ struct ImageCommand: ParsableCommand {
     for image in images {
       table.add([
         image.names.map { String($0.prefix { $0 != "@" }) }.joined(separator: ", "), ImagePin.short(image.id),
-        image.node, PushProgress.size(image.bytes), image.source.rawValue,
+        image.node, PushProgress.size(image.bytes), "\(image.source)",
         image.services.joined(separator: ", "),
       ])
     }

@@ -21,7 +21,7 @@ struct ManagerCommand: AsyncParsableCommand {
       var table = TextTable(["id", "manager", "zone", "part", "applied", "remark"])
       for manager in status.managers {
         table.add([
-          manager.id.map(String.init) ?? "-", manager.name, manager.zone, manager.part ?? "-",
+          manager.id.map(String.init) ?? "-", manager.name, manager.zone, manager.part.map { "\($0)" } ?? "-",
           manager.appliedIndex.map(String.init) ?? "-",
           manager.diagnostic ?? (manager.reachable ? "" : "not reachable from \(status.answeredBy)"),
         ])

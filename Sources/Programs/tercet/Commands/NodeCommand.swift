@@ -23,7 +23,7 @@ struct NodeCommand: ParsableCommand {
       ])
       for node in list.nodes {
         table.add([
-          node.name, node.zone, node.address, node.health, node.availability,
+          node.name, node.zone, node.address, "\(node.health)", "\(node.availability)",
           node.isWorker == true ? "-" : node.isLeader ? "leader" : "follower",
           node.runsContainers ? "\(node.tasks)" : "-",
           node.labels.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }.joined(separator: ", "),

@@ -8,8 +8,8 @@ enum JobText {
     for job in jobs {
       let zone = job.timeZone.map { $0 == "UTC" ? "" : " (\($0))" } ?? ""
       table.add([
-        job.name, job.schedule.map { $0 + zone } ?? job.kind, job.nextDueMilliseconds.map(time) ?? "-",
-        job.active.last?.state ?? "idle",
+        job.name, job.schedule.map { $0 + zone } ?? "\(job.kind)", job.nextDueMilliseconds.map(time) ?? "-",
+        job.active.last.map { "\($0.state)" } ?? "idle",
         job.last.map { "\($0.state), \(time($0.lastDueMilliseconds))" } ?? "-",
       ])
     }
@@ -24,7 +24,7 @@ enum JobText {
         run.count > 1 ? "\(run.count)\(more) due times through \(time(run.lastDueMilliseconds)): " : ""
       let nodes = Set(run.tasks.map(\.node)).sorted().joined(separator: ",")
       table.add([
-        String(run.run), time(run.dueMilliseconds), run.trigger, run.state, duration(of: run),
+        String(run.run), time(run.dueMilliseconds), "\(run.trigger)", "\(run.state)", duration(of: run),
         nodes.isEmpty ? "-" : nodes, range + (run.reason ?? ""),
       ])
     }
@@ -37,7 +37,7 @@ enum JobText {
     var table = TextTable(["job", "state", "last run", "next"])
     for job in jobs {
       table.add([
-        job.name, job.active.last?.state ?? "idle", job.last?.state ?? "-",
+        job.name, job.active.last.map { "\($0.state)" } ?? "idle", job.last.map { "\($0.state)" } ?? "-",
         job.nextDueMilliseconds.map(time) ?? "-",
       ])
     }
@@ -51,7 +51,7 @@ enum JobText {
         ProgressDisplay.Item(
           name:
             "  \(name).\(task.slot) on \(task.node)\(task.attempt > 1 ? ", attempt \(task.attempt)" : "")",
-          text: task.state + (task.message.map { ": \($0)" } ?? ""))
+          text: "\(task.state)" + (task.message.map { ": \($0)" } ?? ""))
       }
   }
 

@@ -142,7 +142,7 @@ struct MaintenanceRun {
       if found.isEmpty, ContinuousClock.now - lastObstacle >= steady { return }
       if !found.isEmpty {
         shown = found
-        display.show([.init(name: "waiting until \(goal)", text: found.joined(separator: "; "))])
+        display.show(found.map { .init(name: "waiting until \(goal)", text: $0) })
       }
       guard ContinuousClock.now < deadline else {
         throw CommandFailure(.unfinished, "waited \(timeout) until \(goal): \(shown.joined(separator: "; "))")

@@ -12,7 +12,7 @@ extension PlacementForecast {
       return "\n" + terminal.paint("! The cluster would refuse this: \(refusal)", .red) + "\n"
     }
     let unplaced = unplaceable.map {
-      terminal.paint("! No node can take \($0.kind.rawValue) \($0.name): \($0.reason)", .red)
+      terminal.paint("! No node can take \($0.kind) \($0.name): \($0.reason)", .red)
     }
     return [unplaced, zoneLoss.flatMap { $0.lines(terminal) }].filter { !$0.isEmpty }
       .map { "\n" + $0.joined(separator: "\n") + "\n" }.joined()
@@ -22,7 +22,7 @@ extension PlacementForecast {
 extension PlacementForecast.ZoneLoss {
   fileprivate func lines(_ terminal: Terminal) -> [String] {
     let effects =
-      stops.map { terminal.paint("  \($0.kind.rawValue) \($0.name) stops: \($0.reason)", .yellow) }
+      stops.map { terminal.paint("  \($0.kind) \($0.name) stops: \($0.reason)", .yellow) }
       + restarts.map { "  service \($0) restarts in another zone" }
     return ["If zone \(zone) is lost:" + (effects.isEmpty ? " nothing stops" : "")] + effects
   }

@@ -20,7 +20,7 @@ struct DeployGoal: Goal {
     guard progress == .done else { return progress }
     // A repeated deploy starts no run, and must not pass for the failed one.
     for service in report.services where services.names.contains(service.name) {
-      guard let job = service.job, job.kind.hasSuffix("-job"), job.replicas != 0,
+      guard let job = service.job, job.kind == .replicatedJob || job.kind == .globalJob, job.replicas != 0,
         job.lastRequested?.state == .failed
       else { continue }
       return .failed(

@@ -48,7 +48,7 @@ struct ServicesGoal: Goal {
       + service.tasks.map { task in
         ProgressDisplay.Item(
           name: "  \(service.name).\(task.slot)\(task.desired ? "" : " (old)")",
-          text: "\(task.phase.rawValue) on \(task.node), \(task.image)\(task.message.map { ": \($0)" } ?? "")"
+          text: "\(task.phase) on \(task.node), \(task.image)\(task.message.map { ": \($0)" } ?? "")"
         )
       }
   }

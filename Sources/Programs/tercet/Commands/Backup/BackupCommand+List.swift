@@ -32,7 +32,7 @@ extension BackupCommand {
       var table = TextTable(["backup", "type", "ended", "database", "stored", "postgres", "stanza"])
       for backup in list.backups {
         table.add([
-          backup.label, backup.type, String(ClockTime.text(backup.endedMilliseconds).dropLast(4)),
+          backup.label, "\(backup.type)", String(ClockTime.text(backup.endedMilliseconds).dropLast(4)),
           DatabaseStatus.size(backup.databaseBytes), DatabaseStatus.size(backup.storedBytes),
           backup.postgresVersion,
           backup.stanza,

@@ -37,7 +37,7 @@ extension DatabaseCommand {
       var table = TextTable(["time", "epoch", "mode", "summary", "reason"])
       for transition in history.transitions {
         table.add([
-          ClockTime.text(transition.wallClockMilliseconds), String(transition.epoch), transition.mode,
+          ClockTime.text(transition.wallClockMilliseconds), String(transition.epoch), "\(transition.mode)",
           transition.summary, transition.reason ?? "-",
         ])
       }

@@ -1,0 +1,50 @@
+import APIDocuments
+import Cluster
+import Foundation
+import Repository
+import Testing
+
+@testable import tercet
+
+@Suite("Problems in the status and in the manual")
+struct ProblemTests {
+  @Test("every problem code has one complete entry in the manual, and every entry a code")
+  func manual() throws {
+    let text = try String(contentsOf: Repository.url("deploy/docs/troubleshooting.md"), encoding: .utf8)
+    let rows = text.split(separator: "\n").filter {
+      $0.hasPrefix("|") && !$0.hasPrefix("| Code |") && !$0.hasPrefix("|---")
+    }
+    let cells = rows.map { $0.split(separator: "|").map { $0.trimmingCharacters(in: .whitespaces) } }
+    for row in cells { #expect(row.count == 4 && !row.contains(""), "\(row)") }
+    let (entries, codes) = (cells.compactMap(\.first), ProblemCode.names.map { "`\($0.value)`" })
+    #expect(Set(entries).symmetricDifference(codes) == [])
+    #expect(entries.count == codes.count)
+  }
+
+  private static func lines(_ keys: String) throws -> [String] {
+    let json = """
+      {"cluster": "x", "answeredBy": "a", "isCurrent": true, "unconfirmedMilliseconds": 0, "term": 1,
+       "commitIndex": 1, "appliedIndex": 1, "managers": [], "nodes": [], "stacks": [], "services": [],
+       "databases": [], "caches": [], "problems": ["effect", "cause"] \(keys)}
+      """
+    let status = try JSONDecoder().decode(ClusterStatus.self, from: Data(json.utf8))
+    return ProblemText(status: status, terminal: .pipe).lines
+  }
+
+  @Test("an older manager's problems are listed as it sends them")
+  func olderManager() throws {
+    #expect(try Self.lines("") == ["! effect", "! cause"])
+  }
+
+  @Test("a cause precedes its effects and its next step, also with a newer manager's codes")
+  func newerManager() throws {
+    let lines = try Self.lines(
+      """
+      , "problemDetails": [
+          {"code": "later", "message": "cause", "nextStep": "Do this."},
+          {"code": "node_lost", "message": "effect", "cause": 0, "nextStep": "Not this."}],
+        "visitors": {"state": "later", "summary": "Visitors wait.", "nodes": []}
+      """)
+    #expect(lines == ["! cause [later]", "  - effect [node_lost]", "  Next: Do this.", "Visitors wait."])
+  }
+}
