@@ -55,7 +55,7 @@ struct AlertRulesTests {
         "node a in zone a is unreachable; database db failed over from a to b and has no second copy"
       ])
     open = ["node:a"]
-    for health in [.lost, .ready] {
+    for health in [ClusterStatus.Node.Health.lost, .ready] {
       status.nodes[0].health = health
       #expect(findings.map(\.key) == ["node:a"])
     }
@@ -67,7 +67,9 @@ struct AlertRulesTests {
   mutating func serverFindings() {
     status.databases[0].servers = ["a", "b"].map { node in
       var server = DatabaseStatus.Server(node: node, role: .primary)
-      server.findings = ServerFinding.Kind.allCases.map { .init(kind: $0.rawValue, message: "text") }
+      server.findings = ServerFinding.Kind.allCases.map {
+        .init(kind: .init(rawValue: $0.rawValue), message: "text")
+      }
       return server
     }
     #expect(findings.map(\.key) == ServerFinding.Kind.allCases.map { "\($0.rawValue):db" })
