@@ -48,7 +48,7 @@ struct ServicesGoal: Goal {
       + service.tasks.map { task in
         ProgressDisplay.Item(
           name: "  \(service.name).\(task.slot)\(task.desired ? "" : " (old)")",
-          text: "\(task.phase.rawValue) on \(task.node), \(task.image)\(task.message.map { ": \($0)" } ?? "")"
+          text: "\(task.phase) on \(task.node), \(task.image)\(task.message.map { ": \($0)" } ?? "")"
         )
       }
   }
@@ -77,6 +77,7 @@ extension RolloutStatus.Phase {
     case .completed: "completed"
     case .rollingBack: "rolling back"
     case .rolledBack: "rolled back"
+    case .unrecognized(let word): word
     }
   }
 }
