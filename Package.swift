@@ -193,7 +193,10 @@ let package = Package(
     module("LoadBalancer", ["Cluster", "Raft", "Support", nio, nioPosix, subprocess, system, logging]),
     module(
       "NodeNetwork",
-      ["Cluster", "Raft", "Support", httpClient, nio, nioHTTP1, nioPosix, subprocess, system, logging]),
+      [
+        "Cluster", "Raft", "Support", "CMount", httpClient, nio, nioHTTP1, nioPosix, subprocess, system,
+        logging,
+      ]),
     // The shell.
     module("LogStore", ["Raft", "WireFormat", "CSQLite", "PlantedBugs"]),
     module("ClusterAuthority", ["Support", x509, crypto, asn1]),

@@ -7,6 +7,8 @@ public struct DriverSettings: Hashable, Sendable {
   /// The caches that run in this node's containers. Nil while the containers cannot be seen: the driver keeps the
   /// endpoints that it has.
   public var caches: [CacheEndpoint]?
+  /// Nil while the node has no active cluster network.
+  public var dataPath: DataPathTargets?
 
   public init() {}
 }

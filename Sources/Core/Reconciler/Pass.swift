@@ -23,6 +23,11 @@ struct LocalFacts {
   var launching: [TaskID] = []
   /// The tasks for which the node's network is set up.
   var networkedTasks: [TaskID] = []
+  /// The service addresses that this process has given to the load balancer.
+  var routing: ServiceRouting?
+  var isBalancerDown = false
+  /// The node's database servers.
+  var databases: [DatabaseObservation] = []
 }
 
 /// The actions that one pass starts, numbered across all resources.

@@ -33,6 +33,7 @@ package struct Reconciler: Sendable {
     var facts = LocalFacts()
     network.share(&facts)
     services.share(&facts)
+    databases.share(&facts)
     return facts
   }
 
@@ -123,6 +124,7 @@ package struct Reconciler: Sendable {
   package mutating func changedDriverSettings(_ state: State) -> DriverSettings? {
     var settings = DriverSettings()
     databases.configure(&settings, state)
+    settings.dataPath = network.network.dataPathTargets
     settings.caches = caches.serviceCaches(state, containers: services.containers)
     guard settings != driverSettings else { return nil }
     driverSettings = settings

@@ -8,6 +8,7 @@ import NIOPosix
 
 /// The actor guards the plan that is in force. The reconciler sends one plan at a time.
 public actor NodeNetwork {
+  public nonisolated let dataPath = DataPathProbe()
   private let group: any EventLoopGroup
   private let resolver = Resolver()
   /// Nil before the first plan and after a fault: the next plan is then applied in full.

@@ -11,6 +11,8 @@ struct PacketFilter {
   private var topology: NetworkPlan.Topology { plan.topology }
   private var gateway: IPv4 { topology.local.subnet.gateway }
   private var gateways: String { list([gateway] + topology.peers.map(\.subnet.gateway)) }
+  private var probe: IPv4 { topology.local.subnet.probeAddress }
+  private var probes: String { list([probe] + topology.peers.map(\.subnet.probeAddress)) }
   private var nodes: String { list(([topology.local] + topology.peers).map(\.address)) }
   private var underlay: String { topology.isOverIPv6 ? "ip6" : "ip" }
 
@@ -26,7 +28,13 @@ struct PacketFilter {
         chain("prerouting", "nat hook prerouting priority -101", prerouting),
         chain("output", "nat hook output priority -101", ["ip daddr \(topology.serviceRange) goto services"]),
         chain("postrouting", "nat hook postrouting priority 99", postrouting),
-      ]) + table("bridge", [chain("forward", "filter hook forward priority filter", bridged)])
+      ])
+      + table(
+        "bridge",
+        [
+          chain("sources", "filter hook prerouting priority filter", bridgedSources),
+          chain("forward", "filter hook forward priority filter", bridged),
+        ])
   }
 
   /// Only containers, other nodes and the host itself send into the range, each from its own addresses.
@@ -62,7 +70,13 @@ struct PacketFilter {
       "ct state established,related accept",
       "ct status dnat accept",
       "iifname \(tunnel) ip saddr \(gateways) accept",
+      "ip saddr \(probes) tcp dport \(ClusterNetwork.probeTaskPort) accept",
     ] + segments + ["ip daddr \(topology.serviceRange) ct state new reject", "drop"]
+  }
+
+  /// The probe reaches every service address, so no container may use its address.
+  private var bridgedSources: [String] {
+    ["ip saddr \(probe) iifname != \"\(ClusterNetwork.probeDevice)\" drop"]
   }
 
   /// Containers of one node share a bridge, which the `inet` hooks see only where br_netfilter is on.
@@ -77,6 +91,7 @@ struct PacketFilter {
     [
       "iifname != \(bridge) accept",
       "ip daddr \(gateway) meta l4proto { tcp, udp } th dport 53 dnat ip to \(gateway):\(ClusterNetwork.resolverPort)",
+      "ip daddr \(topology.serviceRange) ip saddr \(probe) goto services",
     ]
       + plan.services.filter { !$0.clients.isEmpty }.map {
         "ip daddr \($0.address) ip saddr \(list($0.clients)) goto services"

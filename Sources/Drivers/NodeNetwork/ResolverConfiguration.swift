@@ -44,6 +44,8 @@ struct ResolverConfiguration: Equatable {
       unblock-lan-zones: yes
       local-zone: test. nodefault
       local-zone: home.arpa. nodefault
+      local-zone: \(ClusterNetwork.probeName). static
+      local-data: "\(ClusterNetwork.probeName). 1 IN A \(topology.serviceRange.probeServiceAddress)"
       access-control: \(topology.local.subnet) allow
     """
   }

@@ -4,7 +4,7 @@ import SystemPackage
 
 /// The programs that the network is set up with.
 enum Tool: String, CaseIterable {
-  case ip, bridge, ss, nft, iptables, conntrack, unbound
+  case ip, bridge, ss, nft, iptables, conntrack, unbound, nsenter
   case wg
   case wireguardGo = "wireguard-go"
 
@@ -15,6 +15,7 @@ enum Tool: String, CaseIterable {
     switch self {
     case .ip, .bridge, .ss: "iproute2"
     case .nft: "nftables"
+    case .nsenter: "util-linux"
     case .iptables, .conntrack, .unbound, .wireguardGo: rawValue
     case .wg: "wireguard-tools"
     }

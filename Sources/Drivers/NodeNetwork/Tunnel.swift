@@ -78,9 +78,5 @@ struct Tunnel {
       }
   }
 
-  /// Locally administered, from the node's gateway address.
-  private static func mac(of host: NetworkPlan.Host) -> String {
-    let octets = [24, 16, 8, 0].map { String(host.subnet.gateway.rawValue >> $0 & 255, radix: 16) }
-    return "02:74:" + octets.joined(separator: ":")
-  }
+  private static func mac(of host: NetworkPlan.Host) -> String { host.subnet.gateway.macAddress }
 }

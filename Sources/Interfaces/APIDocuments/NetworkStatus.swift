@@ -35,6 +35,8 @@ public struct NetworkStatus: Hashable, Codable, Sendable {
     public var error: String?
     /// True while its tunnel is WireGuard; otherwise missing.
     public var encrypted: Bool?
+    /// Missing for a node that is silent, has not had a task yet, or runs a release without the probe.
+    public var dataPath: DataPathStatus?
 
     package init(name: String, subnet: String, tasks: Int, reaches: [String], error: String? = nil) {
       self.name = name

@@ -86,6 +86,7 @@ public struct Drivers: Sendable {
     databases?.watch(settings.databases)
     databases?.hurry(settings.pollsDatabasesFast)
     if let endpoints = settings.caches { caches?.set(endpoints) }
+    network?.dataPath.configure(settings.dataPath)
   }
 
   /// Observes everything until cancelled.
@@ -95,6 +96,7 @@ public struct Drivers: Sendable {
       if let databases { group.addTask { await databases.run(report) } }
       if let caches { group.addTask { await caches.run { report(.cache($0)) } } }
       if let network { group.addTask { await network.run(report) } }
+      if let network { group.addTask { await network.dataPath.run(report) } }
       if let outside { group.addTask { await outside.run(report) } }
       if let balancer { group.addTask { await watch(balancer, report) } }
     }

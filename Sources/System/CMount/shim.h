@@ -1,8 +1,11 @@
 /* Mount and namespace system calls that Swift's Glibc module leaves out. Each returns -1 and sets errno on failure. */
+#include <errno.h>
 #include <fcntl.h>
 #include <linux/magic.h>
 #include <linux/mount.h>
 #include <linux/sched.h>
+#include <stdlib.h>
+#include <sys/socket.h>
 #include <sys/statfs.h>
 #include <sys/syscall.h>
 #include <unistd.h>
@@ -16,6 +19,35 @@ static inline int tercet_clone_mount(const char *path) {
 static inline int tercet_enter_mount_namespace(int descriptor) {
   return syscall(SYS_unshare, CLONE_FS) < 0 ? -1 : syscall(SYS_setns, descriptor, CLONE_NEWNS);
 }
+
+/* Returns a descriptor of the calling thread's network namespace. */
+static inline int tercet_open_network_namespace(void) {
+  return open("/proc/thread-self/ns/net", O_RDONLY | O_CLOEXEC);
+}
+
+/* Passes `result` and errno on. A thread that stayed in the other namespace would cut off whatever runs on it next. */
+static inline int tercet_return_to_network_namespace(int home, int result) {
+  int code = errno;
+  if (syscall(SYS_setns, home, CLONE_NEWNET) < 0) abort();
+  errno = code;
+  return result;
+}
+
+/* Returns a descriptor of a new network namespace. `home` is the calling thread's. */
+static inline int tercet_new_network_namespace(int home) {
+  /* Fails where the way back would. */
+  if (syscall(SYS_setns, home, CLONE_NEWNET) < 0 || syscall(SYS_unshare, CLONE_NEWNET) < 0) return -1;
+  return tercet_return_to_network_namespace(home, tercet_open_network_namespace());
+}
+
+/* Returns a non-blocking TCP or UDP socket of another network namespace. `home` is the calling thread's. */
+static inline int tercet_socket_in(int other, int home, int is_stream) {
+  if (syscall(SYS_setns, other, CLONE_NEWNET) < 0) return -1;
+  int type = (is_stream ? SOCK_STREAM : SOCK_DGRAM) | SOCK_NONBLOCK | SOCK_CLOEXEC;
+  return tercet_return_to_network_namespace(home, socket(AF_INET, type, 0));
+}
+
+static inline int tercet_accept(int listener) { return syscall(SYS_accept4, listener, NULL, NULL, SOCK_CLOEXEC); }
 
 static inline int tercet_detach_mount(const char *target) {
   return syscall(SYS_umount2, target, 2 /* MNT_DETACH; its header conflicts with linux/mount.h */);

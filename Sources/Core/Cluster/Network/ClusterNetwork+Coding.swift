@@ -54,6 +54,7 @@ extension NetworkReport: WireCodable {
     writer.optional(4, error)
     writer.field(5, publicKey)
     writer.field(6, isEncrypted)
+    writer.field(7, dataPath)
   }
 
   public init(from reader: inout WireReader) throws(WireError) {
@@ -66,6 +67,7 @@ extension NetworkReport: WireCodable {
       case 4: error = try reader.string()
       case 5: publicKey = try reader.record()
       case 6: isEncrypted = try reader.bool()
+      case 7: dataPath = try reader.record()
       default: try reader.skip()
       }
     }

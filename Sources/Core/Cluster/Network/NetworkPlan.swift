@@ -71,6 +71,8 @@ public enum NetworkObservation: Hashable, Sendable {
   case drifted
   /// The node is ready for WireGuard.
   case publicKey(WireGuardKey)
+  /// Nil while there is nothing to probe.
+  case dataPath(DataPathReport?)
 }
 
 /// A node's part of the cluster network, in its report.
@@ -86,6 +88,8 @@ public struct NetworkReport: Hashable, Sendable {
   public var publicKey: WireGuardKey?
   /// The node's tunnel is WireGuard.
   public var isEncrypted = false
+  /// Nil on a node that has not had a task yet, or runs a release without the probe.
+  public var dataPath: DataPathReport?
 
   public init() {}
 }

@@ -73,21 +73,35 @@ public struct ServiceRouting: Hashable, Sendable {
     }
   }
 
+  /// The service address of the node's data path probe.
+  public struct ProbeRoute: Hashable, Sendable {
+    public var address: IPv4
+    /// The probe's own address on the bridge.
+    public var server: IPv4
+
+    public init(address: IPv4, server: IPv4) {
+      self.address = address
+      self.server = server
+    }
+  }
+
   /// This node's own address on the cluster network.
   public var gateway: String
   public var peers: [Peer]
   public var services: [ServiceRoute]
   public var databases: [DatabaseRoute]
   public var purgers: [PurgerRoute]
+  public var probe: ProbeRoute?
 
   public init(
     gateway: String, peers: [Peer] = [], services: [ServiceRoute] = [], databases: [DatabaseRoute] = [],
-    purgers: [PurgerRoute] = []
+    purgers: [PurgerRoute] = [], probe: ProbeRoute? = nil
   ) {
     self.gateway = gateway
     self.peers = peers
     self.services = services
     self.databases = databases
     self.purgers = purgers
+    self.probe = probe
   }
 }

@@ -107,7 +107,7 @@ struct WorkerSource: Sendable {
 }
 
 extension Report {
-  /// The part that other nodes' reconcilers read. It stays the same while the node's tasks do.
+  /// The part that other nodes read. It stays the same while the node's tasks and health do.
   fileprivate func summary(in state: State) -> Report {
     let hasOrphans = tasks.contains { !state.tasks.has($0.task) }
     var summary = Report(
@@ -122,6 +122,15 @@ extension Report {
     }
     summary.network = network.map { _ in NetworkReport() }
     summary.network?.settings = network?.settings
+    // For the worker's data path probe and its `/serving`.
+    summary.network?.isEncrypted = network?.isEncrypted == true
+    summary.network?.dataPath = network?.dataPath
+    (summary.lacksEngine, summary.isShuttingDown) = (lacksEngine, isShuttingDown)
+    summary.databases = databases.filter(\.acceptsClients).map {
+      DatabaseObservation(
+        database: $0.database, data: .absent,
+        server: .primary(position: LSN(0), synchronousStandby: nil, standbys: []), epoch: 0)
+    }
     return summary
   }
 }

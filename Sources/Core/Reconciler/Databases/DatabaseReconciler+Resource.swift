@@ -4,6 +4,8 @@ import Raft
 extension DatabaseReconciler: ResourceReconciler {
   var problems: [String] { databaseProblems }
 
+  func share(_ facts: inout LocalFacts) { facts.databases = databases.values }
+
   func configure(_ settings: inout DriverSettings, _ state: State) {
     settings.databases = state.databases.keys
     settings.pollsDatabasesFast = state.databases.values.contains(where: \.isMoving)

@@ -16,6 +16,10 @@ struct NetworkMemory: Sendable {
   fileprivate var silentSince = SortedMap<String, Instant>()
   /// A fault that no failed action shows.
   fileprivate(set) var problem: String?
+  private(set) var dataPath: DataPathReport?
+  fileprivate(set) var dataPathTargets: DataPathTargets? {
+    didSet { dataPath = dataPath?.limited(to: dataPathTargets) }
+  }
 
   mutating func didApply(_ plan: NetworkPlan?) {
     if plan?.topology.settings != applied?.topology.settings || plan?.isEncrypted != applied?.isEncrypted {
@@ -38,6 +42,8 @@ struct NetworkMemory: Sendable {
     case .reached(let peers, let settings):
       guard settings == applied?.topology.settings, peers != reached else { return false }
       reached = peers
+    case .dataPath(let report):
+      dataPath = report?.limited(to: dataPathTargets)
     }
     return true
   }
@@ -58,6 +64,7 @@ struct NetworkReconciler: Sendable {
   mutating func configureNetwork(
     _ state: State, others: [Report], _ facts: LocalFacts, at now: Instant, _ desired: inout [Action]
   ) {
+    network.dataPathTargets = dataPathTargets(state, others: others, facts)
     guard state.network != nil || network.applied != nil || network.needsRepair else { return }
     for report in others {
       network.serving[report.description.name] = report.tasks.filter { $0.phase == .serving }.map(\.task)
@@ -103,7 +110,7 @@ struct NetworkReconciler: Sendable {
     guard let cluster = state.network, cluster.nodes.has(node) else { return nil }
     var report = NetworkReport()
     report.settings = network.applied?.topology.settings
-    report.reached = network.reached
+    (report.reached, report.dataPath) = (network.reached, network.dataPath)
     (report.publicKey, report.isEncrypted) = (network.publicKey, network.applied?.isEncrypted == true)
     report.error = network.failure ?? network.problem
     if let containers = facts.containers {

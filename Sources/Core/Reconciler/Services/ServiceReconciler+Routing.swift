@@ -23,7 +23,7 @@ extension ServiceReconciler {
         network.route(stack, purger.service.name).map {
           .init(name: $0.name, address: $0.address, stack: stack)
         }
-      })
+      }, probe: .init(address: network.servicePool.subnet.probeServiceAddress, server: subnet.probeAddress))
   }
 
   private func route(

@@ -62,6 +62,7 @@ struct ServiceReconciler: Sendable {
   func share(_ facts: inout LocalFacts) {
     facts.containers = containers
     facts.lastContainers = lastContainers
+    (facts.routing, facts.isBalancerDown) = (balancing?.routing, isUnavailable("balancer"))
     facts.launching = attempts.compactMapUnderWay {
       if case .runTask(let launch) = $0 { launch.task.id } else { nil }
     }

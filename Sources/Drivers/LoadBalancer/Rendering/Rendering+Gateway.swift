@@ -44,6 +44,10 @@ extension Rendering {
       set("route", Route(purger, socket: configuration.purgerSocket).id, at: purger.address)
       set("mode", "http", at: purger.address)
     }
+    if let probe = routing.probe {
+      set("route", Self.probeRoute, at: "\(probe.address)")
+      set("mode", "http", at: "\(probe.address)")
+    }
     for database in balancing.databases {
       set("database", database.backend(.primary), at: database.route.address, port: 5432)
       set("database", database.backend(.replica), at: database.route.replicaAddress, port: 5432)

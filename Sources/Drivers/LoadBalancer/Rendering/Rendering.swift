@@ -50,6 +50,7 @@ struct Rendering {
         serviceFrontend(routing), peerFrontend(routing), statusFrontend(routing), reachablePeers(routing),
       ]
       sections += balancing.databases.flatMap(backends)
+      if let probe = routing.probe { sections += backends(of: probe) }
     }
     if !balancing.isEmpty { sections += relays + [router, unavailable] + routes.flatMap(backends) }
     return sections.joined(separator: "\n\n") + "\n"

@@ -38,7 +38,8 @@ package struct AlertRules {
   }
 
   package var findings: [Finding] {
-    lostNodes + databases + servers + backups + rollouts + tasks + jobs + sites + nodes.flatMap(resources)
+    lostNodes + dataPaths + databases + servers + backups + rollouts + tasks + jobs + sites
+      + nodes.flatMap(resources)
   }
 
   // MARK: Nodes and databases
@@ -69,6 +70,16 @@ package struct AlertRules {
       return Finding(
         "node:\(node.name)", "node_lost", "node \(node.name) in zone \(node.zone) is unreachable\(effects)",
         holdMilliseconds: effects.isEmpty ? 2_000 : 0)
+    }
+  }
+
+  /// One finding for each node, however many steps fail.
+  private var dataPaths: [Finding] {
+    (status.network?.nodes ?? []).compactMap { node in
+      guard let fault = node.dataPath?.faults.first,
+        status.nodes.first(where: { $0.name == node.name })?.availability != "drained"
+      else { return nil }
+      return Finding("path:\(node.name)", "data_path_broken", "node \(node.name): \(fault.message)")
     }
   }
 

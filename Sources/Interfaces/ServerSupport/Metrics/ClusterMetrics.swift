@@ -18,6 +18,7 @@ package struct ClusterMetrics {
     writeBuild(to: &text)
     writeRaft(to: &text)
     writeManagers(to: &text)
+    writeDataPaths(to: &text)
     writeServices(to: &text)
     writeJobs(to: &text)
     writeDatabases(to: &text)
@@ -77,6 +78,19 @@ package struct ClusterMetrics {
       text.sample(
         Double(received.report.problems.count),
         labels: [MetricLabel("node", received.report.description.name)])
+    }
+  }
+
+  private func writeDataPaths(to text: inout PrometheusText) {
+    text.family(
+      "tercet_data_path_broken", .gauge, help: "1 if the labelled step of the node's data path fails.")
+    for node in reader.state.nodes.values {
+      guard let path = reader.dataPath(of: node.name) else { continue }
+      for step in ["name", "service", "database", "peer", "probe"] {
+        text.sample(
+          path.faults.contains { $0.step == step } ? 1 : 0,
+          labels: [MetricLabel("node", node.name), MetricLabel("zone", node.zone), MetricLabel("step", step)])
+      }
     }
   }
 

@@ -41,7 +41,7 @@ extension ViewReader {
     if node.availability == .drained || report?.isShuttingDown == true { return "it is drained" }
     if !view.isBalancing { return "it has no working HAProxy" }
     let lacksNetwork = state.network?.isActive == true && report?.network?.settings == nil
-    return lacksNetwork ? "its part of the cluster network is not set up" : nil
+    return lacksNetwork ? "its part of the cluster network is not set up" : dataPathObstacle
   }
 }
 

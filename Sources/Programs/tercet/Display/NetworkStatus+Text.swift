@@ -7,6 +7,9 @@ extension NetworkStatus {
         + (encryption.map { $0 == "on" ? ", encrypted" : ", not encrypted yet" } ?? "")
     ]
     lines += nodes.compactMap { node in node.error.map { "! node \(node.name): \($0)" } }
+    lines += nodes.flatMap { node in
+      (node.dataPath?.faults ?? []).map { "! node \(node.name): \($0.message); \($0.remedy)" }
+    }
     if active, !notJoined.isEmpty {
       lines.append("! not joined yet: \(notJoined.joined(separator: ", ")); run `tercet network join`")
     }
