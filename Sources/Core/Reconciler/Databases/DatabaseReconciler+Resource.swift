@@ -2,7 +2,7 @@ import Cluster
 import Raft
 
 extension DatabaseReconciler: ResourceReconciler {
-  var problems: [String] { databaseProblems }
+  var problems: [Problem] { databaseProblems }
 
   func share(_ facts: inout LocalFacts) { facts.databases = databases.values }
 
