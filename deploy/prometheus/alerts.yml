@@ -20,6 +20,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Node {{ $labels.node }} in zone {{ $labels.zone }} is lost."
+      - alert: TercetDataPathBroken
+        expr: max by (node, step) (tercet_data_path_broken and on (instance) tercet_raft_is_leader == 1) == 1
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "The data path of node {{ $labels.node }} fails at the step {{ $labels.step }}; run tercet doctor."
       - alert: TercetSiteDown
         expr: avg by (service, check) (tercet_uptime_up) < 0.5
         for: 30s

@@ -25,7 +25,16 @@ extension RandomValues {
     report.unused = list { $0.taskID() }
     report.error = optional { $0.text() }
     (report.publicKey, report.isEncrypted) = (optional { $0.wireGuardKey() }, bool())
+    report.dataPath = optional { $0.dataPathReport() }
     return report
+  }
+
+  private mutating func dataPathReport() -> DataPathReport {
+    let steps: [DataPathStep] = [.name, .service, .database(text()), .peer(text())]
+    let symptoms: [DataPathReport.Symptom] = [.dropped, .refused, .closed, .wrongAnswer, .unanswered]
+    return DataPathReport(
+      passed: list { steps[$0.below(4)] }, faults: list { .init(steps[$0.below(4)], symptoms[$0.below(5)]) },
+      error: optional { $0.text() })
   }
 
   private mutating func wireGuardKey() -> WireGuardKey {

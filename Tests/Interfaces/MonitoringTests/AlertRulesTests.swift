@@ -74,6 +74,18 @@ struct AlertRulesTests {
     #expect(findings.allSatisfy { $0.kind == "database_unsafe" && $0.summary == "database db on a: text" })
   }
 
+  @Test("a broken data path is one alert for its node, unless that is drained")
+  mutating func dataPath() {
+    var node = NetworkStatus.Node(name: "a", subnet: "", tasks: 1, reaches: [])
+    node.dataPath = .init(
+      passed: [], faults: ["name", "peer"].map { .init(step: $0, message: $0, remedy: "") })
+    status.network = .init(
+      range: "", port: 1, mtu: 1, active: true, nodes: [node], services: [], notJoined: [])
+    #expect(findings == [Finding("path:a", "data_path_broken", "node a: name")])
+    status.nodes[0].availability = "drained"
+    #expect(findings.isEmpty)
+  }
+
   @Test("bad pages in a backup and a gap in the archive are alerts at once")
   mutating func backups() {
     status.databases[0].backup = BackupStatus(repository: "/backups")

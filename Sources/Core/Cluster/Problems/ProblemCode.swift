@@ -80,6 +80,8 @@ public enum ProblemCode: OpenEnum {
   case networkNotJoined
   case networkNotEncrypted
   case networkKeyConflict
+  case dataPathBroken
+  case dataPathUnknown
 
   case unrecognized(String)
 
@@ -148,5 +150,7 @@ public enum ProblemCode: OpenEnum {
     .networkNotJoined: "network_not_joined",
     .networkNotEncrypted: "network_not_encrypted",
     .networkKeyConflict: "network_key_conflict",
+    .dataPathBroken: "data_path_broken",
+    .dataPathUnknown: "data_path_unknown",
   ]
 }

@@ -22,14 +22,17 @@ extension NetworkReconciler {
   }
 
   /// Nil unless the node's HAProxy leads to a primary that takes connections.
-  private func address(of database: Database, _ state: State, others: [Report], _ facts: LocalFacts) -> IPv4? {
+  private func address(of database: Database, _ state: State, others: [Report], _ facts: LocalFacts) -> IPv4?
+  {
     guard let service = database.specification.service, let primary = database.primary,
-      let address = state.network?.serviceAddresses[ServiceName(stack: database.stack, service: service.name)],
+      let address = state.network?.serviceAddresses[
+        ServiceName(stack: database.stack, service: service.name)],
       facts.routing?.databases.first(where: { $0.address == address.description })?.primary == primary
     else { return nil }
     let servers =
       primary == node ? facts.databases : others.first { $0.description.name == primary }?.databases ?? []
-    return servers.contains { $0.database == database.specification.name && $0.acceptsClients } ? address : nil
+    return servers.contains { $0.database == database.specification.name && $0.acceptsClients }
+      ? address : nil
   }
 
   /// Real tasks are preferred to the peer's probe, because Docker has firewall rules for each container's address.
@@ -52,7 +55,8 @@ extension DataPathReport {
   func limited(to targets: DataPathTargets?) -> DataPathReport? {
     targets.map { targets in
       DataPathReport(
-        passed: passed.filter(targets.addresses.has), faults: faults.filter { targets.addresses.has($0.step) },
+        passed: passed.filter(targets.addresses.has),
+        faults: faults.filter { targets.addresses.has($0.step) },
         error: error)
     }
   }

@@ -76,10 +76,12 @@ private struct Session {
   mutating func round(_ targets: DataPathTargets?) async {
     guard let targets, ProbeNamespace.hasBridge else {
       if namespace != nil || error != nil { await ProbeNamespace.removeDevice() }
-      return self = Session()
+      self = Session()
+      return
     }
     guard roundsWithError < Self.errorLimit || roundsWithError.isMultiple(of: Self.retryRounds) else {
-      return roundsWithError += 1
+      roundsWithError += 1
+      return
     }
     do throws(NetworkError) {
       try await probe(targets)

@@ -14,7 +14,9 @@ final class Descriptor {
   deinit { close(number) }
 
   /// Calls `connect` or `bind`. Returns 0 or `errno`.
-  func call(_ function: (Int32, UnsafePointer<sockaddr>, socklen_t) -> Int32, _ host: IPv4, port: Int) -> Int32 {
+  func call(_ function: (Int32, UnsafePointer<sockaddr>, socklen_t) -> Int32, _ host: IPv4, port: Int)
+    -> Int32
+  {
     var address = sockaddr_in()
     address.sin_family = sa_family_t(AF_INET)
     (address.sin_addr.s_addr, address.sin_port) = (host.rawValue.bigEndian, UInt16(port).bigEndian)

@@ -12,7 +12,9 @@ struct ProbeAttempt {
   /// In rounds.
   var age = 0
 
-  init(_ step: DataPathStep, to address: IPv4, gateway: IPv4, in namespace: ProbeNamespace) throws(NetworkError) {
+  init(_ step: DataPathStep, to address: IPv4, gateway: IPv4, in namespace: ProbeNamespace)
+    throws(NetworkError)
+  {
     (self.step, self.address) = (step, address)
     socket = try namespace.socket(isStream: step != .name)
     var enabled: Int32 = 1
@@ -33,10 +35,14 @@ struct ProbeAttempt {
     if !hasSent {
       let request = request
       guard send(socket.number, request, request.count, Int32(MSG_NOSIGNAL)) >= 0 else {
-        return outcome = outcome(ofError: errno)
+        outcome = outcome(ofError: errno)
+        return
       }
       hasSent = true
-      if case .peer = step { return outcome = .passed }
+      if case .peer = step {
+        outcome = .passed
+        return
+      }
       if step != .name { outcome = .waiting }
     }
     var answer = [UInt8](repeating: 0, count: 512)

@@ -22,7 +22,8 @@ struct ProbeNamespace {
   init(subnet: Subnet, mtu: Int) async throws(NetworkError) {
     (self.subnet, self.mtu) = (subnet, mtu)
     host = try Descriptor(tercet_open_network_namespace(), from: "opening the network namespace")
-    namespace = try Descriptor(tercet_new_network_namespace(host.number), from: "creating a network namespace")
+    namespace = try Descriptor(
+      tercet_new_network_namespace(host.number), from: "creating a network namespace")
     listener = try Descriptor(tercet_socket_in(namespace.number, host.number, 1), from: "socket")
     guard listener.call(bind, IPv4(rawValue: 0), port: ClusterNetwork.probeServicePort) == 0,
       listen(listener.number, 16) == 0

@@ -36,7 +36,8 @@ package struct StepHistory: Sendable {
     switch outcome {
     case .passed: (roundsWithoutPass, failures, hasPassed) = (0, 0, true)
     case .waiting: roundsWithoutPass += 1
-    case .failed(let seen): (roundsWithoutPass, failures, symptom) = (roundsWithoutPass + 1, failures + 1, seen)
+    case .failed(let seen):
+      (roundsWithoutPass, failures, symptom) = (roundsWithoutPass + 1, failures + 1, seen)
     }
   }
 

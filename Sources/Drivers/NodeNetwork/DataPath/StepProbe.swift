@@ -16,15 +16,22 @@ struct StepProbe {
   init(_ step: DataPathStep) { self.step = step }
 
   /// Records what has become of the earlier attempts, and starts the next.
-  mutating func round(to addresses: [IPv4], gateway: IPv4, in namespace: ProbeNamespace) throws(NetworkError) {
+  mutating func round(to addresses: [IPv4], gateway: IPv4, in namespace: ProbeNamespace) throws(NetworkError)
+  {
     if let outcome = collect(in: namespace) {
       history.record(outcome)
       if case .database = step, outcome == .passed { pauseRounds = Self.databasePauseRounds }
     }
-    guard pauseRounds == 0 else { return pauseRounds -= 1 }
-    guard !addresses.isEmpty, attempts.count(where: { $0.outcome == .waiting }) < Self.waitingLimit else { return }
+    guard pauseRounds == 0 else {
+      pauseRounds -= 1
+      return
+    }
+    guard !addresses.isEmpty, attempts.count(where: { $0.outcome == .waiting }) < Self.waitingLimit else {
+      return
+    }
     started += 1
-    attempts.append(try ProbeAttempt(step, to: addresses[started % addresses.count], gateway: gateway, in: namespace))
+    attempts.append(
+      try ProbeAttempt(step, to: addresses[started % addresses.count], gateway: gateway, in: namespace))
   }
 
   private mutating func collect(in namespace: ProbeNamespace) -> StepHistory.Outcome? {

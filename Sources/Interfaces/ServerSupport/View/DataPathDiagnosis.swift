@@ -30,7 +30,8 @@ package struct DataPathDiagnosis {
       case .peer(let name): "peer:\(name)"
       }
     }
-    return DataPathStatus(passed: passed, faults: [probe, name, service, databases].compactMap(\.self) + peers)
+    return DataPathStatus(
+      passed: passed, faults: [probe, name, service, databases].compactMap(\.self) + peers)
   }
 
   private func symptom(of step: DataPathStep) -> DataPathReport.Symptom? {
@@ -54,7 +55,8 @@ package struct DataPathDiagnosis {
     guard let symptom = symptom(of: .name) else { return nil }
     if isInputBlocked {
       return Fault(
-        step: "name", message: "containers resolve no names and reach no service address: \(Self.firewallCause)",
+        step: "name",
+        message: "containers resolve no names and reach no service address: \(Self.firewallCause)",
         remedy: Self.firewallRemedy)
     }
     let port = ClusterNetwork.resolverPort
@@ -115,9 +117,11 @@ package struct DataPathDiagnosis {
     guard !names.isEmpty, symptom(of: .service) == nil else { return nil }
     return Fault(
       step: "database", targets: names,
-      message: "containers do not reach database \(names.joined(separator: ", ")) although the primary is up: "
+      message:
+        "containers do not reach database \(names.joined(separator: ", ")) although the primary is up: "
         + "a firewall probably blocks its port",
-      remedy: "allow the database's TCP port from this node to the primary's, and port 5432 from \(Self.bridge)")
+      remedy:
+        "allow the database's TCP port from this node to the primary's, and port 5432 from \(Self.bridge)")
   }
 
   private var peers: [Fault] {
@@ -126,7 +130,8 @@ package struct DataPathDiagnosis {
       guard !nodes.isEmpty else { return nil }
       return Fault(
         step: "peer", targets: nodes,
-        message: "containers reach no task address on \(nodes.joined(separator: ", ")): \(cause)", remedy: remedy)
+        message: "containers reach no task address on \(nodes.joined(separator: ", ")): \(cause)",
+        remedy: remedy)
     }
     return [
       fault(

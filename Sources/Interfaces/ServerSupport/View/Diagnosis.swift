@@ -15,7 +15,20 @@ struct Diagnosis {
       \.self)
     let known = derived + status.nodes.flatMap(condition(of:))
     let nodes = status.nodes.flatMap { condition(of: $0) + reported(by: $0.name, beyond: known) }
-    return derived + nodes + network
+    return derived + nodes + dataPaths + network
+  }
+
+  private var dataPaths: [Problem] {
+    (status.network?.nodes ?? []).flatMap { node in
+      (node.dataPath?.faults ?? []).compactMap { fault in
+        // The node reports a silent tunnel itself.
+        let isReported = node.error != nil && fault.targets?.contains(where: node.reaches.contains) == false
+        guard fault.step != "peer" || !isReported else { return nil }
+        return Problem(
+          fault.step == "probe" ? .dataPathUnknown : .dataPathBroken, "node \(node.name): \(fault.message)",
+          node: node.name)
+      }
+    }
   }
 
   private var network: [Problem] {

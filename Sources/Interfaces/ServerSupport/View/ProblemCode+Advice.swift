@@ -81,6 +81,8 @@ extension Problem {
     case .networkNotJoined: "Run `tercet network join`, which replaces those tasks."
     case .networkNotEncrypted: "Install WireGuard on the nodes that it waits for."
     case .networkKeyConflict: "Delete wireguard.key in the data directory of \(node)."
+    case .dataPathBroken: "Run `tercet doctor`, which gives the remedy for this cause."
+    case .dataPathUnknown: "Run tercetd on \(node) as root with all capabilities, and load the veth module."
     }
   }
 }
@@ -89,7 +91,8 @@ extension ProblemCode {
   /// Whether visitors may get errors through the node that has this problem. An unknown problem counts.
   var endangersVisitorsOfNode: Bool {
     switch self {
-    case .balancerFailed, .networkFailed, .networkKeyConflict, .dockerUnavailable, .outsideUnreachable,
+    case .balancerFailed, .networkFailed, .networkKeyConflict, .dataPathBroken, .dockerUnavailable,
+      .outsideUnreachable,
       .cacheUnreachable, .varnishUnavailable, .other, .unrecognized:
       true
     default: false

@@ -24,7 +24,8 @@ extension ViewReader {
         && freshReport(of: node)?.isShuttingDown == false && isHeard(node)
     }
     guard DataPathVerdicts(reports).withdraws(view.node, alternatives: alternatives) else { return nil }
-    let fault = dataPath(of: view.node)?.faults.first?.message ?? "other nodes reach none of its task addresses"
+    let fault =
+      dataPath(of: view.node)?.faults.first?.message ?? "other nodes reach none of its task addresses"
     return "its data path is broken: \(fault)"
   }
 

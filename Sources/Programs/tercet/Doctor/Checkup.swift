@@ -12,7 +12,7 @@ struct Checkup {
   }
 
   enum Check: String, Encodable, CaseIterable {
-    case nodes, ports, mtu, clocks, disks, fsync, versions, certificates
+    case nodes, ports, mtu, path, clocks, disks, fsync, versions, certificates
   }
 
   /// Property names are the JSON keys.
@@ -52,6 +52,7 @@ struct Checkup {
     case .ports: (ports, "all \(links.flatMap(\.openPorts).count) connections between nodes open")
     case .mtu:
       (packetSizes, "\(links.compactMap(\.mtu).min().map { "\($0) bytes pass" } ?? "no links") between nodes")
+    case .path: (dataPathProblems, dataPathSummary)
     case .clocks: (clocks, "within \(spread(of: samples.map(\.clockOffset))) ms of each other")
     case .disks:
       (disks, "at least \(Self.gibibytes(nodes.flatMap(\.disks).map(\.freeBytes).min() ?? 0)) free")

@@ -1,0 +1,22 @@
+import APIDocuments
+
+extension Checkup {
+  private var dataPaths: [(node: String, path: DataPathStatus)] {
+    (status?.network?.nodes ?? []).compactMap { node in node.dataPath.map { (node.name, $0) } }
+  }
+
+  /// The faults that the nodes' own probes have found.
+  var dataPathProblems: [(level: Finding.Level, message: String, remedy: String)] {
+    dataPaths.flatMap { node, path in
+      path.faults.map { ($0.step == "probe" ? .warning : .error, "\(node): \($0.message)", $0.remedy) }
+    }
+  }
+
+  var dataPathSummary: String {
+    let proven = dataPaths.filter { $0.path.passed.contains("name") && $0.path.passed.contains("service") }
+    let others = (status?.network?.nodes ?? []).map(\.name).filter { !proven.map(\.node).contains($0) }
+    guard !proven.isEmpty else { return "not probed: it takes a task on the cluster network" }
+    return "names and service addresses work on \(proven.map(\.node).joined(separator: ", "))"
+      + (others.isEmpty ? "" : "; no result from \(others.joined(separator: ", "))")
+  }
+}
