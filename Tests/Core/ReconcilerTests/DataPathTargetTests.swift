@@ -23,7 +23,9 @@ struct DataPathTargetTests {
     try commit(.network(.enable(NetworkSettings())))
     try commit(.network(.activate(NetworkSettings())))
     var stack = Stack(name: "shop", services: [Service(name: "web", template: TaskTemplate(image: "web:1"))])
-    stack.databases = [DatabaseSpecification(name: "shop", zones: ["b"], port: 5432, owner: "shop")]
+    stack.databases = [
+      DatabaseSpecification(name: "shop", zones: ["b"], port: 5432, owner: "shop", password: "shop")
+    ]
     stack.databases[0].service = ProvidedService(name: "db")
     try commit(.deploy(stack))
     let web = ServiceName(stack: "shop", service: "web")

@@ -7,6 +7,21 @@ import Testing
 
 @Suite("Service addresses on a real HAProxy", .serialized, .timeLimit(.minutes(3)))
 struct ServiceAddressTests {
+  @Test("the probe's address leads to the probe, which is no task and has no traffic")
+  func probe() async throws {
+    try await ProxyNode.run(1) { nodes in
+      let node = nodes[0]
+      let server = try await node.startTask(1, port: 4568)
+      let address = try #require(IPv4(node.serviceAddress(9)))
+      node.routing.probe = .init(address: address, server: try #require(IPv4(server.task.address)))
+      try await node.apply()
+      #expect(try await node.connect(4568, address: 9).request("POST /")["server"] == "1_0")
+      #expect(try await node.balancer.servers().isEmpty)
+      #expect(try await node.balancer.traffic().backends.isEmpty)
+      withExtendedLifetime(server) {}
+    }
+  }
+
   @Test("HTTP is balanced by request, with its headers unchanged and past tasks that refuse connections")
   func http() async throws {
     try await ProxyNode.run(1) { nodes in

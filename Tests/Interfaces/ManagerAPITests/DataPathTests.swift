@@ -26,24 +26,27 @@ struct DataPathTests {
       .joined()
   }
 
-  @Test(
-    "the node that the evidence points to is withdrawn",
-    arguments: [
+  @Test("the node that the evidence points to is withdrawn")
+  func blame() {
+    let cases: [(nodes: String, broken: String, expected: String)] = [
       ("ab", "", ""), ("ab", "aa", "a"), ("ab", "aa bb", ""), ("a", "aa", ""),
       // A dropped tunnel between two nodes is neither's.
       ("ab", "ab ba", ""), ("ab", "ab ba bb", "b"), ("abc", "ab ba", ""),
       // Docker's raw table on b.
       ("ab", "ab", "b"), ("abc", "ab cb", "b"),
+      // The tunnel of b, in both directions and in one.
       ("abc", "ab ba cb bc", "b"), ("abc", "ba bc", "b"),
-    ])
-  func blame(nodes: String, broken: String, expected: String) {
-    #expect(withdrawn(of: nodes, broken: broken.split(separator: " ").map(String.init)) == expected)
+    ]
+    for (nodes, broken, expected) in cases {
+      let probes = broken.split(separator: " ").map { String($0) }
+      #expect(withdrawn(of: nodes, broken: probes) == expected, "\(broken) of \(nodes)")
+    }
   }
 
   @Test("no combination of faults withdraws all nodes that take visitors")
   func neverAll() {
-    let probes = "abc".flatMap { node in "abc".map { "\(node)\($0)" } }
-    for bits in 0..<1 << probes.count {
+    let probes = ["aa", "ab", "ac", "ba", "bb", "bc", "ca", "cb", "cc"]
+    for bits in 0..<(1 << probes.count) {
       let broken = probes.indices.filter { bits >> $0 & 1 == 1 }.map { probes[$0] }
       for alternatives in ["abc", "ab", "a"] {
         let gone = withdrawn(of: "abc", broken: broken, alternatives: alternatives)

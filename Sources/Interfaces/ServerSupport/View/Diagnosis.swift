@@ -19,8 +19,8 @@ struct Diagnosis {
   }
 
   private var dataPaths: [Problem] {
-    (status.network?.nodes ?? []).flatMap { node in
-      (node.dataPath?.faults ?? []).compactMap { fault in
+    (status.network?.nodes ?? []).flatMap { node -> [Problem] in
+      (node.dataPath?.faults ?? []).compactMap { fault -> Problem? in
         // The node reports a silent tunnel itself.
         let isReported = node.error != nil && fault.targets?.contains(where: node.reaches.contains) == false
         guard fault.step != "peer" || !isReported else { return nil }

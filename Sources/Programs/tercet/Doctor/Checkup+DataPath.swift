@@ -8,7 +8,9 @@ extension Checkup {
   /// The faults that the nodes' own probes have found.
   var dataPathProblems: [(level: Finding.Level, message: String, remedy: String)] {
     dataPaths.flatMap { node, path in
-      path.faults.map { ($0.step == "probe" ? .warning : .error, "\(node): \($0.message)", $0.remedy) }
+      path.faults.map { fault -> (level: Finding.Level, message: String, remedy: String) in
+        (fault.step == "probe" ? .warning : .error, "\(node): \(fault.message)", fault.remedy)
+      }
     }
   }
 
