@@ -16,6 +16,7 @@ extension ClusterSimulation {
         by: "operator/simulated", because: "the others are lost", wallClockMilliseconds: 0)
     else { return false }
     machines[index].disk.rewrite(recovered)
+    hasRecovered = true
     let losesCommits = invariants.recovered(machines[index].id, log: recovered)
     // Addresses and pins in lost entries are allocated again.
     if losesCommits { (addresses, volumes) = (AddressRule(), VolumeRule()) }

@@ -92,6 +92,8 @@ public struct ClusterSimulation: Sendable {
   var editions: [String: UInt64] = [:]
   /// In the order they were made.
   public internal(set) var edits: [Edit] = []
+  /// Whether an operator has recovered the cluster from one manager.
+  var hasRecovered = false
   var lastKilled: [Int] = []
   /// The highest identity that a manager ever had.
   var lastIdentity: UInt64
