@@ -152,7 +152,7 @@ sub vcl_synth {
   }
   if (local.socket == "tercet") {
     # Nobody reads a page here.
-    set resp.http.Content-Length = "0";
+    set resp.body = "";
     return (deliver);
   }
 }
