@@ -25,7 +25,7 @@ def pytest_addoption(parser):
     group.addoption("--full", action="store_true", help="also run the tests that are marked 'full'")
     group.addoption("--keep", action="store_true", help="stop at the first failure and leave its lab running")
     group.addoption(
-        "--postgres", type=int, choices=cluster.BINARIES, help="the major version in the database tests (default: 15)"
+        "--postgres", type=int, choices=cluster.BINARIES, help="the database tests' major version (default: Debian's)"
     )
     group.addoption(
         "--public-stacks", type=Path, metavar="DIRECTORY", help="deploy plone-classic.yml and plone.org.yml from there"

@@ -16,7 +16,7 @@ from sessions import NAME, PASSWORD, connect_from
 from timing import throughout, within
 
 DEFAULT_GRACE_SECONDS = 30
-SWITCHOVERS = {15: 100, 18: 20}
+SWITCHOVERS = {cluster.DEFAULT_VERSION: 100, 18: 20}
 
 
 def kill_postmaster(zone):

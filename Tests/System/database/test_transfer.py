@@ -26,7 +26,7 @@ def site(zone):
 
 def start_source():
     """A server that Tercet does not manage, in zone c, with another owner and a password. It ends with the lab."""
-    directory, programs = lab.DIRECTORY / "source", cluster.BINARIES[15]
+    directory, programs = lab.DIRECTORY / "source", cluster.BINARIES[cluster.DEFAULT_VERSION]
     subprocess.run(["install", "-d", "-o", "postgres", directory], check=True)
     as_postgres = ["exec", "c", "setpriv", "--reuid=postgres", "--regid=postgres", "--clear-groups", "env", "-C", "/"]
     authentication = ["--auth-local=trust", "--auth-host=scram-sha-256", "--username=postgres"]

@@ -1,6 +1,7 @@
-"""`tercet db upgrade` from Postgres 15 to 18."""
+"""`tercet db upgrade` from Debian's Postgres to 18."""
 
 import re
+import subprocess
 
 import cluster
 import content
@@ -14,6 +15,7 @@ from stack_files import stack_file
 from timing import within
 
 CONFIRM = ("--confirm", NAME)
+OLD = cluster.DEFAULT_VERSION
 
 
 def upgrade(*arguments, exit_code=0):
@@ -45,10 +47,10 @@ def wait_for_pg_upgrade():
 @pytest.mark.full
 @case(upgrades=True)
 def test_upgrade(drill):
-    """An upgrade from 15 to 18 keeps every row and large object, although its manager and the leader are killed."""
+    """An upgrade to 18 keeps every row and large object, although its manager and the leader are killed."""
     expected = content.fill(drill.session("a"))
     servers.query("a", "ALTER SYSTEM SET work_mem = '11MB'")
-    check("lacks the programs of Postgres 17" in upgrade("--to", "17", exit_code=1), "a missing version is refused")
+    check("lacks the programs of Postgres 19" in upgrade("--to", "19", exit_code=1), "a missing version is refused")
     check("have passed" in upgrade("--to", "18", "--check"), "the checks pass")
     drill.check_undisturbed()
 
@@ -63,7 +65,7 @@ def test_upgrade(drill):
     check_both(expected)
     drill.check_no_failover()
     check(servers.setting("a", "work_mem") == "11MB", "ALTER SYSTEM's settings are carried over")
-    check(leftovers() == ["version-15"] * 2, f"both nodes keep the old data (found: {leftovers()})")
+    check(leftovers() == [f"version-{OLD}"] * 2, f"both nodes keep the old data (found: {leftovers()})")
     check("already" in upgrade("--to", "18"), "a second request changes nothing")
 
     drill.check_failover(lab.cut("a"), 5)
@@ -78,7 +80,7 @@ def test_upgrade(drill):
 @pytest.mark.full
 @case(upgrades=True, timings=cluster.NO_FLAP_DAMPING | {"databaseGraceSeconds": 5})
 def test_upgrade_fails(drill):
-    """A failed check, a killed pg_upgrade, a cancellation and a lost zone each leave Postgres 15 serving."""
+    """A failed check, a killed pg_upgrade, a cancellation and a lost zone each leave the old version serving."""
     session = drill.session("a")
     expected = content.fill(session)
     session.query("CREATE TABLE unfit (function regproc)")
@@ -97,7 +99,7 @@ def test_upgrade_fails(drill):
         within(30, "the upgrade has failed", lambda: cluster.database()["upgrade"]["phase"] == "failed", interval=0.2)
         drill.inserts.wait_for_writes()
         drill.recover()
-        check_version(15)
+        check_version(OLD)
         within(10, "the conversion's files are gone", lambda: not leftovers())
     check(cluster.database()["primary"] == "b", "the secondary has taken over from the lost zone")
     check_both(expected)
@@ -106,11 +108,15 @@ def test_upgrade_fails(drill):
 @pytest.mark.full
 @case(upgrades=True)
 def test_upgrade_with_backups():
-    """An upgrade is refused when pgBackRest, as Debian 12's, cannot back up the new version."""
+    """An upgrade is refused if pgBackRest cannot back up the new version, as Debian 12's, and otherwise allowed."""
     cluster.tercet("deploy", "--stack", NAME, stack_file(NAME, PORT, backup={"repository": str(lab.DIRECTORY)}))
-    message = upgrade("--to", "18", exit_code=1)
-    check("cannot back up Postgres 18" in message, f"it says why: {message.splitlines()[-1]}")
-    check_version(15)
+    version = subprocess.run(["pgbackrest", "version"], capture_output=True, text=True, check=True).stdout
+    if [int(part) for part in re.findall(r"\d+", version)] >= [2, 55]:
+        check("have passed" in upgrade("--to", "18", "--check"), f"the checks pass with {version.strip()}")
+    else:
+        message = upgrade("--to", "18", exit_code=1)
+        check("cannot back up Postgres 18" in message, f"it says why: {message.splitlines()[-1]}")
+    check_version(OLD)
 
 
 @pytest.mark.full
@@ -130,7 +136,7 @@ def test_upgrade_rollback(drill):
         upgrade("--rollback", *CONFIRM)
         if loses_primary:
             lab.run("start", "a")
-        check_version(15)
+        check_version(OLD)
         check_both(expected)
         check(leftovers() == ["version-18"] * 2, f"the new version's data is kept (found: {leftovers()})")
         upgrade("--finish", *CONFIRM)

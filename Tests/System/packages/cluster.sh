@@ -38,14 +38,14 @@ postmaster() { on "$1" sh -c 'head -n 1 /var/lib/tercet-postgres/shop/data/postm
 
 # Booted machines cannot reach the mirror, so apt gets its downloads before.
 start_machines() {
-  local name
+  local name servers='docker.io docker-cli haproxy unbound postgresql pgbackrest'
   need_packages
   new_machine c
+  [[ $(release_of "$work/c") != bookworm ]] || servers=${servers/ docker-cli/}
   quietly offline c 'apt-get install -y --download-only /root/*.deb'
   clone_machine c a
   # busybox is for the shop's image.
-  quietly offline a 'apt-get install -y --no-install-recommends docker.io haproxy unbound postgresql-15 pgbackrest \
-    dns-root-data busybox-static curl procps'
+  quietly offline a "apt-get install -y --no-install-recommends $servers dns-root-data busybox-static curl procps"
   quietly offline a 'apt-get install -y --download-only /root/*.deb'
   cp -r "$root/deploy/examples/shop" "$work/a/root"
   clone_machine a b

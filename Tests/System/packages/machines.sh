@@ -6,7 +6,7 @@
 new_machine() {
   local base=${TERCET_ROOT:-$work/base}
   if [[ -z ${TERCET_ROOT:-} && ! -d $base ]]; then
-    quietly timeout 20m debootstrap --variant=minbase --include=systemd-sysv,dbus,iproute2 bookworm "$base.new"
+    quietly timeout 20m debootstrap --variant=minbase --include=systemd-sysv,dbus,iproute2 "$(release_of /)" "$base.new"
     mv "$base.new" "$base"
   fi
   cp -a "$base" "$work/$1"
@@ -14,6 +14,9 @@ new_machine() {
   echo force-unsafe-io >"$work/$1/etc/dpkg/dpkg.cfg.d/test"
   quietly offline "$1" 'apt-get update'
 }
+
+# release_of ROOT: the code name, such as trixie.
+release_of() { sed -n 's/^VERSION_CODENAME=//p' "$1/usr/lib/os-release"; }
 
 # clone_machine FROM TO
 clone_machine() { cp -a "$work/$1" "$work/$2"; }

@@ -36,16 +36,16 @@ class Postgres(Flavour):
     in_memory: bool = True
     # Whether the managers probe a host that stands for the internet.
     has_outside: bool = False
-    # It begins on Postgres 15 whatever is asked for, and needs 18 too.
+    # It begins on Debian's Postgres whatever is asked for, and needs 18 too.
     upgrades: bool = False
     # With --full it runs on both versions.
     also_on_18: bool = False
     # Other tests may have used the lab before.
     shared: bool = False
-    version: int = 15
+    version: int = cluster.DEFAULT_VERSION
 
     def variants(self, options):
-        versions = [15] if self.upgrades else [options.postgres or 15]
+        versions = [self.version if self.upgrades else options.postgres or self.version]
         if self.also_on_18 and options.full and not options.postgres:
             versions.append(18)
         return {f"postgres{version}": replace(self, version=version) for version in versions}

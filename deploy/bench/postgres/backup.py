@@ -14,7 +14,7 @@ from checks import Failure, say
 from sessions import NAME, PASSWORD, PORT, Session
 from timing import within
 
-BINARIES = cluster.BINARIES[15]
+BINARIES = cluster.BINARIES[cluster.DEFAULT_VERSION]
 DATABASE = lab.DIRECTORY / "a/postgres" / NAME
 REPOSITORY = lab.DIRECTORY / "backups/tercet"
 WORK = lab.DIRECTORY / "alone"
@@ -33,7 +33,7 @@ def superuser(directory: object, port: int) -> Session:
 def prepare(megabytes: int) -> None:
     """One copy of the database, so that no secondary competes for the disk. Its rows compress to about half."""
     cluster.create_zones()
-    cluster.start_managers(15, {})
+    cluster.start_managers(cluster.DEFAULT_VERSION, {})
     backup = {"repository": str(REPOSITORY), "schedule": "@yearly", "drill": "never", "retention": 9}
     entry = {"zones": ["a"], "port": PORT, "password": PASSWORD, "backup": backup}
     file = lab.DIRECTORY / "stack.yml"

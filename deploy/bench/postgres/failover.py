@@ -38,7 +38,7 @@ class Round:
 
 
 def start_tercet() -> None:
-    cluster.start_managers(15, cluster.NO_FLAP_DAMPING)
+    cluster.start_managers(cluster.DEFAULT_VERSION, cluster.NO_FLAP_DAMPING)
     cluster.deploy({})
 
 

@@ -102,7 +102,7 @@ def configuration(zone: str, directory: Path) -> dict[str, object]:
         "postgresql": {
             "listen": postgres,
             "connect_address": postgres,
-            "bin_dir": cluster.BINARIES[15],
+            "bin_dir": cluster.BINARIES[cluster.DEFAULT_VERSION],
             "data_dir": str(directory / "data"),
             "basebackup": {"checkpoint": "fast"},
             "pgpass": str(directory / "pgpass"),

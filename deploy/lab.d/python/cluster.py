@@ -12,7 +12,11 @@ from checks import Failure
 from sessions import NAME, PASSWORD, PORT
 from timing import within
 
-BINARIES = {15: "/usr/lib/postgresql/15/bin", 18: "/opt/tercet-postgres-18/bin"}
+# The distribution's Postgres: the oldest supported version that is installed, as in deploy/lab.
+DEFAULT_VERSION = next(
+    (each for each in range(15, 100) if os.path.exists(f"/usr/lib/postgresql/{each}/bin/postgres")), 15
+)
+BINARIES = {18: "/opt/tercet-postgres-18/bin", DEFAULT_VERSION: f"/usr/lib/postgresql/{DEFAULT_VERSION}/bin"}
 DOOR_PORT = 7480
 NO_FLAP_DAMPING = {"databaseFlapHoldSeconds": 0}
 
