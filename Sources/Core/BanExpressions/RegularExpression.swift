@@ -1,24 +1,24 @@
-/// The regular expressions that bans may hold: a part of PCRE that every Varnish takes, and is done with soon whatever
-/// it is tried on.
+/// The regular expressions allowed in bans: a subset of PCRE that every Varnish accepts and matches quickly
+/// on any input.
 ///
-/// A ban that Varnish refuses would be an acknowledged purge that no cache carries out. One that it takes is tried on
-/// addresses that any visitor can make up. Varnish 7.1 tries bans without PCRE's compiler and without the limits that
-/// its parameters set, and panics, with all its pages, once a match takes more than PCRE's own 10,000,000 steps from one
-/// character on: `^/.*a.*a=` is enough on an address of 4,500 bytes. So the steps are counted that an expression can
-/// take on the longest address, from all its characters together: see `RegularExpressionWork`.
+/// A ban that Varnish refuses would be an acknowledged purge that no cache applies. An accepted one is
+/// matched against URLs that any visitor can choose. Varnish 7.1 matches bans without PCRE's JIT compiler and
+/// without the limits in its parameters, and panics, losing its cache, once a match exceeds PCRE's own
+/// 10,000,000 steps from one start position: `^/.*a.*a=` does so on a URL of 4,500 bytes. So
+/// `RegularExpressionWork` bounds the steps on the longest URL, summed over all start positions.
 struct RegularExpression {
-  /// What is wrong with an expression, and where.
+  /// An error in an expression, with its position.
   struct Flaw: Error, Hashable, CustomStringConvertible {
-    /// Of the character, from 1.
+    /// The character's position, from 1.
     var place: Int
     var reason: String
 
     var description: String { "its regular expression, at character \(place): \(reason)" }
   }
 
-  /// Bytes that PCRE may need for it; it gives up at 65,536.
+  /// The largest compiled size allowed; PCRE's limit is 65,536 bytes.
   private static let maximumSize = 30_000
-  /// PCRE remembers each with every step that it may have to take back.
+  /// PCRE saves every capture at each backtracking point.
   private static let maximumCaptures = 30
 
   static func check(_ text: String) throws(Flaw) {
@@ -26,24 +26,25 @@ struct RegularExpression {
     let whole = try reader.readWhole()
     if whole.size > maximumSize { throw Flaw(place: 1, reason: "it is too large with all that it repeats") }
     if reader.captures > maximumCaptures {
-      throw Flaw(place: 1, reason: "more than \(maximumCaptures) groups are not taken; (?: ) does not count")
+      throw Flaw(
+        place: 1, reason: "more than \(maximumCaptures) groups are not supported; (?: ) does not count")
     }
     try RegularExpressionWork.check(whole)
   }
 }
 
-/// What is known of a part of an expression.
+/// The properties of a part of an expression.
 struct RegularExpressionPart {
-  /// What it can begin with; everything, where it can take nothing at the end of a text.
+  /// Its possible first bytes; all bytes if it can match the empty end of a text.
   var first: ByteSet
   var canBeEmpty = false
-  /// Bytes that PCRE needs for it, or more.
+  /// An upper bound on its compiled size in bytes.
   var size: Int
-  /// It is tried at the beginning of a text alone.
+  /// It matches only at the start of a text.
   var isAnchored = false
   /// It is one byte.
   var isSingle = false
-  /// It looks and takes nothing: `^`, `$`, `\b`, `(?=…)` and the like.
+  /// A zero-width assertion: `^`, `$`, `\b`, `(?=…)` and the like.
   var isAssertion = false
   /// It is `$`.
   var isEnd = false
@@ -60,28 +61,28 @@ struct RegularExpressionPart {
   }
 }
 
-/// One part with how often it stands there.
+/// A part with its quantifier.
 struct RegularExpressionItem {
   var part: RegularExpressionPart
   var least = 1
   /// Nil without a bound.
   var most: Int? = 1
-  /// As `+?`: it takes as little as it can.
+  /// A lazy quantifier, such as `+?`.
   var isLazy = false
-  /// Of what is repeated, from 0.
+  /// The position of the repeated part, from 0.
   var place: Int
 
   var isRepeat: Bool { least != 1 || most != 1 }
   var canBeEmpty: Bool { part.canBeEmpty || least == 0 }
 
-  /// `^`, or what PCRE takes for it: a `.*` at the beginning.
+  /// `^`, or a leading `.*`, which PCRE treats as an anchor.
   var isAnchor: Bool {
     isRepeat
       ? most == nil && least == 0 && part.isSingle && part.first == RegularExpressionReader.any
       : part.isAnchored
   }
 
-  /// PCRE writes out what is repeated.
+  /// PCRE expands counted repeats.
   var size: Int { isRepeat ? limited((part.size + 6) * (most ?? least + 2)) : part.size }
 }
 

@@ -2,9 +2,9 @@ import Cluster
 import DequeModule
 import Raft
 
-/// The intents on their way to the log, from this manager's clients. Each is sent to whoever leads, again when
-/// the leader changes or nothing has come of it for a while — the request's identity makes that harmless — and
-/// is answered when this manager has applied it, or when its time is up.
+/// The pending intents of this manager's clients. Each is sent to the leader, and again after a change of
+/// leader or a delay; its request ID makes that idempotent. It is answered when this manager has applied it,
+/// or when it times out.
 struct Requests: Sendable {
   /// Who waits for an answer, and is told `noQuorum` when its time is up.
   struct Waiter: Sendable {
@@ -36,7 +36,7 @@ struct Requests: Sendable {
   init(nonce: UInt64) { self.nonce = nonce }
 
   var isFull: Bool { bytes >= Self.maximumBytes }
-  /// A number of this process alone.
+  /// The process's unique number.
   var process: UInt64 { nonce }
 
   /// An identity for a request of this manager's own.
@@ -47,7 +47,7 @@ struct Requests: Sendable {
 
   mutating func add(_ request: RequestID, for waiter: Waiter, command: [UInt8], at now: Instant) {
     if let first = pending[request]?.waiters.first {
-      // Its time is not prolonged: the oldest request has to be the first to end.
+      // The deadline is not extended: the oldest request must expire first.
       pending[request]?.waiters.append(Waiter(token: waiter.token, deadline: first.deadline))
     } else {
       add(request, Pending(waiters: [waiter], command: command, nextSend: now))
@@ -79,7 +79,7 @@ struct Requests: Sendable {
     return all.flatMap { remove($0) }
   }
 
-  /// What is to be sent now, in the order it came; counted as sent.
+  /// The requests to send now, in order of arrival. Marks them as sent.
   mutating func due(at now: Instant) -> (requests: [RequestID], commands: [[UInt8]]) {
     var requests: [RequestID] = []
     var commands: [[UInt8]] = []
@@ -97,15 +97,15 @@ struct Requests: Sendable {
     for request in order { pending[request]?.nextSend = now }
   }
 
-  /// Whose time is up.
+  /// Removes the timed-out waiters and returns their tokens.
   mutating func expired(at now: Instant) -> [UInt64] {
     var tokens: [UInt64] = []
-    while let next = nextToExpire, next.deadline <= now { tokens += giveUp(next.request, at: now) }
+    while let next = nextToExpire, next.deadline <= now { tokens += expireWaiters(next.request, at: now) }
     return tokens
   }
 
   /// Ends the waiting of those whose time is up, and the request with the last of them.
-  private mutating func giveUp(_ request: RequestID, at now: Instant) -> [UInt64] {
+  private mutating func expireWaiters(_ request: RequestID, at now: Instant) -> [UInt64] {
     let waiters = pending[request]?.waiters ?? []
     let over = waiters.prefix { $0.deadline <= now }
     if over.count == waiters.count { return remove(request) }
@@ -121,7 +121,7 @@ struct Requests: Sendable {
     return hasLeader ? min(expiry, oldest.nextSend) : expiry
   }
 
-  /// The oldest request, or that of purges: who waits for those may have waited in `PurgeBuffer` before.
+  /// The oldest request, or the purge entry, whose clients may already have waited in `PurgeBuffer`.
   private var nextToExpire: (request: RequestID, deadline: Instant)? {
     let oldest = order.first.flatMap(expiry)
     guard let purges = purgeEntry.flatMap(expiry) else { return oldest }
@@ -133,7 +133,7 @@ struct Requests: Sendable {
   }
 }
 
-/// A reader who waits until the state is certain.
+/// A pending linearizable read.
 struct Barrier: Sendable {
   /// How many may wait at one manager; more are refused.
   static let capacity = 1_000
@@ -142,7 +142,7 @@ struct Barrier: Sendable {
     /// To be asked (again) at this time.
     case idle(until: Instant)
     case asked
-    /// Certain once applied so far.
+    /// Complete once this index is applied.
     case ready(Index)
   }
 

@@ -17,11 +17,11 @@ extension ServiceReader {
     checkTargets(record, template)
   }
 
-  /// A service is a cache by a label of its own; one of its containers' would be taken for it and have no effect.
+  /// Only a service label marks a cache. The same label on the containers would silently have no effect.
   private static func checkLabel(_ element: Element, _ label: Setting) {
     guard label.name == Service.cacheLabel else { return }
     element.error(
-      "a label of the containers makes no cache of the service", remedy: "write it under `deploy.labels`")
+      "a container label does not make the service a cache", remedy: "write it under `deploy.labels`")
   }
 
   private func readProcess(_ record: Record, into template: inout TaskTemplate) {
@@ -95,14 +95,14 @@ extension ServiceReader {
   private func readHealthcheck(_ element: Element) -> Healthcheck? {
     guard let record = Record(element, ServiceKeys.healthcheck) else { return nil }
     if record["disable"]?.bool() == true { return Healthcheck(test: ["NONE"]) }
-    // Without a test of its own the image's check stays, with what is given here; zero leaves a value as it is.
+    // Without `test`, the image's check is kept and these settings override it; zero keeps the image's value.
     let test = record["test"].map(readTest) ?? []
     var check =
       test.isEmpty
       ? Healthcheck(test: [], interval: .zero, timeout: .zero, retries: 0) : Healthcheck(test: test)
     for time in ["interval", "timeout", "start_period"].compactMap({ record[$0] }) {
       guard let duration = time.duration(), duration > .zero, duration < .milliseconds(1) else { continue }
-      time.error("a time of a health check is at least 1ms")
+      time.error("a health check duration must be at least 1ms")
     }
     if let interval = record["interval"]?.duration() { check.interval = interval }
     if let timeout = record["timeout"]?.duration() { check.timeout = timeout }
@@ -182,7 +182,7 @@ extension ServiceReader {
     return limits.sorted { $0.name < $1.name }
   }
 
-  /// What is unknown is not shown: it may be a part of a password.
+  /// Errors do not quote an unknown placeholder: it may be part of a password.
   func checkPlaceholders(_ record: Record, _ service: Service) {
     let whole = service.template.checkPlaceholders(serviceLabels: service.labels)
     guard whole.isTooLarge || !whole.unknown.isEmpty else { return }
@@ -203,9 +203,9 @@ extension ServiceReader {
           remedy: "use fewer of them, or smaller labels")
       } else {
         place.error(
-          "nothing can be put in the place of a placeholder in this value",
+          "this value has an unknown placeholder",
           remedy:
-            "known are \(TaskTemplate.placeholders.joined(separator: ", ")); write {{\"{{\"}} for the text {{"
+            "use one of \(TaskTemplate.placeholders.joined(separator: ", ")); write {{\"{{\"}} for the text {{"
         )
       }
     }
@@ -217,7 +217,7 @@ extension ServiceReader {
     for target in template.mounts.map(\.target) + temporary
     where !targets.insert(EngineRules.cleaned(target)).inserted {
       (record.keyElement("volumes") ?? record.keyElement("tmpfs"))?.error(
-        "two mounts have the same place in the container: \(target)")
+        "two mounts have the same target: \(target)")
     }
   }
 }

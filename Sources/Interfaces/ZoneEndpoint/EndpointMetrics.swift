@@ -5,7 +5,7 @@ import NIOHTTP1
 import ServerSupport
 import Support
 
-/// What the door counts of itself.
+/// The zone endpoint's own metrics.
 struct EndpointMetrics: Sendable {
   private let accepted: Counter
   private let commit: Histogram
@@ -26,14 +26,14 @@ struct EndpointMetrics: Sendable {
     func refused(_ reason: String) -> Counter {
       registry.counter(
         "tercet_purges_refused_total",
-        help: "PURGE requests that were told to come again, as no majority or too much else waited.",
+        help: "PURGE requests that the client must retry, by reason, such as no quorum or overload.",
         labels: [MetricLabel("reason", reason)] + labels)
     }
     failures = [
       (.overloaded, refused("overloaded")), (.noQuorum, refused("noQuorum")), (nil, refused("other")),
     ]
     accepted = registry.counter(
-      "tercet_purges_accepted_total", help: "PURGE requests that a majority of the managers has taken.",
+      "tercet_purges_accepted_total", help: "PURGE requests committed by a majority of the managers.",
       labels: labels)
     commit = registry.histogram(
       "tercet_purge_commit_seconds", help: "Time from reading a batch of purges to its commit.",
@@ -52,20 +52,21 @@ struct EndpointMetrics: Sendable {
     commit.observe(Double(time.nanoseconds) / 1e9)
   }
 
-  /// Purges that the client has to bring again. That is never silent: it is counted, and told in the log.
+  /// Counts and logs purges that the client must retry.
   func refused(_ count: Int, _ error: GatewayError) {
     let counter = failures.first { $0.0 == error }?.1 ?? failures[failures.count - 1].1
     counter.add(UInt64(count))
     purgeNotice.tell("purges were refused for now", ["reason": "\(error)", "purges": "\(count)"])
   }
 
-  /// What came is no HTTP.
+  /// Logs input that is not HTTP.
   func garbage(from address: SocketAddress?, _ reason: any Error) {
     garbageNotice.tell(
-      "what came to the door is no HTTP request",
+      "the zone endpoint received an invalid HTTP request",
       [
         "address": "\(address?.endpoint ?? "unknown")", "reason": "\(reason)",
-        "remedy": "the door speaks plain HTTP; see what runs there, and door.allow in tercetd.yaml",
+        "remedy":
+          "the zone endpoint uses plain HTTP; check the client at that address, and zoneEndpoint.allow in tercetd.yaml",
       ])
   }
 

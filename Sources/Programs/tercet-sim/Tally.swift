@@ -3,7 +3,7 @@ import Raft
 import Simulation
 import StandardStreams
 
-/// Adds up what many runs came to, and prints what went wrong as soon as it is known.
+/// Totals the results of cluster simulations, and prints each failure at once.
 struct Tally {
   private(set) var failed = 0
   private var runs = 0
@@ -12,8 +12,8 @@ struct Tally {
   private var counters = Counters()
   private var faults: [String: Int] = [:]
   private let start = ContinuousClock().now
-  private let usedBefore = Machinery.processorSeconds
-  private var told = ContinuousClock().now
+  private let usedBefore = SeedRunner.processorSeconds
+  private var lastProgress = ContinuousClock().now
 
   mutating func add(_ outcome: ScenarioRun.Outcome, again command: () -> String) {
     runs += 1
@@ -26,19 +26,19 @@ struct Tally {
     console.line(
       """
       FAILED \(outcome.scenario), seed \(outcome.seed), after \(outcome.time.milliseconds) ms simulated\
-      \(Commit.told)
+      \(Commit.suffix)
         \(failure)
         again: \(command())
       """)
   }
 
-  /// A line a minute, for whoever waits.
-  mutating func tellProgress() {
+  /// Prints at most one progress line a minute.
+  mutating func printProgress() {
     let now = ContinuousClock().now
-    guard now - told >= .seconds(60) else { return }
-    told = now
+    guard now - lastProgress >= .seconds(60) else { return }
+    lastProgress = now
     console.diagnostic(
-      "\(runs) worlds so far, \(perSecond(Double(simulated.seconds), elapsed)) simulated seconds a second, "
+      "\(runs) runs so far, \(perSecond(Double(simulated.seconds), elapsed)) simulated seconds a second, "
         + "\(failed) failed")
   }
 
@@ -55,9 +55,9 @@ struct Tally {
     console.line(parts.joined(separator: ", "))
   }
 
-  /// By processor time: what others run on the machine does not count.
+  /// Measured in CPU time, so that other load on the machine does not count.
   func printSpeed() {
-    let used = Machinery.processorSeconds - usedBefore
+    let used = SeedRunner.processorSeconds - usedBefore
     let rows = [
       ("simulated seconds a second", perSecond(Double(simulated.seconds), used), "1000"),
       ("events a second, all checks on", perSecond(Double(events), used), "500000"),
@@ -86,10 +86,10 @@ extension Duration {
   var seconds: Int { milliseconds / 1_000 }
 }
 
-/// The source's commit, so that a failure can be shown again later.
+/// The source's commit, so that a failure can be reproduced later.
 enum Commit {
-  /// For the end of a line; empty where it is not known.
-  static var told: String { current.map { ", commit \($0)" } ?? "" }
+  /// Text to append to a line; empty if the commit is unknown.
+  static var suffix: String { current.map { ", commit \($0)" } ?? "" }
 
   /// From the checkout in which the program is run; nil outside of one.
   static var current: String? {

@@ -8,8 +8,8 @@ internal import PostgresServer
 internal import Raft
 internal import ServerSupport
 
-/// Whoever carries effects out.
-struct Surroundings: Sendable {
+/// The components that carry out effects.
+struct EffectHandlers: Sendable {
   /// Nil on a worker.
   var store: LogStore?
   var peers: Peers
@@ -27,18 +27,18 @@ final class ManagerLoop<Core: NodeCore> {
   private var waiters: [UInt64: @Sendable (Manager.Answer) -> Void] = [:]
   private var effects: [Manager.Effect] = []
   private let mailbox: Mailbox
-  private let surroundings: Surroundings
+  private let handlers: EffectHandlers
   private let eventLoop: any EventLoop
   private var timer: Scheduled<Void>?
-  /// When the timer rings; never, if there is none.
+  /// When the timer fires; never, if there is none.
   private var timerDue = Instant.never
   private var hasEnded = false
   private var hasRequestedEncryption = false
 
-  init(_ manager: Core, mailbox: Mailbox, surroundings: Surroundings, eventLoop: any EventLoop) {
+  init(_ manager: Core, mailbox: Mailbox, handlers: EffectHandlers, eventLoop: any EventLoop) {
     self.manager = manager
     self.mailbox = mailbox
-    self.surroundings = surroundings
+    self.handlers = handlers
     self.eventLoop = eventLoop
   }
 
@@ -47,7 +47,7 @@ final class ManagerLoop<Core: NodeCore> {
     manager.start(at: Clock.now, into: &effects)
     carryOut()
     setTimer()
-    // Run after everything that this turn of the event loop still reads: what comes together is stepped together.
+    // Run after the remaining reads of this event loop tick, so that inputs that arrive together are batched.
     let loop = NIOLoopBound(self, eventLoop: eventLoop)
     mailbox.open { [eventLoop] in eventLoop.execute { loop.value.turn() } }
   }
@@ -71,10 +71,11 @@ final class ManagerLoop<Core: NodeCore> {
     for waiter in last.waiters + rest.waiters { waiter.answer(stopping) }
     waiters = [:]
     answer(last.viewers + rest.viewers)
-    surroundings.watchers.endLoop()
+    handlers.watchers.endLoop()
   }
 
-  /// A deadline that moved on is looked at when the earlier one comes: most do, with every heartbeat.
+  /// The timer is only ever moved earlier. Most deadlines move later with every heartbeat; that is noticed
+  /// when the timer fires.
   private func setTimer() {
     let due = Self.nextDeadline(of: &manager)
     guard due < timerDue else { return }
@@ -121,7 +122,7 @@ final class ManagerLoop<Core: NodeCore> {
       case .perform(let id, let action):
         perform(id, action)
       case .renewLease(let database):
-        surroundings.drivers.databases?.renewLease(of: database)
+        handlers.drivers.databases?.renewLease(of: database)
       case .configureDrivers(let latest):
         settings = latest
       case .changed:
@@ -131,24 +132,24 @@ final class ManagerLoop<Core: NodeCore> {
       case .event(let event):
         log(event)
       case .halted(let reason):
-        surroundings.logger.critical("the manager has stopped for good", metadata: ["reason": "\(reason)"])
-        surroundings.halt.yield(reason)
+        handlers.logger.critical("the manager has halted", metadata: ["reason": "\(reason)"])
+        handlers.halt.yield(reason)
       }
     }
     effects.removeAll(keepingCapacity: true)
-    for (peer, frames) in frames { surroundings.peers.send(to: peer, frames: frames) }
+    for (peer, frames) in frames { handlers.peers.send(to: peer, frames: frames) }
     encryptLogIfDue()
-    // After the messages: the way to the others' disks is the longer one.
-    for write in writes { surroundings.store?.submit(write) }
-    if let settings { surroundings.drivers.configure(settings) }
-    if hasChanged { surroundings.watchers.tick() }
+    // Write after sending, because replication to the peers' disks takes longer.
+    for write in writes { handlers.store?.submit(write) }
+    if let settings { handlers.drivers.configure(settings) }
+    if hasChanged { handlers.watchers.tick() }
   }
 
   /// Older programs cannot open an encrypted log. From this feature level on they cannot take part anyway.
   private func encryptLogIfDue() {
     guard !hasRequestedEncryption, Self.featureLevel(of: &manager) >= .storesSecrets else { return }
     hasRequestedEncryption = true
-    surroundings.store?.encrypt()
+    handlers.store?.encrypt()
   }
 
   @inline(never)
@@ -156,39 +157,39 @@ final class ManagerLoop<Core: NodeCore> {
 
   private func log(_ event: ClusterEvent) {
     switch event.severity {
-    case .info: surroundings.logger.info("\(event.description)")
-    case .warning: surroundings.logger.warning("\(event.description)")
-    case .error: surroundings.logger.error("\(event.description)")
+    case .info: handlers.logger.info("\(event.description)")
+    case .warning: handlers.logger.warning("\(event.description)")
+    case .error: handlers.logger.error("\(event.description)")
     }
   }
 
   private func setPeers(joined: [ManagerMember], removed: [NodeID]) {
-    let rest = surroundings.configured.filter { member in
+    let rest = handlers.configured.filter { member in
       !removed.contains(member.node) && !joined.contains { $0.node == member.node }
     }
-    surroundings.peers.setMembers(
+    handlers.peers.setMembers(
       rest + joined.map { Peers.Member(node: $0.node, name: $0.name, host: $0.address, port: $0.peersPort) },
       removed: removed)
   }
 
   private func perform(_ id: Manager.ActionID, _ action: Action) {
-    surroundings.logger.debug("action \(id) begins", metadata: ["action": "\(action.summary)"])
-    _Concurrency.Task { [surroundings, mailbox] in
-      let result = await surroundings.drivers.perform(action)
+    handlers.logger.debug("action \(id) begins", metadata: ["action": "\(action.summary)"])
+    _Concurrency.Task { [handlers, mailbox] in
+      let result = await handlers.drivers.perform(action)
       switch result {
       case .failed(let reason), .refused(let reason):
-        // The manager tells whether that is news: it tries again, and again.
-        surroundings.logger.debug(
+        // Debug level only: the manager retries, and reports the failure when it changes.
+        handlers.logger.debug(
           "action failed", metadata: ["action": "\(action.summary)", "reason": "\(reason)"])
       case .partial(let reason):
-        surroundings.logger.debug(
+        handlers.logger.debug(
           "action done in part", metadata: ["action": "\(action.summary)", "reason": "\(reason)"])
       case .replaced(let reason):
-        surroundings.logger.debug(
+        handlers.logger.debug(
           "action done in another way", metadata: ["action": "\(action.summary)", "reason": "\(reason)"])
       case .done:
         if !action.isFrequent {
-          surroundings.logger.info("action done", metadata: ["action": "\(action.summary)"])
+          handlers.logger.info("action done", metadata: ["action": "\(action.summary)"])
         }
       }
       mailbox.put(.finished(id, result))

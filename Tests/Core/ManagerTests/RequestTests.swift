@@ -198,7 +198,7 @@ struct RequestTests {
     for returning: UInt64 in [0, 1, 3] {
       var subject = Subject.leading()
       subject.writesAtOnce = false
-      // Three ask in one turn of the door, five while these are on their way.
+      // Three ask in one batch of the zone endpoint, five while these are on their way.
       subject.step(
         .purge([.init(token: 1, origin: "door/a", purges: [.address(host: nil, path: "/1")], clients: 3)]))
       for token: UInt64 in 2...6 { subject.purge("/\(token)", token: token) }
@@ -312,7 +312,7 @@ struct RequestTests {
   @Test(
     "purges that are too many, or too large for any frame, are refused before the log, alone, and told why",
     arguments: [
-      (State.maximumPurges + 1, 8, "a purge names 1 to 10000 things to forget, not 10001"),
+      (State.maximumPurges + 1, 8, "a purge names 1 to 10000 URLs, bans or keys, not 10001"),
       (300, 8_000, "it takes 2400928 bytes; an intent has at most 2097152"),
     ])
   func refusedPurge(count: Int, bytes: Int, reason: String) {

@@ -87,7 +87,7 @@ struct VarnishCacheTests {
     }
   }
 
-  @Test("what no request can carry is in no cache, and does not hold up other purges")
+  @Test("an address that no request can carry is in no cache, and does not hold up other purges")
   func impossibleAddresses() async throws {
     try await Varnish.run { varnish, _ in
       let cache = varnish.client()
@@ -239,7 +239,7 @@ struct VarnishCacheTests {
     }
   }
 
-  @Test("a Varnish that is silent is given up after the time allowed")
+  @Test("a Varnish that is silent times out")
   func silence() async throws {
     let mute = try await listen(greeting: nil)
     let endpoint = Endpoint(host: "127.0.0.1", port: try #require(mute.localAddress?.port))
@@ -255,8 +255,8 @@ struct VarnishCacheTests {
     try await mute.close()
   }
 
-  @Test("a port where nobody listens, and one where a stranger does, are told apart")
-  func strangers() async throws {
+  @Test("a port where nobody listens, and one where another server does, are told apart")
+  func otherServers() async throws {
     let nobody = Endpoint(host: "127.0.0.1", port: FreePorts.take())
     var configuration = VarnishCache.Configuration(
       name: "a", commandLine: nobody, secretFile: "/dev/null", purges: nobody)
@@ -264,11 +264,11 @@ struct VarnishCacheTests {
       Issue.record("an unreachable Varnish was not reported as such")
       return
     }
-    let stranger = try await listen(greeting: "SSH-2.0-OpenSSH_9.2\r\n")
-    configuration.commandLine.port = try #require(stranger.localAddress?.port)
+    let otherServer = try await listen(greeting: "SSH-2.0-OpenSSH_9.2\r\n")
+    configuration.commandLine.port = try #require(otherServer.localAddress?.port)
     let error = await failure(of: makeClient(configuration))
     #expect(error?.description.contains("does not speak the protocol") == true)
-    try await stranger.close()
+    try await otherServer.close()
   }
 
   private func failure(of cache: VarnishCache) async -> VarnishError? {

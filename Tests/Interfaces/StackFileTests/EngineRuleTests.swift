@@ -15,15 +15,15 @@ struct EngineRuleTests {
       ("sysctls: {vm.max_map_count: 1}", "set it on the nodes"),
       ("ulimits: {nofiles: 1}", "did you mean `nofile`"),
       ("ulimits: {nofile: {soft: -1, hard: 1}}", "above the hard limit"), ("tmpfs: tmp", "not absolute"),
-      ("tmpfs: '/a:foo=1'", "not an option of tmpfs"), ("tmpfs: [/a, /a/]", "the same place"),
+      ("tmpfs: '/a:foo=1'", "not an option of tmpfs"), ("tmpfs: [/a, /a/]", "the same target"),
       ("security_opt: [foo]", "not a security option"),
       ("security_opt: [seccomp=./p.json]", "profile's JSON"),
       ("logging: {options: {max_size: 1m}}", "did you mean `max-size`"),
       ("logging: {options: {max-file: 0}}", "not a valid value"),
       ("oom_score_adj: 2000", "from -1000 to 1000"),
-      ("volumes: ['/a:/']", "container's root"), ("volumes: ['/a:/b', '/c:/b/']", "the same place"),
+      ("volumes: ['/a:/']", "container's root"), ("volumes: ['/a:/b', '/c:/b/']", "the same target"),
       ("volumes: [{type: volume, target: /a, read_only: true}]", "anonymous volume"),
-      ("healthcheck: {interval: 5us}", "at least 1ms"), ("isolation: hyperv", "is none of `default`"),
+      ("healthcheck: {interval: 5us}", "at least 1ms"), ("isolation: hyperv", "is not one of `default`"),
     ])
   func refused(_ keys: String, _ message: String) {
     let found = diagnostics(file(keys))

@@ -30,20 +30,20 @@ struct InterpolationTests {
     #expect(stack.services[0].template.labels["l"] == "ab")
     #expect(
       diagnostics.map(\.description) == [
-        "shop.yml:5:17: warning: services.web.labels.l: the variable `GONE` is not set and stands for an empty text; "
+        "shop.yml:5:17: warning: services.web.labels.l: the variable `GONE` is not set and expands to an empty string; "
           + "set it, or write a default: ${GONE:-value}"
       ])
   }
 
   @Test(
-    "what is no variable is an error at its line",
+    "an invalid variable reference is an error at its line",
     arguments: [
       ("${UNSET:?tell me}", "the variable `UNSET` is required: tell me"),
       ("${EMPTY:?}", "the variable `EMPTY` is required: "),
       ("costs 5$", "a dollar sign is not followed by a variable's name"),
       ("$1", "a dollar sign is not followed by a variable's name"),
       ("${SET", "`${SET` is not closed"), ("${SET:-a", "`${SET` is not closed"),
-      ("${SET!}", "`${SET` is followed by something unknown"),
+      ("${SET!}", "`${SET` is followed by an unknown operator"),
       ("${}", "`${` is not followed by a variable's name"),
     ])
   func errors(_ text: String, _ message: String) {
@@ -52,7 +52,7 @@ struct InterpolationTests {
     #expect(found.map(\.line) == [4] && found.map(\.severity) == [.error])
   }
 
-  @Test("what nobody reads is not looked up: comments, extensions, ignored keys")
+  @Test("unread values are not interpolated: comments, extensions, ignored keys")
   func unread() {
     #expect(diagnostics(file("x-note: $5\n# $5", rest: "x-more: [$GONE]\n")).isEmpty)
   }

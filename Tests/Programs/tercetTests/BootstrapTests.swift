@@ -17,7 +17,7 @@ struct BootstrapTests {
     try FileManager.default.attributesOfItem(atPath: path)[.posixPermissions] as? Int
   }
 
-  @Test("every machine gets a folder with its certificate; keys are their owner's alone")
+  @Test("every machine gets a directory with its certificate; keys are their owner's alone")
   func files() async throws {
     try await withDirectory { directory in
       let output = "\(directory)/shop"
@@ -43,7 +43,8 @@ struct BootstrapTests {
     }
   }
 
-  @Test("another operator, or the same with a new certificate, gets a folder of its own, without the cluster")
+  @Test(
+    "another operator, or the same with a new certificate, gets a directory of its own, without the cluster")
   func anotherOperator() async throws {
     try await withDirectory { directory in
       let output = "\(directory)/shop"
@@ -61,7 +62,7 @@ struct BootstrapTests {
         try PeerIdentity(certificatePEM: ben.certificatePEM) == .operator(cluster: ana.cluster, name: "ben"))
       #expect(try Self.mode("\(output)/ben/operator.key") == 0o600)
       let again = try await CommandLineTool.run(arguments + authority)
-      #expect(again.code == 1 && again.errors.contains("is there already"))
+      #expect(again.code == 1 && again.errors.contains("exists and is not overwritten"))
     }
   }
 
@@ -107,7 +108,7 @@ struct BootstrapTests {
     }
   }
 
-  @Test("the operator's folder is what the other commands read")
+  @Test("the operator's directory is what the other commands read")
   func operatorDirectory() async throws {
     try await withDirectory { directory in
       let output = "\(directory)/shop"
@@ -120,7 +121,7 @@ struct BootstrapTests {
     }
   }
 
-  @Test("a folder that is there is left alone, and a failure leaves nothing behind")
+  @Test("a directory that is there is left alone, and a failure leaves nothing behind")
   func refusal() async throws {
     try await withDirectory { directory in
       let again = try await CommandLineTool.run(
@@ -134,7 +135,7 @@ struct BootstrapTests {
   }
 
   @Test(
-    "a manager that cannot be is a mistake in usage",
+    "an invalid manager is a usage error",
     arguments: [
       ["--manager", "a=10.0.0.1"], ["--manager", "a@z"], ["--manager", "a@z=host.example.org"],
       ["--manager", "a@z=10.0.0.256"], ["--manager", "@z=10.0.0.1"], ["--manager", "authority@z=10.0.0.1"],

@@ -6,7 +6,7 @@ import Foundation
 import ServerSupport
 import Testing
 
-/// What becomes of commands whose output cannot be written.
+/// The behaviour of commands whose output cannot be written.
 @Suite("The command's output", .timeLimit(.minutes(2)))
 struct OutputTests {
   /// A pipe at descriptor 4 whose reader has gone.
@@ -49,7 +49,7 @@ struct OutputTests {
     }
   }
 
-  @Test("a complaint that cannot be written leaves the exit code")
+  @Test("an error message that cannot be written leaves the exit code")
   func diagnostic() async throws {
     #expect(try await Self.bash("\"$1\" status 2>/dev/full").code == 1)
     #expect(try await Self.bash("\"$1\" explode 2>/dev/full").code == 64)
@@ -72,7 +72,7 @@ struct OutputTests {
         "echo n | script -qec \"$1 cache flush >out 2>err\" /dev/null >/dev/null; cat out; cat err >&2",
         home: ana.home)
       #expect(tool.output == "", "\(tool)")
-      #expect(tool.errors == "Forget all pages in all caches? [y/N] tercet: nothing was changed\n")
+      #expect(tool.errors == "Flush all pages from all caches? [y/N] tercet: nothing was changed\n")
     }
   }
 
@@ -94,8 +94,8 @@ struct OutputTests {
       try output.fileHandleForWriting.close()
       // More than a pipe takes is written, so the command has to wait.
       try await eventually {
-        var look = pollfd(fd: end, events: CShort(POLLOUT), revents: 0)
-        return poll(&look, 1, 0) == 0
+        var request = pollfd(fd: end, events: CShort(POLLOUT), revents: 0)
+        return poll(&request, 1, 0) == 0
       }
       close(end)
       let text = String(decoding: try output.fileHandleForReading.readToEnd() ?? Data(), as: UTF8.self)
@@ -106,7 +106,7 @@ struct OutputTests {
     }
   }
 
-  @Test("what the simulator finds is not lost in silence")
+  @Test("the simulator reports a finding that it cannot write")
   func simulator() async throws {
     let full = try await Self.bash("\"$1\" explore --seeds 1 --jobs 1 >/dev/full", program: "tercet-sim")
     #expect(full.code == 1 && full.errors.contains("tercet-sim: standard output cannot be written"))

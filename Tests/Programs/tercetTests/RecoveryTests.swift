@@ -4,7 +4,7 @@ import Testing
 /// `tercetd recover` against real daemons.
 @Suite("A majority of the managers is lost")
 struct RecoveryTests {
-  @Test("the cluster goes on with the survivor, and managers that come back in spite of it stand aside")
+  @Test("the cluster goes on with the survivor, and managers that come back in spite of it are quarantined")
   func recover() async throws {
     try await DaemonCluster.run { cluster in
       try await cluster.stop("c")
@@ -15,7 +15,8 @@ struct RecoveryTests {
 
       let prospect = try await cluster.recover("a")
       #expect(
-        prospect.code == 0 && prospect.output.contains("Given up would be b and c"), "\(prospect.errors)")
+        prospect.code == 0 && prospect.output.contains("Recovery would exclude b and c"), "\(prospect.errors)"
+      )
       try await refuse(cluster, ["--accept-lost-entries", "other"], "--operator", code: 64)
       let audit = ["--operator", "ana", "--reason", "both burnt"]
       try await refuse(cluster, ["--accept-lost-entries", "other"] + audit, "not of other")

@@ -6,7 +6,7 @@ import Testing
 struct ScenarioDrawnTests {
   private static let scenarios = (UInt64(1)...300).map { Scenario.drawn(seed: $0) }
 
-  @Test("a drawn world lasts two minutes at least")
+  @Test("a drawn scenario lasts two minutes at least")
   func length() {
     var run = ScenarioRun(.drawn(seed: 1), seed: 1)
     #expect(run.run().time.milliseconds >= 120_000)
@@ -27,7 +27,7 @@ struct ScenarioDrawnTests {
     }
   }
 
-  @Test("each can be written as a file and read again, and ends all that lasts")
+  @Test("each can be written as a file and read again, and ends all its faults")
   func isAFile() throws {
     for scenario in Self.scenarios {
       #expect(try Scenario(parsing: scenario.text, file: scenario.name) == scenario)
@@ -75,7 +75,7 @@ struct ScenarioDrawnTests {
 
   @Test("at most one machine loses its disk, and none while another one has no manager")
   func losesOneDisk() {
-    var worlds = 0
+    var losses = 0
     for scenario in Self.scenarios {
       let missing = scenario.steps.flatMap(\.incidents).count { incident in
         switch incident {
@@ -84,8 +84,8 @@ struct ScenarioDrawnTests {
         }
       }
       #expect(missing <= 1, "two of three are no majority")
-      worlds += missing
+      losses += missing
     }
-    #expect(worlds > 0)
+    #expect(losses > 0)
   }
 }

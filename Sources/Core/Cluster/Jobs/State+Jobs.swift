@@ -27,7 +27,7 @@ extension State {
 extension State {
   /// The containers of so many finished runs are kept for their logs, and those of the last failed one.
   public static let runsWithLogs = 5
-  /// Kept containers hold addresses: older runs give way when a job has this many.
+  /// Retained containers hold addresses, so those of older runs are removed when a job has this many.
   static let finishedTasksKept = 20
 
   mutating func change(job name: ServiceName, _ change: JobChange, proposedAt time: Int64, at index: Index)
@@ -136,8 +136,8 @@ extension State {
     var room = Self.finishedTasksKept
     let lastFailure = finished.last { $0.phase == .failed }.map { [$0] } ?? []
     let recent: [JobRun] = Array(finished.reversed().prefix(Self.runsWithLogs))
-    let desired: [JobRun] = Array(recent.prefix(1)) + lastFailure + recent
-    for (rank, run) in desired.enumerated() where !kept.contains(run.tasks[0].id) {
+    let candidates: [JobRun] = Array(recent.prefix(1)) + lastFailure + recent
+    for (rank, run) in candidates.enumerated() where !kept.contains(run.tasks[0].id) {
       room -= run.tasks.count
       if rank == 0 || room >= 0 { kept.formUnion(run.tasks.map(\.id)) }
     }

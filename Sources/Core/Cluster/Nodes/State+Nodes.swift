@@ -6,7 +6,8 @@ import Raft
 extension State {
   mutating func register(_ description: NodeDescription, at index: Index) -> Outcome {
     guard isValidName(description.name), isValidName(description.zone) else {
-      return .refused(reason: "\(description.name) in zone \(description.zone) is no valid name for a node")
+      return .refused(
+        reason: "\(description.name) in zone \(description.zone) is not a valid name for a node")
     }
     if let known = nodes[description.name], known.description == description { return .unchanged }
     if let diagnostic = diagnostic(of: description) { return .refused(reason: diagnostic) }
@@ -18,7 +19,8 @@ extension State {
     return .accepted
   }
 
-  /// Why a node cannot be what it says; nil when it can. Of two caches with one name only one would be told to forget.
+  /// Why a node's description is refused; nil if it is valid. Of two caches with one name, only one would get
+  /// purges.
   public func diagnostic(of description: NodeDescription) -> String? {
     guard let cache = description.cache,
       let holder = nodes.values.first(where: {
@@ -55,13 +57,13 @@ extension State {
     return .accepted
   }
 
-  /// A node that comes back after all registers anew. What a service runs everywhere ends there with the node; what has
-  /// done its work elsewhere than everywhere has done it for good.
+  /// A node that returns later registers again. Tasks of global services are removed with the node. Finished
+  /// tasks of other services stay recorded, so that they do not run again.
   mutating func forget(node name: String, at index: Index) -> Outcome {
     guard nodes[name] != nil else { return .unchanged }
     if let diagnostic = diagnosticForForgetting(name) { return .refused(reason: diagnostic) }
     nodes[name] = nil
-    let ending = tasks.values.filter { $0.node == name && (!$0.isDone || isEverywhere($0.service)) }
+    let ending = tasks.values.filter { $0.node == name && (!$0.isDone || isGlobal($0.service)) }
     for task in ending { tasks[task.id] = nil }
     setServiceCaches(at: index)
     caches.removeAll { _, cache in cache.node == name }
@@ -73,20 +75,20 @@ extension State {
   /// Why a node cannot be forgotten; nil when it can.
   public func diagnosticForForgetting(_ name: String) -> String? {
     guard let node = nodes[name] else { return nil }
-    guard node.health == .lost else { return "node \(name) is there; only one that is lost can be forgotten" }
+    guard node.health == .lost else { return "node \(name) is reachable; only a lost node can be forgotten" }
     if let reason = pinConflict(ofForgetting: name) { return reason }
     if let task = tasks.values.first(where: {
-      $0.node == name && !$0.isDone && !isEverywhere($0.service) && !isJob($0.service)
+      $0.node == name && !$0.isDone && !isGlobal($0.service) && !isJob($0.service)
     }) {
-      return "\(task.containerName) has no other place than node \(name) yet"
+      return "\(task.containerName) has not moved off node \(name) yet"
     }
     if let database = databases.values.first(where: { $0.members.contains(name) }) {
-      return "database \(database.specification.name) has a copy on node \(name) and counts on it"
+      return "database \(database.specification.name) has a copy on node \(name) and depends on it"
     }
     return nil
   }
 
-  private func isEverywhere(_ service: ServiceName) -> Bool {
+  private func isGlobal(_ service: ServiceName) -> Bool {
     if case .global? = services[service]?.specification.mode { true } else { false }
   }
 }

@@ -3,9 +3,9 @@ public import Raft
 // MARK: Stacks and services
 
 extension State {
-  /// Makes the stack's services and databases what the file says. A service whose template changed gets a new
-  /// revision and a rollout; one that is no longer in the file goes with its tasks; a database that is no
-  /// longer in the file stays, for its data's sake.
+  /// Updates the stack's services and databases to match the file. A service whose template changed gets a
+  /// new revision and a rollout. A service that is no longer in the file is removed with its tasks. A
+  /// database that is no longer in the file stays, to protect its data.
   mutating func deploy(_ stack: Stack, at index: Index) -> Outcome {
     guard var stack = assigningPorts(in: stack) else {
       return .refused(reason: "too few ports from 30000 to 32767 are free; name the published ports")
@@ -35,16 +35,16 @@ extension State {
   }
 
   private func refusal(of stack: Stack) -> String? {
-    guard isValidName(stack.name) else { return "\(stack.name) is no valid name for a stack" }
+    guard isValidName(stack.name) else { return "\(stack.name) is not a valid name for a stack" }
     for (first, second) in zip(stack.services, stack.services.dropFirst()) where first.name == second.name {
-      return "service \(first.name) stands twice in stack \(stack.name)"
+      return "service \(first.name) appears twice in stack \(stack.name)"
     }
     for service in stack.services {
-      guard isValidName(service.name) else { return "\(service.name) is no valid name for a service" }
+      guard isValidName(service.name) else { return "\(service.name) is not a valid name for a service" }
       if case .replicated(let count) = service.mode, !(0...Service.maximumReplicas).contains(count) {
         return "service \(service.name): replicas must be from 0 to \(Service.maximumReplicas), not \(count)"
       }
-      if let reason = service.impossibleNumber { return reason }
+      if let reason = service.rangeError { return reason }
       if let reason = placeholderRefusal(of: service) { return reason }
       if let reason = volumeNameRefusal(of: service, inStack: stack.name) { return reason }
       if let reason = portConflict(of: service, in: stack) { return reason }
@@ -63,7 +63,7 @@ extension State {
     var published: [(number: Int, transport: Port.Transport)] = []
     for port in service.template.ports {
       if port.transport == .tcp, let holder = holder(ofPort: port.published, in: stack) {
-        return "port \(port.published) of \(stack.name)/\(service.name) is that of \(holder)"
+        return "port \(port.published) of \(stack.name)/\(service.name) is used by \(holder)"
       }
       if published.contains(where: { $0 == (port.published, port.transport) }) {
         return "port \(port.published) is published twice by \(stack.name)/\(service.name)"
@@ -80,8 +80,8 @@ extension State {
     return nil
   }
 
-  /// Who has a port by now that an earlier revision of a service published, such as `port 80 is that of shop/proxy`;
-  /// nil if nobody has.
+  /// Describes a conflict over a port that an earlier revision of a service published and that is now taken;
+  /// nil if there is none.
   public func holder(ofPortsOf revision: UInt64, of name: ServiceName) -> String? {
     for port in services[name]?.template(of: revision)?.ports ?? [] {
       let service = services.first { other, service in
@@ -94,14 +94,14 @@ extension State {
         port.transport == .tcp && $0.specification.port == port.published
       }
       if let holder = service?.0.description ?? database.map({ "database \($0.specification.name)" }) {
-        return "port \(port.published) is that of \(holder)"
+        return "port \(port.published) is used by \(holder)"
       }
     }
     return nil
   }
 
-  /// What else than a service listens at a port of every node: one failed opening would keep the load balancer from
-  /// every change.
+  /// The managers or the database that listen on a port. A single failed bind would block every change to the
+  /// load balancer.
   private func holder(ofPort port: Int, in stack: Stack) -> String? {
     if Self.managerPorts.contains(port) { return "the managers" }
     let all = stack.databases + databases.values.map(\.specification)
@@ -169,16 +169,16 @@ extension State {
 }
 
 extension Service {
-  /// The most tasks a service may have: beyond it a typing error is more likely than a wish.
+  /// The most tasks that a service may have. A larger number is probably a typing error.
   public static let maximumReplicas = 1_000
-  /// The most ports that a service may publish; a stack file that is above it holds a typing error.
+  /// The most ports that a service may publish. A larger number is probably a typing error.
   public static let maximumPorts = 1_000
-  /// No time in a service's settings is longer.
+  /// The limit for every duration in a service's settings.
   public static let maximumDuration = Duration.seconds(366 * 86_400)
 
-  /// What no service can have, as a sentence; nil when all numbers make sense. A client may send anything, and what
-  /// is in the log is calculated with for ever.
-  fileprivate var impossibleNumber: String? {
+  /// Describes a number that is out of range; nil if all are valid. A client may send any value, and values
+  /// in the log are used in calculations indefinitely.
+  fileprivate var rangeError: String? {
     let policies = [update, rollback]
     let resources = template.resources
     let limits = [
@@ -207,7 +207,7 @@ extension Service {
     if policies.contains(where: { $0.parallelism < 0 }) { return refuse("a parallelism is negative") }
     if restart.maximumAttempts < 0 || placement.maximumPerNode < 0 { return refuse("a limit is negative") }
     if limits.contains(where: { !(0...1 << 56).contains($0) }) {
-      return refuse("a resource limit makes no sense")
+      return refuse("a resource limit is out of range")
     }
     if durations.contains(where: { $0 < .zero || $0 > Self.maximumDuration }) {
       return refuse("a duration is negative or longer than a year")
@@ -217,8 +217,8 @@ extension Service {
 }
 
 extension ServiceState {
-  /// Brings a new template in force. When the one to go back to is still being rolled out itself, the older
-  /// one, known to have worked, stays the one to go back to.
+  /// Starts the rollout of a new template. If the current revision has not finished rolling out, the older
+  /// one, which is known to work, stays the rollback target.
   mutating func begin(_ template: TaskTemplate, at index: Index) {
     let settled =
       switch rollout?.phase {
@@ -241,7 +241,8 @@ extension ServiceState {
 // MARK: Tasks and rollouts
 
 extension State {
-  /// Replaces tasks, all or nothing: a decision made on a state that has moved on is refused, and made anew.
+  /// Replaces tasks atomically. A decision based on an outdated state is refused, and the controller decides
+  /// again.
   mutating func assign(remove: [TaskID], add: [Assignment], at index: Index) -> Outcome {
     guard remove.allSatisfy({ tasks[$0] != nil }) else {
       return .refused(reason: "a task to be removed is gone already")
@@ -276,9 +277,9 @@ extension State {
     guard done.allSatisfy({ tasks[$0] != nil }) else {
       return .refused(reason: "a task that is done is gone already")
     }
-    let news = done.filter { tasks[$0]?.isDone == false }
-    for task in news { tasks.update(task) { ($0.isDone, $0.hasFailed) = (true, hasFailed) } }
-    return news.isEmpty ? .unchanged : .accepted
+    let unfinished = done.filter { tasks[$0]?.isDone == false }
+    for task in unfinished { tasks.update(task) { ($0.isDone, $0.hasFailed) = (true, hasFailed) } }
+    return unfinished.isEmpty ? .unchanged : .accepted
   }
 
   private mutating func forgetUnusedRevisions() {
@@ -300,7 +301,7 @@ extension State {
     switch (event, rollout.phase) {
     case (.failed(let count), .updating), (.failed(let count), .rollingBack):
       guard (1...Service.maximumReplicas).contains(count) else {
-        return .refused(reason: "\(count) failures at once cannot be")
+        return .refused(reason: "the number of failures, \(count), is out of range")
       }
       rollout.failures += count
     case (.completed, .updating):
@@ -311,7 +312,7 @@ extension State {
       rollout.phase = .paused(reason: reason)
     case (.rollBack(let reason), .updating):
       guard let template = service.template(of: rollout.from) else {
-        return .refused(reason: "\(name) has nothing to go back to")
+        return .refused(reason: "\(name) has no revision to roll back to")
       }
       if featureLevel >= .keepsPortsApart, let holder = holder(ofPortsOf: rollout.from, of: name) {
         return .refused(reason: holder)

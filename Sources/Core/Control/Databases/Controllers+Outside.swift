@@ -110,8 +110,8 @@ extension Controllers {
     return outsideDetectionTime(of: primary, input)
   }
 
-  /// Says why a database stays where visitors cannot reach it.
-  func noteStranded(_ database: Database, _ input: ControllerInput, _ pass: inout ControllerPass) {
+  /// Reports why a database stays in a zone that visitors cannot reach.
+  func noteUnreachablePrimary(_ database: Database, _ input: ControllerInput, _ pass: inout ControllerPass) {
     guard let primary = database.primary, input.outsideReaches(primary) == false else { return }
     if case .sync = database.mode { return }
     let other = input.state.nodes.values.first {

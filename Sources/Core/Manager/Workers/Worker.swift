@@ -77,7 +77,7 @@ public struct Worker: Sendable {
     case .finished(let action, let result):
       let ending = reconciler.finish(action, result, at: now)
       if !ending.concernsCachesAlone { needsPass = true }
-      if let news = ending.news { effects.append(.event(news)) }
+      if let event = ending.event { effects.append(.event(event)) }
     case .observed(let observation):
       if reconciler.observe(observation, at: now) { needsPass = true }
     case .timer, .wallClock, .disconnected, .stored, .writeFailed:
@@ -133,7 +133,7 @@ public struct Worker: Sendable {
         "the cluster is at feature level \(latest.featureLevel.rawValue): upgrade this worker", into: &effects
       )
     }
-    // Indices are given anew after a recovery, so what the reconciler remembers of them is wrong.
+    // A recovery reuses indices, so the reconciler's memory of them is wrong.
     if confirmedAt != nil, latest.recoveryCount > state.recoveryCount {
       return halt("the cluster was recovered from a lost majority: restart this worker", into: &effects)
     }
@@ -241,7 +241,7 @@ public struct Worker: Sendable {
       description: configuration.node, process: process, sequence: reporting.reportSequence + 1,
       appliedIndex: state.appliedIndex)
     reconciler.fill(&report, state)
-    // Without the state, a job that has succeeded looks like a leftover that has failed.
+    // Without the state, a succeeded job would be reported as a failed orphan.
     if confirmedAt == nil { report.tasks.removeAll(where: \.phase.hasEnded) }
     guard reporting.sentReport?.saysTheSame(as: report) != true || now >= reporting.nextReport else { return }
     (reporting.reportSequence, reporting.sentReport) = (report.sequence, report)

@@ -1,18 +1,21 @@
-/// `postgresql.conf` as a stack file may set it: not what replication and its safety rest on, which the manager sets.
+/// The rules for `postgresql.conf` parameters in a stack file. Only the manager sets those that replication
+/// and its safety depend on.
 public enum DatabaseParameters {
-  /// Why a parameter cannot be so, as a sentence; nil if Postgres alone has to judge it.
+  /// Why a parameter is refused; nil if it is left to Postgres to validate.
   public static func diagnostic(about parameter: Setting) -> String? {
     let name = parameter.name
     guard !name.isEmpty, name.utf8.allSatisfy(isNameByte) else {
       return name.lowercased() != name && name.lowercased().utf8.allSatisfy(isNameByte)
-        ? "the parameter \(name) has to be written in small letters" : "`\(name)` is no parameter's name"
+        ? "the parameter \(name) must be in lower case" : "`\(name)` is not a valid parameter name"
     }
-    if isManaged(name) { return "the parameter \(name) is not yours to set: \(reasons[name] ?? common)" }
+    if isManaged(name) {
+      return "the parameter \(name) cannot be set in a stack file: \(reasons[name] ?? common)"
+    }
     if name == "synchronous_commit", !["on", "remote_apply"].contains(parameter.value.lowercased()) {
       return
         "synchronous_commit can be on or remote_apply: a commit that does not wait for the secondary's disk can be lost in a failover"
     }
-    // The file has one line for each.
+    // The configuration file has one line for each parameter.
     guard !parameter.value.unicodeScalars.contains(where: { $0.value < 32 }) else {
       return "the value of the parameter \(name) has a line break or control character"
     }
@@ -24,13 +27,13 @@ public enum DatabaseParameters {
     managed.contains(name) || managedPrefixes.contains { name.hasPrefix($0) }
   }
 
-  /// Whether a value of `lc_messages` leaves the server's log in English, in which the manager reads it.
+  /// Whether a value of `lc_messages` keeps Postgres' messages in English, which the manager parses.
   public static func isEnglish(locale: String) -> Bool {
     ["", "c", "posix", "en"].contains(locale.prefix { $0 != "_" && $0 != "." }.lowercased())
   }
 
-  /// Limits that a standby needs as high as its primary, with Postgres' defaults: it does not start, or cannot be
-  /// promoted, with less.
+  /// Limits that must be at least as high on a standby as on its primary, with Postgres' defaults. With lower
+  /// values it does not start, or cannot be promoted.
   package static let standbyLimits = [
     Setting("max_connections", "100"), Setting("max_locks_per_transaction", "64"),
     Setting("max_prepared_transactions", "0"), Setting("max_worker_processes", "8"),
@@ -48,9 +51,9 @@ public enum DatabaseParameters {
   private static let common = "the manager sets it"
 
   private static let reasons = [
-    "synchronous_standby_names": "the manager decides whom commits wait for",
-    "primary_conninfo": "the manager decides whom a standby follows",
-    "primary_slot_name": "the manager decides whom a standby follows",
+    "synchronous_standby_names": "the manager chooses the synchronous standby",
+    "primary_conninfo": "the manager chooses a standby's upstream",
+    "primary_slot_name": "the manager chooses a standby's upstream",
     "port": "write it as the database's `port`",
     "listen_addresses": "the server listens on its node's address",
     "fsync": "it is on; without it a crash destroys the database",

@@ -1,6 +1,6 @@
 import Cluster
 
-/// The first line of every file that is ours.
+/// The first line of every file that Tercet writes.
 let header = "# Written by tercetd, which overwrites it."
 
 /// HAProxy's configuration file: the same text for the same input.
@@ -106,8 +106,8 @@ struct Rendering {
   }
 
   /// An abstract Unix socket of this HAProxy. Unlike a path, it needs no directory that the workers may enter.
-  func localSocket(_ purpose: String) -> String {
-    "abns@tercet-\(purpose)-\(fingerprint(configuration.adminSocket))"
+  func localSocket(_ role: String) -> String {
+    "abns@tercet-\(role)-\(fingerprint(configuration.adminSocket))"
   }
 }
 

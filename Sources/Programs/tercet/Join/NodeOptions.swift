@@ -21,7 +21,7 @@ struct NodeOptions: ParsableArguments {
     help: ArgumentHelp("The address at which other nodes reach it, if it has several.", valueName: "ip"))
   var address: String?
 
-  @Flag(help: "Manage no programs here: the node only votes.")
+  @Flag(help: "Run as a witness: the node only votes, and manages no programs.")
   var witness = false
 
   @Option(
@@ -38,7 +38,7 @@ struct NodeOptions: ParsableArguments {
     help: ArgumentHelp("Where the node keeps its data.", valueName: "path"))
   var dataDirectory = "/var/lib/tercet"
 
-  @Flag(help: "Only write the files.")
+  @Flag(help: "Write the files, but do not start tercetd.")
   var noStart = false
 
   func validate() throws {
@@ -51,7 +51,7 @@ struct NodeOptions: ParsableArguments {
     guard dataDirectory.hasPrefix("/"), !dataDirectory.hasSuffix("/"),
       !dataDirectory.contains(where: \.isWhitespace)
     else {
-      throw ValidationError("--data-folder must be an absolute path without spaces or a slash at its end")
+      throw ValidationError("--data-directory must be an absolute path without spaces or a slash at its end")
     }
     for network in allow {
       let parts = network.split(separator: "/", omittingEmptySubsequences: false).map(String.init)
@@ -92,7 +92,7 @@ struct NodeOptions: ParsableArguments {
     guard !FileManager.default.fileExists(atPath: dataDirectory + "/raft.sqlite") else {
       throw CommandFailure(
         .error,
-        "nothing was changed: \(dataDirectory) holds a manager's log; move it away, or name another --data-folder"
+        "nothing was changed: \(dataDirectory) holds a manager's log; move it away, or name another --data-directory"
       )
     }
     try NewFiles.prepare(
@@ -144,7 +144,7 @@ struct NodeOptions: ParsableArguments {
   }
 }
 
-/// What `init` and `join` print. Property names are the JSON keys.
+/// The output of `init` and `join`. Property names are the JSON keys.
 struct SetupReport: Encodable {
   var cluster: String
   var role: String

@@ -49,7 +49,7 @@ struct MaintenanceRun {
     say("\(node): draining")
     let goal = DrainGoal(
       index: try await client.submit(.drain(node: node)).index, node: node,
-      handsLeadershipOn: try await client.status().managers.count > 1)
+      transfersLeadership: try await client.status().managers.count > 1)
     let deadline = ContinuousClock.now + timeout.duration
     do {
       _ = try await Waiting(client: client, options: .until(timeout), isSilent: isSilent).wait(for: goal)
@@ -127,7 +127,7 @@ struct MaintenanceRun {
     return try await client.inspect(node, probes: false).boot
   }
 
-  /// Until there has been no obstacle for a while. A failed request is one.
+  /// Waits until there has been no obstacle for `steady`. A failed request counts as an obstacle.
   private func wait(_ goal: String, for steady: Duration = .zero, _ obstacles: () async throws -> [String])
     async throws
   {

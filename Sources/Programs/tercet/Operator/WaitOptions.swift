@@ -1,13 +1,13 @@
 import ArgumentParser
 
-/// What commands take that wait for what they have set going.
+/// The options of commands that wait for their change.
 struct WaitOptions: ParsableArguments {
-  @Flag(help: "Do not wait: the cluster goes on by itself.")
+  @Flag(help: "Do not wait: the cluster continues by itself.")
   var detach = false
 
   @Option(
     help: ArgumentHelp(
-      "How long to wait, such as 90s, 10m or 1h; then the exit code is 4, and the cluster goes on.",
+      "How long to wait, such as 90s, 10m or 1h; then the exit code is 4, and the cluster continues.",
       valueName: "time"))
   var timeout = TimeLimit.tenMinutes
 
@@ -18,7 +18,7 @@ struct WaitOptions: ParsableArguments {
   }
 }
 
-/// A length of time as people write it.
+/// A duration on the command line, such as `90s`.
 struct TimeLimit: ExpressibleByArgument, Equatable, CustomStringConvertible {
   let duration: Duration
   let description: String

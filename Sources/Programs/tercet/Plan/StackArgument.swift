@@ -52,7 +52,7 @@ struct StackArgument: ParsableArguments {
 
   /// The variables of `--env-file`, overridden by the environment. Warnings go to standard error.
   ///
-  /// - Throws: `CommandFailure` with every complaint.
+  /// - Throws: `CommandFailure` with all errors.
   func variables() throws -> [String: String] {
     let environment = ProcessInfo.processInfo.environment
     var variables: [String: String] = [:]
@@ -72,7 +72,7 @@ struct StackArgument: ParsableArguments {
   /// Reads and merges the files; warnings go to standard error.
   ///
   /// - Parameter variables: the result of `variables()`, if the caller needs it too: a pipe can be read only once.
-  /// - Throws: `CommandFailure` with every complaint.
+  /// - Throws: `CommandFailure` with all errors.
   func read(variables: [String: String]? = nil) throws -> Stack {
     let variables = try variables ?? self.variables()
     let inputs = paths.map(InputFile.init)
@@ -87,8 +87,8 @@ struct StackArgument: ParsableArguments {
     }
   }
 
-  /// As in Docker, relative paths start from the first file's directory. A file that is not there is looked for beside
-  /// the stack file that names it.
+  /// As in Docker, relative paths start from the first file's directory. The fallback is the directory of the
+  /// stack file that names the path.
   private func source(_ file: InputFile, first: InputFile, _ variables: [String: String]) throws
     -> StackFile.Source
   {

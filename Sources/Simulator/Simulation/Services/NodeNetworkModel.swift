@@ -8,7 +8,8 @@ struct NodeNetworkModel: Sendable {
   /// A firewall reload has removed a part of the plan.
   private(set) var hasDrifted = false
   private(set) var fault = FirewallFault.healthy
-  /// The life of the manager that applied the plan: the step of an ended one does not overtake its successor's.
+  /// The process generation of the manager that applied the plan: a dead manager's action cannot override its
+  /// successor's.
   private var life = 0
 
   var extraTime: Duration { fault == .slow ? .seconds(3) : .zero }
@@ -19,7 +20,7 @@ struct NodeNetworkModel: Sendable {
     return fault == .halfDone ? .failed("the resolver did not confirm") : .done
   }
 
-  mutating func befall(_ fault: FirewallFault) {
+  mutating func inject(_ fault: FirewallFault) {
     if fault == .reload { hasDrifted = plan != nil } else { self.fault = fault }
   }
 

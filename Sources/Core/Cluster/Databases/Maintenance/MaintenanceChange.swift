@@ -14,7 +14,7 @@ public enum MaintenanceChange: Hashable, Sendable {
   case converted(Index, systemIdentifier: UInt64)
   /// The old data on this node becomes the database again.
   case rolledBack(Index, node: String)
-  /// The upgrade, or the rollback that was asked for, is given up.
+  /// The upgrade, or the requested rollback, is abandoned.
   case failed(Index, reason: String)
   case vacuum(VacuumRun)
 
@@ -28,7 +28,7 @@ public enum MaintenanceChange: Hashable, Sendable {
     case .checked: "the upgrade's checks have passed"
     case .converted: "the upgraded data is in force"
     case .rolledBack(_, let node): "the old data on \(node) is in force again"
-    case .failed(_, let reason): "upgrade or rollback given up: \(reason)"
+    case .failed(_, let reason): "upgrade or rollback abandoned: \(reason)"
     case .vacuum(let run): run.finishedAt == nil ? "vacuum large objects" : "large objects vacuumed"
     }
   }
@@ -50,7 +50,7 @@ extension Database {
     case .upgrade(let version, let onlyChecks): return beginUpgrade(to: version, onlyChecks, at: index)
     case .cancelUpgrade:
       guard let upgrade, upgrade.isUnderWay else { return "no upgrade is being checked or converted" }
-      return giveUp(upgrade.id, because: "it was cancelled")
+      return abandonUpgrade(upgrade.id, because: "it was cancelled")
     case .rollBackUpgrade:
       guard upgrade?.phase == .upgraded, replacedIdentifier == upgrade?.oldIdentifier else {
         return "no data from before an upgrade is kept"
@@ -78,7 +78,7 @@ extension Database {
       guard var next = upgrade, next.id == id, next.wantsRollback else { return Self.outdated }
       (next.phase, next.wantsRollback) = (.rolledBack, false)
       replaceData(by: next.oldIdentifier, version: next.from, on: node, next)
-    case .failed(let id, let reason): return giveUp(id, because: reason)
+    case .failed(let id, let reason): return abandonUpgrade(id, because: reason)
     case .vacuum(let run): vacuum = run
     }
     return nil
@@ -102,7 +102,7 @@ extension Database {
 
   private mutating func beginUpgrade(to version: Int, _ onlyChecks: Bool, at index: Index) -> String? {
     guard DatabaseUpgrade.versions.contains(version) else {
-      return "\(version) is no major version of Postgres"
+      return "\(version) is not a major version of Postgres"
     }
     if let refusal = refusalWhilePaused ?? refusalWhileUpgrading { return refusal }
     if backups.run?.request.isInPlace == true { return "it is being restored; try again afterwards" }
@@ -121,7 +121,7 @@ extension Database {
     return nil
   }
 
-  private mutating func giveUp(_ id: Index, because reason: String) -> String? {
+  private mutating func abandonUpgrade(_ id: Index, because reason: String) -> String? {
     guard var next = upgrade, next.id == id, next.isUnderWay || next.wantsRollback else {
       return Self.outdated
     }

@@ -21,7 +21,7 @@ extension DatabaseCommand {
     @Argument(help: "The secondary's node.")
     var node: String
 
-    @Flag(help: "Ends the copy; the secondary follows with its old data again.")
+    @Flag(help: "Cancel the copy; the secondary resumes with its old data.")
     var cancel = false
 
     @OptionGroup var waiting: WaitOptions
@@ -29,14 +29,14 @@ extension DatabaseCommand {
 
     func run(with client: OperatorClient) async throws {
       if cancel { return try await cancelCopy(client) }
-      // It would cancel the failover that is about to come.
+      // A reinitialization would cancel the coming failover.
       guard try await client.operableDatabase(named: database).database.writable else {
         throw CommandFailure(
           .error, "nothing was changed: the primary of \(database) takes no writes; see `tercet db status`")
       }
       try await Change(database: database, client: client, cluster: cluster, waiting: waiting).make(
         .reinitDatabase(database, node: node),
-        interrupted: "the copy to \(node) goes on; see `tercet db status \(database)`"
+        interrupted: "the copy to \(node) continues; see `tercet db status \(database)`"
       ) { DatabaseRequestGoal(index: $0.index, database: database, end: .copied(node: node)) }
     }
 
