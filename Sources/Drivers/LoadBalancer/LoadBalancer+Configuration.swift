@@ -10,6 +10,10 @@ extension LoadBalancer {
     public var adminSocket: String
     /// The address on which published ports are opened.
     public var bind: String
+    /// The address of the listener for service addresses. It must exist when HAProxy starts at boot, which the gateway's
+    /// does not, and the listener cannot be `transparent`: from 3.2.11 on HAProxy then ignores a connection's
+    /// destination before NAT. Connections that were not redirected have no service address, and are refused.
+    public var serviceBind = "0.0.0.0"
     /// The user and group of HAProxy's workers; nil keeps those of its master, which then need not be root.
     public var user: String?
     /// The program that checks a configuration before use: a path, or a name on the search path.

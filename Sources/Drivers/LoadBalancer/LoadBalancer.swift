@@ -85,7 +85,11 @@ public actor LoadBalancer {
     guard let gateway = balancing.routing?.gateway, !open.contains(Rendering.serviceFrontendName) else {
       return (published, [])
     }
-    return (published, GatewayPort.all.filter { isTaken($0, at: gateway) })
+    let listeners = [
+      GatewayPort.services: configuration.serviceBind, GatewayPort.peers: gateway,
+      GatewayPort.status: gateway,
+    ]
+    return (published, listeners.filter { isTaken($0.key, at: $0.value) }.keys.sorted())
   }
 
   /// The servers that pass their check and take traffic.

@@ -36,7 +36,7 @@ public enum LoadBalancerError: Error, Hashable, Sendable, CustomStringConvertibl
         + "publishes; end it, or publish another port; all else is balanced"
     case .gatewayPortsTaken(let ports):
       "service addresses do not work on this node: another program listens on port "
-        + "\(ports.map(String.init).joined(separator: ", ")); stop it, or bind it to a specific address"
+        + "\(ports.map(String.init).joined(separator: ", ")); stop it, or give it another port"
     }
   }
 }

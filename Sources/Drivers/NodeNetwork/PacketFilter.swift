@@ -50,6 +50,8 @@ struct PacketFilter {
       "ip daddr \(gateway) ip saddr \(gateways) accept",
       "ip daddr \(gateway) tcp dport \(ClusterNetwork.proxyPort) ct status dnat accept",
       "ip daddr \(gateway) tcp dport \(ClusterNetwork.proxyPort)-\(peerPorts.upperBound) drop",
+      // HAProxy listens at this port on all IPv4 addresses.
+      "meta nfproto ipv4 tcp dport \(ClusterNetwork.proxyPort) drop",
     ]
   }
 

@@ -79,8 +79,8 @@ struct HAProxy {
 
   private func start() throws -> Process {
     let process = Process()
-    process.executableURL = URL(filePath: "/usr/sbin/haproxy")
-    process.arguments = ["-W", "-S", configuration.masterSocket, "-f", file]
+    process.executableURL = URL(filePath: "/usr/bin/env")
+    process.arguments = ["haproxy", "-W", "-S", configuration.masterSocket, "-f", file]
     try Data().write(to: outputFile)
     process.standardOutput = try FileHandle(forWritingTo: outputFile)
     process.standardError = FileHandle.nullDevice

@@ -23,12 +23,14 @@ final class ProxyNode {
   private let number: Int
   private var elsewhere: [Balancing.Server] = []
 
-  private init(_ haproxy: HAProxy, _ balancer: LoadBalancer, network: Int, number: Int) {
+  private init(_ haproxy: HAProxy, network: Int, number: Int) {
+    let gateway = "127.\(network).\(number).1"
     self.haproxy = haproxy
-    self.balancer = balancer
+    // The nodes share one network namespace.
+    balancer = haproxy.balancer { $0.serviceBind = gateway }
     self.network = network
     self.number = number
-    routing = ServiceRouting(gateway: "127.\(network).\(number).1")
+    routing = ServiceRouting(gateway: gateway)
   }
 
   static func run(_ count: Int, _ body: ([ProxyNode]) async throws -> Void) async throws {
@@ -46,8 +48,8 @@ final class ProxyNode {
         for node in nodes { node.meet(nodes.filter { $0 !== node }) }
         return try await body(nodes)
       }
-      try await HAProxy.run {
-        try await start(after: nodes + [ProxyNode($0, $1, network: network, number: nodes.count + 1)])
+      try await HAProxy.run { haproxy, _ in
+        try await start(after: nodes + [ProxyNode(haproxy, network: network, number: nodes.count + 1)])
       }
     }
     try await start(after: [])

@@ -164,6 +164,37 @@ struct ServiceAddressTests {
     }
   }
 
+  @Test(
+    "the listener moves from the gateway to all addresses in a reload, and takes only redirected connections")
+  func allAddresses() async throws {
+    try await ProxyNode.run(1) { nodes in
+      let node = nodes[0]
+      let task = try await node.startTask(1)
+      try await node.serve([task])
+      let before = try await node.connect()
+      #expect(try await before.request()["server"] == "1_0")
+
+      try await node.haproxy.balancer().carryOut(node.balancing)
+
+      #expect(try await before.request()["server"] == "1_0")
+      #expect(try await node.connect().request()["server"] == "1_0")
+      #expect(try node.haproxy.text().contains("bind 0.0.0.0:7450\n"))
+      #expect(await (try? Connection("127.0.0.1", 7450).request().status) == nil)
+    }
+  }
+
+  @Test("HAProxy starts with its file while the gateway address does not exist, as at boot")
+  func boot() async throws {
+    try await HAProxy.inDirectory { haproxy in
+      let routing = ServiceRouting(gateway: "192.0.2.1")
+      await #expect(throws: LoadBalancerError.self) {
+        try await haproxy.balancer().carryOut(Balancing(frontends: [], routing: routing))
+      }
+      #expect(try haproxy.text().contains("frontend tercet:services"))
+      try await haproxy.running { balancer in #expect(try await balancer.servers().isEmpty) }
+    }
+  }
+
   @Test("a purger's address leads to tercetd with the stack's name, and to a peer's when that is down")
   func purger() async throws {
     try await ProxyNode.run(2) { nodes in

@@ -1,6 +1,6 @@
 import Cluster
 
-/// HAProxy's ports on the node's own address in the cluster network.
+/// HAProxy's ports in the cluster network.
 enum GatewayPort {
   /// nftables redirects all TCP connections for service addresses here.
   static let services = ClusterNetwork.proxyPort
@@ -8,8 +8,6 @@ enum GatewayPort {
   static let peers = ClusterNetwork.peerPorts.lowerBound
   /// Checks from other nodes.
   static let status = ClusterNetwork.peerPorts.upperBound
-
-  static let all = [services, peers, status]
 }
 
 extension Rendering {
@@ -18,7 +16,7 @@ extension Rendering {
   func serviceFrontend(_ routing: ServiceRouting) -> String {
     let usualPorts = Self.usualHTTPPorts.map(String.init).joined(separator: " ")
     return section("frontend \(Self.serviceFrontendName)") {
-      bind(routing, GatewayPort.services)
+      "bind \(configuration.serviceBind):\(GatewayPort.services)"
       // Longer than clients keep idle connections (Traefik: 90 s), so that closing does not race with a request.
       "timeout http-keep-alive 10m"
       "timeout client \(max(configuration.timeouts.clientSeconds, 600))s"
