@@ -48,8 +48,10 @@ struct HostNetwork {
     func addresses(_ line: Substring) -> [IPv4] {
       line.split { !$0.isNumber && $0 != "." }.compactMap { IPv4(String($0)) }
     }
-    let servers = ((try? String(contentsOfFile: "/etc/resolv.conf", encoding: .utf8)) ?? "")
-      .split(separator: "\n").filter { $0.hasPrefix("nameserver") }.flatMap(addresses)
+    // With systemd-resolved the first file names only the local stub.
+    let servers = ["/etc/resolv.conf", "/run/systemd/resolve/resolv.conf"]
+      .flatMap { ((try? String(contentsOfFile: $0, encoding: .utf8)) ?? "").split(separator: "\n") }
+      .filter { $0.hasPrefix("nameserver") }.flatMap(addresses)
     let peers = try await Tool.ss.run(["-Htn", "state", "established"]).split(separator: "\n").map(addresses)
       .filter { $0.count == 2 && !range.contains($0[0]) }.map { $0[1] }
     if let host = (servers + peers).first(where: range.contains) {

@@ -5,12 +5,12 @@ import Testing
 @Suite("Names", .serialized)
 struct NameTests {
   /// The host's own name server, which knows `www.example.app` and `db` and nothing else.
-  private func startUpstream() async throws {
+  private func startUpstream(at address: String = "127.0.0.1") async throws {
     try await shell(
       """
       cat >/etc/unbound/upstream.conf <<END
       server:
-        interface: 127.0.0.1
+        interface: \(address)
         chroot: ""
         pidfile: ""
         module-config: iterator
@@ -42,6 +42,24 @@ struct NameTests {
       for (container, name, answer) in expected {
         #expect(try await container.lookUp(name) == answer, "\(name) from \(container.address)")
       }
+    }
+  }
+
+  @Test("outside names resolve through a stub at the address of systemd-resolved")
+  func localStub() async throws {
+    try await Machine.run {
+      try await startUpstream(at: "127.0.0.53")
+      try await shell(
+        """
+        printf 'nameserver 127.0.0.53\\noptions edns0 trust-ad\\nsearch .\\n' >/run/stub-resolv.conf
+        ln -sf ../run/stub-resolv.conf /etc/resolv.conf
+        """)
+      var site = try Site()
+      try site.deploy("shop", [service("app")])
+      try await site.apply()
+      let app = try await site.start("shop", "app")
+      #expect(try await app.lookUp("www.example.app") == "192.0.2.1")
+      #expect(try await app.lookUp("tasks.app") == "\(app.address)")
     }
   }
 

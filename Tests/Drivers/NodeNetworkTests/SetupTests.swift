@@ -111,6 +111,11 @@ struct SetupTests {
           change: "echo nameserver 172.16.0.53 >/etc/resolv.conf", undo: ": >/etc/resolv.conf",
           message: "contains 172.16.0.53, which this host talks to"
         ),
+        (
+          change:
+            "mkdir -p /run/systemd/resolve; echo nameserver 172.16.0.54 >/run/systemd/resolve/resolv.conf",
+          undo: "rm -r /run/systemd", message: "contains 172.16.0.54, which this host talks to"
+        ),
       ]
       let site = try Site()
       for (change, undo, message) in cases {
