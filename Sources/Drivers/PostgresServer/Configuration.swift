@@ -1,6 +1,13 @@
+import Support
+
 extension PostgresServer {
   /// Where Postgres is on this node and how its servers are reached.
   public struct Configuration: Sendable {
+    /// The programs of the oldest supported version that Debian's packages have installed.
+    public static var defaultBinaries: String {
+      DebianPostgres.binaries(of: DebianPostgres.defaultVersion() ?? DebianPostgres.oldestSupportedVersion)
+    }
+
     /// The directory of `postgres`, `initdb`, `pg_ctl` and the like, such as `/usr/lib/postgresql/15/bin`.
     public var binaries: String
     /// Directories of other major versions' programs; they may have wildcards.
@@ -26,7 +33,7 @@ extension PostgresServer {
     public var guardProgram: String?
 
     public init(
-      binaries: String = "/usr/lib/postgresql/15/bin", dataDirectory: String, user: String? = nil,
+      binaries: String = Self.defaultBinaries, dataDirectory: String, user: String? = nil,
       address: String, node: String, tls: TLS? = nil, stopTimeout: Duration = .seconds(60),
       startTimeout: Duration = .seconds(30)
     ) {

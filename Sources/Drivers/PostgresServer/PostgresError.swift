@@ -43,9 +43,9 @@ public enum PostgresError: Error, Hashable, CustomStringConvertible {
   public var description: String {
     switch self {
     case .toolMissing(let path):
-      "\(path) is missing: install Postgres 15 (on Debian: apt install postgresql-15) or correct the directory of its binaries in the configuration"
+      "\(path) is missing: install Postgres (on Debian: apt install postgresql) or correct the directory of its binaries in the configuration"
     case .userMissing(let user):
-      "there is no user “\(user)” on this machine: install postgresql-15, which makes it, or name another user in the configuration"
+      "there is no user “\(user)” on this machine: install Postgres, which creates it, or name another user in the configuration"
     case .rootWithoutUser:
       "Postgres refuses to run as root: name the user of the database servers in the configuration, such as postgres"
     case .directoryClosed(let directory, let user):

@@ -136,15 +136,15 @@ extension DaemonConfiguration {
     if getpwnam(postgres.user) == nil {
       section.report(
         "user",
-        "postgres.user: there is no user \(postgres.user) on this machine; install Postgres 15, which makes postgres, "
+        "postgres.user: there is no user \(postgres.user) on this machine; install Postgres, which creates postgres, "
           + "or name another")
     }
     let tools = ["postgres", "initdb", "pg_ctl", "pg_basebackup", "pg_rewind", "pg_controldata"]
     guard let missing = tools.first(where: { !Self.isProgram("\(postgres.binaries)/\($0)") }) else { return }
     section.report(
       "binaries",
-      "postgres.binaries: there is no program \(missing) in \(postgres.binaries); install Postgres 15 (on Debian: "
-        + "apt install postgresql-15) or name the directory of its programs")
+      "postgres.binaries: there is no program \(missing) in \(postgres.binaries); install Postgres 15 or later (on Debian: "
+        + "apt install postgresql) or name the directory of its programs")
   }
 
   /// Includes `/usr/sbin`, which is on the daemon's `PATH` but may not be on the user's.

@@ -5,6 +5,7 @@ import Foundation
 import Logging
 import Monitoring
 import NodeNetwork
+import PostgresServer
 import Raft
 import ZoneEndpoint
 
@@ -319,7 +320,8 @@ extension DaemonConfiguration {
       section.report("otherBinaries", "postgres.otherBinaries must be absolute paths, not \(relative)")
     }
     return Postgres(
-      binaries: section.text("binaries", default: "/usr/lib/postgresql/15/bin"), otherBinaries: others,
+      binaries: section.text("binaries", default: PostgresServer.Configuration.defaultBinaries),
+      otherBinaries: others,
       dataDirectory: section.text("dataDirectory"), user: section.text("user", default: "postgres"),
       certificate: PostgresCertificate(section, beside: files, directory: directory))
   }

@@ -8,7 +8,7 @@ import Synchronization
 
 /// Two nodes on this machine with real servers, gone without a trace when the test ends.
 final class Lab: Sendable {
-  static let binaries = "/usr/lib/postgresql/15/bin"
+  static let binaries = PostgresServer.Configuration.defaultBinaries
   /// Postgres refuses to run as root.
   static let user: String? = geteuid() == 0 ? "postgres" : nil
 

@@ -44,6 +44,26 @@ struct SetupTests {
     #expect(empty.count == 3 && empty.allSatisfy { $0.section == nil })
   }
 
+  @Test(
+    "the oldest installed Postgres from 15 on is chosen, and a client alone does not count",
+    arguments: [([17], 17), ([16], 16), ([17, 18], 17), ([9, 14, 17], 17), ([14], nil)] as [([Int], Int?)])
+  func postgresVersion(installed: [Int], chosen: Int?) throws {
+    let root = FileManager.default.temporaryDirectory.path + "/tercet-root-\(UUID())"
+    defer { try? FileManager.default.removeItem(atPath: root) }
+    for path in installed.map({ "\($0)/bin/postgres" }) + ["15/bin/psql"] {
+      let file = URL(fileURLWithPath: "\(root)/usr/lib/postgresql/\(path)")
+      try FileManager.default.createDirectory(
+        at: file.deletingLastPathComponent(), withIntermediateDirectories: true)
+      try Data().write(to: file)
+    }
+    let found = LocalPrograms(processes: [], environment: [:], root: root).detect(
+      node: "a", dataDirectory: "/d")
+    let expected = chosen.map {
+      "postgres: {binaries: /usr/lib/postgresql/\($0)/bin, dataFolder: \"/d-postgres\", user: postgres}"
+    }
+    #expect(found.first { $0.program == "Postgres" }?.section == expected)
+  }
+
   @Test("a token reads back, with IPv6 too, and does not print its secret")
   func token() throws {
     let secret = String(repeating: "b", count: 32)

@@ -225,7 +225,7 @@ struct ConfigurationTests {
     Mistake(
       "a user of the servers that does not exist", "docker: {socket: /var/run/docker.sock}",
       "postgres: {dataFolder: servers, user: nobody-at-all}", line: 15,
-      says: "postgres.user: there is no user nobody-at-all on this machine; install Postgres 15"),
+      says: "postgres.user: there is no user nobody-at-all on this machine; install Postgres"),
     // The machine.
     Mistake(
       "a directory without the programs of Postgres", "docker: {socket: /var/run/docker.sock}",

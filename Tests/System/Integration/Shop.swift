@@ -1,3 +1,5 @@
+import Foundation
+
 /// The example stack, `deploy/examples/shop`: a page behind each zone's Varnish, from a
 /// database in both.
 enum Shop {
@@ -88,7 +90,9 @@ enum Shop {
     static let password = "shop"
     static let port = 5433
     /// Debian's wrapper in the path is a slow Perl script.
-    static let psql = "/usr/lib/postgresql/15/bin/psql"
+    static let psql =
+      (15...99).map { "/usr/lib/postgresql/\($0)/bin/psql" }.first(where: FileManager.default.fileExists)
+      ?? "psql"
 
     static func connection(to zones: [Lab.Zone], _ options: String...) -> String {
       let hosts = zones.map(\.address).joined(separator: ",")

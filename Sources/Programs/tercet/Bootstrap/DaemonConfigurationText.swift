@@ -65,7 +65,7 @@ struct DaemonConfigurationText {
     # docker: {socket: /var/run/docker.sock}
     # Postgres' data directory must be outside the manager's, which only tercetd may enter.
     # Its certificate and key are postgres.pem and postgres.key beside the manager's, unless named here.
-    # postgres: {binaries: /usr/lib/postgresql/15/bin, dataFolder: \(JSON.text(dataDirectory + "-postgres")), user: postgres}
+    # postgres: {dataFolder: \(JSON.text(dataDirectory + "-postgres")), user: postgres}
     # varnish: {name: \(manager.zone), cli: "127.0.0.1:6082", secret: /etc/varnish/secret, http: "127.0.0.1:6083"}
     # The secret of Varnish in containers, whose services have the label tercet.cache.
     # caches: {secret: /etc/varnish/secret}

@@ -1,5 +1,6 @@
 import APIDocuments
 import Foundation
+import Support
 
 /// Finds the programs on this machine that Tercet can manage, and writes their sections of `tercetd.yaml`.
 struct LocalPrograms {
@@ -72,16 +73,12 @@ struct LocalPrograms {
     return Found(program: "HAProxy", section: section, remark: "\(file), which Tercet will overwrite")
   }
 
-  /// Version 15 if it is there, so that machines with further versions agree.
   private func postgres(_ dataDirectory: String) -> Found {
-    let versions =
-      ((try? FileManager.default.contentsOfDirectory(atPath: root + "/usr/lib/postgresql")) ?? [])
-      .compactMap { Int($0) }.filter { $0 >= 15 && exists("/usr/lib/postgresql/\($0)/bin/postgres") }
-    guard let version = versions.contains(15) ? 15 : versions.max() else {
+    guard let version = DebianPostgres.defaultVersion(root: root) else {
       return Found(
-        program: "Postgres", remark: "not found; this node holds no databases (apt install postgresql-15)")
+        program: "Postgres", remark: "not found; this node holds no databases (apt install postgresql)")
     }
-    let (binaries, data) = ("/usr/lib/postgresql/\(version)/bin", dataDirectory + "-postgres")
+    let (binaries, data) = (DebianPostgres.binaries(of: version), dataDirectory + "-postgres")
     return Found(
       program: "Postgres",
       section: "postgres: {binaries: \(binaries), dataFolder: \(JSON.text(data)), user: postgres}",
