@@ -45,8 +45,6 @@ extension DockerEngine {
       "com.docker.network.driver.mtu": "\(interface.mtu)",
       // Tercet masquerades only what leaves the cluster range.
       "com.docker.network.bridge.enable_ip_masquerade": "false",
-      // Docker 28 drops packets that are routed to a container; 28.2 has this exception, and older versions ignore it.
-      "com.docker.network.bridge.trusted_host_interfaces": ClusterNetwork.tunnelDevice,
     ]
     let request = try EngineRequest(.post, "/networks/create", what: "make the network \(name)").body(body)
     try await client.send(request).accept(409)

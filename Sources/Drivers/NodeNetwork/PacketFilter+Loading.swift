@@ -6,6 +6,11 @@ extension PacketFilter {
     "DOCKER-USER", "-i", ClusterNetwork.tunnelDevice, "-o", ClusterNetwork.bridgeDevice, "-j", "ACCEPT",
   ]
 
+  /// From version 28 on, Docker appends a rule to this chain of the raw table for each container, which drops packets
+  /// from other interfaces. Its option `trusted_host_interfaces` does not reach a bridge that an older version made.
+  private static let rawRule = ["PREROUTING", "-i", ClusterNetwork.tunnelDevice, "-j", "ACCEPT"]
+  private static let rawTable = ["-w", "5", "-t", "raw"]
+
   func load() async throws(NetworkError) {
     try plan.topology.checkAddresses()
     do {
@@ -16,15 +21,26 @@ extension PacketFilter {
   }
 
   static func openDockerChain() async throws(NetworkError) {
+    if await !isRawTableOpen() {
+      _ = await Tool.iptables.succeeds(rawTable + ["-D"] + rawRule)
+      try await Tool.iptables.run(rawTable + ["-I"] + rawRule)
+    }
     guard await !Tool.iptables.succeeds(["-w", "5", "-C"] + dockerRule) else { return }
     // It exists already unless Docker starts later.
     _ = await Tool.iptables.succeeds(["-w", "5", "-N", "DOCKER-USER"])
     try await Tool.iptables.run(["-w", "5", "-I"] + dockerRule)
   }
 
+  /// Whether the tunnel's rule precedes Docker's. A kernel without the raw table has neither.
+  private static func isRawTableOpen() async -> Bool {
+    guard let rules = try? await Tool.iptables.run(rawTable + ["-S", "PREROUTING"]) else { return true }
+    return rules.split(separator: "\n").prefix { !$0.contains("! -i \(ClusterNetwork.bridgeDevice) ") }
+      .contains { $0 == "-A " + rawRule.joined(separator: " ") }
+  }
+
   static func isLoaded() async -> Bool {
     guard let tables = try? await Tool.nft.run(["list", "tables"]).split(separator: "\n"),
-      tables.contains("table inet tercet"), tables.contains("table bridge tercet")
+      tables.contains("table inet tercet"), tables.contains("table bridge tercet"), await isRawTableOpen()
     else { return false }
     return await Tool.iptables.succeeds(["-w", "5", "-C"] + dockerRule)
   }
@@ -33,6 +49,7 @@ extension PacketFilter {
   static func remove() async {
     for family in ["inet", "bridge"] { _ = await Tool.nft.succeeds(["delete", "table", family, "tercet"]) }
     _ = await Tool.iptables.succeeds(["-w", "5", "-D"] + dockerRule)
+    _ = await Tool.iptables.succeeds(rawTable + ["-D"] + rawRule)
   }
 
   /// A client that keeps sending from one port would stay with a task that is gone.
