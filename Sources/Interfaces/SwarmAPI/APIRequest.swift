@@ -3,6 +3,8 @@ internal import Foundation
 /// A request to the Docker API, decoded.
 struct APIRequest: Sendable {
   let method: String
+  /// From the path's prefix, such as `1.24`.
+  private(set) var version: String?
   /// The segments after the version prefix, such as `/v1.24`.
   let path: [String]
   let query: [String: String]
@@ -19,7 +21,7 @@ struct APIRequest: Sendable {
     if let first = path.first, first.hasPrefix("v"),
       first.dropFirst().allSatisfy({ $0.isNumber || $0 == "." })
     {
-      path.removeFirst()
+      version = String(path.removeFirst().dropFirst())
     }
     self.path = path.map(String.init)
     let pairs = target[location.endIndex...].dropFirst().replacing("+", with: " ").split(separator: "&").map {

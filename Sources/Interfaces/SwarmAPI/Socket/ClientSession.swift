@@ -73,7 +73,7 @@ struct ClientSession: Sendable {
   }
 
   private func relay(_ head: MessageHead) async throws -> EngineRelay {
-    try await EngineRelay(head, from: client, engineSocket: engineSocket)
+    try await EngineRelay(raisingVersion(of: head), from: client, engineSocket: engineSocket)
   }
 
   private static func response(_ status: HTTPResponseStatus, _ document: JSON) -> (MessageHead, ByteBuffer) {

@@ -16,7 +16,7 @@ struct MessageHead: Sendable {
   static let maximumBytes = 256 << 10
 
   /// Method, target and version; or version, status and reason.
-  let start: [String]
+  private(set) var start: [String]
   var headers = HTTPHeaders()
 
   init(lines: [String]) throws(APIError) {
@@ -38,7 +38,10 @@ struct MessageHead: Sendable {
   init(status: HTTPResponseStatus) { start = ["HTTP/1.1", String(status.code), status.reasonPhrase] }
 
   var method: String { start[0] }
-  var target: String { start[1] }
+  var target: String {
+    get { start[1] }
+    set { start[1] = newValue }
+  }
   var status: Int { Int(start[1]) ?? 0 }
 
   var keepsAlive: Bool {
