@@ -86,7 +86,7 @@ extension DockerEngine {
     while true {
       let state = try await client.send(EngineRequest(.get, "/exec/\(id)/json", what: what)).decode(
         ExecState.self)
-      if !state.isRunning, let code = state.exitCode { return code }
+      if state.isRunning != true, let code = state.exitCode { return code }
       try await sleep(.milliseconds(50))
     }
   }
@@ -137,7 +137,7 @@ private struct ExecCreated: Decodable {
 }
 
 private struct ExecState: Decodable {
-  let isRunning: Bool
+  let isRunning: Bool?
   let exitCode: Int?
 
   enum CodingKeys: String, CodingKey {

@@ -68,7 +68,7 @@ extension DockerEngine {
       request.headers = header
       let answer = try await client.follow(request) { line in
         // The status was sent before the pull began, so a failure arrives as a line of the body.
-        if let error = try? JSONDecoder().decode(PullLine.self, from: Data(line)).error {
+        if let error = try? JSONDecoder().decode(PullLine.self, from: Data(line)).failure {
           throw Self.refusal(image, error, login)
         }
       }

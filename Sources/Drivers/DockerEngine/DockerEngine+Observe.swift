@@ -19,7 +19,7 @@ extension DockerEngine {
       condition: try await condition(details), health: details.health)
     observation.startedMilliseconds = Timestamp.milliseconds(details.state.startedAt) ?? 0
     if observation.condition == .running {
-      observation.address = details.networkSettings.address(in: details.hostConfig.networkMode)
+      observation.address = details.networkSettings?.address(in: details.hostConfig?.networkMode)
     }
     return observation
   }

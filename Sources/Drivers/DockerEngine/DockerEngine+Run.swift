@@ -77,8 +77,8 @@ extension DockerEngine {
       Labels.taskID(container.label(Labels.task)) == launch.task.id
     else { throw DockerError.nameTaken(container: name) }
     guard container.state.status == "created" else { return }
-    let connected = container.networkSettings.networks ?? [:]
-    for network in launch.networks where connected[network] == nil {
+    let connected = container.networkSettings?.networks ?? [:]
+    for network in launch.networks where !connected.keys.contains(network) {
       try await ensureNetwork(network, launch)
       try await connect(container, to: network, launch)
     }

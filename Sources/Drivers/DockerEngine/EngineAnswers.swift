@@ -1,6 +1,8 @@
 internal import Cluster
+package import Support
 
 /// The parts of the engine's responses that the driver reads. The keys are those of the Engine API.
+/// A field is required only if no default for it is safe.
 
 struct VersionAnswer: Decodable {
   let newest: String
@@ -20,19 +22,19 @@ struct MessageAnswer: Decodable {
 package struct ContainerSummary: Decodable, Hashable, Sendable {
   package let id: String
   /// Each begins with a slash.
-  let names: [String]
+  @DefaultEmpty var names: [String]
   package let state: String
   /// For people, such as `Up 3 minutes (healthy)`.
-  package let status: String
-  package let labels: [String: String]
-  let hostConfig: ContainerDetails.HostConfig
+  @DefaultEmpty package var status: String
+  @DefaultEmpty package var labels: [String: String]
+  let hostConfig: ContainerDetails.HostConfig?
   let networkSettings: ContainerDetails.NetworkSettings?
   let mounts: [MountPoint]?
 
   struct MountPoint: Decodable, Hashable, Sendable {
     let source: String?
-    let target: String
-    let isWritable: Bool
+    @DefaultEmpty var target: String
+    @DefaultEmpty var isWritable: Bool
 
     enum CodingKeys: String, CodingKey {
       case source = "Source"
@@ -78,7 +80,7 @@ package struct ContainerSummary: Decodable, Hashable, Sendable {
       }
     var observation = ContainerObservation(
       task: task, name: Labels.containerName(labels), container: id, condition: condition, health: health)
-    if condition == .running { observation.address = networkSettings?.address(in: hostConfig.networkMode) }
+    if condition == .running { observation.address = networkSettings?.address(in: hostConfig?.networkMode) }
     return observation
   }
 }
@@ -88,10 +90,10 @@ package struct NetworkSummary: Decodable, Sendable {
   let id: String
   let name: String
   /// RFC 3339 with nanoseconds.
-  let created: String
+  @DefaultEmpty var created: String
   let scope: String?
   let isAttachable: Bool?
-  let labels: [String: String]
+  @DefaultEmpty var labels: [String: String]
 
   enum CodingKeys: String, CodingKey {
     case id = "Id"
@@ -107,33 +109,36 @@ package struct NetworkSummary: Decodable, Sendable {
 package struct ContainerDetails: Decodable, Sendable {
   package let id: String
   /// Begins with a slash.
-  let name: String
+  @DefaultEmpty var name: String
   package let state: State
   package let config: Config
-  let hostConfig: HostConfig
-  package let networkSettings: NetworkSettings
+  let hostConfig: HostConfig?
+  package let networkSettings: NetworkSettings?
   let mounts: [ContainerSummary.MountPoint]?
 
   package struct State: Decodable, Sendable {
     package let status: String
     /// 0 unless it runs.
     let process: Int?
-    let exitCode: Int
-    let isOutOfMemory: Bool
-    let error: String
+    private let reportedExitCode: Int?
+    @DefaultEmpty var isOutOfMemory: Bool
+    @DefaultEmpty var error: String
     /// RFC 3339 with nanoseconds.
-    package let startedAt: String
+    @DefaultEmpty package var startedAt: String
     let health: Health?
 
+    /// An end without a code is not taken for success.
+    var exitCode: Int { reportedExitCode ?? 1 }
+
     struct Health: Decodable, Sendable {
-      package let status: String
+      let status: String?
       enum CodingKeys: String, CodingKey { case status = "Status" }
     }
 
     enum CodingKeys: String, CodingKey {
       case status = "Status"
       case process = "Pid"
-      case exitCode = "ExitCode"
+      case reportedExitCode = "ExitCode"
       case isOutOfMemory = "OOMKilled"
       case error = "Error"
       case startedAt = "StartedAt"
@@ -144,7 +149,7 @@ package struct ContainerDetails: Decodable, Sendable {
   package struct Config: Decodable, Sendable {
     package let labels: [String: String]?
     let environment: [String]?
-    let hasTerminal: Bool
+    @DefaultEmpty var hasTerminal: Bool
     let stopTimeoutSeconds: Int?
 
     enum CodingKeys: String, CodingKey {
@@ -161,10 +166,10 @@ package struct ContainerDetails: Decodable, Sendable {
   }
 
   package struct NetworkSettings: Decodable, Hashable, Sendable {
-    package let networks: [String: Endpoint]?
+    package let networks: [String: Endpoint?]?
 
     package struct Endpoint: Decodable, Hashable, Sendable {
-      package let address: String
+      @DefaultEmpty package var address: String
       enum CodingKeys: String, CodingKey { case address = "IPAddress" }
     }
 
@@ -172,7 +177,7 @@ package struct ContainerDetails: Decodable, Sendable {
 
     /// The address in the container's first network, which the node routes to, or else in any other.
     func address(in first: String?) -> String? {
-      let networks = networks ?? [:]
+      let networks = (networks ?? [:]).compactMapValues(\.self)
       let own = first.flatMap { networks[$0] }.map { [$0] } ?? []
       let others = networks.sorted { $0.key < $1.key }.map(\.value)
       return (own + others).map(\.address).first { !$0.isEmpty }
@@ -206,5 +211,11 @@ struct EventLine: Decodable {
 
 /// A line of `POST /images/create`: progress, or an error that the HTTP status does not show.
 struct PullLine: Decodable {
-  let error: String?
+  private struct Detail: Decodable { let message: String? }
+
+  /// Deprecated in API 1.48.
+  private let error: String?
+  private let errorDetail: Detail?
+
+  var failure: String? { [errorDetail?.message, error].compactMap(\.self).first { !$0.isEmpty } }
 }

@@ -1,15 +1,16 @@
 import Cluster
 import Foundation
 import NIOCore
+import Support
 
 /// The host's interfaces and IPv4 routes. Property names are the JSON keys of iproute2.
 struct HostNetwork {
   struct Interface: Decodable {
     struct Address: Decodable { var local: String? }
 
-    var ifname: String
-    var mtu: Int
-    var addresses: [Address]
+    @DefaultEmpty var ifname: String
+    var mtu: Int?
+    @DefaultEmpty var addresses: [Address]
 
     enum CodingKeys: String, CodingKey {
       case ifname, mtu
@@ -18,12 +19,12 @@ struct HostNetwork {
   }
 
   struct Link: Decodable {
-    var ifname: String
+    @DefaultEmpty var ifname: String
     var ifalias: String?
   }
 
   struct Route: Decodable {
-    var dst: String
+    @DefaultEmpty var dst: String
     var dev: String?
     var gateway: String?
 
@@ -74,8 +75,8 @@ struct HostNetwork {
       throw .addressNotLocal(topology.local.address)
     }
     let overhead = topology.isOverIPv6 ? 70 : 50
-    guard link.mtu >= topology.settings.mtu + overhead else {
-      throw .linkTooSmall(device: link.ifname, mtu: link.mtu, overhead: overhead)
+    if let mtu = link.mtu, mtu < topology.settings.mtu + overhead {
+      throw .linkTooSmall(device: link.ifname, mtu: mtu, overhead: overhead)
     }
   }
 }

@@ -138,8 +138,8 @@ extension RealContainers {
         #expect(await lab.engine.perform(runTask: launch) == .done)
         let details = try await lab.details(launch)
         #expect(details.state.status == "running")
-        #expect(details.networkSettings.networks?.keys.sorted() == launch.networks)
-        #expect(details.networkSettings.networks?.values.allSatisfy { !$0.address.isEmpty } == true)
+        #expect(details.networkSettings?.networks?.keys.sorted() == launch.networks)
+        #expect(details.networkSettings?.networks?.values.allSatisfy { $0?.address.isEmpty == false } == true)
       }
     }
 

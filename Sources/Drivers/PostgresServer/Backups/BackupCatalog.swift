@@ -1,5 +1,6 @@
 package import Cluster
 internal import Foundation
+internal import Support
 
 /// The content of a repository, from `pgbackrest info`.
 package struct BackupCatalog: Hashable, Sendable {
@@ -65,44 +66,48 @@ package struct BackupCatalog: Hashable, Sendable {
 
   private struct Info: Decodable {
     struct Status: Decodable {
-      var code: Int
-      var message: String
+      var code: Int?
+      var message: String?
     }
-    struct Repository: Decodable { var status: Status }
+    struct Repository: Decodable { var status: Status? }
     struct Database: Decodable {
       var id: Int
       var version: String?
     }
     struct Archive: Decodable {
-      var id: String
+      var id: String?
       var max: String?
     }
-    struct Range<Bound: Decodable>: Decodable {
-      var start: Bound
-      var stop: Bound
+    struct Times: Decodable {
+      var start: Int64
+      var stop: Int64
     }
-    struct Stored: Decodable { var delta: UInt64 }
+    struct Range: Decodable {
+      var start: String?
+      var stop: String?
+    }
+    struct Stored: Decodable { var delta: UInt64? }
     struct Sizes: Decodable {
-      var size: UInt64
-      var repository: Stored
+      var size: UInt64?
+      var repository: Stored?
     }
     struct Entry: Decodable {
       var label: String
       var type: String
       var error: Bool?
       var database: Database
-      var info: Sizes
-      var timestamp: Range<Int64>
-      var archive: Range<String?>
-      var lsn: Range<String?>?
+      var info: Sizes?
+      var timestamp: Times
+      var archive: Range?
+      var lsn: Range?
     }
 
     var name: String
-    var status: Status
+    var status: Status?
     var repo: [Repository]?
-    var db: [Database]
-    var archive: [Archive]
-    var backup: [Entry]
+    @DefaultEmpty var db: [Database]
+    @DefaultEmpty var archive: [Archive]
+    @DefaultEmpty var backup: [Entry]
 
     /// The status for errors other than a missing or empty stanza.
     private static let otherError = 99
@@ -112,14 +117,14 @@ package struct BackupCatalog: Hashable, Sendable {
         let version = db.first { $0.id == entry.database.id }?.version ?? ""
         return Backup(
           stanza: name, label: entry.label, isFull: entry.type == "full", started: entry.timestamp.start,
-          ended: entry.timestamp.stop, databaseBytes: entry.info.size,
-          storedBytes: entry.info.repository.delta,
+          ended: entry.timestamp.stop, databaseBytes: entry.info?.size ?? 0,
+          storedBytes: entry.info?.repository?.delta ?? 0,
           version: version, hasBadPages: entry.error == true,
-          timeline: entry.archive.stop.flatMap { UInt64($0.prefix(8), radix: 16) } ?? 0,
+          timeline: entry.archive?.stop.flatMap { UInt64($0.prefix(8), radix: 16) } ?? 0,
           start: entry.lsn?.start.flatMap { LSN($0) } ?? LSN(0),
           end: entry.lsn?.stop.flatMap { LSN($0) } ?? LSN(0), archive: "\(version)-\(entry.database.id)")
       }
-      let error = status.code == Self.otherError ? (repo?.first?.status ?? status).message : nil
+      let error = status?.code == Self.otherError ? repo?.first?.status?.message ?? status?.message ?? "no reason given" : nil
       return Stanza(
         name: name, error: error, isUndecipherable: error.map(PgBackRest.showsWrongPassphrase) ?? false,
         backups: backups, archive: archive.last?.id, lastSegment: archive.last?.max)
