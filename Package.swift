@@ -50,7 +50,7 @@ let layers = [
     "BanExpressions",
     "Raft", "WireFormat", "PlantedBugs",
   ],
-  "System": ["Support", "StandardStreams", "CSQLite", "CPostgres", "CMalloc", "CProcess", "CMount", "CLab"],
+  "System": ["Support", "StandardStreams", "ImageFingerprint", "CSQLite", "CPostgres", "CMalloc", "CProcess", "CMount", "CLab"],
 ]
 
 func layer(of module: String) -> String { layers.first { $0.value.contains(module) }!.key }
@@ -177,6 +177,8 @@ let package = Package(
     module("StandardStreams", []),
     // Deadlines, log limits and atomic files, for everything outside the core.
     module("Support", [logging]),
+    // Shared by the Docker driver and the command, which must get the same result.
+    module("ImageFingerprint", ["Support", crypto]),
     // Parsers of configuration and stack files.
     module("YAMLReader", [yams]),
     module("MonitoringLabels", ["Cluster"]),
@@ -184,7 +186,7 @@ let package = Package(
     // Drivers: each carries out its actions and reports what it observes.
     module(
       "DockerEngine",
-      ["Cluster", "Raft", "Support", "CMount", httpClient, nio, nioPosix, nioHTTP1, nioFoundation, logging]),
+      ["Cluster", "Raft", "Support", "ImageFingerprint", "CMount", httpClient, nio, nioPosix, nioHTTP1, nioFoundation, logging]),
     module(
       "PostgresServer", ["Cluster", "Raft", "Support", "CPostgres", "CProcess", subprocess, system, logging]),
     module(
@@ -203,7 +205,7 @@ let package = Package(
       "ManagerRuntime",
       [
         "APIDocuments", "ServerSupport", "Manager", "Control", "Cluster", "Raft", "LogStore", "Peers",
-        "ClusterAuthority", crypto, "DockerEngine",
+        "ClusterAuthority", "Support", crypto, "DockerEngine",
         "PostgresServer",
         "VarnishCache", "LoadBalancer", "NodeNetwork", nio, nioPosix, logging, lifecycle,
       ]),
@@ -271,7 +273,7 @@ let package = Package(
       "tercet",
       [
         "APIDocuments", "APIClient", "StackFile", "ClusterAuthority", "Cluster", "Raft", "StandardStreams",
-        "Support", "Dashboard",
+        "Support", "Dashboard", "ImageFingerprint",
         "YAMLReader", arguments, logging, nio, nioSSL, subprocess, system,
       ], linking: selfContained),
     module("Simulation", ["WireFormat", "Manager", "Control", "Cluster", "Raft", "PlantedBugs", heap]),

@@ -3,6 +3,7 @@ internal import Foundation
 internal import Logging
 package import NIOCore
 package import Raft
+internal import Support
 
 /// An image that Tercet fetched or that a service uses.
 package struct StoredImage: Sendable {
@@ -30,6 +31,15 @@ extension DockerEngine {
 
   package func isPushed(_ id: String) async -> Bool { await ledger.entries[id]?.isPushed == true }
 
+  /// `repository@digest` of the registries that the image is known to be in: from the engine, and from the
+  /// driver's own pulls by tag.
+  package func registryDigests(of image: ImageDetails) async -> [String] {
+    guard image.hasManifestID, let entry = await ledger.entries[image.id], !entry.isPushed else {
+      return image.registryDigests
+    }
+    return Set(image.registryDigests + entry.names.map { "\(ImageName($0).repository)@\(image.id)" }).sorted()
+  }
+
   /// The image ID of each task's container.
   package func imageIDs(ofStack stack: String) async throws -> [TaskID: String] {
     let labels = ["\(Labels.cluster)=\(cluster)", "\(Labels.stack)=\(stack)"]
@@ -49,7 +59,7 @@ extension DockerEngine {
       Self.loadLimit)
     request.upload(archive, as: "application/x-tar")
     let answer = try await client.follow(request) { line in
-      if let error = try? JSONDecoder().decode(PullLine.self, from: Data(line)).error {
+      if let error = try? JSONDecoder().decode(PullLine.self, from: Data(line)).failure {
         throw DockerError.refusal(what: what, status: 500, reason: error)
       }
     }
@@ -107,9 +117,10 @@ extension DockerEngine {
 
   /// Never by force: the engine keeps an image that has got a container or a child image meanwhile.
   private func remove(_ image: ImageDetails) async throws -> Bool {
-    // The engine removes an image by its ID only if it has one name at most.
+    // The engine removes an image by its ID only if it has one name at most. In the containerd store one digest
+    // stands for all pulls of it, under any tag.
     let names = image.tags + image.digests
-    for reference in (names.count > 1 ? names : []) + [image.id] {
+    for reference in (names.count > 1 || image.hasManifestID ? names : []) + [image.id] {
       // A push may have moved the tag to another image.
       guard try await self.image(reference)?.id == image.id else { continue }
       let request = EngineRequest(
@@ -128,7 +139,7 @@ extension DockerEngine {
 }
 
 private struct ImageUse: Decodable {
-  let image: String
+  @DefaultEmpty var image: String
   let labels: [String: String]?
 
   enum CodingKeys: String, CodingKey {

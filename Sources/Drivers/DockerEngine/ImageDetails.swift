@@ -1,13 +1,18 @@
 internal import Cluster
+internal import ImageFingerprint
 
 /// An image on the node, from the engine's list or its details.
 package struct ImageDetails: Decodable, Sendable {
   package let id: String
   /// `repository:tag`.
   package let tags: [String]
-  /// `repository@digest`: only for an image that came from or went to a registry.
-  package let digests: [String]
+  /// `repository@digest`. The containerd image store has one for every tag; see `registryDigests`.
+  let digests: [String]
+  /// Those of `digests` that show that the image came from or went to a registry.
+  package let registryDigests: [String]
   package let bytes: Int64
+  /// Nil in the engine's list.
+  package let fingerprint: String?
 
   private enum CodingKeys: String, CodingKey {
     case id = "Id"
@@ -18,14 +23,28 @@ package struct ImageDetails: Decodable, Sendable {
 
   package init(from decoder: any Decoder) throws {
     let container = try decoder.container(keyedBy: CodingKeys.self)
-    func names(_ key: CodingKeys) throws -> [String] {
+    func names(_ key: CodingKeys) throws -> [ImageName] {
       (try container.decodeIfPresent([String].self, forKey: key) ?? []).filter { !$0.hasPrefix("<none>") }
+        .map { ImageName($0) }
     }
-    id = try container.decode(String.self, forKey: .id)
-    tags = try names(.tags)
-    digests = try names(.digests)
+    let id = try container.decode(String.self, forKey: .id)
+    // The containerd store lists a pull by digest among the tags, as `repository:tag@digest`.
+    let listed = try names(.tags)
+    let (tagged, pulled) = (listed.filter { $0.digest == nil }, listed.filter { $0.digest != nil })
+    let digested = try names(.digests)
+    let proven = digested.filter { name in
+      name.digest != id || !tagged.contains { $0.repository == name.repository }
+    }
+    self.id = id
+    tags = tagged.map(\.canonical)
+    digests = Set((digested + pulled).map(\.canonical)).sorted()
+    registryDigests = Set((proven + pulled).map(\.canonical)).sorted()
     bytes = try container.decodeIfPresent(Int64.self, forKey: .bytes) ?? 0
+    fingerprint = try ImageFingerprint(from: decoder).value
   }
+
+  /// Whether the ID is the digest of a manifest, as in the containerd store.
+  package var hasManifestID: Bool { digests.contains { $0.hasSuffix("@\(id)") } }
 
   /// Whether `DockerEngine.ensureImage` may choose this image for the request.
   func serves(_ request: ImageRequest, on node: String) -> Bool {
@@ -33,6 +52,7 @@ package struct ImageDetails: Decodable, Sendable {
       if pin.distinctIDs.contains(id) { return true }
       if pin.isPushed || pin.ids[node] != nil { return false }
     }
-    return id == request.name || (tags + digests).contains(ImageName(request.reference).canonical)
+    let name = ImageName(request.reference)
+    return id == request.name || id == name.digest || (tags + digests).contains(name.canonical)
   }
 }

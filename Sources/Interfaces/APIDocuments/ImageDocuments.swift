@@ -34,11 +34,24 @@ public struct NodeImage: Hashable, Codable, Sendable {
   /// `repository@digest`, for each registry that the engine knows to hold it.
   public var digests: [String]
   public var isPushed: Bool
+  /// The digest under which a registry may hold it. The containerd image store does not record whether one does.
+  public var unverifiedDigest: String?
+  /// Equal for one build in any image store, unlike the ID.
+  public var fingerprint: String?
 
-  public init(id: String, digests: [String] = [], isPushed: Bool = false) {
+  public init(
+    id: String, digests: [String] = [], isPushed: Bool = false, unverifiedDigest: String? = nil,
+    fingerprint: String? = nil
+  ) {
     self.id = id
     self.digests = digests
     self.isPushed = isPushed
+    self.unverifiedDigest = unverifiedDigest
+    self.fingerprint = fingerprint
+  }
+
+  public func isSameBuild(as other: NodeImage) -> Bool {
+    id == other.id || (fingerprint != nil && fingerprint == other.fingerprint)
   }
 }
 
@@ -59,14 +72,17 @@ public struct DigestQuery: Hashable, Codable, Sendable {
   }
 }
 
-/// The answer to a `DigestQuery`: one of the two.
+/// The answer to a `DigestQuery`: a digest or a failure.
 public struct DigestReply: Hashable, Codable, Sendable {
   public var digest: String?
   public var failure: String?
+  /// True if the failure is the registry's answer that it has no such image.
+  public var isMissing: Bool?
 
-  public init(digest: String? = nil, failure: String? = nil) {
+  public init(digest: String? = nil, failure: String? = nil, isMissing: Bool? = nil) {
     self.digest = digest
     self.failure = failure
+    self.isMissing = isMissing
   }
 }
 

@@ -37,11 +37,17 @@ public final class NodeEngine: EngineGateway {
   private func image(_ reference: String) async throws -> NodeImage? {
     do {
       guard let image = try await engine.image(reference) else { return nil }
-      return NodeImage(id: image.id, digests: image.digests, isPushed: await engine.isPushed(image.id))
+      return await document(image)
     } catch DockerError.refused(_, 400, _) {
       // An invalid name; the other images still count.
       return nil
     }
+  }
+
+  private func document(_ image: ImageDetails) async -> NodeImage {
+    NodeImage(
+      id: image.id, digests: await engine.registryDigests(of: image), isPushed: await engine.isPushed(image.id),
+      unverifiedDigest: image.hasManifestID ? image.id : nil, fingerprint: image.fingerprint)
   }
 
   public func digest(of image: String, login: RegistryLogin?) async -> DigestReply {
@@ -49,7 +55,9 @@ public final class NodeEngine: EngineGateway {
     do {
       return DigestReply(
         digest: try await engine.registryDigest(of: image, login: login, within: .seconds(seconds)))
-    } catch DockerError.imageNotFound(_, let reason), DockerError.pullFailed(_, let reason) {
+    } catch DockerError.imageNotFound(_, let reason) {
+      return DigestReply(failure: reason, isMissing: true)
+    } catch DockerError.pullFailed(_, let reason) {
       return DigestReply(failure: reason)
     } catch DockerError.timedOut {
       return DigestReply(failure: "the registry did not answer within \(seconds) s")
@@ -61,8 +69,7 @@ public final class NodeEngine: EngineGateway {
   public func load<Archive: AsyncSequence & Sendable>(_ archive: Archive, named name: String) async throws
     -> NodeImage where Archive.Element == ByteBuffer
   {
-    let image = try await engine.load(archive, named: name)
-    return NodeImage(id: image.id, digests: image.digests, isPushed: true)
+    await document(try await engine.load(archive, named: name))
   }
 
   public func storedImages(in state: State) async throws -> ImageList {

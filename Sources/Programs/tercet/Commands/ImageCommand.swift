@@ -62,7 +62,7 @@ struct ImageCommand: ParsableCommand {
       let (done, failures) = await engines.ask { try await Self.push(image, to: $0, client, progress) }
       if cluster.json {
         let failed = failures.map { Report.Node(node: $0.node, result: "failed", error: "\($0.failure)") }
-        let report = Report(image: image.name, id: image.id, nodes: done.map(\.value) + failed)
+        let report = Report(image: image.name, id: image.build.id, nodes: done.map(\.value) + failed)
         Terminal.standardOutput.line(JSON.text(report))
       }
       try EngineNodes.check(failures, "\(image.name) did not reach every node; push it again later")
@@ -73,11 +73,10 @@ struct ImageCommand: ParsableCommand {
       _ progress: PushProgress
     ) async throws -> Report.Node {
       let node = manager.name
-      if try await client.images(ImageQuery(images: [image.name]), at: manager).named[image.name]?.id
-        == image.id
-      {
+      let present = try await client.images(ImageQuery(images: [image.name]), at: manager).named[image.name]
+      if let present, present.isSameBuild(as: image.build) {
         progress.show("present already", on: node)
-        return Report.Node(node: node, result: "present", id: image.id, sentBytes: 0)
+        return Report.Node(node: node, result: "present", id: present.id, sentBytes: 0)
       }
       progress.show("preparing", on: node)
       let pulse = Pulse()

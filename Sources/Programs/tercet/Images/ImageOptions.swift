@@ -59,8 +59,17 @@ struct ImageOptions: ParsableArguments {
     pinning.silentNodes = failures.filter { $0.failure.code != .notFound }.map(\.node)
     // A second node may reach a registry that the first does not.
     let askers = answers.prefix(2).map(\.manager)
-    pinning.digests = await withTaskGroup(of: (String, DigestReply).self) { group in
-      for image in pinning.registryImages {
+    pinning.digests = await digests(of: pinning.registryImages, stack: stack, logins, askers, client)
+    let verified = await digests(of: pinning.unverifiedReferences, stack: stack, logins, askers, client)
+    pinning.digests.merge(verified) { $1 }
+  }
+
+  private func digests(
+    of images: [String], stack: String, _ logins: [RegistryLogin], _ askers: [OperatorClient.Manager],
+    _ client: OperatorClient
+  ) async -> [String: DigestReply] {
+    await withTaskGroup(of: (String, DigestReply).self) { group in
+      for image in images {
         let login = logins.first { $0.registry == ImageName(image).registry }
         group.addTask {
           var reply = DigestReply()

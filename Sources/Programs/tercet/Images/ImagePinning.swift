@@ -15,7 +15,7 @@ struct ImagePinning {
   var nodes: [NodeImages] = []
   /// Nodes with an engine that gave no answer.
   var silentNodes: [String] = []
-  /// The registries' answers for `registryImages`.
+  /// The registries' answers for `registryImages` and `unverifiedReferences`.
   var digests: [String: DigestReply] = [:]
 
   init(stack: Stack, deployed: Stack?, resolution: ImageOptions.Resolution) {
@@ -59,28 +59,12 @@ struct ImagePinning {
       .template
   }
 
-  /// An image that was built, imported or pushed on the nodes is not resolved in a registry, where its name
-  /// may belong to somebody else. A build on only some nodes does not replace a deployed image from a
-  /// registry, though.
-  private func isLocal(_ image: String) -> Bool {
-    let held = nodes.compactMap { $0.named[image] }
-    let pushed = held.filter(\.isPushed).map(\.id)
-    let prefix = ImageName(image).repository + "@"
-    guard !held.isEmpty,
-      held.allSatisfy({ pushed.contains($0.id) || !$0.digests.contains { $0.hasPrefix(prefix) } })
-    else { return false }
-    let wasPulled = (deployed?.services ?? []).contains {
-      $0.template.image == image && $0.template.imagePin?.digest != nil
-    }
-    return !wasPulled || !pushed.isEmpty || held.count == nodes.count
-  }
-
   private mutating func pin(for service: Service, old: TaskTemplate?) -> ImagePin? {
     guard var new = resolved(service.template.image, deployed: old?.imagePin) else { return old?.imagePin }
     guard let old else { return announced(new, of: service) }
     let running = nodes.flatMap { node in (node.running[service.name] ?? []).map { (node.node, $0) } }
     let runsNew = running.allSatisfy { node, image in
-      new.digest.map { digest in image.digests.contains { $0.hasSuffix("@\(digest)") } }
+      new.digest.map { digest in image.id == digest || image.digests.contains { $0.hasSuffix("@\(digest)") } }
         ?? (new.ids[node] ?? image.id == image.id)
     }
     guard let oldPin = old.imagePin else {
@@ -105,12 +89,27 @@ struct ImagePinning {
 
   /// The build that the name currently refers to; nil if unknown.
   private mutating func resolved(_ image: String, deployed old: ImagePin?) -> ImagePin? {
-    if let digest = digests[image]?.digest { return ImagePin(digest: digest) }
-    let held = nodes.compactMap { node in node.named[image].map { (node.node, $0) } }
-    let local = ImagePin(ids: held.map { Setting($0.0, $0.1.id) }, isPushed: held.contains { $0.1.isPushed })
-    guard let failure = digests[image]?.failure else { return held.isEmpty ? nil : local }
+    let held = copies(of: image)
+    let local = ImagePin(
+      ids: held.map { Setting($0.node, $0.image.id) }, isPushed: held.contains { $0.image.isPushed })
+    let unverified = verificationFailure(of: image)
+    if let digest = digests[image]?.digest, unverified == nil {
+      let builders = held.filter { origin(of: $0.image, named: image) == .local }.map(\.node)
+      guard !builders.isEmpty else { return ImagePin(digest: digest) }
+      let subject = "node \(builders.joined(separator: ", ")) has a build of \(image) that is not the registry's"
+      guard isLocal(image) else {
+        warn("\(subject), and the registry's is used; `tercet image push \(image)` sends a build to all nodes")
+        return ImagePin(digest: digest)
+      }
+      warn("\(subject), and that build is used; to use the registry's, run `docker rmi \(image)` there")
+      return local
+    }
+    guard let failure = digests[image]?.failure ?? unverified else { return held.isEmpty ? nil : local }
     // The nodes' tags may be older than a deployed digest, which was pulled without its tag.
     let usesLocal = !held.isEmpty && old?.digest == nil
+    // A name that no registry knows is normal for a local build, whose origin the containerd store leaves open.
+    let isPulled = held.contains { origin(of: $0.image, named: image) == .registry }
+    if usesLocal, !isPulled, unverified == nil { return local }
     let outcome =
       usesLocal
       ? "the nodes' own copies are used"
@@ -124,7 +123,8 @@ struct ImagePinning {
     guard pin.digest == nil else { return pin }
     let image = service.template.image
     let lacking = nodes.map(\.node).filter { pin.ids[$0] == nil }
-    if pin.distinctIDs.count > 1 {
+    let held = copies(of: image).map(\.image)
+    if held.contains(where: { copy in held.contains { !$0.isSameBuild(as: copy) } }) {
       warn(
         "the nodes have different builds of \(image), and each runs its own; `tercet image push` sends one to all"
       )

@@ -1,6 +1,8 @@
 import APIClient
+import APIDocuments
 import Cluster
 import Foundation
+import ImageFingerprint
 import NIOCore
 import Subprocess
 import SystemPackage
@@ -9,9 +11,20 @@ import SystemPackage
 struct LocalImage: Sendable {
   /// With its tag: without one, `docker save` would write all tags.
   let name: String
-  let id: String
-  /// Unpacked; the archive is about as large.
+  /// For comparison with the nodes' images.
+  let build: NodeImage
+  /// About the size of the archive.
   let bytes: Int64
+
+  private struct Details: Decodable {
+    let id: String
+    let bytes: Int64?
+
+    enum CodingKeys: String, CodingKey {
+      case id = "Id"
+      case bytes = "Size"
+    }
+  }
 
   /// - Throws: `CommandFailure`.
   init(named text: String) async throws {
@@ -21,20 +34,23 @@ struct LocalImage: Sendable {
         .error, "an image is pushed by its tag, not its digest or ID; run `docker tag` first")
     }
     name = parsed.canonical
-    let arguments = ["image", "inspect", "--format", "{{.Id}} {{.Size}}", "--", name]
+    let arguments = ["image", "inspect", "--", name]
     guard
       let result = try? await Subprocess.run(
-        .name("docker"), arguments: Arguments(arguments), output: .string(limit: 1 << 16),
+        .name("docker"), arguments: Arguments(arguments), output: .string(limit: 16 << 20),
         error: .string(limit: 1 << 16))
     else { throw CommandFailure(.error, "cannot run `docker`, which reads the image; install Docker's CLI") }
-    let words = result.standardOutput.split(whereSeparator: \.isWhitespace)
-    guard result.terminationStatus.isSuccess, words.count == 2, let bytes = Int64(words[1]) else {
+    let output = Data(result.standardOutput.utf8)
+    guard result.terminationStatus.isSuccess,
+      let details = try? JSONDecoder().decode([Details].self, from: output).first
+    else {
       throw CommandFailure(
         .error,
         "cannot read the local image \(name) (\(Self.reason(result.standardError))); see `docker image ls`")
     }
-    id = String(words[0])
-    self.bytes = bytes
+    let fingerprint = try? JSONDecoder().decode([ImageFingerprint].self, from: output).first?.value
+    build = NodeImage(id: details.id, fingerprint: fingerprint)
+    bytes = details.bytes ?? 0
   }
 
   /// Runs `docker save` while `body` reads its output.
