@@ -99,10 +99,11 @@ struct Join: AsyncParsableCommand {
     files.add(node.completed(configuration, with: programs), at: node.directory + "/tercetd.yaml")
     try files.write()
     let started = try await node.start()
-    if started { try await awaitMembership(reply, credentials) }
+    let firewall = HostFirewall(on: .onThisMachine, programs: programs)
+    if started { try await awaitMembership(reply, credentials, firewall) }
     return SetupReport(
       cluster: reply.cluster, role: token.kind.rawValue, name: own.name, zone: own.zone, address: own.address,
-      directory: node.directory, programs: programs, started: started)
+      directory: node.directory, programs: programs, firewall: firewall, started: started)
   }
 
   /// The secret goes only to a server that the pinned authority has certified for a manager's address.
@@ -152,7 +153,7 @@ struct Join: AsyncParsableCommand {
       (["nothing was changed: no manager of the token can be used"] + reasons).joined(separator: "\n  "))
   }
 
-  private func awaitMembership(_ reply: JoinReply, _ own: Credentials) async throws {
+  private func awaitMembership(_ reply: JoinReply, _ own: Credentials, _ firewall: HostFirewall?) async throws {
     let client = try OperatorClient(
       .init(
         cluster: reply.cluster, managers: reply.endpoints.filter { $0.name != reply.name },
@@ -163,7 +164,8 @@ struct Join: AsyncParsableCommand {
         throw CommandFailure(
           .unfinished,
           "tercetd runs, but the cluster has not taken \(reply.name) in within \(timeout); allow TCP ports 7443 and 7444 "
-            + "between this machine and the managers, in both directions, and see `journalctl -u tercetd`")
+            + "between this machine and the managers, in both directions, and see `journalctl -u tercetd`"
+            + (firewall.map { "\n\n" + $0.advice } ?? ""))
       }
       try await _Concurrency.Task.sleep(for: .milliseconds(250))
     }

@@ -153,6 +153,7 @@ struct SetupReport: Encodable {
   var address: String?
   var directory: String
   var programs: [LocalPrograms.Found] = []
+  var firewall: HostFirewall?
   var started = false
   var tokens: [String]?
 
@@ -162,6 +163,6 @@ struct SetupReport: Encodable {
     let place = zone.map { " in zone \($0), at \(address ?? "")" } ?? ""
     return
       "\(name) is \(role == "operator" ? "an" : "a") \(role) of cluster \(cluster)\(place). Its files are in \(directory)."
-      + (programs.isEmpty ? "" : "\n\n" + table.text)
+      + (programs.isEmpty ? "" : "\n\n" + table.text) + (firewall.map { "\n\n" + $0.advice } ?? "")
   }
 }

@@ -1,0 +1,53 @@
+import Cluster
+import Foundation
+
+/// An active firewall on this machine, and the rules that a node needs in it. Property names are the JSON keys.
+struct HostFirewall: Encodable, Equatable {
+  /// `ufw` or `firewalld`.
+  var name: String
+  /// Shell commands. Tercet does not run them.
+  var rules: [String]
+
+  /// Nil if neither is active.
+  ///
+  /// - Parameter programs: those that the node manages.
+  init?(on machine: LocalPrograms, programs: [LocalPrograms.Found]) {
+    func manages(_ program: String) -> Bool { programs.contains { $0.program == program && $0.section != nil } }
+
+    let hasTunnel = manages("Docker") || manages("HAProxy")
+    let ports = ["7443/tcp", "7444/tcp", "7480/tcp"] + (hasTunnel ? ["\(NetworkSettings().port)/udp"] : [])
+    let (bridge, tunnel) = (ClusterNetwork.bridgeDevice, ClusterNetwork.tunnelDevice)
+    if Self.isUFWEnabled(on: machine) {
+      name = "ufw"
+      rules = ports.map { "ufw allow \($0)" }
+      if manages("Docker") { rules.append("ufw allow in on \(bridge)") }
+      if hasTunnel { rules.append("ufw allow in on \(tunnel)") }
+    } else if Self.runsFirewalld(machine) {
+      name = "firewalld"
+      var options = [ports.map { "--add-port=\($0)" }.joined(separator: " ")]
+      // Docker cannot create a bridge that belongs to another zone. Its own accepts all input.
+      if manages("Docker") { options.append("--zone=docker --add-interface=\(bridge)") }
+      if hasTunnel { options.append("--zone=trusted --add-interface=\(tunnel)") }
+      rules = options.map { "firewall-cmd --permanent \($0)" } + ["firewall-cmd --reload"]
+    } else {
+      return nil
+    }
+  }
+
+  var advice: String {
+    "\(name) is active on this machine. Tercet needs these rules:\n\n" + rules.map { "  \($0)\n" }.joined()
+      + "\nOn a data node, also allow the port of each database and each published port."
+  }
+
+  private static func isUFWEnabled(on machine: LocalPrograms) -> Bool {
+    let text = (try? String(contentsOfFile: machine.root + "/etc/ufw/ufw.conf", encoding: .utf8)) ?? ""
+    return text.split(separator: "\n").contains { line in
+      line.lowercased().filter { !$0.isWhitespace && !"\"'".contains($0) } == "enabled=yes"
+    }
+  }
+
+  /// It is a script, so its interpreter and that one's options come first.
+  private static func runsFirewalld(_ machine: LocalPrograms) -> Bool {
+    machine.processes.contains { $0.prefix(3).contains { $0.hasSuffix("bin/firewalld") } }
+  }
+}
