@@ -32,12 +32,17 @@ actor HealthProbe {
     /// Why the site's database cannot be opened, and in how many probes in a row.
     var fault: (finding: ServerFinding, count: Int)?
     var audit: [ServerFinding] = []
+    /// They outlast a restart of the server until they are read again.
+    var glibc: Setting?
+    var icu: Setting?
   }
 
   private let database: String
   /// A connection to the site's database that waits for a lock. A new one for each probe would use up the server's.
   private var opening: Connection?
   private var probes = 0
+  /// The server for which `Results.glibc` was read. It keeps the library that it started with.
+  private var glibcReadFor: ServerProcess.Identity?
   private let directory: DatabaseDirectory
   /// Read while the probe's own thread is blocked.
   private nonisolated let results = Mutex(Results())
@@ -69,6 +74,8 @@ actor HealthProbe {
     return found.isEmpty || results.server?.isAlive == true ? found : []
   }
 
+  nonisolated var collationVersions: [Setting] { results.withLock { [$0.glibc, $0.icu].compactMap(\.self) } }
+
   nonisolated func tick() { results.withLock { $0.pendingTicks? += 1 } }
 
   /// Probes until cancelled. Each probe costs the server a process.
@@ -79,6 +86,11 @@ actor HealthProbe {
       results.withLock { $0.isDiskFull = free.map { $0 < Self.minimumFreeBytes } ?? false }
       if let isOutOfConnections = probe() {
         results.withLock { ($0.pendingTicks, $0.isOutOfConnections) = (nil, isOutOfConnections) }
+      }
+      if let server = results.withLock({ $0.server?.identity }), server != glibcReadFor {
+        let version = await CollationVersions.glibc()
+        results.withLock { $0.glibc = version }
+        if version != nil { glibcReadFor = server }
       }
       try? await Task.sleep(for: .seconds(2))
     }
@@ -133,10 +145,10 @@ actor HealthProbe {
     let isPrimary = try !connection.query(Self.commit, within: .seconds(3_600)).isEmpty
     results.withLock { ($0.fault, $0.pendingTicks) = (nil, nil) }
     defer { probes += 1 }
+    guard probes % Self.probesPerAudit == 0 else { return }
+    if let icu = try? CollationVersions.icu(connection) { results.withLock { $0.icu = icu } }
     // A standby has the same catalogs. After a failed audit the last findings stay.
-    guard probes % Self.probesPerAudit == 0,
-      let audit = isPrimary ? (try? CatalogAudit.findings(connection)) : []
-    else { return }
+    guard let audit = isPrimary ? (try? CatalogAudit.findings(connection)) : [] else { return }
     results.withLock { $0.audit = audit }
   }
 

@@ -9,7 +9,7 @@ internal import Synchronization
 /// Servers are detached: they keep running however this process ends, and the next process finds them through
 /// the `postmaster.pid` in their data directories. Only an action starts one.
 public final class PostgresServer: Sendable {
-  private let configuration: Configuration
+  let configuration: Configuration
   private let logger: Logger
   private let backups: BackupRunner
   private let shared = Mutex(Shared())
@@ -52,6 +52,9 @@ public final class PostgresServer: Sendable {
     self.logger = logger
     backups = BackupRunner(configuration: configuration, logger: logger)
   }
+
+  /// The observed databases, sorted.
+  var databaseNames: [String] { shared.withLock { $0.databases.keys.sorted() } }
 
   /// Observes these databases too, in addition to those that have a directory or were acted on.
   public func watch(_ databases: [String]) {
@@ -319,6 +322,7 @@ public final class PostgresServer: Sendable {
       watched.seen = observation
       observation.health = watched.health.health
       observation.findings += watched.health.findings
+      observation.collationVersions = watched.health.collationVersions
       observation.backup = backups.observation(of: database)
       // The probe's finding may be that of a server that has ended since.
       if observation.server == .stopped, observation.health != .diskFull { observation.health = .healthy }

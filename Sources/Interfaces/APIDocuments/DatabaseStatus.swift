@@ -87,7 +87,7 @@ public struct DatabaseStatus: Hashable, Codable, Sendable {
   }
 
   public struct Finding: Hashable, Codable, Sendable {
-    /// `override`, `setting`, `tablespace`, `unlogged`, `damaged`, `version`, `closed` or `replay`.
+    /// `override`, `setting`, `tablespace`, `unlogged`, `damaged`, `version`, `closed`, `replay` or `collation`.
     public var kind: String
     /// The condition and its remedy.
     public var message: String

@@ -25,6 +25,7 @@ extension DatabaseObservation: WireCodable {
     writer.repeated(20, findings)
     if maintenance != MaintenanceObservation() { writer.field(58, maintenance) }
     writer.field(52, backup)
+    writer.repeated(63, collationVersions)
   }
 
   public init(from reader: inout WireReader) throws(WireError) {
@@ -56,6 +57,7 @@ extension DatabaseObservation: WireCodable {
       case 20: findings.append(try reader.record())
       case 58: maintenance = try reader.record()
       case 52: backup = try reader.record()
+      case 63: collationVersions.append(try reader.record())
       default: try reader.skip()
       }
     }

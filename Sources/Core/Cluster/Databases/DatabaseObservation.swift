@@ -76,6 +76,8 @@ public struct DatabaseObservation: Hashable, Sendable {
   /// The server is stopped, and its data is a standby's that has never taken a commit of its own.
   public var isUnpromoted = false
   public var findings: [ServerFinding] = []
+  /// The versions of the libraries that compare text, by the names `glibc` and `ICU`; an unknown one is missing.
+  public var collationVersions: [Setting] = []
 
   /// The result of the health probe, which commits on a new connection.
   public enum Health: UInt64, Hashable, Sendable {

@@ -13,6 +13,8 @@ public struct ServerFinding: Hashable, Sendable {
     case closed
     /// A standby's replay is paused.
     case replay
+    /// A server compares text with another library version than the one that its indexes were built with.
+    case collation
   }
 
   public var kind: Kind

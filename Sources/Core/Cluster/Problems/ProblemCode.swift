@@ -54,6 +54,7 @@ public enum ProblemCode: OpenEnum {
   case databaseFenced
   case databaseDamaged
   case databaseUnsafe
+  case databaseCollationMismatch
   case databaseWarning
   case databasePaused
   case databaseParametersRejected
@@ -128,6 +129,7 @@ public enum ProblemCode: OpenEnum {
     .databaseFenced: "database_fenced",
     .databaseDamaged: "database_damaged",
     .databaseUnsafe: "database_unsafe",
+    .databaseCollationMismatch: "database_collation_mismatch",
     .databaseWarning: "database_warning",
     .databasePaused: "database_paused",
     .databaseParametersRejected: "database_parameters_rejected",

@@ -32,6 +32,11 @@ enum CatalogAudit {
     UNION ALL (SELECT 'tablespace', quote_ident(spcname),
         format('ALTER TABLE ALL IN TABLESPACE %I SET TABLESPACE pg_default', spcname)
       FROM pg_tablespace WHERE spcname NOT IN ('pg_default', 'pg_global') ORDER BY 2 LIMIT \(limit))
+    UNION ALL (SELECT 'collation', oid::regcollation::text,
+        format('ALTER COLLATION %s REFRESH VERSION', oid::regcollation)
+      FROM pg_collation WHERE CASE WHEN oid IN (SELECT unnest(indcollation) FROM pg_index) AND collversion IS NOT NULL
+        THEN collversion <> pg_collation_actual_version(oid) END
+      ORDER BY 2 LIMIT \(limit))
     UNION ALL (SELECT 'unlogged', oid::regclass::text, format('ALTER TABLE %s SET LOGGED', oid::regclass)
       FROM pg_class WHERE relpersistence = 'u' AND relkind = 'r' AND NOT EXISTS (
         SELECT FROM pg_description
@@ -52,6 +57,11 @@ enum CatalogAudit {
           .tablespace,
           "the tablespace \(subject) is not supported, and backups made with it may not restore; empty it with "
             + "`\(statement)` and the same for INDEX, then run `DROP TABLESPACE \(subject)`")
+      case "collation":
+        ServerFinding(
+          .collation,
+          "the collation \(subject) has another version than its indexes were built with, so queries can miss rows; "
+            + "rebuild those indexes with REINDEX, then run `\(statement)`")
       case "unlogged":
         ServerFinding(
           .unlogged,

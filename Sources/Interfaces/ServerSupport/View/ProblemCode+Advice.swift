@@ -60,6 +60,8 @@ extension Problem {
     case .databaseFenced: "Restore its link to the leader or the secondary; the fence then lifts by itself."
     case .databaseDamaged: "Check the disk of \(node), and read `tercet db status \(subject)`."
     case .databaseUnsafe: "Apply the remedy in the message."
+    case .databaseCollationMismatch:
+      "Run the same system release on both nodes, then rebuild the indexes on text with REINDEX."
     case .databaseWarning: "Follow the message. A warning about cancelled commits ends after an hour."
     case .databasePaused: "When the work on it is done, run `tercet db resume \(subject)`."
     case .databaseParametersRejected: "Correct the parameters in the stack file, and deploy it."

@@ -14,7 +14,20 @@ extension ViewReader {
         database.isPaused ? "`tercet db resume \(name)`" : "`tercet db restart \(name) --node \(node)`"
       findings.append(ServerFinding(.replay, "WAL replay is paused; if it stays so, run \(remedy)"))
     }
-    let version = database.primary.flatMap { observation(of: name, on: $0) }?.maintenance.version ?? 0
+    let primary = database.primary.flatMap { observation(of: name, on: $0) }
+    let differences = seen.collationVersions.compactMap { own -> String? in
+      guard let other = primary?.collationVersions[own.name], other != own.value else { return nil }
+      return "\(own.name) \(own.value), not \(other)"
+    }
+    if !differences.isEmpty {
+      findings.append(
+        ServerFinding(
+          .collation,
+          "its collation version differs from the primary's (\(differences.joined(separator: "; "))), so after a "
+            + "failover indexes on text can miss rows; run the same system release on both nodes, and restart "
+            + "their servers"))
+    }
+    let version = primary?.maintenance.version ?? 0
     if seen.lacks(version: version) {
       findings.append(
         ServerFinding(
