@@ -15,22 +15,11 @@ extension DockerEngine {
       what: "read a container's statistics"
     ).timeout(.seconds(2))
     let answer = try await client.send(request).decode(StatisticsAnswer.self)
-    guard let usage = answer.memory.usage else { return nil }
+    guard let memory = answer.memory, let usage = memory.usage else { return nil }
     // The first key is that of cgroup v1.
-    let cache = answer.memory.stats?["total_inactive_file"] ?? answer.memory.stats?["inactive_file"] ?? 0
+    let cache = memory.stats?["total_inactive_file"] ?? memory.stats?["inactive_file"] ?? 0
     return ContainerStatistics(
-      cpuNanoseconds: answer.cpu.usage.total, memoryBytes: cache < usage ? usage - cache : usage)
-  }
-
-  /// Where the engine keeps images and volumes.
-  package func rootDirectory() async throws -> String {
-    struct Info: Decodable {
-      let root: String
-      enum CodingKeys: String, CodingKey { case root = "DockerRootDir" }
-    }
-    return try await client.send(EngineRequest(.get, "/info", what: "ask for its directory")).decode(
-      Info.self
-    ).root
+      cpuNanoseconds: answer.cpu?.usage?.total ?? 0, memoryBytes: cache < usage ? usage - cache : usage)
   }
 }
 
@@ -43,16 +32,16 @@ private struct StatisticsAnswer: Decodable {
 
   struct CPU: Decodable {
     struct Usage: Decodable {
-      let total: UInt64
+      let total: UInt64?
       enum CodingKeys: String, CodingKey { case total = "total_usage" }
     }
 
-    let usage: Usage
+    let usage: Usage?
     enum CodingKeys: String, CodingKey { case usage = "cpu_usage" }
   }
 
-  let memory: Memory
-  let cpu: CPU
+  let memory: Memory?
+  let cpu: CPU?
 
   enum CodingKeys: String, CodingKey {
     case memory = "memory_stats"

@@ -90,8 +90,8 @@ package final class EngineClient: Sendable {
   }
 
   private func execute(_ request: EngineRequest) async throws -> HTTPClientResponse {
-    let version = try await agreedVersion()
-    return try await translated { try await self.execute(request, prefix: "/v\(version)") }
+    let prefix = request.usesNewestVersion ? "" : "/v\(try await agreedVersion())"
+    return try await translated { try await self.execute(request, prefix: prefix) }
   }
 
   private func execute(_ request: EngineRequest, prefix: String) async throws -> HTTPClientResponse {

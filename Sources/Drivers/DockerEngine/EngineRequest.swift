@@ -23,6 +23,8 @@ package struct EngineRequest: Sendable {
   var contentType = "application/json"
   var headers: [(name: String, value: String)] = []
   var timeout: Duration = .seconds(10)
+  /// Sends no version, so that the answer has all fields that the engine knows.
+  var usesNewestVersion = false
 
   package init(_ method: Method, _ path: String, query: KeyValuePairs<String, String> = [:], what: String) {
     self.method = method

@@ -92,6 +92,12 @@ public actor LoadBalancer {
     return (published, listeners.filter { isTaken($0.key, at: $0.value) }.keys.sorted())
   }
 
+  /// The current worker's version, such as `2.6.12-1+deb12u1`; empty if it does not say.
+  package nonisolated func version() async throws(LoadBalancerError) -> String {
+    let line = try await worker.ask("show info").split(separator: "\n").first { $0.hasPrefix("Version: ") }
+    return String(line?.dropFirst("Version: ".count) ?? "")
+  }
+
   /// The servers that pass their check and take traffic.
   public func observe() async throws(LoadBalancerError) -> BalancerObservation {
     BalancerObservation(serving: try await servers().filter(\.isServing).map(\.name))

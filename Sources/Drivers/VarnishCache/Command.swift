@@ -5,6 +5,7 @@ import NIOCore
 enum Command: LineRequest {
   case ban(BanExpression)
   case status
+  case banner
   case processes
   case bans
   case showParameter(String)
@@ -21,6 +22,7 @@ enum Command: LineRequest {
     switch self {
     case .ban(let expression): "ban \(expression.command)"
     case .status: "status"
+    case .banner: "banner"
     case .processes: "pid"
     case .bans: "ban.list"
     case .showParameter(let name): "param.show \(name)"

@@ -30,11 +30,14 @@ extension OperatorClient {
     try await document(RenewedCertificate.self, Self.post("/v1/certificate", [String: String]()))
   }
 
-  /// - Parameter probes: whether the node measures its disks and its links, which takes seconds.
+  /// - Parameters:
+  ///   - probes: whether the node measures its disks and its links, which takes seconds.
+  ///   - programs: whether it asks its programs for their versions.
   /// - Throws: `NodeFailure`.
-  public func inspect(_ node: Manager, probes: Bool) async throws -> NodeInspection {
-    try await document(
-      "/v1/inspection" + (probes ? "?probe=1" : ""), nil, at: node, within: .seconds(probes ? 60 : 5))
+  public func inspect(_ node: Manager, probes: Bool, programs: Bool = false) async throws -> NodeInspection {
+    let query = Self.query([("probe", probes ? "1" : nil), ("programs", programs ? "1" : nil)])
+    return try await document(
+      "/v1/inspection" + query, nil, at: node, within: .seconds(probes ? 60 : 5))
   }
 
   private static func post(_ path: String, _ document: some Encodable) -> Question {

@@ -11,6 +11,8 @@ public struct NodeInspection: Hashable, Codable, Sendable {
   public var authorityExpiresMilliseconds: Int64?
   /// The lifetime of a renewed certificate; missing if certificates are not renewed.
   public var renewalSeconds: Int?
+  /// Missing unless the request has `programs=1`.
+  public var programs: [ProgramVersion]?
   /// The following are empty unless the request has `probe=1`.
   public var disks: [NodeMonitoring.Disk] = []
   public var syncs: [Sync] = []

@@ -28,6 +28,8 @@ public struct NodeList: Hashable, Codable, Sendable {
     public var version: String
     /// True for a worker; missing for a manager.
     public var isWorker: Bool?
+    /// Only in `tercet node ls --json`, which asks each node; missing if the node does not say.
+    public var programs: [ProgramVersion]?
   }
 
   package init(

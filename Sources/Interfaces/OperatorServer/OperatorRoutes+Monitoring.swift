@@ -8,7 +8,7 @@ extension OperatorRoutes {
   func addMonitoringRoutes(to router: Router<OperatorContext>) {
     if let inspect = configuration.inspect {
       route(router, .get, "/v1/inspection", for: .viewer) { request, _ in
-        .json(await inspect(request.flag("probe")))
+        .json(await inspect(request.flag("probe"), request.flag("programs")))
       }
     }
     guard let monitoring else { return }

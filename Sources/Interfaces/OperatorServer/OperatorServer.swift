@@ -26,7 +26,7 @@ public struct OperatorServer: ServiceLifecycle.Service {
     /// Where the list of operators is kept over a restart.
     public var accessFile: String?
     /// Measures the node for `tercet doctor`.
-    public var inspect: (@Sendable (_ probes: Bool) async -> NodeInspection)?
+    public var inspect: (@Sendable (_ probes: Bool, _ programs: Bool) async -> NodeInspection)?
     /// A larger body gets 413; stack files are far smaller.
     public var maximumBodyBytes = 4 << 20
     /// A body that takes longer gets 408.

@@ -61,7 +61,7 @@ extension DaemonConfiguration {
       certificatePEM: credentials.certificatePEM, keyPEM: credentials.keyPEM)
     (configuration.credentials, configuration.isWorker) = (inspector.store, isWorker)
     (configuration.managers, configuration.accessFile) = (members, "\(dataDirectory)/access")
-    configuration.inspect = { await inspector.inspect(probes: $0) }
+    configuration.inspect = { await inspector.inspect(probes: $0, programs: $1) }
     return configuration
   }
 

@@ -3,6 +3,7 @@ import Cluster
 import ClusterAuthority
 import Foundation
 import Manager
+import ManagerRuntime
 import Monitoring
 import NIOCore
 import NIOPosix
@@ -17,8 +18,9 @@ struct Inspector: Sendable {
   let store: CredentialStore
   let gateway: any ManagerGateway
   let monitor: Monitor
+  let drivers: Drivers
 
-  func inspect(probes: Bool) async -> NodeInspection {
+  func inspect(probes: Bool, programs: Bool) async -> NodeInspection {
     let view = await gateway.view()
     var result = NodeInspection(node: configuration.name, version: Release.version, boot: Self.boot)
     func expiry(_ pem: String?) -> Int64? {
@@ -33,6 +35,7 @@ struct Inspector: Sendable {
     if view.isWorker || view.state.access.authorityKey != nil {
       result.renewalSeconds = view.state.access.certificateSeconds
     }
+    if programs { result.programs = await drivers.programVersions() }
     if probes {
       result.disks = await monitor.monitoring().disks
       let directories =

@@ -16,7 +16,7 @@ final class DiskWatch: Sendable {
     let isReading = Flag()
     var docker: String?
     while !Task.isCancelled {
-      if docker == nil { docker = try? await engine?.rootDirectory() }
+      if docker == nil { docker = try? await engine?.information().rootDirectory }
       let all = directories + (docker.map { [("docker", $0)] } ?? [])
       if !isReading.value.exchange(true, ordering: .acquiring) {
         queue.async { [self] in

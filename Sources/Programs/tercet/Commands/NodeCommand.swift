@@ -10,14 +10,15 @@ struct NodeCommand: ParsableCommand {
 
   struct List: ClusterCommand {
     static let configuration = CommandConfiguration(
-      commandName: "ls", abstract: "Lists the nodes with their state and labels.")
+      commandName: "ls", abstract: "Lists the nodes with their state and labels.",
+      discussion: "With --json, each node also reports the versions of the programs that it manages.")
 
     @OptionGroup var cluster: ClusterOptions
 
     func run(with client: OperatorClient) async throws {
       let list = try await client.requiredNodes()
       AgeWarning.show(list.freshness)
-      guard !cluster.json else { return Terminal.standardOutput.line(JSON.text(list)) }
+      guard !cluster.json else { return Terminal.standardOutput.line(JSON.text(await addingPrograms(to: list, client))) }
       var table = TextTable([
         "node", "zone", "address", "health", "availability", "manager", "tasks", "labels",
       ])
@@ -30,6 +31,25 @@ struct NodeCommand: ParsableCommand {
         ])
       }
       Terminal.standardOutput.line(table.text)
+    }
+
+    /// Asks the nodes that are not lost, and warns of untested versions.
+    private func addingPrograms(to list: NodeList, _ client: OperatorClient) async -> NodeList {
+      let ready = client.nodes.filter { node in list.nodes.contains { $0.name == node.name && $0.health == "ready" } }
+      let answers = await withTaskGroup(of: NodeInspection?.self) { group in
+        for node in ready { group.addTask { try? await client.inspect(node, probes: false, programs: true) } }
+        return await group.reduce(into: [String: [ProgramVersion]]()) { answers, inspection in
+          if let inspection { answers[inspection.node] = inspection.programs }
+        }
+      }
+      var list = list
+      for (index, node) in list.nodes.enumerated() {
+        list.nodes[index].programs = answers[node.name]
+        for warning in (answers[node.name] ?? []).compactMap({ $0.warning(on: node.name) }) {
+          StandardError.line("tercet: warning: \(warning)")
+        }
+      }
+      return list
     }
   }
 

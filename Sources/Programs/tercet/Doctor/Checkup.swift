@@ -12,7 +12,7 @@ struct Checkup {
   }
 
   enum Check: String, Encodable, CaseIterable {
-    case nodes, ports, mtu, clocks, disks, fsync, versions, certificates
+    case nodes, ports, mtu, clocks, disks, fsync, versions, programs, certificates
   }
 
   /// Property names are the JSON keys.
@@ -26,7 +26,7 @@ struct Checkup {
     var remedy: String?
   }
 
-  private typealias Problem = (level: Finding.Level, message: String, remedy: String)
+  typealias Problem = (level: Finding.Level, message: String, remedy: String)
 
   let status: ClusterStatus?
   let clientVersion: String
@@ -35,30 +35,36 @@ struct Checkup {
   var samples: [Sample] = []
   var failures: [String: NodeFailure] = [:]
 
-  private var nodes: [NodeInspection] { samples.map(\.inspection).sorted { $0.node < $1.node } }
+  var nodes: [NodeInspection] { samples.map(\.inspection).sorted { $0.node < $1.node } }
 
   var findings: [Finding] {
     Check.allCases.filter { $0 == .nodes || !samples.isEmpty }.flatMap { check -> [Finding] in
-      let (problems, summary) = result(of: check)
-      guard !problems.isEmpty else { return [Finding(level: .ok, check: check, message: summary)] }
-      return problems.map { Finding(level: $0.level, check: check, message: $0.message, remedy: $0.remedy) }
+      let (problems, summaries) = result(of: check)
+      return summaries.map { Finding(level: .ok, check: check, message: $0) }
+        + problems.map { Finding(level: $0.level, check: check, message: $0.message, remedy: $0.remedy) }
     }
   }
 
-  private func result(of check: Check) -> ([Problem], String) {
+  /// The problems, and the messages of the level `ok`.
+  private func result(of check: Check) -> ([Problem], [String]) {
+    func either(_ problems: [Problem], _ summary: String) -> ([Problem], [String]) {
+      (problems, problems.isEmpty ? [summary] : [])
+    }
+
     let links = nodes.flatMap(\.links)
     return switch check {
-    case .nodes: (membership, "\(samples.count) answer")
-    case .ports: (ports, "all \(links.flatMap(\.openPorts).count) connections between nodes open")
+    case .nodes: either(membership, "\(samples.count) answer")
+    case .ports: either(ports, "all \(links.flatMap(\.openPorts).count) connections between nodes open")
     case .mtu:
-      (packetSizes, "\(links.compactMap(\.mtu).min().map { "\($0) bytes pass" } ?? "no links") between nodes")
-    case .clocks: (clocks, "within \(spread(of: samples.map(\.clockOffset))) ms of each other")
+      either(packetSizes, "\(links.compactMap(\.mtu).min().map { "\($0) bytes pass" } ?? "no links") between nodes")
+    case .clocks: either(clocks, "within \(spread(of: samples.map(\.clockOffset))) ms of each other")
     case .disks:
-      (disks, "at least \(Self.gibibytes(nodes.flatMap(\.disks).map(\.freeBytes).min() ?? 0)) free")
-    case .fsync: (syncs, "at most \(Self.time(nodes.flatMap(\.syncs).compactMap(\.milliseconds).max() ?? 0))")
-    case .versions: (versions, "\(clientVersion) everywhere")
+      either(disks, "at least \(Self.gibibytes(nodes.flatMap(\.disks).map(\.freeBytes).min() ?? 0)) free")
+    case .fsync: either(syncs, "at most \(Self.time(nodes.flatMap(\.syncs).compactMap(\.milliseconds).max() ?? 0))")
+    case .versions: either(versions, "\(clientVersion) everywhere")
+    case .programs: programs
     case .certificates:
-      (
+      either(
         certificates,
         "valid until \(Self.day(nodes.compactMap(\.certificateExpiresMilliseconds).min() ?? now)) or later"
       )

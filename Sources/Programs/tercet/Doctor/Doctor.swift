@@ -6,7 +6,7 @@ import Foundation
 
 struct Doctor: ClusterCommand {
   static let configuration = CommandConfiguration(
-    abstract: "Checks the machines: ports, MTU, clocks, disks, versions and certificates.",
+    abstract: "Checks the machines: ports, MTU, clocks, disks, versions, programs and certificates.",
     discussion: """
       Each node measures itself and its paths to the others. Every finding comes with a remedy. Exit code 1 if there is \
       an error; warnings leave it 0.
@@ -50,7 +50,7 @@ struct Doctor: ClusterCommand {
   private static var now: Int64 { Int64(Date().timeIntervalSince1970 * 1_000) }
 
   private static func sample(_ node: NodeEndpoint, _ client: OperatorClient) async throws -> Checkup.Sample {
-    let inspection = try await client.inspect(node, probes: true)
+    let inspection = try await client.inspect(node, probes: true, programs: true)
     // A second, quick request on the open connection reads the clock.
     let sent = now
     let clock = try await client.inspect(node, probes: false).clockMilliseconds

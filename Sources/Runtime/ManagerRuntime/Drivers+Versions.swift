@@ -1,0 +1,52 @@
+package import APIDocuments
+internal import DockerEngine
+internal import LoadBalancer
+internal import PostgresServer
+internal import Support
+internal import VarnishCache
+
+extension Drivers {
+  /// Below the time for which a client waits for the whole answer.
+  private static let versionLimit = Duration.seconds(3)
+
+  /// Asks each managed program now, so that the answer follows an upgrade. A failure is part of the answer.
+  package func programVersions() async -> [ProgramVersion] {
+    async let docker = Self.ask(.docker) {
+      guard let engine = try await containers?.information() else { return [] }
+      var found = ProgramVersion(.docker, text: engine.version)
+      found.imageStore = engine.usesContainerdStore ? "containerd" : "classic"
+      found.firewallBackend = engine.firewallBackend
+      return [found]
+    }
+    async let haproxy = Self.ask(.haproxy) {
+      guard let balancer else { return [] }
+      return [ProgramVersion(.haproxy, text: try await balancer.version())]
+    }
+    async let varnish = Self.ask(.varnish) {
+      try await caches?.ownVersion().map { [ProgramVersion(.varnish, text: $0)] } ?? []
+    }
+    async let postgres = Self.ask(.postgres) {
+      try await databases?.postgresVersions().map { ProgramVersion(.postgres, text: $0) } ?? []
+    }
+    async let pgbackrest = Self.ask(.pgbackrest) {
+      try await databases?.pgBackRestVersion().map { [ProgramVersion(.pgbackrest, text: $0)] } ?? []
+    }
+    let answers = await [docker, haproxy, varnish, postgres, pgbackrest]
+    return answers.flatMap(\.self)
+  }
+
+  /// The question runs in a task of its own, because a driver may not notice a cancellation before its own timeout.
+  private static func ask(
+    _ program: ProgramVersion.Program, _ question: @escaping @Sendable () async throws -> [ProgramVersion]
+  ) async -> [ProgramVersion] {
+    let (answers, continuation) = AsyncStream<[ProgramVersion]>.makeStream()
+    let asking = Task {
+      do { continuation.yield(try await question()) } catch {
+        continuation.yield([ProgramVersion(program, error: "\(error)")])
+      }
+    }
+    defer { asking.cancel() }
+    let answer = try? await withDeadline(versionLimit) { await answers.first { _ in true } }
+    return answer ?? [ProgramVersion(program, error: "no answer within \(versionLimit.components.seconds) s")]
+  }
+}
