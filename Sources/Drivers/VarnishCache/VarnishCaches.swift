@@ -69,14 +69,15 @@ public final class VarnishCaches: Sendable {
     return try await cache.carryOut(action.step)
   }
 
-  /// The version of the node's own Varnish, such as `varnish-7.1.1 revision 7cee1c5`; nil if the node has none.
+  /// The version of the node's own Varnish, such as `varnish-7.1.1`; nil if the node has none.
   package func ownVersion() async throws(VarnishError) -> String? {
     guard let own else { return nil }
     // The shared connection may be busy with bans.
     let line = try await own.connector.openCommandLine()
     defer { line.channel.close(promise: nil) }
     let banner = try await line.send([.banner])[0].text
-    return String(banner.split(separator: "\n").first { $0.contains(" revision ") } ?? "")
+    // `varnish-7.1.1 revision 7cee1c5`
+    return String(banner.split(separator: "\n").first { $0.contains(" revision ") }?.prefix { $0 != " " } ?? "")
   }
 
   /// Observes all caches until cancelled, and reports changes.

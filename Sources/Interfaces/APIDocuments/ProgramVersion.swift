@@ -43,14 +43,14 @@ public struct ProgramVersion: Hashable, Codable, Sendable {
 
   /// - Parameter text: the program's own words; the first number in them begins the version.
   package init(_ program: Program, text: String) {
-    let numbers = text.drop { !$0.isNumber }.prefix { $0.isNumber || $0 == "." }.split(separator: ".")
-      .compactMap { Int($0) }
+    let parts = text.drop { !$0.isNumber }.prefix { $0.isNumber || $0 == "." }.split(separator: ".")
+    let numbers = parts.compactMap { Int($0) }
     self.init(program, error: "its answer has no version number")
     guard !numbers.isEmpty else { return }
     let (oldest, newest) = program.tested
     let compared = numbers.prefix(oldest.count)
     error = nil
-    version = Self.text(numbers)
+    version = parts.joined(separator: ".")
     isTested = !compared.lexicographicallyPrecedes(oldest) && !newest.lexicographicallyPrecedes(compared)
   }
 

@@ -73,6 +73,11 @@ struct ObservationTests {
         (loss: "nft delete table inet tercet", proof: "nft list table inet tercet"),
         (loss: "nft delete table bridge tercet", proof: "nft list table bridge tercet"),
         (loss: "iptables -F DOCKER-USER", proof: "iptables -S DOCKER-USER | grep tercet"),
+        (loss: "iptables -t raw -F", proof: "iptables -t raw -S | grep tercet-tunnel"),
+        (
+          loss: "iptables -t raw -I PREROUTING -d 172.16.4.2 ! -i tercet0 -j DROP",
+          proof: "iptables -t raw -S PREROUTING 1 | grep tercet-tunnel"
+        ),
         (loss: "ip link delete tercet-tunnel", proof: "ip route | grep 'via 172.16.8.1'"),
         (loss: "kill $(ss -Hlunp | grep -oP 'unbound\",pid=\\K[0-9]+')", proof: "ss -Hlun | grep :7453"),
         (

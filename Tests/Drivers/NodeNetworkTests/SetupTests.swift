@@ -11,6 +11,7 @@ struct SetupTests {
       ip -oneline link show | grep -o 'tercet[a-z-]*:' || true
       nft list tables | grep tercet || true
       iptables -S | grep tercet || true
+      iptables -t raw -S | grep tercet || true
       pgrep --exact --runstates R,S,D --list-name unbound | cut -d ' ' -f 2
       """)
   }
@@ -43,6 +44,7 @@ struct SetupTests {
         table inet tercet
         table bridge tercet
         -A DOCKER-USER -i tercet-tunnel -o tercet0 -j ACCEPT
+        -A PREROUTING -i tercet-tunnel -j ACCEPT
         unbound
         """
       #expect(try await installed() == all)

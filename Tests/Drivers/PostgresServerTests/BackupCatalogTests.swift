@@ -23,6 +23,16 @@ struct BackupCatalogTests {
     #expect(try BackupCatalog(json: json).stanzas.map(\.isUndecipherable) == [true])
   }
 
+  @Test("fields that are not needed may be null, missing or unknown")
+  func sparse() throws {
+    let json = """
+      [{"name":"s","archive":null,"db":null,"new":1,"backup":[{"label":"l","type":"full","database":{"id":1},\
+      "timestamp":{"start":1,"stop":2},"archive":null,"info":{"repository":{}}}]},{"name":"t","status":{"code":99}}]
+      """
+    let catalog = try BackupCatalog(json: json)
+    #expect(catalog.backups.map(\.label) == ["l"] && catalog.stanzas.map { $0.error != nil } == [false, true])
+  }
+
   @Test("another error is not blamed on the passphrase")
   func otherError() throws {
     let json = info(

@@ -5,6 +5,23 @@ import Testing
 
 extension RealServers {
   @Suite struct Settings {
+    @Test("collation versions are observed, and an index's outdated collation is reported until it is refreshed")
+    func collations() async throws {
+      try await Lab.run { lab in
+        try await lab.a.succeed(.initialize, epoch: 1)
+        _ = try await lab.a.observation { $0.collationVersions.map(\.name) == ["glibc", "ICU"] }
+        let client = try lab.a.client()
+        for name in ["used", "unused"] {
+          _ = try client.query("CREATE COLLATION \(name) (provider = icu, locale = 'de', version = '1')")
+        }
+        _ = try client.query("CREATE TABLE words (word text COLLATE used PRIMARY KEY)")
+        let findings = try await lab.a.observation { !$0.findings.isEmpty }.findings
+        try #require(findings.map(\.kind) == [.collation])
+        _ = try client.query(String(findings[0].message.split(separator: "`")[1]))
+        _ = try await lab.a.observation { $0.findings.isEmpty }
+      }
+    }
+
     @Test("overrides of the archive's settings are seen, removed and reported; other settings stay")
     func archiveOverrides() async throws {
       var specification = DatabaseSpecification.example

@@ -28,6 +28,25 @@ import Testing
     }
   }
 
+  @Test(
+    "only a version below the engine's minimum is raised to it",
+    arguments: [("1.24", 400, "1.44"), ("1.9", 400, "1.44"), ("1.24", 200, "1.24"), ("1.99", 400, "1.99")],
+    ["version", "networks"])
+  func minimumVersion(_ test: (asked: String, ping: Int, sent: String), path: String) async throws {
+    try await Sockets.with { sockets in
+      let client = try await sockets.client("GET /v\(test.asked)/\(path)?a=1 HTTP/1.0\r\n\r\n")
+      try await sockets.engine.accept(expecting: "HEAD /v\(test.asked)/_ping ").send(
+        "HTTP/1.1 \(test.ping) \r\n\r\n")
+      if test.ping == 400 {
+        try await sockets.engine.accept(expecting: "GET /version ").send(
+          "HTTP/1.1 200 OK\r\nContent-Length: 24\r\n\r\n" + #"{"MinAPIVersion":"1.44"}"#)
+      }
+      try await sockets.engine.accept(expecting: "GET /v\(test.sent)/\(path)?a=1 ").send(
+        "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n[]")
+      #expect(try await client.read().hasPrefix("HTTP/1.1 200"))
+    }
+  }
+
   @Test("both bodies stream at once, and a client that leaves ends the engine's idle stream")
   func streams() async throws {
     try await Sockets.with { sockets in

@@ -26,6 +26,10 @@ struct ImagePinningTests {
   private static let pulled = NodeImage(id: "4", digests: ["web@d4"])
   private static let down = DigestReply(failure: "no route")
 
+  /// A tag in the containerd store, which may be a build or a pull.
+  private static let unverified = NodeImage(id: "d1", unverifiedDigest: "d1", fingerprint: "f")
+  private static let missing = DigestReply(failure: "manifest unknown", isMissing: true)
+
   struct Case: CustomTestStringConvertible, Sendable {
     let testDescription: String
     var deployed: ImagePin?
@@ -33,6 +37,8 @@ struct ImagePinningTests {
     var silent: [String] = []
     /// Nil if the registry must not be asked.
     var registry: DigestReply?
+    /// Its answer for `web@d1`; nil if it must not be asked.
+    var verification: DigestReply?
     var resolution = ImageOptions.Resolution.always
     var pin: ImagePin?
     var rollsOut = false
@@ -76,7 +82,30 @@ struct ImagePinningTests {
     Case(
       testDescription: "one node's build does not displace a registry's", deployed: ImagePin(digest: "d4"),
       nodes: [node("a", has: one), node("b", has: nil)], registry: DigestReply(digest: "d4"),
-      pin: ImagePin(digest: "d4")),
+      pin: ImagePin(digest: "d4"), warning: "node a has a build of web that is not the registry's"),
+    Case(
+      testDescription: "a build in the containerd store is not replaced by the registry's image",
+      nodes: [node("a", has: unverified)], registry: DigestReply(digest: "d5"), verification: missing,
+      pin: ids(a: "d1"), warning: "that build is used"),
+    Case(
+      testDescription: "a build in the containerd store needs no registry", nodes: [node("a", has: unverified)],
+      registry: down, pin: ids(a: "d1")),
+    Case(
+      testDescription: "a current pull in the containerd store is pinned to its digest",
+      nodes: [node("a", has: unverified, runs: unverified)], registry: DigestReply(digest: "d1"),
+      pin: ImagePin(digest: "d1")),
+    Case(
+      testDescription: "an outdated pull in the containerd store follows the registry",
+      deployed: ImagePin(digest: "d1"), nodes: [node("a", has: unverified)], registry: DigestReply(digest: "d5"),
+      verification: DigestReply(digest: "d1"), pin: ImagePin(digest: "d5"), rollsOut: true),
+    Case(
+      testDescription: "a copy that cannot be verified changes nothing", deployed: ImagePin(digest: "d4"),
+      nodes: [node("a", has: unverified)], registry: DigestReply(digest: "d5"), verification: down,
+      pin: ImagePin(digest: "d4"), warning: "the deployed build stays"),
+    Case(
+      testDescription: "a pushed image is one build in both stores",
+      nodes: [node("a", has: unverified), node("b", has: NodeImage(id: "2", isPushed: true, fingerprint: "f"))],
+      pin: ImagePin(ids: [Setting("a", "d1"), Setting("b", "2")], isPushed: true)),
     Case(
       testDescription: "an unknown image stays a name", nodes: [node("a", has: nil)], registry: down,
       warning: "each node pulls"),
@@ -96,6 +125,8 @@ struct ImagePinningTests {
     (pinning.nodes, pinning.silentNodes) = (test.nodes, test.silent)
     #expect(pinning.registryImages == (test.registry == nil ? [] : ["web"]))
     pinning.digests["web"] = test.registry
+    #expect(pinning.unverifiedReferences == (test.verification == nil ? [] : ["web@d1"]))
+    pinning.digests["web@d1"] = test.verification
     pinning.pin()
     #expect(pinning.stack.services[0].template.imagePin == test.pin)
     #expect(Plan(from: pinning.deployed, to: pinning.stack).isEmpty == !test.rollsOut)
