@@ -49,7 +49,7 @@ let layers = [
     "Manager", "Reconciler", "Control", "Cluster", "StackSpecification", "Cron", "TextTemplates",
     "BanExpressions", "Spelling", "Raft", "WireFormat",
   ],
-  "System": ["Support", "StandardStreams", "CSQLite", "CPostgres", "CMalloc", "CProcess", "CMount", "CLab"],
+  "System": ["Support", "StandardStreams", "ImageFingerprint", "CSQLite", "CPostgres", "CMalloc", "CProcess", "CMount", "CLab"],
 ]
 
 func layer(of module: String) -> String { layers.first { $0.value.contains(module) }!.key }
@@ -172,6 +172,8 @@ let package = Package(
     module("StandardStreams", []),
     // Deadlines, log limits and atomic files, for everything outside the core.
     module("Support", [logging]),
+    // Shared by the Docker driver and the command, which must get the same result.
+    module("ImageFingerprint", ["Support", crypto]),
     // Parsers of configuration and stack files.
     module("YAMLReader", [yams]),
     module("MonitoringLabels", ["Cluster"]),
@@ -179,7 +181,7 @@ let package = Package(
     // Drivers: each carries out its actions and reports what it observes.
     module(
       "DockerEngine",
-      ["Cluster", "Raft", "Support", "CMount", httpClient, nio, nioPosix, nioHTTP1, nioFoundation, logging]),
+      ["Cluster", "Raft", "Support", "ImageFingerprint", "CMount", httpClient, nio, nioPosix, nioHTTP1, nioFoundation, logging]),
     module(
       "PostgresServer", ["Cluster", "Raft", "Support", "CPostgres", "CProcess", subprocess, system, logging]),
     module(
@@ -269,7 +271,7 @@ let package = Package(
       "tercet",
       [
         "APIDocuments", "APIClient", "StackFile", "ClusterAuthority", "Cluster", "Raft", "StandardStreams",
-        "Support", "Dashboard",
+        "Support", "Dashboard", "ImageFingerprint",
         "YAMLReader", arguments, logging, nio, nioSSL, subprocess, system,
       ], linking: selfContained),
     module("Simulation", ["Spelling", "WireFormat", "Manager", "Control", "Cluster", "Raft", heap]),
