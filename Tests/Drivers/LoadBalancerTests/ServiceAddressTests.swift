@@ -179,7 +179,8 @@ struct ServiceAddressTests {
       #expect(try await before.request()["server"] == "1_0")
       #expect(try await node.connect().request()["server"] == "1_0")
       #expect(try node.haproxy.text().contains("bind 0.0.0.0:7450\n"))
-      #expect(await (try? Connection("127.0.0.1", 7450).request().status) == nil)
+      let direct = try? await Connection("127.0.0.1", 7450).request()
+      #expect(direct?.status == nil)
     }
   }
 
@@ -191,7 +192,10 @@ struct ServiceAddressTests {
         try await haproxy.balancer().carryOut(Balancing(frontends: [], routing: routing))
       }
       #expect(try haproxy.text().contains("frontend tercet:services"))
-      try await haproxy.running { balancer in #expect(try await balancer.servers().isEmpty) }
+      try await haproxy.running { balancer in
+        let servers = try await balancer.servers()
+        #expect(servers.isEmpty)
+      }
     }
   }
 
