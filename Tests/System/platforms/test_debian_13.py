@@ -1,0 +1,44 @@
+"""Debian 13 with its own Docker, Postgres, pgBackRest, HAProxy, Varnish, Python and Java."""
+
+import os
+
+import lab
+import pytest
+import roots
+from labs import Flavour
+
+pytestmark = [pytest.mark.full, pytest.mark.lab(Flavour(), reusable=False)]
+
+
+def test_quickstart():
+    roots.inside("trixie", lab.ROOT / "deploy/quickstart", "--no-build")
+
+
+def test_plone_walk_through():
+    roots.inside("trixie", lab.ROOT / "deploy/quickstart", "--no-build", "--plone")
+
+
+def test_failover():
+    roots.system_tests("trixie", "database/test_acceptance.py::test_a3_primary_zone_cut")
+
+
+def test_backup_and_restore():
+    roots.system_tests("trixie", "backup/test_restores.py::test_restore")
+
+
+def test_varnish_driver():
+    roots.swift_tests("trixie", r"^VarnishCacheTests\.")
+
+
+def test_haproxy_driver():
+    roots.swift_tests("trixie", r"^LoadBalancerTests\.")
+
+
+def test_packages(tmp_path):
+    """Packages of the programs in TERCET_BIN, or those in TERCET_PACKAGES, form a cluster by the manual's commands."""
+    packages = os.environ.get("TERCET_PACKAGES")
+    if not packages:
+        packages = str(tmp_path)
+        roots.run(lab.ROOT / "deploy/package", "--no-build", "--output", packages)
+    command = [lab.ROOT / "Tests/System/run", "packages/test_packages.py::test_cluster"]
+    roots.run(*command, TERCET_PACKAGES=packages, TERCET_ROOT=roots.clean_root())

@@ -1,0 +1,40 @@
+"""Docker and HAProxy of Debian unstable, with the containerd image store and a minimum API of 1.44."""
+
+import json
+
+import lab
+import pytest
+import roots
+from checks import check
+from labs import Flavour
+
+pytestmark = [pytest.mark.full, pytest.mark.lab(Flavour(), reusable=False)]
+
+
+def test_engine_settings():
+    """The other tests get the engine that they are meant for."""
+    roots.inside("newest", lab.SCRIPT, "up", "--without-managers")
+    for zone in lab.DATA_ZONES:
+        server = json.loads(lab.docker(zone, "version", "--format", "{{json .Server}}"))
+        check(int(server["Version"].split(".")[0]) >= 28, f"zone {zone} runs Docker {server['Version']}")
+        check(server["MinAPIVersion"] == "1.44", "its minimum API is 1.44")
+        check("io.containerd.snapshotter" in lab.docker(zone, "info"), "it uses the containerd image store")
+
+
+def test_haproxy_driver():
+    roots.swift_tests("newest", r"^LoadBalancerTests\.")
+
+
+def test_names_across_zones():
+    """Service addresses, task addresses, isolation and the database address."""
+    roots.swift_tests("newest", "ThreeZones/ServicesByName")
+
+
+def test_rolling_update_under_load():
+    roots.inside("newest", lab.ROOT / "deploy/install", "site")
+    roots.system_tests("newest", "site/test_plone.py::test_rolling_update")
+
+
+def test_image_stores():
+    """Push, pinning and pruning."""
+    roots.system_tests("newest", "nodes/test_image_stores.py", "--full")
