@@ -34,11 +34,24 @@ public struct NodeImage: Hashable, Codable, Sendable {
   /// `repository@digest`, for each registry that the engine knows to hold it.
   public var digests: [String]
   public var isPushed: Bool
+  /// The digest under which a registry may hold it. The containerd image store does not record whether one does.
+  public var unverifiedDigest: String?
+  /// Equal for one build in any image store, unlike the ID.
+  public var fingerprint: String?
 
-  public init(id: String, digests: [String] = [], isPushed: Bool = false) {
+  public init(
+    id: String, digests: [String] = [], isPushed: Bool = false, unverifiedDigest: String? = nil,
+    fingerprint: String? = nil
+  ) {
     self.id = id
     self.digests = digests
     self.isPushed = isPushed
+    self.unverifiedDigest = unverifiedDigest
+    self.fingerprint = fingerprint
+  }
+
+  public func isSameBuild(as other: NodeImage) -> Bool {
+    id == other.id || (fingerprint != nil && fingerprint == other.fingerprint)
   }
 }
 
@@ -59,14 +72,17 @@ public struct DigestQuery: Hashable, Codable, Sendable {
   }
 }
 
-/// The answer to a `DigestQuery`: one of the two.
+/// The answer to a `DigestQuery`: a digest or a failure.
 public struct DigestReply: Hashable, Codable, Sendable {
   public var digest: String?
   public var failure: String?
+  /// True if the failure is the registry's answer that it has no such image.
+  public var isMissing: Bool?
 
-  public init(digest: String? = nil, failure: String? = nil) {
+  public init(digest: String? = nil, failure: String? = nil, isMissing: Bool? = nil) {
     self.digest = digest
     self.failure = failure
+    self.isMissing = isMissing
   }
 }
 
@@ -77,10 +93,15 @@ public struct ImageList: Hashable, Codable, Sendable {
   public init(images: [Image]) { self.images = images }
 
   public struct Image: Hashable, Codable, Sendable {
-    public enum Source: String, Hashable, Codable, Sendable {
+    public enum Source: OpenEnum {
       case pulled, pushed
       /// Somebody else brought it to the node or tagged it. Tercet never prunes it.
       case external
+      case unrecognized(String)
+
+      public static let names: KeyValuePairs<Self, String> = [
+        .pulled: "pulled", .pushed: "pushed", .external: "external",
+      ]
     }
 
     public var node: String

@@ -321,7 +321,7 @@ struct ZoneEndpointServerTests {
     let manager = FakeManager()
     try await Self.withEndpoint(manager, purge: ["127.0.0.2/32"]) { port, _ async throws in
       #expect(try await Self.ask(port, "PURGE /x").hasPrefix("HTTP/1.1 403 "))
-      #expect(try await Self.post(port, #"{"urls": ["/x"]}"#).contains("door.purge"))
+      #expect(try await Self.post(port, #"{"urls": ["/x"]}"#).contains("zoneEndpoint.purge"))
       #expect(manager.purgeCalls.isEmpty)
       #expect(try await Self.ask(port, "GET /healthz").hasPrefix("HTTP/1.1 200 "))
     }
@@ -560,7 +560,11 @@ struct ZoneEndpointServerTests {
     manager.replicateDatabase()
     await manager.place(ServiceName(stack: "shop", service: "web"))
     await manager.reportTasks(.serving)
-    manager.updateReport(of: "a") { $0.problems = ["cache one: it was emptied", "balancer: no answer"] }
+    manager.updateReport(of: "a") {
+      $0.problems = [
+        Problem(.fallbackUsed, "cache one: it was emptied"), Problem(.balancerFailed, "balancer: no answer"),
+      ]
+    }
     try await Self.withEndpoint(manager) { port, _ async throws in
       _ = try await Self.ask(port, "PURGE /x")
       let answer = try await Self.ask(port, "GET /metrics")

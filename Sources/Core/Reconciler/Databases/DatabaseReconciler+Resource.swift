@@ -2,7 +2,9 @@ import Cluster
 import Raft
 
 extension DatabaseReconciler: ResourceReconciler {
-  var problems: [String] { databaseProblems }
+  var problems: [Problem] { databaseProblems }
+
+  func share(_ facts: inout LocalFacts) { facts.databases = databases.values }
 
   func configure(_ settings: inout DriverSettings, _ state: State) {
     settings.databases = state.databases.keys
