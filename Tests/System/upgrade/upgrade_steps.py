@@ -1,4 +1,4 @@
-"""The upgrade in the order of deploy/docs/maintenance.md. Each step builds on the one before."""
+"""The upgrade in the order of deploy/docs/upgrading.md. Each step builds on the one before."""
 
 import os
 import signal
