@@ -1,4 +1,4 @@
--- For wrk: purges at a zone's door, or puts at an etcd member, each to a key of its own. Run with one thread:
+-- For wrk: purges at a zone endpoint, or puts at an etcd member, each to a key of its own. Run with one thread:
 --
 --     wrk -t1 … -s door.lua URL -- purge|put PREFIX [COUNT]
 --

@@ -13,7 +13,7 @@ check_fault() {
   check_up
 }
 
-# signal_all ZONE SIGNAL NAME: none is no error.
+# signal_all ZONE SIGNAL NAME: succeeds even if no process matches.
 signal_all() { inside "$1" pkill "-$2" -x "$3" || [[ -n $(init_of "$1") ]]; }
 
 end_all() {
