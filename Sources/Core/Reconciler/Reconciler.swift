@@ -33,6 +33,7 @@ package struct Reconciler: Sendable {
     var facts = LocalFacts()
     network.share(&facts)
     services.share(&facts)
+    databases.share(&facts)
     return facts
   }
 
@@ -110,7 +111,7 @@ package struct Reconciler: Sendable {
     network.contribute(to: &report, &problems, state, facts)
     if state.featureLevel >= .passesOverUnknownFields { report.outside = outside }
     report.isShuttingDown = isShuttingDown && state.featureLevel >= .drainsAtShutdown
-    report.problems = problems.lines(on: report.description.name)
+    report.problems = problems.all(on: report.description.name)
   }
 
   /// Whether this process has configured the load balancer, and it answers.
@@ -123,6 +124,7 @@ package struct Reconciler: Sendable {
   package mutating func changedDriverSettings(_ state: State) -> DriverSettings? {
     var settings = DriverSettings()
     databases.configure(&settings, state)
+    settings.dataPath = network.network.dataPathTargets
     settings.caches = caches.serviceCaches(state, containers: services.containers)
     guard settings != driverSettings else { return nil }
     driverSettings = settings

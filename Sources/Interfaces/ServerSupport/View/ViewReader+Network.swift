@@ -10,6 +10,7 @@ extension ViewReader {
         name: name, subnet: "\(pool.subnet)", tasks: network.attachments.values.count { $0.node == name },
         reaches: report?.reached ?? [], error: report?.error)
       if report?.isEncrypted == true { node.encrypted = true }
+      node.dataPath = dataPath(of: name)
       return node
     }
     var status = NetworkStatus(
@@ -17,7 +18,7 @@ extension ViewReader {
       active: network.isActive,
       nodes: nodes, services: network.serviceAddresses.map { .init(name: "\($0)", address: "\($1)") },
       notJoined: state.servicesOutsideNetwork.map(\.description))
-    if network.encryption != .off { status.encryption = network.encryption == .on ? "on" : "preparing" }
+    if network.encryption != .off { status.encryption = network.encryption == .on ? .on : .preparing }
     return status
   }
 }

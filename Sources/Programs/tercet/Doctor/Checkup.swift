@@ -12,7 +12,7 @@ struct Checkup {
   }
 
   enum Check: String, Encodable, CaseIterable {
-    case nodes, ports, mtu, clocks, disks, fsync, versions, certificates
+    case nodes, ports, mtu, path, clocks, disks, fsync, versions, certificates
   }
 
   /// Property names are the JSON keys.
@@ -52,6 +52,7 @@ struct Checkup {
     case .ports: (ports, "all \(links.flatMap(\.openPorts).count) connections between nodes open")
     case .mtu:
       (packetSizes, "\(links.compactMap(\.mtu).min().map { "\($0) bytes pass" } ?? "no links") between nodes")
+    case .path: (dataPathProblems, dataPathSummary)
     case .clocks: (clocks, "within \(spread(of: samples.map(\.clockOffset))) ms of each other")
     case .disks:
       (disks, "at least \(Self.gibibytes(nodes.flatMap(\.disks).map(\.freeBytes).min() ?? 0)) free")
@@ -75,11 +76,11 @@ struct Checkup {
         )
     }
     guard let status else { return problems }
-    for node in status.nodes where node.health == "lost" && failures[node.name] == nil {
+    for node in status.nodes where node.health == .lost && failures[node.name] == nil {
       problems.append(
         (.error, "\(node.name) is lost", "start tercetd there, and allow TCP port 7444 in both directions"))
     }
-    let zones = status.managers.filter { $0.part != "learner" }.map(\.zone)
+    let zones = status.managers.filter { $0.part != .learner }.map(\.zone)
     if let zone = zones.first(where: { zone in zones.count { $0 == zone } * 2 >= zones.count }) {
       problems.append(
         (
