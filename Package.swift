@@ -48,7 +48,7 @@ let layers = [
   "Core": [
     "Manager", "Reconciler", "Control", "Cluster", "StackSpecification", "Cron", "TextTemplates",
     "BanExpressions",
-    "Raft", "WireFormat", "PlantedBugs",
+    "Raft", "WireFormat",
   ],
   "System": ["Support", "StandardStreams", "CSQLite", "CPostgres", "CMalloc", "CProcess", "CMount", "CLab"],
 ]
@@ -113,7 +113,7 @@ let package = Package(
   traits: [
     .trait(
       name: "PlantedBugs",
-      description: "Bugs that tercet-sim can switch on, to see that its checkers find them. Never for use.")
+      description: "Has no effect. To test the simulator with planted bugs, run `Tests/run planted`.")
   ],
   dependencies: [
     // Peers: framed mutual TLS between managers, ten times the message rate of gRPC here.
@@ -157,22 +157,17 @@ let package = Package(
     library("CLab", pkgConfig: "libcurl", debian: "libcurl4-openssl-dev"),
     // Pure: no IO, no clock, no `async`, no Foundation; checked by `PurityTests`.
     module("WireFormat", []),
-    module("PlantedBugs", []),
-    module("Raft", ["WireFormat", "PlantedBugs"]),
+    module("Raft", ["WireFormat"]),
     module("Cron", ["WireFormat"]),
     module("TextTemplates", []),
     module("BanExpressions", []),
     module("StackSpecification", ["Cron", "Raft", "WireFormat"]),
     module(
       "Cluster",
-      [
-        "StackSpecification", "Cron", "TextTemplates", "BanExpressions", "Raft", "WireFormat", "PlantedBugs",
-        collections,
-      ]),
-    module("Control", ["Cluster", "Raft", "PlantedBugs"]),
-    module("Reconciler", ["Cluster", "Raft", "PlantedBugs"]),
-    module(
-      "Manager", ["Reconciler", "Control", "Cluster", "Raft", "WireFormat", "PlantedBugs", collections]),
+      ["StackSpecification", "Cron", "TextTemplates", "BanExpressions", "Raft", "WireFormat", collections]),
+    module("Control", ["Cluster", "Raft"]),
+    module("Reconciler", ["Cluster", "Raft"]),
+    module("Manager", ["Reconciler", "Control", "Cluster", "Raft", "WireFormat", collections]),
     // Standard output and standard error.
     module("StandardStreams", []),
     // Deadlines, log limits and atomic files, for everything outside the core.
@@ -198,7 +193,7 @@ let package = Package(
         logging,
       ]),
     // The shell.
-    module("LogStore", ["Raft", "WireFormat", "CSQLite", "PlantedBugs"]),
+    module("LogStore", ["Raft", "WireFormat", "CSQLite"]),
     module("ClusterAuthority", ["Support", x509, crypto, asn1]),
     module(
       "Peers", ["Raft", "Support", "ClusterAuthority", nio, nioPosix, nioSSL, nioTLS, collections, logging]),
@@ -277,7 +272,7 @@ let package = Package(
         "Support", "Dashboard",
         "YAMLReader", arguments, logging, nio, nioSSL, subprocess, system,
       ], linking: selfContained),
-    module("Simulation", ["WireFormat", "Manager", "Control", "Cluster", "Raft", "PlantedBugs", heap]),
+    module("Simulation", ["WireFormat", "Manager", "Control", "Cluster", "Raft", heap]),
     // libcurl and libpq instead of NIO: the simulator with planted bugs is a second build.
     module("LabRunner", ["Simulation", "Cluster", "Raft", "CLab", "CPostgres"]),
     module("StoreSimulation", ["LogStore", "Simulation", "Raft", "CSQLite"]),
@@ -285,7 +280,7 @@ let package = Package(
       "tercet-sim",
       [
         "LabRunner", "StoreSimulation", "Simulation", "Manager", "Cluster", "Raft", "WireFormat",
-        "PlantedBugs", "StandardStreams", arguments,
+        "StandardStreams", arguments,
       ], linking: selfContained),
     program(
       "benchmarks",
@@ -306,7 +301,7 @@ let package = Package(
     tests("Control", ["Reconciler", "Cluster", "Raft"]),
     tests("Reconciler", ["ManagerSubject", "Manager", "Control", "Cluster", "Raft", "WireFormat"]),
     tests("Manager", ["ManagerSubject", "Control", "Cluster", "Raft", "WireFormat"]),
-    tests("Simulation", ["PlantedBugs", "Manager", "Control", "Cluster", "Raft"]),
+    tests("Simulation", ["Manager", "Control", "Cluster", "Raft"]),
     tests("StackFile", ["Mutation", "WireFormat", "Cluster", "Raft"]),
     tests("Monitoring", ["MonitoringLabels", "APIDocuments", "Cluster", nioHTTP1]),
     tests("LogStore", ["Raft", "CSQLite"]),
