@@ -59,7 +59,13 @@ package struct DatabaseDiagnosis {
         (.databaseFenced, "the server is fenced; it rejects clients because it may have been replaced"))
     }
     for finding in server.findings ?? [] {
-      found.append((finding.kind == .damaged ? .databaseDamaged : .databaseUnsafe, finding.message))
+      let code: ProblemCode =
+        switch finding.kind {
+        case .damaged: .databaseDamaged
+        case .collation: .databaseCollationMismatch
+        default: .databaseUnsafe
+        }
+      found.append((code, finding.message))
     }
     for warning in server.warnings ?? [] { found.append((.databaseWarning, warning)) }
     return found.map { problem($0, "\(subject) on \(server.node): \($1)", on: server.node) }

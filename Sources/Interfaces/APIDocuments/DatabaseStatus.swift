@@ -115,12 +115,12 @@ public struct DatabaseStatus: Hashable, Codable, Sendable {
 
   public struct Finding: Hashable, Codable, Sendable {
     public enum Kind: OpenEnum {
-      case override, setting, tablespace, unlogged, damaged, version, closed, replay
+      case override, setting, tablespace, unlogged, damaged, version, closed, replay, collation
       case unrecognized(String)
 
       public static let names: KeyValuePairs<Self, String> = [
         .override: "override", .setting: "setting", .tablespace: "tablespace", .unlogged: "unlogged",
-        .damaged: "damaged", .version: "version", .closed: "closed", .replay: "replay",
+        .damaged: "damaged", .version: "version", .closed: "closed", .replay: "replay", .collation: "collation",
       ]
     }
 
