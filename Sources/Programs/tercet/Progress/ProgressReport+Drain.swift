@@ -27,9 +27,9 @@ extension ProgressReport {
 extension DatabaseStatus {
   fileprivate var drainStage: DrainInput.Database.Stage {
     if let primary {
-      return .serving(primary: primary, successor: mode == "sync" && paused != true ? secondary : nil)
+      return .serving(primary: primary, successor: mode == .sync && paused != true ? secondary : nil)
     }
-    if mode == "waiting" { return .unplaced }
-    return mode == "initializing" ? .initializing : .changingPrimary(members: servers.map(\.node))
+    if mode == .waiting { return .unplaced }
+    return mode == .initializing ? .initializing : .changingPrimary(members: servers.map(\.node))
   }
 }
