@@ -1,3 +1,4 @@
+import APIDocuments
 import Cluster
 import Eventually
 import Manager

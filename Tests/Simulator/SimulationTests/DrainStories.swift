@@ -1,8 +1,9 @@
 import Cluster
 import Manager
 import Raft
-import Simulation
 import Testing
+
+@testable import Simulation
 
 @Suite("Drains in the whole cluster")
 struct DrainStories {
@@ -42,6 +43,31 @@ struct DrainStories {
     #expect(simulation.counters[.failovers] == before[.failovers])
     #expect(simulation.counters[.starts] == before[.starts])
     #expect(simulation.violation == nil)
+  }
+
+  @Test("the simulator objects if a container still serves on a node whose drain has finished")
+  func checkObjects() {
+    var simulation = Self.deployed(seed: 5)
+    let busy = simulation.machines[1]
+    _ = simulation.submit(.drain(node: "b"), to: 0)
+    #expect(simulation.run(within: .seconds(20)) { $0.drainStatus(of: "b")?.phase == .finished })
+    simulation.machines[1].containers = busy.containers
+    simulation.machines[1].balancer = busy.balancer
+    simulation.checkDrains(seenBy: 2)
+    #expect(simulation.violation?.invariant == .drainedNodeIsIdle)
+  }
+
+  @Test("the simulator objects if a drain does not finish, and otherwise keeps no trace of its trial")
+  func trial() {
+    var simulation = Self.deployed(seed: 6)
+    simulation.hasAgents = true
+    #expect(simulation.run(within: .seconds(5)) { $0.meets(.desiredIsActual) && $0.meets(.onePrimary) })
+    let events = simulation.events
+    simulation.checkDrainFinishes(seed: 0)
+    #expect(simulation.violation == nil && simulation.events == events)
+    simulation.machines[1].containers.isFailing = true
+    simulation.checkDrainFinishes(seed: 0)
+    #expect(simulation.violation?.text.hasPrefix("a drain did not finish on a") == true)
   }
 
   @Test("a drain waits while the other zone is away, and finishes when it is back")
