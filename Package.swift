@@ -49,7 +49,10 @@ let layers = [
     "Manager", "Reconciler", "Control", "Cluster", "StackSpecification", "Cron", "TextTemplates",
     "BanExpressions", "Spelling", "Raft", "WireFormat",
   ],
-  "System": ["Support", "StandardStreams", "ImageFingerprint", "CSQLite", "CPostgres", "CMalloc", "CProcess", "CMount", "CLab"],
+  "System": [
+    "Support", "StandardStreams", "ImageFingerprint", "CSQLite", "CPostgres", "CMalloc", "CProcess", "CMount",
+    "CLab",
+  ],
 ]
 
 func layer(of module: String) -> String { layers.first { $0.value.contains(module) }!.key }
@@ -181,7 +184,10 @@ let package = Package(
     // Drivers: each carries out its actions and reports what it observes.
     module(
       "DockerEngine",
-      ["Cluster", "Raft", "Support", "ImageFingerprint", "CMount", httpClient, nio, nioPosix, nioHTTP1, nioFoundation, logging]),
+      [
+        "Cluster", "Raft", "Support", "ImageFingerprint", "CMount", httpClient, nio, nioPosix, nioHTTP1,
+        nioFoundation, logging,
+      ]),
     module(
       "PostgresServer", ["Cluster", "Raft", "Support", "CPostgres", "CProcess", subprocess, system, logging]),
     module(
@@ -263,7 +269,8 @@ let package = Package(
         "Control", "Cluster", "Raft", "Peers",
         "LogStore", "DockerEngine", "SwarmAPI", "Monitoring", "MonitoringLabels", "APIClient",
         "PostgresServer", "VarnishCache", "LoadBalancer", "NodeNetwork", "StandardStreams", "CMalloc",
-        "YAMLReader", "Spelling", "APIDocuments", "Support", nio, nioPosix, nioSSL, arguments, logging, lifecycle,
+        "YAMLReader", "Spelling", "APIDocuments", "Support", nio, nioPosix, nioSSL, arguments, logging,
+        lifecycle,
         unixSignals,
         subprocess, system,
       ], linking: selfContained),

@@ -109,7 +109,8 @@ extension ClusterSimulation {
       var obstacles = status?.obstacles ?? []
       obstacles.removeAll { $0 == .pinnedService(ExampleStack.store.description) }
       if let status, status.phase <= .blocked, obstacles.isEmpty { return }
-      let isTransferring = status == nil || obstacles.allSatisfy { $0 == .leadershipTransfer || $0 == .election }
+      let isTransferring =
+        status == nil || obstacles.allSatisfy { $0 == .leadershipTransfer || $0 == .election }
       guard now - start > Self.drainWithin + (isTransferring ? Self.transferWithin : .zero) else { continue }
       violate(.convergence, "a drain did not finish on \(node) in a healthy cluster: \(obstacles)")
     }
