@@ -22,7 +22,10 @@ struct PurityTests {
     ("Control", ["Cluster", "Raft"]),
     ("Reconciler", ["Cluster", "Raft"]),
     ("Manager", ["Reconciler", "Control", "Cluster", "Raft", "WireFormat", "DequeModule"]),
-    ("Simulation", ["Manager", "Control", "Cluster", "Raft", "WireFormat", "Spelling", "DequeModule", "HeapModule"]),
+    (
+      "Simulation",
+      ["Manager", "Control", "Cluster", "Raft", "WireFormat", "Spelling", "DequeModule", "HeapModule"]
+    ),
   ]
 
   private struct SourceLine: CustomStringConvertible {

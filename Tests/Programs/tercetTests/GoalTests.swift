@@ -26,8 +26,10 @@ struct GoalTests {
     let report = ViewReader(view).progress(ofStack: nil)
     if let drain = goal as? DrainGoal, drain.managers == view.managers.map(\.name) {
       // Only servers that report are known to the command as members of a switchover.
-      let phases = [view.drainInput(of: drain.node), report.drainInput(of: drain.node, managers: drain.managers)]
-        .map { DrainStatus($0).phase == .waiting ? .moving : DrainStatus($0).phase }
+      let phases = [
+        view.drainInput(of: drain.node), report.drainInput(of: drain.node, managers: drain.managers),
+      ]
+      .map { DrainStatus($0).phase == .waiting ? .moving : DrainStatus($0).phase }
       #expect(phases[0] == phases[1], "the node and the command agree")
     }
     return goal.progress(in: report)
@@ -150,7 +152,8 @@ struct GoalTests {
   func drain() async {
     let manager = await Self.deployed()
     manager.decide(.deploy(FakeManager.webStack("other")))
-    let goal = DrainGoal(index: manager.decide(.drain(node: "a")).index, node: "a", managers: ["a", "b", "c"])
+    let goal = DrainGoal(
+      index: manager.decide(.drain(node: "a")).index, node: "a", managers: ["a", "b", "c"])
     let old = await manager.view().state.tasks(of: Self.web).first { $0.node == "a" }
     guard let old else {
       Issue.record("a had a task")
@@ -175,7 +178,8 @@ struct GoalTests {
   @Test("a drain names the tasks that no other node takes, and gives up waiting for them")
   func drainWithoutPlace() async throws {
     let manager = await Self.deployed()
-    let goal = DrainGoal(index: manager.decide(.drain(node: "a")).index, node: "a", managers: ["a", "b", "c"])
+    let goal = DrainGoal(
+      index: manager.decide(.drain(node: "a")).index, node: "a", managers: ["a", "b", "c"])
     let reason =
       "no other node takes shop/web.1 (see ports, constraints, limits and reservations): "
       + "unavailable while a is down"
@@ -198,7 +202,8 @@ struct GoalTests {
     arguments: [true, false])
   func drainWithFinished(succeeded: Bool) async {
     let manager = await Self.deployed()
-    let goal = DrainGoal(index: manager.decide(.drain(node: "a")).index, node: "a", managers: ["a", "b", "c"])
+    let goal = DrainGoal(
+      index: manager.decide(.drain(node: "a")).index, node: "a", managers: ["a", "b", "c"])
     await manager.reportTasks(.ended(succeeded: succeeded, message: ""))
     #expect(await Self.progress(manager, goal) == .done)
   }
@@ -208,7 +213,8 @@ struct GoalTests {
     let manager = FakeManager()
     manager.registerNodes()
     manager.replicateDatabase()
-    let goal = DrainGoal(index: manager.decide(.drain(node: "a")).index, node: "a", managers: ["a", "b", "c"])
+    let goal = DrainGoal(
+      index: manager.decide(.drain(node: "a")).index, node: "a", managers: ["a", "b", "c"])
     #expect(await Self.progress(manager, goal) == .moving)
     let steps: [Database.Mode] = [
       .switching(from: "a", to: "b"), .stopped(from: "a", to: "b", at: LSN(5_000)),
@@ -239,7 +245,8 @@ struct GoalTests {
       var stack = FakeManager.databaseStack()
       stack.databases[0].zones = zones
       manager.decide(.deploy(stack))
-      let goal = DrainGoal(index: manager.decide(.drain(node: "a")).index, node: "a", managers: ["a", "b", "c"])
+      let goal = DrainGoal(
+        index: manager.decide(.drain(node: "a")).index, node: "a", managers: ["a", "b", "c"])
       #expect(await Self.progress(manager, goal) == .done, "it waits for a node, and this one is out")
       for (epoch, mode) in [(1, Database.Mode.initializing(primary: "a")), (2, .solo(primary: "a"))] {
         manager.decide(
@@ -253,7 +260,8 @@ struct GoalTests {
   func drainLeader() async {
     let manager = FakeManager()
     manager.registerNodes()
-    let goal = DrainGoal(index: manager.decide(.drain(node: "c")).index, node: "c", managers: ["a", "b", "c"])
+    let goal = DrainGoal(
+      index: manager.decide(.drain(node: "c")).index, node: "c", managers: ["a", "b", "c"])
     #expect(await Self.progress(manager, goal) == .moving)
     manager.see { $0.leadership.leader = nil }
     #expect(await Self.progress(manager, goal) == .moving)

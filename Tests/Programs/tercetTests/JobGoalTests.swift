@@ -25,7 +25,8 @@ struct JobGoalTests {
       .job(name, .start(run: 1, [Assignment(service: name, slot: 1, node: "a", revision: index)])))
     await manager.reportTasks(.serving)
     let deploy = ServicesGoal(index: index, names: ["shop/migrate"])
-    let drain = DrainGoal(index: manager.decide(.drain(node: "a")).index, node: "a", managers: ["a", "b", "c"])
+    let drain = DrainGoal(
+      index: manager.decide(.drain(node: "a")).index, node: "a", managers: ["a", "b", "c"])
     #expect(await progress(deploy) == .moving)
     #expect(await progress(drain) == .moving)
 

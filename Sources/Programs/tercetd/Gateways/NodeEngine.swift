@@ -46,7 +46,8 @@ final class NodeEngine: EngineGateway {
 
   private func document(_ image: ImageDetails) async -> NodeImage {
     NodeImage(
-      id: image.id, digests: await engine.registryDigests(of: image), isPushed: await engine.isPushed(image.id),
+      id: image.id, digests: await engine.registryDigests(of: image),
+      isPushed: await engine.isPushed(image.id),
       unverifiedDigest: image.hasManifestID ? image.id : nil, fingerprint: image.fingerprint)
   }
 
