@@ -97,6 +97,19 @@ struct ProblemCauseTests {
     #expect(await status().visitors?.state == .impaired)
   }
 
+  @Test("a lost leader's last report says nothing about the other nodes")
+  func outdatedReport() async throws {
+    manager.updateReport(of: "b") {
+      $0.problems = [
+        Problem(.nodeLost, "a is lost", subject: "a", node: "a"),
+        Problem(.cacheUnreachable, "no answer", subject: "cache-a", node: "a"),
+      ]
+    }
+    try await loseB()
+    #expect(try await groups() == [Self.lossOfB + " node_lost cache_unreachable"])
+    #expect(await status().visitors?.nodes == ["a"])
+  }
+
   @Test("all nodes of a zone are one cause")
   func zoneOfTwo() async throws {
     manager.decide(.register(NodeDescription(name: "d", zone: "zone-b", address: "10.0.0.4")))

@@ -126,7 +126,10 @@ struct Diagnosis {
     return (report?.problems ?? []).filter { problem in !known.contains { $0.covers(problem) } }.map {
       var problem = $0
       problem.message = "node \(node): \(problem.message)"
-      if problem.node == nil, !problem.code.isClusterWide { problem.node = node }
+      // A silent node's report is outdated, so all of it belongs under that node's own loss.
+      if reader.freshReport(of: node) == nil || problem.node == nil && !problem.code.isClusterWide {
+        problem.node = node
+      }
       return problem
     }
   }

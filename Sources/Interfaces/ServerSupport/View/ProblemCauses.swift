@@ -70,10 +70,10 @@ struct ProblemCauses {
     // It needs its own remedy, whatever else is wrong.
     case .managerQuarantined: candidates = []
     case .zoneLost, .noLeader, .statusStale: candidates = [quorum]
-    case .nodeLost:
+    case .nodeLost where problem.subject == problem.node:
       let zone = problem.node.flatMap(reader.zone(of:)).flatMap { first([.zoneLost], about: $0) }
       candidates = [local(.managerQuarantined), zone, local(.managerUnreachable) == nil ? nil : quorum]
-    case .managerUnreachable: candidates = [local(.nodeLost), quorum]
+    case .managerUnreachable: candidates = [server(.nodeLost), quorum]
     case .databaseNotWritable:
       candidates = [
         status.isCurrent ? nil : quorum ?? first([.statusStale]), outage,
@@ -95,7 +95,7 @@ struct ProblemCauses {
         lossOfTasks(of: problem),
       ]
     case .servicePinned: candidates = [outage, local(.nodeDrained, .dockerUnavailable)]
-    case .taskUnplaceable: candidates = [taskHosts(of: problem).lazy.compactMap(absence(of:)).first]
+    case .taskUnplaceable: candidates = [outage, taskHosts(of: problem).lazy.compactMap(absence(of:)).first]
     case .containerFailed, .imagePullFailed: candidates = [outage, local(.dockerUnavailable)]
     case .cacheUnreachable: candidates = [outage, local(.varnishUnavailable)]
     case .cacheBehind: candidates = [outage, sibling(.cacheStale, .purgeFailed)]
@@ -119,7 +119,9 @@ struct ProblemCauses {
   /// The problem that says that a node is not heard.
   private func outage(of node: String) -> Int? {
     // A manager that is being replaced shares its name with its successor, which reports.
-    first([.nodeLost] + (reader.freshReport(of: node) == nil ? [.managerUnreachable] : []), on: node)
+    let codes: [ProblemCode] =
+      reader.freshReport(of: node) == nil ? [.nodeLost, .managerUnreachable] : [.nodeLost]
+    return first(codes, about: node, on: node)
   }
 
   /// The problem that says that a node takes no new work.

@@ -18,8 +18,9 @@ struct VisitorOutlook {
       let sentence = "Whether visitors are served is not known: no quorum confirms this status"
       return VisitorStatus(.unknown, ([sentence] + failedProbes).joined(separator: "; ") + ".")
     }
-    // The tasks of a node that is not heard may still serve.
-    if !published.isEmpty, published.allSatisfy({ $0.serving == 0 }), silentHosts.isEmpty {
+    // The tasks of a node that is not heard may still serve, and so may those that are being replaced.
+    let hasLeavingTasks = published.contains { ServiceName($0.name).map(reader.hasLeavingTasks) == true }
+    if !published.isEmpty, published.allSatisfy({ $0.serving == 0 }), silentHosts.isEmpty, !hasLeavingTasks {
       return VisitorStatus(.down, "Visitors are not served: no published service has a ready task.")
     }
     let entries = entryNodes(of: published)
@@ -44,7 +45,10 @@ struct VisitorOutlook {
   private var services: [ClusterStatus.Service] {
     status.services.filter { service in
       guard let specification = specification(of: service), specification.job == nil else { return false }
-      return service.desired > 0 || specification.mode == .global
+      guard specification.mode == .global else { return service.desired > 0 }
+      return reader.state.nodes.values.contains {
+        $0.description.runsContainers && $0.satisfies(specification.placement.constraints)
+      }
     }
   }
 
