@@ -1,15 +1,27 @@
+public import Cluster
+
 /// The results of a node's probe of its data path. Property names are the JSON keys.
 public struct DataPathStatus: Hashable, Codable, Sendable {
   public struct Fault: Hashable, Codable, Sendable {
-    /// `name`, `service`, `database` or `peer`; `probe` if the probe itself cannot run.
-    public var step: String
+    public enum Step: OpenEnum {
+      case name, service, database, peer
+      /// The probe itself cannot run.
+      case probe
+      case unrecognized(String)
+
+      public static let names: KeyValuePairs<Self, String> = [
+        .name: "name", .service: "service", .database: "database", .peer: "peer", .probe: "probe",
+      ]
+    }
+
+    public var step: Step
     /// The databases or the nodes that do not answer; missing for other steps.
     public var targets: [String]?
     /// The broken step and its likely cause.
     public var message: String
     public var remedy: String
 
-    package init(step: String, targets: [String]? = nil, message: String, remedy: String) {
+    package init(step: Step, targets: [String]? = nil, message: String, remedy: String) {
       (self.step, self.targets, self.message, self.remedy) = (step, targets, message, remedy)
     }
   }

@@ -73,7 +73,7 @@ struct DataPathTests {
     let firewall = faults(.init(.name, .dropped), .init(.service, .dropped), .init(.database("db"), .dropped))
     #expect(firewall.map(\.remedy) == ["accept that input; with ufw: `ufw allow in on tercet0`"])
     let balancer = faults(.init(.service, .closed), .init(.database("db"), .closed))
-    #expect(balancer.map(\.step) == ["service"] && balancer[0].message.contains("original destination"))
+    #expect(balancer.map(\.step) == [.service] && balancer[0].message.contains("original destination"))
     #expect(faults(.init(.database("db"), .closed)).map(\.targets) == [["db"]])
     let peers = faults(.init(.peer("b"), .dropped), .init(.peer("c"), .dropped), .init(.peer("d"), .dropped))
     #expect(peers.map(\.targets) == [["c", "d"], ["b"]])

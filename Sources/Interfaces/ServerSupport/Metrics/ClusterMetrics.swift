@@ -88,7 +88,7 @@ package struct ClusterMetrics {
       guard let path = reader.dataPath(of: node.name) else { continue }
       for step in ["name", "service", "database", "peer", "probe"] {
         text.sample(
-          path.faults.contains { $0.step == step } ? 1 : 0,
+          path.faults.contains { $0.step.rawValue == step } ? 1 : 0,
           labels: [MetricLabel("node", node.name), MetricLabel("zone", node.zone), MetricLabel("step", step)])
       }
     }

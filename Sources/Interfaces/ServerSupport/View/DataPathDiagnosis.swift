@@ -41,7 +41,7 @@ package struct DataPathDiagnosis {
   private var probe: Fault? {
     report.error.map {
       Fault(
-        step: "probe", message: "the data path cannot be probed: \($0)",
+        step: .probe, message: "the data path cannot be probed: \($0)",
         remedy: "run tercetd as root with all capabilities, on a kernel with the veth module")
     }
   }
@@ -55,7 +55,7 @@ package struct DataPathDiagnosis {
     guard let symptom = symptom(of: .name) else { return nil }
     if isInputBlocked {
       return Fault(
-        step: "name",
+        step: .name,
         message: "containers resolve no names and reach no service address: \(Self.firewallCause)",
         remedy: Self.firewallRemedy)
     }
@@ -78,7 +78,7 @@ package struct DataPathDiagnosis {
           "remove other NAT rules for port 53 on \(Self.bridge): see `nft list ruleset`"
         )
       }
-    return Fault(step: "name", message: "containers resolve no names: \(cause)", remedy: remedy)
+    return Fault(step: .name, message: "containers resolve no names: \(cause)", remedy: remedy)
   }
 
   private var service: Fault? {
@@ -108,7 +108,7 @@ package struct DataPathDiagnosis {
           "restart HAProxy"
         )
       }
-    return Fault(step: "service", message: "containers reach no service address: \(cause)", remedy: remedy)
+    return Fault(step: .service, message: "containers reach no service address: \(cause)", remedy: remedy)
   }
 
   /// A database address is a service address too.
@@ -116,7 +116,7 @@ package struct DataPathDiagnosis {
     let names = report.faults.compactMap(\.step.database)
     guard !names.isEmpty, symptom(of: .service) == nil else { return nil }
     return Fault(
-      step: "database", targets: names,
+      step: .database, targets: names,
       message:
         "containers do not reach database \(names.joined(separator: ", ")) although the primary is up: "
         + "a firewall probably blocks its port",
@@ -129,7 +129,7 @@ package struct DataPathDiagnosis {
     func fault(_ nodes: [String], _ cause: String, _ remedy: String) -> Fault? {
       guard !nodes.isEmpty else { return nil }
       return Fault(
-        step: "peer", targets: nodes,
+        step: .peer, targets: nodes,
         message: "containers reach no task address on \(nodes.joined(separator: ", ")): \(cause)",
         remedy: remedy)
     }

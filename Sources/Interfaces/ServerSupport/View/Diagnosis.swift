@@ -23,9 +23,9 @@ struct Diagnosis {
       (node.dataPath?.faults ?? []).compactMap { fault -> Problem? in
         // The node reports a silent tunnel itself.
         let isReported = node.error != nil && fault.targets?.contains(where: node.reaches.contains) == false
-        guard fault.step != "peer" || !isReported else { return nil }
+        guard fault.step != .peer || !isReported else { return nil }
         return Problem(
-          fault.step == "probe" ? .dataPathUnknown : .dataPathBroken, "node \(node.name): \(fault.message)",
+          fault.step == .probe ? .dataPathUnknown : .dataPathBroken, "node \(node.name): \(fault.message)",
           node: node.name)
       }
     }

@@ -9,7 +9,7 @@ extension Checkup {
   var dataPathProblems: [(level: Finding.Level, message: String, remedy: String)] {
     dataPaths.flatMap { node, path in
       path.faults.map { fault -> (level: Finding.Level, message: String, remedy: String) in
-        (fault.step == "probe" ? .warning : .error, "\(node): \(fault.message)", fault.remedy)
+        (fault.step == .probe ? .warning : .error, "\(node): \(fault.message)", fault.remedy)
       }
     }
   }
