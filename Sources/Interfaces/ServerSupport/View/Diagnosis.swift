@@ -23,9 +23,9 @@ struct Diagnosis {
       (node.dataPath?.faults ?? []).compactMap { fault -> Problem? in
         // The node reports a silent tunnel itself.
         let isReported = node.error != nil && fault.targets?.contains(where: node.reaches.contains) == false
-        guard fault.step != "peer" || !isReported else { return nil }
+        guard fault.step != .peer || !isReported else { return nil }
         return Problem(
-          fault.step == "probe" ? .dataPathUnknown : .dataPathBroken, "node \(node.name): \(fault.message)",
+          fault.step == .probe ? .dataPathUnknown : .dataPathBroken, "node \(node.name): \(fault.message)",
           node: node.name)
       }
     }
@@ -126,7 +126,10 @@ struct Diagnosis {
     return (report?.problems ?? []).filter { problem in !known.contains { $0.covers(problem) } }.map {
       var problem = $0
       problem.message = "node \(node): \(problem.message)"
-      if problem.node == nil, !problem.code.isClusterWide { problem.node = node }
+      // A silent node's report is outdated, so all of it belongs under that node's own loss.
+      if reader.freshReport(of: node) == nil || problem.node == nil && !problem.code.isClusterWide {
+        problem.node = node
+      }
       return problem
     }
   }
