@@ -1,0 +1,205 @@
+"""Each node's probe of its own data path, against firewalls, a misrouting HAProxy, lost peers and overload."""
+
+import json
+import os
+import subprocess
+import sys
+import time
+from contextlib import ExitStack, contextmanager
+
+import lab
+import pytest
+from checks import check, wait_until
+from shop_cluster import Shop, containers, fetch, wait_until_healthy
+from timing import throughout, within
+
+pytestmark = pytest.mark.lab(Shop())
+
+LIMIT_SECONDS = 15
+
+
+def paths():
+    return {each["name"]: each.get("dataPath", {}) for each in lab.status()["network"]["nodes"]}
+
+
+def faults():
+    return {(name, each["step"]) for name, path in paths().items() for each in path.get("faults", [])}
+
+
+def serving():
+    return "".join(zone for zone in lab.DATA_ZONES if fetch(zone, 7480, "/serving")[0] == 200)
+
+
+def wait_until_proven():
+    def is_proven():
+        found = paths()
+        steps = {"name", "service", "database:shop"}
+        return all(set(found[zone].get("passed", [])) == steps | {f"peer:{lab.other(zone)}"} for zone in lab.DATA_ZONES)
+
+    wait_until("a and b have proven every step", is_proven)
+
+
+@pytest.fixture(autouse=True)
+def proven(running_lab):
+    wait_until_proven()
+
+
+@contextmanager
+def firewall(zone, hook, *rules):
+    """A host firewall's table, which tercetd does not manage."""
+    chain = f"type filter hook {hook}; " + "".join(f"{rule}; " for rule in rules)
+    lab.run("exec", zone, "nft", f"table inet site {{ chain rules {{ {chain}}}; }}")
+    try:
+        yield
+    finally:
+        lab.run("exec", zone, "nft", "delete table inet site")
+
+
+@contextmanager
+def misrouting(zone):
+    """HAProxy accepts connections and recognises no destination, as one does that sees the address after NAT."""
+    file = lab.DIRECTORY / zone / "haproxy/haproxy.cfg"
+    text = file.read_text()
+
+    def load(text):
+        file.write_text(text)
+        lab.run("exec", zone, "pkill", "-USR2", "-ox", "haproxy")
+
+    load(text.replace("{ dst 172.16.0.", "{ dst 172.16.1."))
+    try:
+        yield
+    finally:
+        load(text)
+
+
+@contextmanager
+def noticed(fault, *texts, seconds=LIMIT_SECONDS):
+    """Yields once the status has a problem with all texts, and then checks that the repair clears it."""
+
+    def is_listed():
+        return any(all(text in problem for text in texts) for problem in lab.status()["problems"])
+
+    with fault:
+        within(seconds, f"the status says {texts}", is_listed, interval=0.5)
+        yield
+    within(LIMIT_SECONDS, "the repair clears the status", lambda: not lab.status()["problems"], interval=0.5)
+    check(serving() == "ab", "both nodes take visitors")
+
+
+def remedies():
+    findings = json.loads(lab.tercet("doctor", "--json", exit_codes=(1,)))["findings"]
+    return [each["remedy"] for each in findings if each["check"] == "path" and each["level"] == "error"]
+
+
+def dropped_queries(zone):
+    return firewall(zone, "prerouting priority raw", "iifname tercet0 udp dport 53 drop")
+
+
+def test_dropped_queries():
+    """The status, the doctor, a metric and /serving all show the broken step."""
+    with noticed(dropped_queries("a"), "node a: containers resolve no names", "drops them"):
+        check(faults() == {("a", "name")}, "no other step is blamed")
+        wait_until("only b takes visitors", lambda: serving() == "b", seconds=5)
+        check(["UDP ports 53" in each for each in remedies()] == [True], "the doctor has the remedy")
+        metric = 'tercet_data_path_broken{node="a",zone="a",step="name"} 1'
+        check(metric in fetch("c", 7480, "/metrics")[1], "a metric has it")
+
+
+@pytest.mark.full
+def test_dropped_tunnel():
+    """Neither of two nodes is to blame, so both keep their visitors."""
+    with noticed(firewall("b", "input priority 0", "udp dport 7445 drop"), "node a", "UDP port 7445"):
+        wait_until("both probes fail", lambda: faults() == {("a", "peer"), ("b", "peer")}, seconds=LIMIT_SECONDS)
+        check(serving() == "ab", "both nodes take visitors")
+        check(len(lab.status()["problems"]) == 2, "each node has one problem")
+
+
+@pytest.mark.full
+def test_broken_service_address():
+    """HAProxy accepts the connection, and then does not route it."""
+    with noticed(misrouting("b"), "node b: containers reach no service address", "original destination"):
+        check(faults() == {("b", "service")}, "the database's address is not listed besides")
+        wait_until("only a takes visitors", lambda: serving() == "a", seconds=5)
+
+
+@pytest.mark.full
+def test_host_firewall():
+    """As ufw does by default, it drops new connections from the bridge."""
+    ufw = firewall("a", "input priority 0", "ct state established,related accept", "iifname tercet0 drop")
+    with noticed(ufw, "node a: containers resolve no names and reach no service address"):
+        check(["ufw allow in on tercet0" in each for each in remedies()] == [True], "the doctor has ufw's rule")
+
+
+@pytest.mark.full
+def test_raw_table():
+    """Docker 28 drops packets for each container's address unless they come from its bridge."""
+    template = "{{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}"
+    addresses = lab.docker("b", "inspect", "-f", template, *containers("b", "shop_web")).split()
+    rules = [f"ip daddr {each} iifname != tercet0 drop" for each in addresses]
+    with noticed(firewall("b", "prerouting priority raw", *rules), "no task address on b", "raw table"):
+        wait_until("only a takes visitors", lambda: serving() == "a", seconds=5)
+
+
+@pytest.mark.full
+def test_database_port():
+    """A firewall refuses HAProxy's connections to the primary, and lets replication go on."""
+    zone = lab.other(lab.status()["databases"][0]["primary"])
+    rules = firewall(zone, "output priority 0", "tcp dport 5433 ct state new reject with tcp reset")
+    with noticed(rules, f"node {zone}: containers do not reach database shop", seconds=30):
+        check(faults() == {(zone, "database")}, "no other step is blamed")
+
+
+@pytest.mark.full
+def test_serving():
+    """The last node that takes visitors keeps them, however broken it is."""
+    with noticed(dropped_queries("a"), "node a: containers resolve no names"):
+        wait_until("only b takes visitors", lambda: serving() == "b", seconds=5)
+        with dropped_queries("b"):
+            wait_until("both are broken", lambda: faults() == {("a", "name"), ("b", "name")}, LIMIT_SECONDS)
+            throughout(2, "both take visitors", lambda: serving() == "ab")
+        wait_until("b is preferred again", lambda: serving() == "b", LIMIT_SECONDS)
+
+
+@pytest.mark.full
+def test_no_blame():
+    """A restarted daemon, a cut zone and the failover that follows are no fault of a data path."""
+    primary = lab.status()["databases"][0]["primary"]
+    other = lab.other(primary)
+
+    def is_clean():
+        return not faults() and fetch(other, 7480, "/serving")[0] == 200
+
+    lab.run("kill", primary)
+    lab.run("start", primary)
+    throughout(10, "a restart is no fault", is_clean, interval=0.5)
+    lab.cut(primary)
+    throughout(LIMIT_SECONDS, "a cut zone is no fault", is_clean, interval=0.5)
+    lab.run("heal")
+    throughout(10, "nor is its return", is_clean, interval=0.5)
+    wait_until_healthy()
+
+
+@pytest.mark.full
+def test_overload():
+    """Eight busy processes for each core are no fault, and the probe leaves no trace meanwhile."""
+
+    def traces():
+        metrics = "".join(fetch(zone, 7480, "/metrics")[1] for zone in lab.DATA_ZONES).splitlines()
+        counters = ("tercet_service_requests_total", "tercet_service_connections_total")
+        logs = [file for zone in lab.DATA_ZONES for file in (lab.DIRECTORY / zone).glob("postgres/shop/log/*")]
+        check(logs, "Postgres has logs")
+        lines = [line for file in logs for line in file.read_text().splitlines()]
+        words = ("startup packet", "GSS", "from client", "to client")
+        return (
+            sum(float(line.split()[-1]) for line in metrics if line.startswith(counters)),
+            [line for line in lines if any(word in line for word in words)],
+        )
+
+    before = traces()
+    spin = f"import time\nwhile time.time() < {time.time() + 60}: pass"
+    with ExitStack() as stack:
+        for _ in range(8 * len(os.sched_getaffinity(0))):
+            stack.callback(stack.enter_context(subprocess.Popen([sys.executable, "-c", spin])).kill)
+        throughout(20, "no step fails", lambda: not faults(), interval=1)
+    check(traces() == before, "no request was counted, and Postgres has logged no client")
+    wait_until_healthy()
