@@ -51,7 +51,9 @@ def get(zone, url, host="site.example"):
 
 def build(zone, name, version):
     """Returns the image's ID, which differs for each call."""
-    return lab.docker(zone, "import", "--change", f"ENV PATH=/bin VERSION={version}", str(WORK / "root.tar"), name).strip()
+    return lab.docker(
+        zone, "import", "--change", f"ENV PATH=/bin VERSION={version}", str(WORK / "root.tar"), name
+    ).strip()
 
 
 def has_containerd_store(zone):

@@ -31,7 +31,9 @@ def tasks(stack):
 def stored(zone):
     """The versions of all images in the zone's engine."""
     ids = set(lab.docker(zone, "images", "--all", "--quiet", "--no-trunc").split())
-    variables = lab.docker(zone, "image", "inspect", "--format", "{{range .Config.Env}}{{.}} {{end}}", *ids) if ids else ""
+    variables = (
+        lab.docker(zone, "image", "inspect", "--format", "{{range .Config.Env}}{{.}} {{end}}", *ids) if ids else ""
+    )
     return {word.removeprefix("VERSION=") for word in variables.split() if word.startswith("VERSION=")}
 
 
@@ -42,7 +44,9 @@ def push(name, source):
 def test_stores():
     """The other tests get the stores that they are meant for."""
     expected = [bool(os.environ.get("TERCET_LAB_CONTAINERD_STORE")), False]
-    check([engines.has_containerd_store(zone) for zone in "ab"] == expected, f"containerd stores in a and b: {expected}")
+    check(
+        [engines.has_containerd_store(zone) for zone in "ab"] == expected, f"containerd stores in a and b: {expected}"
+    )
 
 
 def test_local_build_is_kept():
@@ -90,7 +94,9 @@ def test_pulled_images_are_pruned():
         deploy("pruned", name)
         if version == "p1":
             # The containerd store now has one digest under two names.
-            digest = lab.docker("b", "ps", "--no-trunc", "--filter", "name=pruned", "--format", "{{.Image}}").split("@")[1]
+            digest = lab.docker("b", "ps", "--no-trunc", "--filter", "name=pruned", "--format", "{{.Image}}").split(
+                "@"
+            )[1]
             lab.docker("a", "pull", f"{alias}@{digest.strip()}")
     listed = [each for each in document("image", "ls")["images"] if "/pruned" in each["names"][0]]
     check([each["source"] for each in listed] == ["pulled"] * 6, f"all builds are listed as pulled: {listed}")

@@ -32,7 +32,9 @@ def start_swarm(file):
     lab.docker("a", "swarm", "init", "--advertise-addr", lab.address("a"))
     token = lab.docker("a", "swarm", "join-token", "--quiet", "worker").strip()
     lab.docker("b", "swarm", "join", "--token", token, lab.address("a"))
-    lab.docker("a", "node", "update", "--label-add", "disk=ssd", lab.docker("b", "info", "-f", "{{.Swarm.NodeID}}").strip())
+    lab.docker(
+        "a", "node", "update", "--label-add", "disk=ssd", lab.docker("b", "info", "-f", "{{.Swarm.NodeID}}").strip()
+    )
     lab.docker("a", "network", "create", "--driver", "overlay", "edge")
     lab.docker("a", "network", "create", "--driver", "overlay", "--attachable", "tools")
     lab.docker("a", "secret", "create", "token", str(WORK / "token"))

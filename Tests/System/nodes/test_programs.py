@@ -32,12 +32,17 @@ def findings():
 def test_traefik_2():
     """It asks for API 1.24 whatever the engine's minimum is; `Tests/run platforms` makes that 1.44."""
     minimum = lab.docker("a", "version", "--format", "{{.Server.MinAPIVersion}}").strip()
-    labels = {"traefik.http.routers.web.rule": "Host(`site.example`)", "traefik.http.services.web.loadbalancer.server.port": "80"}
+    labels = {
+        "traefik.http.routers.web.rule": "Host(`site.example`)",
+        "traefik.http.services.web.loadbalancer.server.port": "80",
+    }
     deploy("routed", labels=labels)
     provider = "--providers.docker.swarmmode --providers.docker.endpoint=unix:///run/tercet/swarm.sock"
     options = f"{engines.NO_TELEMETRY} --entrypoints.web.address=127.0.0.1:8090 {provider}"
     engines.start("a", "traefik", f"--unset=DOCKER_HOST {engines.TRAEFIK} {options}")
-    wait_until(f"Traefik routes with a minimum API of {minimum}", lambda: engines.get("a", "127.0.0.1:8090") in ("a", "b"), 20)
+    wait_until(
+        f"Traefik routes with a minimum API of {minimum}", lambda: engines.get("a", "127.0.0.1:8090") in ("a", "b"), 20
+    )
     lab.tercet("remove", "routed", "-y")
 
 
@@ -63,7 +68,9 @@ def test_raw_table():
 
 def test_versions():
     """They are the programs' own, and follow an upgrade without a restart of tercetd."""
-    postgres = re.search(r"binaries: \"?([^,\"}]+)", (lab.DIRECTORY / "cluster/b/tercetd.yaml").read_text())[1] + "/postgres"
+    postgres = (
+        re.search(r"binaries: \"?([^,\"}]+)", (lab.DIRECTORY / "cluster/b/tercetd.yaml").read_text())[1] + "/postgres"
+    )
     commands = {
         "docker": "dockerd --version",
         "haproxy": "haproxy -v",
@@ -77,7 +84,10 @@ def test_versions():
             version = re.search(r"\d+(\.\d+)+", lab.run("exec", zone, "sh", "-c", f"{command} 2>&1"))[0]
             check(found[name].get("version") == version, f"{zone} has {name} {version}: {found[name]}")
         store = "containerd" if engines.has_containerd_store(zone) else "classic"
-        check((found["docker"]["imageStore"], found["docker"]["firewallBackend"]) == (store, "iptables"), f"{store}, iptables")
+        check(
+            (found["docker"]["imageStore"], found["docker"]["firewallBackend"]) == (store, "iptables"),
+            f"{store}, iptables",
+        )
     check(programs("c") == {}, "the witness has none")
     print(lab.tercet("doctor", exit_codes=(0, 1)))
     check(any(each.startswith("ok a: ") and "Varnish " in each for each in findings()), "the doctor lists them")
