@@ -32,6 +32,9 @@ class Engines(Flavour):
         (WORK / "root/bin/busybox").chmod(0o755)
         for name in "sh cat httpd mkdir wget".split():
             (WORK / "root/bin" / name).symlink_to("busybox")
+        # Traefik needs this machine's dynamic loader, from a mounted /usr.
+        for name in ("lib", "lib64"):
+            (WORK / "root" / name).symlink_to(f"usr/{name}")
         subprocess.run(["tar", "-C", WORK / "root", "-cf", WORK / "root.tar", "."], check=True)
         storage = {"filesystem": {"rootdirectory": str(WORK / "registry")}}
         (WORK / "registry.yml").write_text(json.dumps({"version": 0.1, "storage": storage, "http": {"addr": REGISTRY}}))

@@ -12,7 +12,7 @@ services:
       /opt/bin/traefik --global.checknewversion=false --global.sendanonymoususage=false
       --entrypoints.web.address=:80 --providers.docker.swarmmode --providers.docker.swarmmoderefreshseconds=1
       --providers.docker.exposedbydefault=false --providers.docker.network=edge
-    volumes: ["/opt/tercet-traefik-2:/opt:ro", "/var/run/docker.sock:/var/run/docker.sock:ro"]
+    volumes: ["/usr:/usr:ro", "/opt/tercet-traefik-2:/opt:ro", "/var/run/docker.sock:/var/run/docker.sock:ro"]
     networks: [edge]
     # Swarm's routing mesh needs IPVS, which not every kernel has.
     ports: [{target: 80, published: 8080, mode: host}]

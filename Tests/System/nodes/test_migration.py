@@ -43,7 +43,7 @@ def start_swarm(file):
     wait_until("Swarm runs the stack", lambda: len(swarm_containers()) == 4, 90)
     store = lab.docker("b", "ps", "--quiet", "--filter", "name=shop_store").strip()
     lab.docker("b", "exec", store, "sh", "-c", "echo written-on-swarm >/data/row")
-    wait_until("Swarm serves the page", lambda: serves("a", 8080))
+    wait_until("Swarm serves the page", lambda: serves("a", 8080), 30)
 
 
 def test_from_swarm():
