@@ -32,7 +32,9 @@ def start_swarm(file):
     lab.docker("a", "swarm", "init", "--advertise-addr", lab.address("a"))
     token = lab.docker("a", "swarm", "join-token", "--quiet", "worker").strip()
     lab.docker("b", "swarm", "join", "--token", token, lab.address("a"))
-    lab.docker("a", "node", "update", "--label-add", "disk=ssd", lab.docker("b", "info", "-f", "{{.Swarm.NodeID}}").strip())
+    lab.docker(
+        "a", "node", "update", "--label-add", "disk=ssd", lab.docker("b", "info", "-f", "{{.Swarm.NodeID}}").strip()
+    )
     lab.docker("a", "network", "create", "--driver", "overlay", "edge")
     lab.docker("a", "network", "create", "--driver", "overlay", "--attachable", "tools")
     lab.docker("a", "secret", "create", "token", str(WORK / "token"))
@@ -41,7 +43,7 @@ def start_swarm(file):
     wait_until("Swarm runs the stack", lambda: len(swarm_containers()) == 4, 90)
     store = lab.docker("b", "ps", "--quiet", "--filter", "name=shop_store").strip()
     lab.docker("b", "exec", store, "sh", "-c", "echo written-on-swarm >/data/row")
-    wait_until("Swarm serves the page", lambda: serves("a", 8080))
+    wait_until("Swarm serves the page", lambda: serves("a", 8080), 30)
 
 
 def test_from_swarm():
