@@ -2,6 +2,7 @@
 
 import os
 import subprocess
+from contextlib import suppress
 from pathlib import Path
 
 import lab
@@ -15,9 +16,16 @@ LIMIT_SECONDS = 2400
 
 def run(*command, **variables):
     command = [str(word) for word in command]
-    status = subprocess.run(
-        command, stdin=subprocess.DEVNULL, env=os.environ | variables, timeout=LIMIT_SECONDS, check=False
-    ).returncode
+    with subprocess.Popen(command, stdin=subprocess.DEVNULL, env=os.environ | variables) as process:
+        try:
+            status = process.wait(LIMIT_SECONDS)
+        except BaseException:
+            # A lab in memory can be taken down only in the root's mount namespace, so the command must do that.
+            process.terminate()
+            with suppress(subprocess.TimeoutExpired):
+                process.wait(120)
+            process.kill()
+            raise
     check(status == 0, f"'{' '.join(command)}' succeeds")
 
 

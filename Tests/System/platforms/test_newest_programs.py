@@ -31,8 +31,7 @@ def test_names_across_zones():
 
 
 def test_rolling_update_under_load():
-    roots.inside("newest", lab.ROOT / "deploy/install", "site")
-    roots.system_tests("newest", "site/test_plone.py::test_rolling_update")
+    roots.system_tests("newest", "nodes/test_shop_update.py")
 
 
 def test_image_stores():
