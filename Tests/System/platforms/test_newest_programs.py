@@ -37,3 +37,8 @@ def test_rolling_update_under_load():
 def test_image_stores():
     """Push, pinning and pruning."""
     roots.system_tests("newest", "nodes/test_image_stores.py", "--full")
+
+
+def test_programs():
+    """Traefik 2 on the Swarm API, Docker's raw table, and the reported versions."""
+    roots.system_tests("newest", "nodes/test_programs.py", "--full")
