@@ -47,8 +47,7 @@ let layers = [
   "Drivers": ["DockerEngine", "PostgresServer", "VarnishCache", "LoadBalancer", "NodeNetwork"],
   "Core": [
     "Manager", "Reconciler", "Control", "Cluster", "StackSpecification", "Cron", "TextTemplates",
-    "BanExpressions",
-    "Raft", "WireFormat", "PlantedBugs",
+    "BanExpressions", "Spelling", "Raft", "WireFormat",
   ],
   "System": ["Support", "StandardStreams", "ImageFingerprint", "CSQLite", "CPostgres", "CMalloc", "CProcess", "CMount", "CLab"],
 ]
@@ -113,7 +112,7 @@ let package = Package(
   traits: [
     .trait(
       name: "PlantedBugs",
-      description: "Bugs that tercet-sim can switch on, to see that its checkers find them. Never for use.")
+      description: "Has no effect. To test the simulator with planted bugs, run `Tests/run planted`.")
   ],
   dependencies: [
     // Peers: framed mutual TLS between managers, ten times the message rate of gRPC here.
@@ -157,22 +156,18 @@ let package = Package(
     library("CLab", pkgConfig: "libcurl", debian: "libcurl4-openssl-dev"),
     // Pure: no IO, no clock, no `async`, no Foundation; checked by `PurityTests`.
     module("WireFormat", []),
-    module("PlantedBugs", []),
-    module("Raft", ["WireFormat", "PlantedBugs"]),
+    module("Raft", ["WireFormat"]),
     module("Cron", ["WireFormat"]),
     module("TextTemplates", []),
     module("BanExpressions", []),
+    module("Spelling", []),
     module("StackSpecification", ["Cron", "Raft", "WireFormat"]),
     module(
       "Cluster",
-      [
-        "StackSpecification", "Cron", "TextTemplates", "BanExpressions", "Raft", "WireFormat", "PlantedBugs",
-        collections,
-      ]),
-    module("Control", ["Cluster", "Raft", "PlantedBugs"]),
-    module("Reconciler", ["Cluster", "Raft", "PlantedBugs"]),
-    module(
-      "Manager", ["Reconciler", "Control", "Cluster", "Raft", "WireFormat", "PlantedBugs", collections]),
+      ["StackSpecification", "Cron", "TextTemplates", "BanExpressions", "Raft", "WireFormat", collections]),
+    module("Control", ["Cluster", "Raft"]),
+    module("Reconciler", ["Cluster", "Raft"]),
+    module("Manager", ["Reconciler", "Control", "Cluster", "Raft", "WireFormat", collections]),
     // Standard output and standard error.
     module("StandardStreams", []),
     // Deadlines, log limits and atomic files, for everything outside the core.
@@ -182,7 +177,7 @@ let package = Package(
     // Parsers of configuration and stack files.
     module("YAMLReader", [yams]),
     module("MonitoringLabels", ["Cluster"]),
-    module("StackFile", ["Cluster", "Raft", "YAMLReader", "MonitoringLabels", crypto]),
+    module("StackFile", ["Cluster", "Raft", "YAMLReader", "MonitoringLabels", "Spelling", crypto]),
     // Drivers: each carries out its actions and reports what it observes.
     module(
       "DockerEngine",
@@ -200,15 +195,15 @@ let package = Package(
         logging,
       ]),
     // The shell.
-    module("LogStore", ["Raft", "WireFormat", "CSQLite", "PlantedBugs"]),
+    module("LogStore", ["Raft", "WireFormat", "CSQLite"]),
     module("ClusterAuthority", ["Support", x509, crypto, asn1]),
     module(
       "Peers", ["Raft", "Support", "ClusterAuthority", nio, nioPosix, nioSSL, nioTLS, collections, logging]),
     module(
       "ManagerRuntime",
       [
-        "APIDocuments", "ServerSupport", "Manager", "Control", "Cluster", "Raft", "LogStore", "Peers",
-        "ClusterAuthority", "Support", crypto, "DockerEngine",
+        "Manager", "Control", "Cluster", "Raft", "LogStore", "Peers",
+        "ClusterAuthority", crypto, "DockerEngine",
         "PostgresServer",
         "VarnishCache", "LoadBalancer", "NodeNetwork", nio, nioPosix, logging, lifecycle,
       ]),
@@ -268,7 +263,7 @@ let package = Package(
         "Control", "Cluster", "Raft", "Peers",
         "LogStore", "DockerEngine", "SwarmAPI", "Monitoring", "MonitoringLabels", "APIClient",
         "PostgresServer", "VarnishCache", "LoadBalancer", "NodeNetwork", "StandardStreams", "CMalloc",
-        "YAMLReader", "APIDocuments", "Support", nio, nioPosix, nioSSL, arguments, logging, lifecycle,
+        "YAMLReader", "Spelling", "APIDocuments", "Support", nio, nioPosix, nioSSL, arguments, logging, lifecycle,
         unixSignals,
         subprocess, system,
       ], linking: selfContained),
@@ -279,7 +274,7 @@ let package = Package(
         "Support", "Dashboard", "ImageFingerprint",
         "YAMLReader", arguments, logging, nio, nioSSL, subprocess, system,
       ], linking: selfContained),
-    module("Simulation", ["WireFormat", "Manager", "Control", "Cluster", "Raft", "PlantedBugs", heap]),
+    module("Simulation", ["Spelling", "WireFormat", "Manager", "Control", "Cluster", "Raft", heap]),
     // libcurl and libpq instead of NIO: the simulator with planted bugs is a second build.
     module("LabRunner", ["Simulation", "Cluster", "Raft", "CLab", "CPostgres"]),
     module("StoreSimulation", ["LogStore", "Simulation", "Raft", "CSQLite"]),
@@ -287,7 +282,7 @@ let package = Package(
       "tercet-sim",
       [
         "LabRunner", "StoreSimulation", "Simulation", "Manager", "Cluster", "Raft", "WireFormat",
-        "PlantedBugs", "StandardStreams", arguments,
+        "StandardStreams", arguments,
       ], linking: selfContained),
     program(
       "benchmarks",
@@ -301,6 +296,7 @@ let package = Package(
     testSupport("ReleaseFixtures", ["Repository"]),
     testSupport("ManagerSubject", ["Manager", "Control", "Cluster", "Raft", "WireFormat"]),
     tests("WireFormat"),
+    tests("Spelling"),
     tests("Support", in: "Runtime"),
     tests("LabRunner", ["Simulation", "Raft"]),
     tests("Raft", ["Simulation", "WireFormat"]),
@@ -308,10 +304,10 @@ let package = Package(
     tests("Control", ["Reconciler", "Cluster", "Raft"]),
     tests("Reconciler", ["ManagerSubject", "Manager", "Control", "Cluster", "Raft", "WireFormat"]),
     tests("Manager", ["ManagerSubject", "Control", "Cluster", "Raft", "WireFormat"]),
-    tests("Simulation", ["PlantedBugs", "Manager", "Control", "Cluster", "Raft"]),
+    tests("Simulation", ["Manager", "Control", "Cluster", "Raft"]),
     tests("StackFile", ["Mutation", "WireFormat", "Cluster", "Raft"]),
     tests("Monitoring", ["MonitoringLabels", "APIDocuments", "Cluster", nioHTTP1]),
-    tests("LogStore", ["Raft", "CSQLite"]),
+    tests("LogStore", ["StoreSimulation", "Raft", "CSQLite"]),
     tests("StoreSimulation", ["LogStore", "Raft", "CSQLite"]),
     tests("ClusterAuthority", [x509, asn1, subprocess, system]),
     tests("Peers", ["Eventually", "ClusterAuthority", "Raft", nio, nioPosix, nioSSL, logging]),
@@ -355,7 +351,7 @@ let package = Package(
       "JSONKeyTests",
       [
         "tercet", "tercet-sim", "ManagerRuntime", "OperatorServer", "ZoneEndpoint", "SwarmAPI", "Monitoring",
-        arguments,
+        "Cluster", arguments,
       ],
       in: "Interfaces", exclude: ["json-keys.txt"]),
     // Runs the program, and is not linked with it.

@@ -1,6 +1,5 @@
 import Cluster
 import Control
-import PlantedBugs
 public import Raft
 import Reconciler
 import WireFormat
@@ -18,9 +17,8 @@ extension Manager {
     considerTransfer(at: now, into: &effects)
     steerMembership(at: now, into: &effects)
     raiseFeatureLevel(at: now, into: &effects)
-    let awaitsDecision = isAwaitingDecision && !planted(.decidesOnOldState) && !planted(.databaseEpochIgnored)
     // The steps above may have ended its leadership.
-    guard raft.isCurrent, !awaitsDecision, now >= leaderBackoff.decideAfter, let since = leading?.since,
+    guard raft.isCurrent, !isAwaitingDecision, now >= leaderBackoff.decideAfter, let since = leading?.since,
       changes.needsPass || changes.hasChanges || now >= leading?.controllers.nextPass ?? .never
     else { return }
     var controllerInput = ControllerInput(
@@ -31,7 +29,10 @@ extension Manager {
         wallClockMilliseconds + Int64((now - wallClockReadAt).milliseconds)
     }
     controllerInput.leader = configuration.node.name
-    guard let intents = leading?.controllers.decide(controllerInput), !intents.isEmpty else { return }
+    controllerInput.checksAssertions = configuration.checksAssertions
+    let intents = leading?.controllers.decide(controllerInput) ?? []
+    if let failed = leading?.controllers.failedAssertion { effects.append(.assertionFailed(failed)) }
+    guard !intents.isEmpty else { return }
     let origin = "controller/\(configuration.node.name)"
     let commands = intents.map { propose($0, request: nil, origin: origin).encoded() }
     stepRaft(.propose(token: 0, commands: commands), isDecision: true, at: now, into: &effects)

@@ -55,7 +55,7 @@ struct AlertRulesTests {
         "node a in zone a is unreachable; database db failed over from a to b and has no second copy"
       ])
     open = ["node:a"]
-    for health in [.lost, .ready] {
+    for health in [ClusterStatus.Node.Health.lost, .ready] {
       status.nodes[0].health = health
       #expect(findings.map(\.key) == ["node:a"])
     }
@@ -67,11 +67,25 @@ struct AlertRulesTests {
   mutating func serverFindings() {
     status.databases[0].servers = ["a", "b"].map { node in
       var server = DatabaseStatus.Server(node: node, role: .primary)
-      server.findings = ServerFinding.Kind.allCases.map { .init(kind: $0.rawValue, message: "text") }
+      server.findings = ServerFinding.Kind.allCases.map {
+        .init(kind: .init(rawValue: $0.rawValue), message: "text")
+      }
       return server
     }
     #expect(findings.map(\.key) == ServerFinding.Kind.allCases.map { "\($0.rawValue):db" })
     #expect(findings.allSatisfy { $0.kind == "database_unsafe" && $0.summary == "database db on a: text" })
+  }
+
+  @Test("a broken data path is one alert for its node, unless that is drained")
+  mutating func dataPath() {
+    var node = NetworkStatus.Node(name: "a", subnet: "", tasks: 1, reaches: [])
+    node.dataPath = .init(
+      passed: [], faults: ["name", "peer"].map { .init(step: $0, message: $0, remedy: "") })
+    status.network = .init(
+      range: "", port: 1, mtu: 1, active: true, nodes: [node], services: [], notJoined: [])
+    #expect(findings == [Finding("path:a", "data_path_broken", "node a: name")])
+    status.nodes[0].availability = "drained"
+    #expect(findings.isEmpty)
   }
 
   @Test("bad pages in a backup and a gap in the archive are alerts at once")

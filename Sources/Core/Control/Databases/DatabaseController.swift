@@ -1,5 +1,4 @@
 import Cluster
-import PlantedBugs
 import Raft
 
 extension Controllers {
@@ -31,7 +30,27 @@ extension Controllers {
       if input.state.featureLevel >= .operatesDatabases {
         step.reason = reason(for: next, of: database, input, &pass)
       }
+      check(step, of: database, input, &pass)
       pass.propose(.database(step))
+    }
+  }
+
+  private func check(
+    _ step: DatabaseStep, of database: Database, _ input: ControllerInput, _ pass: inout ControllerPass
+  ) {
+    pass.check(
+      database.isPaused || input.state.accepts(.database(step)),
+      "a database's next step is one that its state allows")
+    switch step.mode {
+    case .initializing(let node) where database.backups.seed == nil, .syncing(_, let node):
+      pass.check(
+        input.state.nodes[node, { $0.availability == .active && $0.health == .ready }] == true,
+        "a new copy of a database goes to an active, ready node")
+    case .switching(_, let node):
+      pass.check(
+        input.state.nodes[node, \.availability] == .active, "no primary switches over to a drained node")
+    default:
+      break
     }
   }
 
@@ -157,7 +176,6 @@ extension Controllers {
     _ pass: inout ControllerPass
   ) -> Database.Mode? {
     guard input.silence(of: primary) < settings.nodeLostAfter else {
-      if planted(.promotedFromSyncing) { return .promoting(primary: secondary, from: primary) }
       pass.note(
         .databasePrimaryLost,
         "database \(name): its only complete copy is on \(primary), which is lost. If that is for good: "
@@ -276,7 +294,7 @@ extension Controllers {
     _ pass: inout ControllerPass
   ) -> Database.Mode? {
     // Postgres lists a silent standby until `wal_sender_timeout`; commits have waited since its last reply.
-    let silence = planted(.relaxCountedLate) ? nil : input.database(name, on: primary)?.standbySilence
+    let silence = input.database(name, on: primary)?.standbySilence
     guard silence != nil || hasFollower(standby, of: name, on: primary, input) == false else {
       return nil
     }
@@ -349,7 +367,7 @@ extension Controllers {
   ) -> Database.Mode? {
     // The shutdown checkpoint ends at `position`. A secondary that has received it has all WAL.
     if case .standby(let received, _, _, _, _)? = input.database(name, on: to)?.server,
-      received >= position || planted(.switchoverLosesTail), isHeard(to, input, &pass)
+      received >= position, isHeard(to, input, &pass)
     {
       return .promoting(primary: to, from: from)
     }
@@ -399,5 +417,14 @@ extension Controllers {
   private func isPrimary(_ name: String, on node: String, _ input: ControllerInput) -> Bool {
     guard case .primary? = input.database(name, on: node)?.server else { return false }
     return input.silence(of: node) < settings.nodeLostAfter
+  }
+}
+
+extension State {
+  /// Applies the intent to a copy.
+  fileprivate func accepts(_ intent: Intent) -> Bool {
+    var copy = self
+    let proposal = Proposal(request: nil, origin: "controller/", wallClockMilliseconds: 0, intent: intent)
+    return !copy.apply(proposal, at: appliedIndex + 1).outcome.isRefused
   }
 }

@@ -1,5 +1,4 @@
 import Cluster
-import PlantedBugs
 import Raft
 
 extension Controllers {
@@ -8,7 +7,7 @@ extension Controllers {
     // Shared by all services, so that capacity is not reserved twice in one pass.
     var scheduler = Scheduler(input, settings: settings, setbacks: setbacks)
     for (name, service) in input.state.services where service.specification.job == nil {
-      if input.state.isStoppedForRestore(stack: name.stack), !planted(.restoredUnderTasks) { continue }
+      if input.state.isStoppedForRestore(stack: name.stack) { continue }
       var plan = ServicePlan(
         name: name, service: service, input: input, settings: settings, scheduler: scheduler)
       plan.assess(&timers, &pass)
@@ -17,6 +16,7 @@ extension Controllers {
       plan.adjustCount(&pass)
       plan.advanceRollout(&timers, &pass)
       plan.rebalance(&timers, &pass)
+      plan.checkAssignments(&pass)
       for intent in plan.intents { pass.propose(intent) }
       scheduler = plan.scheduler
     }
@@ -95,6 +95,22 @@ struct ServicePlan {
     case .failure(let unplaceable):
       pass.note(.taskUnplaceable, unplaceable.description, subject: "\(name)")
       return false
+    }
+  }
+
+  /// Asserts the invariants of the finished plan.
+  func checkAssignments(_ pass: inout ControllerPass) {
+    guard pass.checksAssertions else { return }
+    let state = input.state
+    for task in remove {
+      pass.check(state.tasks[task, \.service] == name, "a service removes only its own, existing tasks")
+    }
+    for task in add {
+      pass.check(
+        state.nodes[task.node, \.takesTasks] == true, "a task goes to an active, ready node with an engine")
+      pass.check(service.template(of: task.revision) != nil, "a task's revision has a template")
+      pass.check(
+        state.pinnedNode(of: name) ?? task.node == task.node, "a pinned service's task goes to its data")
     }
   }
 

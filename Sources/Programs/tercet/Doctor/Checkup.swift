@@ -12,7 +12,7 @@ struct Checkup {
   }
 
   enum Check: String, Encodable, CaseIterable {
-    case nodes, ports, mtu, clocks, disks, fsync, versions, programs, certificates
+    case nodes, ports, mtu, path, clocks, disks, fsync, versions, programs, certificates
   }
 
   /// Property names are the JSON keys.
@@ -57,6 +57,7 @@ struct Checkup {
     case .ports: either(ports, "all \(links.flatMap(\.openPorts).count) connections between nodes open")
     case .mtu:
       either(packetSizes, "\(links.compactMap(\.mtu).min().map { "\($0) bytes pass" } ?? "no links") between nodes")
+    case .path: either(dataPathProblems, dataPathSummary)
     case .clocks: either(clocks, "within \(spread(of: samples.map(\.clockOffset))) ms of each other")
     case .disks:
       either(disks, "at least \(Self.gibibytes(nodes.flatMap(\.disks).map(\.freeBytes).min() ?? 0)) free")
