@@ -31,10 +31,14 @@ def test_names_across_zones():
 
 
 def test_rolling_update_under_load():
-    roots.inside("newest", lab.ROOT / "deploy/install", "site")
-    roots.system_tests("newest", "site/test_plone.py::test_rolling_update")
+    roots.system_tests("newest", "nodes/test_shop_update.py")
 
 
 def test_image_stores():
     """Push, pinning and pruning."""
     roots.system_tests("newest", "nodes/test_image_stores.py", "--full")
+
+
+def test_programs():
+    """Traefik 2 on the Swarm API, Docker's raw table, and the reported versions."""
+    roots.system_tests("newest", "nodes/test_programs.py", "--full")
