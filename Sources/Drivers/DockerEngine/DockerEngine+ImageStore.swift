@@ -53,6 +53,9 @@ extension DockerEngine {
   package func load<Archive: AsyncSequence & Sendable>(_ archive: Archive, named name: String) async throws
     -> ImageDetails where Archive.Element == ByteBuffer
   {
+    if try await image(name) != nil, try await information().deletesReplacedImages {
+      throw DockerError.replacedImageDeleted(image: name)
+    }
     let before = Set(try await allImages().map(\.id))
     let what = "load the image \(name)"
     var request = EngineRequest(.post, "/images/load", query: ["quiet": "1"], what: what).timeout(

@@ -22,6 +22,12 @@ package struct EngineInformation: Decodable, Sendable {
     case firewall = "FirewallBackend"
   }
 
+  /// Whether `docker load` deletes the image that had the tag before (moby/moby#48907).
+  package var deletesReplacedImages: Bool {
+    let numbers = version.split(separator: ".").prefix(2).compactMap { Int($0) }
+    return usesContainerdStore && numbers.count == 2 && numbers.lexicographicallyPrecedes([28, 1])
+  }
+
   package var usesContainerdStore: Bool {
     driverStatus?.contains { $0.last?.hasPrefix("io.containerd.snapshotter") == true } == true
   }

@@ -13,6 +13,7 @@ public enum DockerError: Error, Hashable, Sendable, CustomStringConvertible {
   case pullFailed(image: String, reason: String)
   /// The build that a service was deployed with is in no registry, and not on this node.
   case pinnedImageMissing(image: String, id: String)
+  case replacedImageDeleted(image: String)
   case portInUse(what: String, reason: String)
   case noSpace(what: String, reason: String)
   /// The container's name belongs to a container that is not this task's.
@@ -43,6 +44,9 @@ public enum DockerError: Error, Hashable, Sendable, CustomStringConvertible {
       "cannot pull the image \(image) (\(reason)): check that this node reaches the registry"
     case .pinnedImageMissing(let image, let id):
       "this node lacks the build \(id) of the image \(image): run `tercet image push \(image)` and deploy again"
+    case .replacedImageDeleted(let image):
+      "this Docker's containerd image store would delete the present \(image), which a rollback may need; "
+        + "use a new tag, or upgrade to Docker 28.1"
     case .portInUse(let what, let reason):
       "cannot \(what): a port is in use on this node (\(reason)); end what uses it, or publish another port"
     case .noSpace(let what, let reason):

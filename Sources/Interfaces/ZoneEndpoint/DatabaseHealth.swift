@@ -1,4 +1,4 @@
-import APIDocuments
+public import APIDocuments
 import Cluster
 import Manager
 import NIOHTTP1
@@ -83,34 +83,34 @@ struct DatabaseHealth {
     let parts = database.mode.parts
     let own = reader.observation(of: name, on: node)
     var report = DatabaseHealthReport(
-      node: node, database: name, role: "none", state: "unknown", mode: parts.name, epoch: database.epoch,
+      node: node, database: name, role: .unassigned, state: .unknown, mode: parts.name, epoch: database.epoch,
       timeline: own?.timeline, writable: false)
     report.health = own?.health.name
     report.fenced = own?.isFenced
     switch own?.server {
-    case .stopped: report.state = "stopped"
+    case .stopped: report.state = .stopped
     case .busy where own?.isTooOverloadedToTell == true:
-      report.state = "running"
+      report.state = .running
       if own?.runsAsPrimary == true {
-        if database.primary == node { report.role = "primary" }
+        if database.primary == node { report.role = .primary }
       } else if parts.secondary == node {
-        report.role = "replica"
+        report.role = .replica
       }
-    case .busy: report.state = "starting"
+    case .busy: report.state = .starting
     case .primary(let position, let standby, _):
-      report.state = "running"
+      report.state = .running
       report.position = position.description
       report.synchronousStandby = standby?.isEmpty == true ? nil : standby
-      if database.primary == node { report.role = "primary" }
+      if database.primary == node { report.role = .primary }
     case .standby(_, let replayed, let streaming, _, _):
-      report.state = "running"
+      report.state = .running
       report.position = replayed.description
       report.streaming = streaming
       report.lag = primaryEnd(of: database).map { replayed.lag(behind: $0) }
-      if parts.secondary == node { report.role = "replica" }
+      if parts.secondary == node { report.role = .replica }
     case nil: break
     }
-    if let own, report.role == "primary" {
+    if let own, report.role == .primary {
       report.writable = own.takesWrites && !own.awaitsStandby && !reader.mayHaveBeenReplaced(database)
     }
     return report
@@ -126,9 +126,9 @@ struct DatabaseHealth {
     _ check: Check, _ report: DatabaseHealthReport, _ database: Database, maximumLag: UInt64?
   ) -> Bool {
     let unusable: [DatabaseObservation.Health] = [.hung, .damaged]
-    let isUp = report.state == "running" && !unusable.contains { $0.name == report.health }
+    let isUp = report.state == .running && !unusable.contains { $0.name == report.health }
     let isReplica =
-      isUp && report.role == "replica" && reader.view.isCurrent && isWithin(maximumLag, report.lag)
+      isUp && report.role == .replica && reader.view.isCurrent && isWithin(maximumLag, report.lag)
     let own = reader.observation(of: report.database, on: report.node)
     let isSynchronous = database.mode.parts.name == .sync && own?.promotionObstacle == nil
     return switch check {
@@ -168,13 +168,30 @@ struct DatabaseHealth {
 
 /// The body of `/primary`, `/replica` and the like. Property names are the JSON keys.
 public struct DatabaseHealthReport: Hashable, Codable, Sendable {
+  public enum Role: OpenEnum {
+    case primary, replica, unassigned
+    case unrecognized(String)
+
+    public static let names: KeyValuePairs<Self, String> = [
+      .primary: "primary", .replica: "replica", .unassigned: "none",
+    ]
+  }
+
+  public enum ServerState: OpenEnum {
+    case running, starting, stopped, unknown
+    case unrecognized(String)
+
+    public static let names: KeyValuePairs<Self, String> = [
+      .running: "running", .starting: "starting", .stopped: "stopped", .unknown: "unknown",
+    ]
+  }
+
   /// The node that answers, and whose server is described.
   public var node: String
   public var database: String
   /// `primary` or `replica` when log and server agree on it, otherwise `none`.
-  public var role: String
-  /// `running`, `starting`, `stopped` or `unknown`.
-  public var state: String
+  public var role: Role
+  public var state: ServerState
   /// As in `DatabaseStatus.mode`.
   public var mode: DatabaseStatus.Mode
   public var epoch: UInt64

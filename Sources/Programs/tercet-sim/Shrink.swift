@@ -61,7 +61,7 @@ struct Shrink: AsyncParsableCommand {
 
 extension Violation {
   /// Whether the cluster converged and then changed again. The prefix is that of `ScenarioRun`'s message.
-  fileprivate var isRelapse: Bool { invariant == .convergence && text.hasPrefix("all was well") }
+  fileprivate var isRelapse: Bool { invariant == .convergence && text.hasPrefix("the cluster converged") }
 
   /// Whether the same invariant is violated. Convergence has many causes, which the text's first word
   /// distinguishes.

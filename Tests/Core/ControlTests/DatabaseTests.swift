@@ -258,7 +258,7 @@ struct DatabaseTests {
   func recovered() {
     var scene = synchronous()
     scene.accept(.raise(.outlivesLostEntries))
-    scene.accept(.recovery(Recovery(survivor: NodeID(1), abandoned: [NodeID(2)], reason: "fire")))
+    scene.accept(.recovery(Recovery(survivor: NodeID(1), excluded: [NodeID(2)], reason: "fire")))
     let follower = scene.databases["b"]
     scene.databases["b"] = observed(.busy)
     #expect(scene.reconcile().modes == [])
@@ -272,7 +272,7 @@ struct DatabaseTests {
     for mode in [Self.sync, Self.switching] {
       var scene = scene(mode == Self.sync ? Self.toSync : Self.toSync + [mode])
       scene.accept(.raise(.outlivesLostEntries))
-      scene.accept(.recovery(Recovery(survivor: NodeID(1), abandoned: [NodeID(2)], reason: "fire")))
+      scene.accept(.recovery(Recovery(survivor: NodeID(1), excluded: [NodeID(2)], reason: "fire")))
       scene.databases["b"] = standby()
       scene.silence("a")
       scene.act(after: .seconds(2))

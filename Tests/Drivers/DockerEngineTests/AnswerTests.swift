@@ -56,6 +56,15 @@ struct AnswerTests {
     #expect(try Self.required(EngineInformation.self, Self.information) == [])
   }
 
+  @Test(
+    "only the containerd store before Docker 28.1 deletes the image that a load replaces",
+    arguments: [("26.1.5+dfsg1", true, true), ("28.0.4", true, true), ("28.1.0", true, false), ("26.1.5", false, false)])
+  func replacedImages(version: String, isContainerd: Bool, deletes: Bool) throws {
+    let status = isContainerd ? #"[["driver-type", "io.containerd.snapshotter.v1"]]"# : "null"
+    let text = #"{"ServerVersion": "\#(version)", "DriverStatus": \#(status)}"#
+    #expect(try Self.decode(EngineInformation.self, text).deletesReplacedImages == deletes)
+  }
+
   @Test("a container that ended without an exit code has not succeeded")
   func missingExitCode() throws {
     #expect(try Self.decode(ContainerDetails.State.self, #"{"Status": "exited"}"#).exitCode != 0)

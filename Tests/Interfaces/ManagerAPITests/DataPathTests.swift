@@ -32,8 +32,8 @@ struct DataPathTests {
       ("ab", "", ""), ("ab", "aa", "a"), ("ab", "aa bb", ""), ("a", "aa", ""),
       // A dropped tunnel between two nodes is neither's.
       ("ab", "ab ba", ""), ("ab", "ab ba bb", "b"), ("abc", "ab ba", ""),
-      // Docker's raw table on b.
-      ("ab", "ab", "b"), ("abc", "ab cb", "b"),
+      // Docker's raw table on b; with two nodes it cannot be told from a rule on a.
+      ("ab", "ab", ""), ("abc", "ab cb", "b"),
       // The tunnel of b, in both directions and in one.
       ("abc", "ab ba cb bc", "b"), ("abc", "ba bc", "b"),
     ]

@@ -89,7 +89,10 @@ struct ImagePinningTests {
       pin: ids(a: "d1"), warning: "that build is used"),
     Case(
       testDescription: "a build in the containerd store needs no registry", nodes: [node("a", has: unverified)],
-      registry: down, pin: ids(a: "d1")),
+      registry: missing, pin: ids(a: "d1")),
+    Case(
+      testDescription: "a copy in the containerd store may be stale while its registry fails",
+      nodes: [node("a", has: unverified)], registry: down, pin: ids(a: "d1"), warning: "own copies are used"),
     Case(
       testDescription: "a current pull in the containerd store is pinned to its digest",
       nodes: [node("a", has: unverified, runs: unverified)], registry: DigestReply(digest: "d1"),

@@ -137,7 +137,7 @@ def test_raw_table():
     addresses = lab.docker("b", "inspect", "-f", template, *containers("b", "shop_web")).split()
     rules = [f"ip daddr {each} iifname != tercet0 drop" for each in addresses]
     with noticed(firewall("b", "prerouting priority raw", *rules), "no task address on b", "raw table"):
-        wait_until("only a takes visitors", lambda: serving() == "a", seconds=5)
+        check(serving() == "ab", "a failure between the only two nodes withdraws neither")
 
 
 @pytest.mark.full

@@ -77,7 +77,7 @@ package struct AlertRules {
   private var dataPaths: [Finding] {
     (status.network?.nodes ?? []).compactMap { node in
       guard let fault = node.dataPath?.faults.first,
-        status.nodes.first(where: { $0.name == node.name })?.availability != "drained"
+        status.nodes.first(where: { $0.name == node.name })?.availability != .drained
       else { return nil }
       return Finding("path:\(node.name)", "data_path_broken", "node \(node.name): \(fault.message)")
     }

@@ -27,11 +27,12 @@ package struct DataPathVerdicts {
 
   // A failure between two nodes can be either's. It counts against one only with evidence from another probe.
 
-  /// No node reaches its tasks, while the tasks of another node are reached.
+  /// No node reaches its tasks, while the tasks of another node are reached. It takes two nodes that fail: with one,
+  /// the fault may be that node's.
   private func isUnreachable(_ node: String) -> Bool {
     let reached = reached
     return !reached.isEmpty && !reached.contains(node)
-      && reports.values.contains { $0.faults.contains { $0.step == .peer(node) } }
+      && reports.values.count(where: { $0.faults.contains { $0.step == .peer(node) } }) >= 2
   }
 
   /// It reaches no node's tasks, not even those that others reach.

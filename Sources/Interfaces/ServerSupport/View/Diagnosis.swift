@@ -123,7 +123,8 @@ struct Diagnosis {
   /// The problems in a node's last report. The leader's controllers also note some that are `known` already.
   private func reported(by node: String, beyond known: [Problem]) -> [Problem] {
     let report = reader.view.reports.first { $0.report.description.name == node }?.report
-    return (report?.problems ?? []).filter { problem in !known.contains { $0.covers(problem) } }.map {
+    let problems = (report?.problems ?? []).map { $0.code == .other ? Problem(releasedNote: $0.message) : $0 }
+    return problems.filter { problem in !known.contains { $0.covers(problem) } }.map {
       var problem = $0
       problem.message = "node \(node): \(problem.message)"
       // A silent node's report is outdated, so all of it belongs under that node's own loss.

@@ -35,7 +35,7 @@ struct NodeCommand: ParsableCommand {
 
     /// Asks the nodes that are not lost, and warns of untested versions.
     private func addingPrograms(to list: NodeList, _ client: OperatorClient) async -> NodeList {
-      let ready = client.nodes.filter { node in list.nodes.contains { $0.name == node.name && $0.health == "ready" } }
+      let ready = client.nodes.filter { node in list.nodes.contains { $0.name == node.name && $0.health == .ready } }
       let answers = await withTaskGroup(of: NodeInspection?.self) { group in
         for node in ready { group.addTask { try? await client.inspect(node, probes: false, programs: true) } }
         return await group.reduce(into: [String: [ProgramVersion]]()) { answers, inspection in

@@ -109,7 +109,9 @@ struct ImagePinning {
     let usesLocal = !held.isEmpty && old?.digest == nil
     // A name that no registry knows is normal for a local build, whose origin the containerd store leaves open.
     let isPulled = held.contains { origin(of: $0.image, named: image) == .registry }
-    if usesLocal, !isPulled, unverified == nil { return local }
+    let mayBePulled =
+      held.contains { origin(of: $0.image, named: image) == .unknown } && digests[image]?.isMissing != true
+    if usesLocal, !isPulled, !mayBePulled, unverified == nil { return local }
     let outcome =
       usesLocal
       ? "the nodes' own copies are used"

@@ -36,6 +36,7 @@ struct HostFirewall: Encodable, Equatable {
 
   var advice: String {
     "\(name) is active on this machine. Tercet needs these rules:\n\n" + rules.map { "  \($0)\n" }.joined()
+      + "\nOn a public interface, limit these ports to the nodes' and operators' addresses."
       + "\nOn a data node, also allow the port of each database and each published port."
   }
 

@@ -231,7 +231,7 @@ public struct ScenarioRun: Sendable {
       // `tercet-sim shrink` recognizes this failure by its first three words.
       fail(
         .convergence,
-        "all was well after the faults ended, then there were \(since[.elections]) elections, and \(moves) times "
+        "the cluster converged after the faults ended, then there were \(since[.elections]) elections, and \(moves) times "
           + "the database moved or was copied")
     }
   }
