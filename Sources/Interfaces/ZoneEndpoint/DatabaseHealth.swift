@@ -1,5 +1,5 @@
 public import APIDocuments
-import Cluster
+public import Cluster
 import Manager
 import NIOHTTP1
 import Raft
