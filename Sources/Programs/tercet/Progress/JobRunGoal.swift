@@ -28,6 +28,6 @@ extension JobStatus {
   /// The progress that `deploy` shows for the job.
   var progressItems: [ProgressDisplay.Item] {
     if let run = lastRequested, run.trigger == .deploy { return JobText.items(run, of: name) }
-    return [.init(name: name, text: schedule.map { "scheduled: \($0) (\(timeZone ?? "UTC"))" } ?? kind.rawValue)]
+    return [.init(name: name, text: schedule.map { "scheduled: \($0) (\(timeZone ?? "UTC"))" } ?? "\(kind)")]
   }
 }
