@@ -80,5 +80,12 @@ def deploy(stack, image, *options, **settings):
     return cluster.tercet("deploy", "--stack", stack, str(file), *options).stderr
 
 
+def remove(stack):
+    """Waits for its containers, which keep their images from being pruned."""
+    lab.tercet("remove", stack, "-y")
+    listing = ("ps", "--all", "--quiet", "--filter", f"name={stack}_")
+    wait_until(f"{stack} has no containers", lambda: not any(lab.docker(zone, *listing) for zone in lab.DATA_ZONES))
+
+
 def inside(stack, zone, *command):
     return lab.tercet("exec", "--node", zone, f"{stack}/web", *command).strip()

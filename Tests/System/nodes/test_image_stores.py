@@ -65,7 +65,7 @@ def test_local_build_is_kept():
     warnings = deploy("local", name)
     check(running("local") == ["registry"] * 2, "one node's build does not displace another's pull")
     check("node a has a build" in warnings and "the registry's is used" in warnings, "deploy says so")
-    lab.tercet("remove", "local", "-y")
+    engines.remove("local")
 
 
 def test_pulled_tag_follows_the_registry():
@@ -81,7 +81,7 @@ def test_pulled_tag_follows_the_registry():
     before = tasks("moving")
     deploy("moving", name)
     check(tasks("moving") == before, "the same build restarts nothing")
-    lab.tercet("remove", "moving", "-y")
+    engines.remove("moving")
 
 
 def test_pulled_images_are_pruned():
@@ -105,7 +105,7 @@ def test_pulled_images_are_pruned():
         for zone in lab.DATA_ZONES:
             check(stored(zone) & {"p1", "p2", "p3", "own"} == expected, f"zone {zone} keeps {sorted(expected)}")
         if "p3" in expected:
-            lab.tercet("remove", "pruned", "-y")
+            engines.remove("pruned")
 
 
 @pytest.mark.parametrize("source", lab.DATA_ZONES)
@@ -124,7 +124,7 @@ def test_push(source):
         check(running("pushed") == [version] * 2, "both nodes run it")
     lab.tercet("rollback", "pushed/web")
     check(running("pushed") == [f"{source}1"] * 2, "a rollback finds the build that has lost its tag")
-    lab.tercet("remove", "pushed", "-y")
+    engines.remove("pushed")
     lab.tercet("image", "prune")
     versions = {f"{source}1", f"{source}2"}
     check(not versions & stored(target) and versions <= stored(source), "only the received copies are pruned")

@@ -43,7 +43,7 @@ def test_traefik_2():
     wait_until(
         f"Traefik routes with a minimum API of {minimum}", lambda: engines.get("a", "127.0.0.1:8090") in ("a", "b"), 20
     )
-    lab.tercet("remove", "routed", "-y")
+    engines.remove("routed")
 
 
 def test_raw_table():
@@ -63,7 +63,7 @@ def test_raw_table():
     wait_until("it does again after a firewall has deleted Tercet's rule", answers, 20)
     if not is_dockers:
         lab.run("exec", "b", "iptables", "-t", "raw", "-D", *rule)
-    lab.tercet("remove", "raw", "-y")
+    engines.remove("raw")
 
 
 def test_versions():
