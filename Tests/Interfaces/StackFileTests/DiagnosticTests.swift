@@ -57,7 +57,8 @@ struct DiagnosticTests {
       ("deploy: {resources: {limits: {cpus: '0.0000000001'}}}", "too many decimal places"),
       ("deploy: {resources: {limits: {memory: lots}}}", "`lots` is not a size such as 512m or 1gb"),
       (
-        "deploy: {resources: {limits: {memory: 10m}, reservations: {memory: 20m}}}", "more memory is reserved"
+        "deploy: {resources: {limits: {memory: 10m}, reservations: {memory: 20m}}}",
+        "the memory reservation exceeds the limit"
       ),
       ("deploy: {resources: {limits: {memory: 99999999999999999g}}}", "too large"),
       ("deploy: [a]", "expected a mapping of keys to values, found a list"),
