@@ -84,7 +84,7 @@ struct AlertRulesTests {
     status.network = .init(
       range: "", port: 1, mtu: 1, active: true, nodes: [node], services: [], notJoined: [])
     #expect(findings == [Finding("path:a", "data_path_broken", "node a: name")])
-    status.nodes[0].availability = "drained"
+    status.nodes[0].availability = .drained
     #expect(findings.isEmpty)
   }
 
