@@ -120,7 +120,8 @@ public struct DatabaseStatus: Hashable, Codable, Sendable {
 
       public static let names: KeyValuePairs<Self, String> = [
         .override: "override", .setting: "setting", .tablespace: "tablespace", .unlogged: "unlogged",
-        .damaged: "damaged", .version: "version", .closed: "closed", .replay: "replay", .collation: "collation",
+        .damaged: "damaged", .version: "version", .closed: "closed", .replay: "replay",
+        .collation: "collation",
       ]
     }
 

@@ -6,7 +6,7 @@ import Testing
 @testable import tercet
 
 /// Checks the command lines in documents and help texts.
-@Suite("Commands that are quoted")
+@Suite("Commands that are quoted", .serialized)
 struct QuotedCommandTests {
   private static let repository = Repository.root
 
@@ -27,27 +27,27 @@ struct QuotedCommandTests {
   }
 
   @Test("every command line in a document parses", arguments: files)
-  func documents(_ document: String) throws {
+  func documents(_ document: String) async throws {
     let text = try String(contentsOf: Self.repository.appending(path: document), encoding: .utf8)
     if Self.filesWithCommands.contains(document) {
       #expect(!Quoted.commands(in: text).isEmpty, "no command was found")
     }
-    #expect(Self.errors(in: text) == [])
+    #expect(await Self.errors(in: text) == [])
   }
 
   @Test("every command line in the help texts parses")
-  func helpTexts() {
+  func helpTexts() async {
     let texts = Self.descendants(of: Tercet.self).map { $0.configuration.discussion }
     #expect(texts.flatMap(Quoted.commands).count > 20)
-    #expect(texts.flatMap(Self.errors) == [])
+    for text in texts { #expect(await Self.errors(in: text) == []) }
   }
 
   @Test("every command in a problem's next step parses")
-  func nextSteps() throws {
+  func nextSteps() async throws {
     let file = Repository.url("Sources/Interfaces/ServerSupport/View/ProblemCode+Advice.swift")
     let text = try String(contentsOf: file, encoding: .utf8).replacing(#/\\\(\w+\)/#, with: "shop/web")
     #expect(Quoted.inlineCommands(in: text).count > 20)
-    #expect(Self.errors(in: text) == [])
+    #expect(await Self.errors(in: text) == [])
   }
 
   @Test(
@@ -59,12 +59,18 @@ struct QuotedCommandTests {
       "Run `tercet db reinit NAME`.", "    tercet promote", "```sh\ntercet status --explode\n```",
       "    sudo tercet explode",
     ])
-  func wrong(_ text: String) { #expect(Self.errors(in: text).count == 1) }
+  func wrong(_ text: String) async { #expect(await Self.errors(in: text).count == 1) }
 
   /// A command in a code block must be complete. So must one in a sentence, unless it only names a command or options.
-  private static func errors(in text: String) -> [String] {
-    Quoted.commands(in: text).compactMap(error)
-      + Quoted.inlineCommands(in: text).compactMap { isReference($0) ? nil : error($0) }
+  private static func errors(in text: String) async -> [String] {
+    let inline = Set(Quoted.inlineCommands(in: text)).filter { !isReference($0) }
+    var found: [String] = []
+    for words in inline.union(Quoted.commands(in: text)) {
+      if let message = error(words) { found.append(message) }
+      // Parsing is slow in a debug build, and other tests' servers need the threads.
+      await _Concurrency.Task.yield()
+    }
+    return found.sorted()
   }
 
   private static func error(_ words: [String]) -> String? {
@@ -89,6 +95,7 @@ struct QuotedCommandTests {
     while let next = command.configuration.subcommands.first(where: { $0._commandName == rest.first }) {
       (command, rest) = (next, rest.dropFirst())
     }
+    if rest.isEmpty { return true }
     let options = Tercet.helpMessage(for: command, columns: 1_000).split(separator: "\n")
       .filter { $0.hasPrefix("  -") }.flatMap { $0.dropFirst(2).split(separator: "  ").prefix(1) }
       .flatMap { $0.matches(of: #/--?[\w-]+/#).map { String($0.output) } }
@@ -125,7 +132,8 @@ private enum Quoted {
   /// Those in indented or fenced code blocks.
   static func commands(in text: String) -> [[String]] {
     var isFenced = false
-    return text.replacing(#/\\\n\s*/#, with: " ").split(separator: "\n").flatMap { line -> [[String]] in
+    return text.replacingOccurrences(of: "\\\n", with: " ").split(separator: "\n").flatMap {
+      line -> [[String]] in
       if line.drop(while: \.isWhitespace).hasPrefix("```") { isFenced.toggle() }
       let isCode = isFenced || line.hasPrefix("  ") || line.hasPrefix("#  ") || line.hasPrefix("$ ")
       return isCode ? commands(inLine: String(line)) : []
@@ -134,14 +142,19 @@ private enum Quoted {
 
   /// Those between backticks, also across a line break.
   static func inlineCommands(in text: String) -> [[String]] {
-    text.replacing(#/(?s)```.*?```/#, with: "").matches(of: #/`([^`]+)`/#).flatMap {
-      commands(inLine: String($0.1).replacing("\n", with: " ").replacing("\\|", with: "|"))
+    func pieces(of text: String, between mark: String, inside: Bool) -> [String] {
+      text.components(separatedBy: mark).enumerated().filter { $0.offset.isMultiple(of: 2) != inside }
+        .map(\.element)
+    }
+    let prose = pieces(of: text, between: "```", inside: false).joined()
+    return pieces(of: prose, between: "`", inside: true).filter { $0.contains("tercet") }.flatMap {
+      commands(inLine: $0.replacing("\n", with: " ").replacing("\\|", with: "|"))
     }
   }
 
   /// A line may have several commands. One with `[optional parts]` counts without them, and with each.
   private static func commands(inLine line: String) -> [[String]] {
-    guard line.contains("tercet") else { return [] }
+    guard line.contains("tercet ") else { return [] }
     return line.matches(of: #/(?:'[^']*'|"[^"]*"|(?!&&|\s[<>]\s)[^;|])+/#).flatMap { match -> [[String]] in
       let text = String(match.0.trimmingPrefix("&"))
       let optional = #/\s\[([^\]]*)\]/#

@@ -21,7 +21,8 @@ extension ViewReader {
     for node in state.nodes.keys { reports[node] = dataPathReport(of: node) }
     // The load balancer in front may not list the workers.
     let isWorker = state.access.worker(named: view.node) != nil
-    let alternatives = reports.keys.filter { isWorker || state.access.worker(named: $0) == nil }.filter { node in
+    let alternatives = reports.keys.filter { isWorker || state.access.worker(named: $0) == nil }.filter {
+      node in
       state.nodes[node, { $0.health == .ready && $0.availability != .drained }] == true
         && freshReport(of: node)?.isShuttingDown == false && isHeard(node)
     }
