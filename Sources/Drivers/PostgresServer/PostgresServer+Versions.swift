@@ -20,7 +20,8 @@ extension PostgresServer {
     let program = PgBackRest.program(binaries: configuration.binaries)
     guard access(program, X_OK) == 0 else { return nil }
     let tools = Tools(
-      binaries: String(program.dropLast("/pgbackrest".count)), owner: try Tools.owner(user: configuration.user))
+      binaries: String(program.dropLast("/pgbackrest".count)),
+      owner: try Tools.owner(user: configuration.user))
     return try await tools.run("pgbackrest", ["version"], in: "/")
   }
 }

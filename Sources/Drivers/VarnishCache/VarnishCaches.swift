@@ -77,7 +77,8 @@ public final class VarnishCaches: Sendable {
     defer { line.channel.close(promise: nil) }
     let banner = try await line.send([.banner])[0].text
     // `varnish-7.1.1 revision 7cee1c5`
-    return String(banner.split(separator: "\n").first { $0.contains(" revision ") }?.prefix { $0 != " " } ?? "")
+    return String(
+      banner.split(separator: "\n").first { $0.contains(" revision ") }?.prefix { $0 != " " } ?? "")
   }
 
   /// Observes all caches until cancelled, and reports changes.

@@ -138,7 +138,8 @@ struct Daemon: AsyncParsableCommand {
     }
     let monitor = Monitor(
       telemetry, gateway: runtime, engine: drivers.containers, balancer: drivers.balancer, logger: logger)
-    let inspector = Inspector(configuration: configuration, store: store, gateway: runtime, monitor: monitor, drivers: drivers)
+    let inspector = Inspector(
+      configuration: configuration, store: store, gateway: runtime, monitor: monitor, drivers: drivers)
     var services: [any Service] = [
       RuntimeService(runtime: runtime, monitor: monitor), monitor,
       OperatorServer(

@@ -50,7 +50,8 @@ struct AnswerTests {
                  "Health": {"Status": "healthy"}}}
       """
     #expect(try Self.required(ContainerDetails.self, details) == ["Config", "Id", "State", "State.Status"])
-    let network = #"{"Id": "1", "Name": "n", "Created": "", "Scope": "swarm", "Attachable": false, "Labels": {}}"#
+    let network =
+      #"{"Id": "1", "Name": "n", "Created": "", "Scope": "swarm", "Attachable": false, "Labels": {}}"#
     #expect(try Self.required(NetworkSummary.self, network) == ["Id", "Name"])
     #expect(try Self.required(ImageDetails.self, Self.classic) == ["Id"])
     #expect(try Self.required(EngineInformation.self, Self.information) == [])
@@ -58,7 +59,9 @@ struct AnswerTests {
 
   @Test(
     "only the containerd store before Docker 28.1 deletes the image that a load replaces",
-    arguments: [("26.1.5+dfsg1", true, true), ("28.0.4", true, true), ("28.1.0", true, false), ("26.1.5", false, false)])
+    arguments: [
+      ("26.1.5+dfsg1", true, true), ("28.0.4", true, true), ("28.1.0", true, false), ("26.1.5", false, false),
+    ])
   func replacedImages(version: String, isContainerd: Bool, deletes: Bool) throws {
     let status = isContainerd ? #"[["driver-type", "io.containerd.snapshotter.v1"]]"# : "null"
     let text = #"{"ServerVersion": "\#(version)", "DriverStatus": \#(status)}"#

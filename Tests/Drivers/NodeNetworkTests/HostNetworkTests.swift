@@ -11,6 +11,9 @@ struct HostNetworkTests {
     let data = Data(#"[{}, {"ifname": "a", "dst": "10.0.0.0/8", "addr_info": null, "new": 1}]"#.utf8)
     #expect(try JSONDecoder().decode([HostNetwork.Interface].self, from: data).map(\.ifname) == ["", "a"])
     #expect(try JSONDecoder().decode([HostNetwork.Link].self, from: data).map(\.ifname) == ["", "a"])
-    #expect(try JSONDecoder().decode([HostNetwork.Route].self, from: data).map { $0.subnet != nil } == [false, true])
+    #expect(
+      try JSONDecoder().decode([HostNetwork.Route].self, from: data).map { $0.subnet != nil } == [
+        false, true,
+      ])
   }
 }

@@ -30,7 +30,8 @@ struct BackupCatalogTests {
       "timestamp":{"start":1,"stop":2},"archive":null,"info":{"repository":{}}}]},{"name":"t","status":{"code":99}}]
       """
     let catalog = try BackupCatalog(json: json)
-    #expect(catalog.backups.map(\.label) == ["l"] && catalog.stanzas.map { $0.error != nil } == [false, true])
+    #expect(
+      catalog.backups.map(\.label) == ["l"] && catalog.stanzas.map { $0.error != nil } == [false, true])
   }
 
   @Test("another error is not blamed on the passphrase")

@@ -5,7 +5,8 @@ import Testing
 
 extension RealServers {
   @Suite struct Settings {
-    @Test("collation versions are observed, and an index's outdated collation is reported until it is refreshed")
+    @Test(
+      "collation versions are observed, and an index's outdated collation is reported until it is refreshed")
     func collations() async throws {
       try await Lab.run { lab in
         try await lab.a.succeed(.initialize, epoch: 1)

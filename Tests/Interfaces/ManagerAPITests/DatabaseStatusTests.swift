@@ -60,10 +60,14 @@ struct DatabaseStatusTests {
   @Test("a collation version that differs from the primary's is a problem, and an unknown one is not")
   func collations() async {
     let manager = FakeManager.withDatabase()
-    manager.updateServer(on: "a") { $0.collationVersions = [Setting("glibc", "2.36"), Setting("ICU", "153.120")] }
+    manager.updateServer(on: "a") {
+      $0.collationVersions = [Setting("glibc", "2.36"), Setting("ICU", "153.120")]
+    }
     manager.updateServer(on: "b") { $0.collationVersions = [Setting("glibc", "2.36")] }
     #expect(await Self.problems(manager).isEmpty)
-    manager.updateServer(on: "b") { $0.collationVersions = [Setting("glibc", "2.41"), Setting("ICU", "153.128")] }
+    manager.updateServer(on: "b") {
+      $0.collationVersions = [Setting("glibc", "2.41"), Setting("ICU", "153.128")]
+    }
     let (database, problems) = (await Self.status(manager).databases[0], await Self.problems(manager))
     #expect(database.replicated && database.servers.map { $0.findings?.map(\.kind) } == [nil, [.collation]])
     #expect(problems.map { $0.contains("glibc 2.41, not 2.36; ICU 153.128, not 153.120") } == [true])

@@ -88,7 +88,8 @@ struct ImagePinningTests {
       nodes: [node("a", has: unverified)], registry: DigestReply(digest: "d5"), verification: missing,
       pin: ids(a: "d1"), warning: "that build is used"),
     Case(
-      testDescription: "a build in the containerd store needs no registry", nodes: [node("a", has: unverified)],
+      testDescription: "a build in the containerd store needs no registry",
+      nodes: [node("a", has: unverified)],
       registry: missing, pin: ids(a: "d1")),
     Case(
       testDescription: "a copy in the containerd store may be stale while its registry fails",
@@ -99,7 +100,8 @@ struct ImagePinningTests {
       pin: ImagePin(digest: "d1")),
     Case(
       testDescription: "an outdated pull in the containerd store follows the registry",
-      deployed: ImagePin(digest: "d1"), nodes: [node("a", has: unverified)], registry: DigestReply(digest: "d5"),
+      deployed: ImagePin(digest: "d1"), nodes: [node("a", has: unverified)],
+      registry: DigestReply(digest: "d5"),
       verification: DigestReply(digest: "d1"), pin: ImagePin(digest: "d5"), rollsOut: true),
     Case(
       testDescription: "a copy that cannot be verified changes nothing", deployed: ImagePin(digest: "d4"),
@@ -107,7 +109,9 @@ struct ImagePinningTests {
       pin: ImagePin(digest: "d4"), warning: "the deployed build stays"),
     Case(
       testDescription: "a pushed image is one build in both stores",
-      nodes: [node("a", has: unverified), node("b", has: NodeImage(id: "2", isPushed: true, fingerprint: "f"))],
+      nodes: [
+        node("a", has: unverified), node("b", has: NodeImage(id: "2", isPushed: true, fingerprint: "f")),
+      ],
       pin: ImagePin(ids: [Setting("a", "d1"), Setting("b", "2")], isPushed: true)),
     Case(
       testDescription: "an unknown image stays a name", nodes: [node("a", has: nil)], registry: down,

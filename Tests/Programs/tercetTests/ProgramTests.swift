@@ -32,7 +32,9 @@ struct ProgramTests {
     var docker = ProgramVersion(.docker, text: "29.1.0")
     (docker.imageStore, docker.firewallBackend) = ("containerd", "nftables")
     let haproxy = ProgramVersion(.haproxy, text: "3.0.11")
-    let programs = ["a": [docker, haproxy], "b": [haproxy, ProgramVersion(.varnish, error: "refused")], "c": []]
+    let programs = [
+      "a": [docker, haproxy], "b": [haproxy, ProgramVersion(.varnish, error: "refused")], "c": [],
+    ]
     var checkup = Checkup(status: nil, clientVersion: "1", now: 0)
     checkup.samples = programs.map { node, programs in
       var inspection = NodeInspection(node: node, version: "1", boot: "")
@@ -42,7 +44,8 @@ struct ProgramTests {
     let engine = "a runs Docker 29.1.0 (containerd image store, nftables)"
     #expect(
       checkup.findings.filter { $0.check == .programs }.map { "\($0.level) \($0.message)" } == [
-        "ok a: HAProxy 3.0.11", "ok b: HAProxy 3.0.11", "warning \(engine); Tercet is tested with 20.10 to 28.5",
+        "ok a: HAProxy 3.0.11", "ok b: HAProxy 3.0.11",
+        "warning \(engine); Tercet is tested with 20.10 to 28.5",
         "warning \(engine), whose firewall backend drops the cluster network's packets",
         "warning the version of Varnish on b is unknown: refused",
       ])
@@ -54,7 +57,8 @@ struct ProgramTests {
     try FileManager.default.createDirectory(atPath: root + "/etc/ufw", withIntermediateDirectories: true)
     defer { try? FileManager.default.removeItem(atPath: root) }
     func rules(ufw: String, processes: [[String]] = [], isWitness: Bool = false) throws -> [String]? {
-      try "# ENABLED=yes\nENABLED=\(ufw)\n".write(toFile: root + "/etc/ufw/ufw.conf", atomically: false, encoding: .utf8)
+      try "# ENABLED=yes\nENABLED=\(ufw)\n".write(
+        toFile: root + "/etc/ufw/ufw.conf", atomically: false, encoding: .utf8)
       return HostFirewall(
         on: LocalPrograms(processes: processes, environment: [:], root: root),
         programs: isWitness ? [] : [.init(program: "Docker", section: "docker: {}", remark: "")])?.rules
@@ -63,7 +67,9 @@ struct ProgramTests {
     #expect(try rules(ufw: "no") == nil)
     #expect(try rules(ufw: "yes", isWitness: true) == ports)
     #expect(
-      try rules(ufw: "yes") == ports + ["ufw allow 7445/udp", "ufw allow in on tercet0", "ufw allow in on tercet-tunnel"])
+      try rules(ufw: "yes") == ports + [
+        "ufw allow 7445/udp", "ufw allow in on tercet0", "ufw allow in on tercet-tunnel",
+      ])
     #expect(
       try rules(ufw: "no", processes: [["/usr/bin/python3", "-s", "/usr/sbin/firewalld", "--nofork"]]) == [
         "firewall-cmd --permanent --add-port=7443/tcp --add-port=7444/tcp --add-port=7480/tcp --add-port=7445/udp",

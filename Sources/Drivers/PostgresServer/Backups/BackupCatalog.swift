@@ -124,7 +124,9 @@ package struct BackupCatalog: Hashable, Sendable {
           start: entry.lsn?.start.flatMap { LSN($0) } ?? LSN(0),
           end: entry.lsn?.stop.flatMap { LSN($0) } ?? LSN(0), archive: "\(version)-\(entry.database.id)")
       }
-      let error = status?.code == Self.otherError ? repo?.first?.status?.message ?? status?.message ?? "no reason given" : nil
+      let error =
+        status?.code == Self.otherError
+        ? repo?.first?.status?.message ?? status?.message ?? "no reason given" : nil
       return Stanza(
         name: name, error: error, isUndecipherable: error.map(PgBackRest.showsWrongPassphrase) ?? false,
         backups: backups, archive: archive.last?.id, lastSegment: archive.last?.max)

@@ -5,7 +5,8 @@ enum CollationVersions {
   /// Postgres gives no version for `C.UTF-8`, and other locales need not be installed, so the system is asked.
   static func glibc() async -> Setting? {
     // `glibc 2.36`
-    let output = try? await Tools(binaries: "/usr/bin", owner: nil).run("getconf", ["GNU_LIBC_VERSION"], in: "/")
+    let output = try? await Tools(binaries: "/usr/bin", owner: nil).run(
+      "getconf", ["GNU_LIBC_VERSION"], in: "/")
     return output?.split(whereSeparator: \.isWhitespace).last.map { Setting("glibc", String($0)) }
   }
 

@@ -18,7 +18,9 @@ struct NodeCommand: ParsableCommand {
     func run(with client: OperatorClient) async throws {
       let list = try await client.requiredNodes()
       AgeWarning.show(list.freshness)
-      guard !cluster.json else { return Terminal.standardOutput.line(JSON.text(await addingPrograms(to: list, client))) }
+      guard !cluster.json else {
+        return Terminal.standardOutput.line(JSON.text(await addingPrograms(to: list, client)))
+      }
       var table = TextTable([
         "node", "zone", "address", "health", "availability", "manager", "tasks", "labels",
       ])
@@ -35,7 +37,9 @@ struct NodeCommand: ParsableCommand {
 
     /// Asks the nodes that are not lost, and warns of untested versions.
     private func addingPrograms(to list: NodeList, _ client: OperatorClient) async -> NodeList {
-      let ready = client.nodes.filter { node in list.nodes.contains { $0.name == node.name && $0.health == .ready } }
+      let ready = client.nodes.filter { node in
+        list.nodes.contains { $0.name == node.name && $0.health == .ready }
+      }
       let answers = await withTaskGroup(of: NodeInspection?.self) { group in
         for node in ready { group.addTask { try? await client.inspect(node, probes: false, programs: true) } }
         return await group.reduce(into: [String: [ProgramVersion]]()) { answers, inspection in

@@ -22,7 +22,8 @@ extension Checkup {
     }
     if let warning = program.warning(on: node) {
       problems.append(
-        (.warning, warning, "install a tested version, or try your stacks and a failover with this one first"))
+        (.warning, warning, "install a tested version, or try your stacks and a failover with this one first")
+      )
     }
     if program.firewallBackend?.hasPrefix("nftables") == true {
       problems.append(

@@ -56,12 +56,15 @@ struct Checkup {
     case .nodes: either(membership, "\(samples.count) answer")
     case .ports: either(ports, "all \(links.flatMap(\.openPorts).count) connections between nodes open")
     case .mtu:
-      either(packetSizes, "\(links.compactMap(\.mtu).min().map { "\($0) bytes pass" } ?? "no links") between nodes")
+      either(
+        packetSizes, "\(links.compactMap(\.mtu).min().map { "\($0) bytes pass" } ?? "no links") between nodes"
+      )
     case .path: either(dataPathProblems, dataPathSummary)
     case .clocks: either(clocks, "within \(spread(of: samples.map(\.clockOffset))) ms of each other")
     case .disks:
       either(disks, "at least \(Self.gibibytes(nodes.flatMap(\.disks).map(\.freeBytes).min() ?? 0)) free")
-    case .fsync: either(syncs, "at most \(Self.time(nodes.flatMap(\.syncs).compactMap(\.milliseconds).max() ?? 0))")
+    case .fsync:
+      either(syncs, "at most \(Self.time(nodes.flatMap(\.syncs).compactMap(\.milliseconds).max() ?? 0))")
     case .versions: either(versions, "\(clientVersion) everywhere")
     case .programs: programs
     case .certificates:

@@ -27,7 +27,9 @@ extension ImagePinning {
     }
     if copy.digests.contains(where: { $0.hasPrefix(ImageName(image).repository + "@") }) { return .registry }
     guard let reference = reference(to: copy, named: image) else { return .local }
-    if digests[image]?.digest == copy.unverifiedDigest || digests[reference]?.digest != nil { return .registry }
+    if digests[image]?.digest == copy.unverifiedDigest || digests[reference]?.digest != nil {
+      return .registry
+    }
     return digests[reference]?.isMissing == true ? .local : .unknown
   }
 

@@ -96,9 +96,11 @@ struct ImagePinning {
     if let digest = digests[image]?.digest, unverified == nil {
       let builders = held.filter { origin(of: $0.image, named: image) == .local }.map(\.node)
       guard !builders.isEmpty else { return ImagePin(digest: digest) }
-      let subject = "node \(builders.joined(separator: ", ")) has a build of \(image) that is not the registry's"
+      let subject =
+        "node \(builders.joined(separator: ", ")) has a build of \(image) that is not the registry's"
       guard isLocal(image) else {
-        warn("\(subject), and the registry's is used; `tercet image push \(image)` sends a build to all nodes")
+        warn(
+          "\(subject), and the registry's is used; `tercet image push \(image)` sends a build to all nodes")
         return ImagePin(digest: digest)
       }
       warn("\(subject), and that build is used; to use the registry's, run `docker rmi \(image)` there")

@@ -12,7 +12,9 @@ struct HostFirewall: Encodable, Equatable {
   ///
   /// - Parameter programs: those that the node manages.
   init?(on machine: LocalPrograms, programs: [LocalPrograms.Found]) {
-    func manages(_ program: String) -> Bool { programs.contains { $0.program == program && $0.section != nil } }
+    func manages(_ program: String) -> Bool {
+      programs.contains { $0.program == program && $0.section != nil }
+    }
 
     let hasTunnel = manages("Docker") || manages("HAProxy")
     let ports = ["7443/tcp", "7444/tcp", "7480/tcp"] + (hasTunnel ? ["\(NetworkSettings().port)/udp"] : [])

@@ -88,7 +88,8 @@ struct Init: AsyncParsableCommand {
     try files.write()
     return SetupReport(
       cluster: identity, role: "manager", name: own.name, zone: own.zone, address: own.address,
-      directory: node.directory, programs: programs, firewall: HostFirewall(on: .onThisMachine, programs: programs))
+      directory: node.directory, programs: programs,
+      firewall: HostFirewall(on: .onThisMachine, programs: programs))
   }
 
   /// The new manager needs a moment to elect itself and to store the authority's key.

@@ -153,7 +153,8 @@ struct Join: AsyncParsableCommand {
       (["nothing was changed: no manager of the token can be used"] + reasons).joined(separator: "\n  "))
   }
 
-  private func awaitMembership(_ reply: JoinReply, _ own: Credentials, _ firewall: HostFirewall?) async throws {
+  private func awaitMembership(_ reply: JoinReply, _ own: Credentials, _ firewall: HostFirewall?) async throws
+  {
     let client = try OperatorClient(
       .init(
         cluster: reply.cluster, managers: reply.endpoints.filter { $0.name != reply.name },
