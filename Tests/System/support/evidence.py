@@ -4,6 +4,7 @@ import re
 import shutil
 import time
 from contextlib import suppress
+from pathlib import Path
 
 import lab
 import servers
@@ -31,8 +32,10 @@ def reports():
 def log_files(machine):
     """Only log directories: the lab's other directories hold keys."""
     yield from ((file, file.name) for file in (lab.DIRECTORY / machine).glob("log/*"))
-    for file in servers.postgres_directory(machine).glob("*/log/*"):
-        yield file, f"{file.parents[1].name}-{file.name}"
+    for directory in servers.postgres_directory(machine).glob("*/log"):
+        # A failed upgrade leaves pg_upgrade's logs in a subdirectory.
+        for file in filter(Path.is_file, directory.rglob("*")):
+            yield file, "-".join([directory.parent.name, *file.relative_to(directory).parts])
 
 
 def keep(test, output):
