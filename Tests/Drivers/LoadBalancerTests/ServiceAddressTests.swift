@@ -154,7 +154,7 @@ struct ServiceAddressTests {
       try await node.serve([tasks[0]])
       let (client, unused) = (try await node.connect(), try await node.connect())
       #expect(try await client.request()["server"] == "1_0")
-      try await node.haproxy.balancer().carryOut(node.balancing)
+      try await node.haproxy.balancer { $0.serviceBind = node.routing.gateway }.carryOut(node.balancing)
       #expect(try await node.balancer.servers().map(\.totalSessions) == [1])
       try await idle()
       try await node.reload()
