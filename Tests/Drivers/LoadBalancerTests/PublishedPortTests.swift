@@ -192,6 +192,7 @@ struct PublishedPortTests {
       let (node, task) = (nodes[0], try await Origin("1_80"))
       try await node.publish([task])
       let balancer = node.haproxy.balancer {
+        $0.serviceBind = node.routing.gateway
         $0.accessLog = "stdout"
         $0.timeouts.serverSeconds = 1
         $0.timeouts.clientSeconds = 1

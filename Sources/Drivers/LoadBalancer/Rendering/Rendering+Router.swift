@@ -9,6 +9,10 @@ extension Rendering {
   /// Marks the 502 that a router generates when a server has received a request and not answered it.
   private static let unansweredHeader = "x-tercet-unanswered"
 
+  private static let unansweredError =
+    "http-error status 502 content-type text/plain string \"The server gave no valid response.\\n\" "
+    + "hdr cache-control no-cache hdr \(unansweredHeader) 1"
+
   /// Nodes whose checks are out of date may forward to each other. This many hops end such a loop.
   private static let hopLimit = 4
 
@@ -45,7 +49,9 @@ extension Rendering {
       "acl first_node var(txn.hops,0) -m int 0"
       "http-request disable-l7-retry unless METH_GET first_node !{ fe_name tercet:router }"
       "http-response set-status 502 reason 'Bad Gateway' if { res.hdr(\(Self.unansweredHeader)) -m found }"
-      "http-response del-header \(Self.unansweredHeader) if first_node !{ fe_name tercet:router }"
+      // If a server closes a reused connection, the router of HAProxy 3 closes its own instead of answering 502.
+      Self.unansweredError
+      "http-after-response del-header \(Self.unansweredHeader) if first_node !{ fe_name tercet:router }"
       server
     }
     return [http, backend("tercet:relay:tcp", .tcp) { server }]
@@ -59,8 +65,7 @@ extension Rendering {
       "acl exhausted var(txn.hops) -m int ge \(Self.hopLimit)"
       waitForChecks
       switchMode
-      "http-error status 502 content-type text/plain string \"The server gave no valid response.\\n\" "
-        + "hdr cache-control no-cache hdr \(Self.unansweredHeader) 1"
+      Self.unansweredError
       // `retry-on` sees only the status, and an application's own 502 must not be repeated. 425 asks for a retry.
       "http-after-response set-status 425 if { res.hdr(\(Self.unansweredHeader)) -m found }"
       "unique-id-format %[var(sess.route)]/%[var(sess.mode)]/%[var(txn.hops),add(1)]"
