@@ -10,7 +10,7 @@ from contextlib import ExitStack, contextmanager
 import lab
 import pytest
 from checks import check, wait_until
-from shop_cluster import Shop, containers, fetch, wait_until_healthy
+from shop_cluster import Shop, containers, fetch, join_worker, wait_until_healthy
 from timing import throughout, within
 
 pytestmark = pytest.mark.lab(Shop())
@@ -95,6 +95,14 @@ def dropped_queries(zone):
     return firewall(zone, "prerouting priority raw", "iifname tercet0 udp dport 53 drop")
 
 
+def raw_table(zone):
+    """Docker 28 drops packets for each container's address unless they come from its bridge."""
+    template = "{{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}"
+    addresses = lab.docker(zone, "inspect", "-f", template, *containers(zone, "shop_web")).split()
+    rules = [f"ip daddr {each} iifname != tercet0 drop" for each in addresses]
+    return firewall(zone, "prerouting priority raw", *rules)
+
+
 def test_dropped_queries():
     """The status, the doctor, a metric and /serving all show the broken step."""
     with noticed(dropped_queries("a"), "node a: containers resolve no names", "drops them"):
@@ -132,11 +140,8 @@ def test_host_firewall():
 
 @pytest.mark.full
 def test_raw_table():
-    """Docker 28 drops packets for each container's address unless they come from its bridge."""
-    template = "{{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}"
-    addresses = lab.docker("b", "inspect", "-f", template, *containers("b", "shop_web")).split()
-    rules = [f"ip daddr {each} iifname != tercet0 drop" for each in addresses]
-    with noticed(firewall("b", "prerouting priority raw", *rules), "no task address on b", "raw table"):
+    """The tunnel works, and its packets for tasks are dropped."""
+    with noticed(raw_table("b"), "no task address on b", "raw table"):
         check(serving() == "ab", "a failure between the only two nodes withdraws neither")
 
 
@@ -203,3 +208,20 @@ def test_overload():
         throughout(20, "no step fails", lambda: not faults(), interval=1)
     check(traces() == before, "no request was counted, and Postgres has logged no client")
     wait_until_healthy()
+
+
+@pytest.mark.full
+@pytest.mark.lab(Shop(), reusable=False)
+def test_worker_with_wireguard():
+    """A worker proves every step too, and as a third node it shows whose fault a dropped packet is."""
+    join_worker("d", "a")
+    lab.tercet("scale", "shop/web=4")
+    lab.tercet("network", "encrypt")
+    steps = {"name", "service", "database:shop", "peer:a", "peer:b"}
+    wait_until("d has proven every step", lambda: set(paths()["d"].get("passed", [])) == steps)
+    wait_until_healthy()
+    with noticed(dropped_queries("d"), "node d: containers resolve no names"):
+        wait_until("d takes no visitors", lambda: fetch("d", 7480, "/serving")[0] == 503, seconds=5)
+    with noticed(raw_table("b"), "no task address on b", "raw table"):
+        wait_until("b alone takes no visitors", lambda: serving() == "a", seconds=10)
+        check(fetch("d", 7480, "/serving")[0] == 200, "d is not blamed")
