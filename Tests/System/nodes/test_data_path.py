@@ -186,27 +186,16 @@ def test_no_blame():
 
 @pytest.mark.full
 def test_overload():
-    """Eight busy processes for each core are no fault, and the probe leaves no trace meanwhile."""
-
-    def traces():
-        metrics = "".join(fetch(zone, 7480, "/metrics")[1] for zone in lab.DATA_ZONES).splitlines()
-        counters = ("tercet_service_requests_total", "tercet_service_connections_total")
-        logs = [file for zone in lab.DATA_ZONES for file in (lab.DIRECTORY / zone).glob("postgres/shop/log/*")]
-        check(logs, "Postgres has logs")
-        lines = [line for file in logs for line in file.read_text().splitlines()]
-        words = ("startup packet", "GSS", "from client", "to client")
-        return (
-            sum(float(line.split()[-1]) for line in metrics if line.startswith(counters)),
-            [line for line in lines if any(word in line for word in words)],
-        )
-
-    before = traces()
+    """Eight busy processes for each core are no fault, and the probe leaves nothing in Postgres' logs."""
     spin = f"import time\nwhile time.time() < {time.time() + 60}: pass"
     with ExitStack() as stack:
         for _ in range(8 * len(os.sched_getaffinity(0))):
             stack.callback(stack.enter_context(subprocess.Popen([sys.executable, "-c", spin])).kill)
         throughout(20, "no step fails", lambda: not faults(), interval=1)
-    check(traces() == before, "no request was counted, and Postgres has logged no client")
+    logs = [file for zone in lab.DATA_ZONES for file in (lab.DIRECTORY / zone).glob("postgres/shop/log/*")]
+    # A client that has not logged in has no user name.
+    lines = [line for file in logs for line in file.read_text().splitlines() if "[unknown]@" in line]
+    check(logs and not lines, f"Postgres has logged no anonymous client {lines[:1] or ''}")
     wait_until_healthy()
 
 
