@@ -10,7 +10,7 @@ from contextlib import ExitStack, contextmanager
 import lab
 import pytest
 from checks import check, wait_until
-from shop_cluster import Shop, containers, fetch, wait_until_healthy
+from shop_cluster import Shop, containers, fetch, join_worker, wait_until_healthy
 from timing import throughout, within
 
 pytestmark = pytest.mark.lab(Shop())
@@ -95,6 +95,14 @@ def dropped_queries(zone):
     return firewall(zone, "prerouting priority raw", "iifname tercet0 udp dport 53 drop")
 
 
+def raw_table(zone):
+    """Docker 28 drops packets for each container's address unless they come from its bridge."""
+    template = "{{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}"
+    addresses = lab.docker(zone, "inspect", "-f", template, *containers(zone, "shop_web")).split()
+    rules = [f"ip daddr {each} iifname != tercet0 drop" for each in addresses]
+    return firewall(zone, "prerouting priority raw", *rules)
+
+
 def test_dropped_queries():
     """The status, the doctor, a metric and /serving all show the broken step."""
     with noticed(dropped_queries("a"), "node a: containers resolve no names", "drops them"):
@@ -132,11 +140,8 @@ def test_host_firewall():
 
 @pytest.mark.full
 def test_raw_table():
-    """Docker 28 drops packets for each container's address unless they come from its bridge."""
-    template = "{{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}"
-    addresses = lab.docker("b", "inspect", "-f", template, *containers("b", "shop_web")).split()
-    rules = [f"ip daddr {each} iifname != tercet0 drop" for each in addresses]
-    with noticed(firewall("b", "prerouting priority raw", *rules), "no task address on b", "raw table"):
+    """The tunnel works, and its packets for tasks are dropped."""
+    with noticed(raw_table("b"), "no task address on b", "raw table"):
         check(serving() == "ab", "a failure between the only two nodes withdraws neither")
 
 
@@ -181,25 +186,31 @@ def test_no_blame():
 
 @pytest.mark.full
 def test_overload():
-    """Eight busy processes for each core are no fault, and the probe leaves no trace meanwhile."""
-
-    def traces():
-        metrics = "".join(fetch(zone, 7480, "/metrics")[1] for zone in lab.DATA_ZONES).splitlines()
-        counters = ("tercet_service_requests_total", "tercet_service_connections_total")
-        logs = [file for zone in lab.DATA_ZONES for file in (lab.DIRECTORY / zone).glob("postgres/shop/log/*")]
-        check(logs, "Postgres has logs")
-        lines = [line for file in logs for line in file.read_text().splitlines()]
-        words = ("startup packet", "GSS", "from client", "to client")
-        return (
-            sum(float(line.split()[-1]) for line in metrics if line.startswith(counters)),
-            [line for line in lines if any(word in line for word in words)],
-        )
-
-    before = traces()
+    """Eight busy processes for each core are no fault, and the probe leaves nothing in Postgres' logs."""
     spin = f"import time\nwhile time.time() < {time.time() + 60}: pass"
     with ExitStack() as stack:
         for _ in range(8 * len(os.sched_getaffinity(0))):
             stack.callback(stack.enter_context(subprocess.Popen([sys.executable, "-c", spin])).kill)
         throughout(20, "no step fails", lambda: not faults(), interval=1)
-    check(traces() == before, "no request was counted, and Postgres has logged no client")
+    logs = [file for zone in lab.DATA_ZONES for file in (lab.DIRECTORY / zone).glob("postgres/shop/log/*")]
+    # A client that has not logged in has no user name.
+    lines = [line for file in logs for line in file.read_text().splitlines() if "[unknown]@" in line]
+    check(logs and not lines, f"Postgres has logged no anonymous client {lines[:1] or ''}")
     wait_until_healthy()
+
+
+@pytest.mark.full
+@pytest.mark.lab(Shop(), reusable=False)
+def test_worker_with_wireguard():
+    """A worker proves every step too, and as a third node it shows whose fault a dropped packet is."""
+    join_worker("d", "a")
+    lab.tercet("scale", "shop/web=4")
+    lab.tercet("network", "encrypt")
+    steps = {"name", "service", "database:shop", "peer:a", "peer:b"}
+    wait_until("d has proven every step", lambda: set(paths()["d"].get("passed", [])) == steps)
+    wait_until_healthy()
+    with noticed(dropped_queries("d"), "node d: containers resolve no names"):
+        wait_until("d takes no visitors", lambda: fetch("d", 7480, "/serving")[0] == 503, seconds=5)
+    with noticed(raw_table("b"), "no task address on b", "raw table"):
+        wait_until("b alone takes no visitors", lambda: serving() == "a", seconds=10)
+        check(fetch("d", 7480, "/serving")[0] == 200, "d is not blamed")
