@@ -17,7 +17,9 @@ extension ClusterView {
       let done = tasks.count { $0.isDone && $0.revision == service.revision }
       return DrainInput.Service(
         name: name.description,
-        tasks: tasks.map { .init(slot: $0.slot, node: $0.node, hasEnded: $0.isDone || ended.contains($0.id)) },
+        tasks: tasks.map {
+          .init(slot: $0.slot, node: $0.node, hasEnded: $0.isDone || ended.contains($0.id))
+        },
         isJob: service.specification.job != nil, isUpdating: service.rollout?.isMoving == true,
         isPinned: state.pinnedNode(of: name) == node && done < state.desiredTasks(of: service))
     }

@@ -45,7 +45,8 @@ extension Manager {
         restore(snapshot, into: &effects)
       case .appended(_, let first, let count, _):
         guard isDecision else { break }
-        check(!isAwaitingDecision, "the leader decides only after its last decision is applied", into: &effects)
+        check(
+          !isAwaitingDecision, "the leader decides only after its last decision is applied", into: &effects)
         leading?.decidedThrough = first + Index(count) - 1
       case .refused(let token, let reason):
         refusal = reason

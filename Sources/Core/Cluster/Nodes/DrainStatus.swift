@@ -74,7 +74,9 @@ extension DrainInput {
     return service.tasks.filter { $0.node == node && !$0.hasEnded }.map { task in
       let name = "\(service.name).\(task.slot)"
       if service.isJob { return .runningJob(service.name) }
-      if service.tasks.contains(where: { $0.slot == task.slot && $0.node != node }) { return .movingTask(name) }
+      if service.tasks.contains(where: { $0.slot == task.slot && $0.node != node }) {
+        return .movingTask(name)
+      }
       return service.isUpdating ? .taskInRollout(name) : .unplacedTask(name)
     }
   }
