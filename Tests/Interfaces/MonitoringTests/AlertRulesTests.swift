@@ -80,7 +80,8 @@ struct AlertRulesTests {
   mutating func dataPath() {
     var node = NetworkStatus.Node(name: "a", subnet: "", tasks: 1, reaches: [])
     node.dataPath = .init(
-      passed: [], faults: [DataPathStatus.Fault.Step.name, .peer].map { .init(step: $0, message: "\($0)", remedy: "") })
+      passed: [],
+      faults: [DataPathStatus.Fault.Step.name, .peer].map { .init(step: $0, message: "\($0)", remedy: "") })
     status.network = .init(
       range: "", port: 1, mtu: 1, active: true, nodes: [node], services: [], notJoined: [])
     #expect(findings == [Finding("path:a", "data_path_broken", "node a: name")])
