@@ -174,14 +174,14 @@ def test_major_upgrade(site):
     site.stop_inserts()
     note("one")
     backup("create")
-    first = state()["stanza"]
+    first, label = state()["stanza"], listing()[0]["label"]
     # Debian 12's pgBackRest does not know Postgres 18, so the checks pass only without `backup:`.
     settings, site.settings = site.settings, {}
     site.deploy()
     cluster.tercet("db", "upgrade", NAME, "--to", "18")
     site.deploy(**settings)
     cluster.wait_until_replicated()
-    check_restores("one", options=("--to", "backup"))
+    check_restores("one", options=("--backup", label, "--to", "backup"))
     result = cluster.tercet("backup", "create", NAME, exit_codes=(0, 1))
     check(result.returncode == 0 or "too old for this Postgres" in result.stderr, "it backs up, or says why not")
     check(state()["stanza"] != first, "the new version has a stanza of its own")
