@@ -27,6 +27,7 @@ from backed_up import (
     wait_past_backups,
 )
 from checks import check
+from drill import has_problem
 from sessions import NAME
 from timing import within
 
@@ -180,10 +181,13 @@ def test_major_upgrade(site):
     site.deploy()
     cluster.tercet("db", "upgrade", NAME, "--to", "18")
     site.deploy(**settings)
+    within(30, "archiving needs a restart", lambda: has_problem("pending restart on a"), interval=0.2)
+    cluster.tercet("db", "restart", NAME, "--pending")
     cluster.wait_until_replicated()
     check_restores("one", options=("--backup", label, "--to", "backup"))
     result = cluster.tercet("backup", "create", NAME, exit_codes=(0, 1))
-    check(result.returncode == 0 or "too old for this Postgres" in result.stderr, "it backs up, or says why not")
+    if result.returncode:
+        within(10, "the status reports the failed backup", lambda: has_problem("the last backup failed"))
     check(state()["stanza"] != first, "the new version has a stanza of its own")
     cluster.tercet("db", "upgrade", NAME, "--rollback", "--confirm", NAME)
     cluster.wait_until_replicated()
