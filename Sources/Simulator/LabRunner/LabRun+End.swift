@@ -36,7 +36,7 @@ extension LabRun {
       Request.setDrained(false, $0.name)
     }
     if status.database(workload.login.name)?.paused == true {
-      requests.append(Request("resumeDatabase", ["database": workload.login.name]))
+      requests.append(Request("resumeDatabase", ["database": workload.login.name], disruption: .resume))
     }
     for request in requests { clients.submit(request, at: status.leader?.name ?? .c, with: goals.api) }
     return requests.first.map { "`\($0.summary)` is not applied" }
@@ -101,7 +101,11 @@ extension LabRun {
   var checks: ClientChecks {
     var history = clients.history.withLock { $0 }
     (history.disturbances, history.tasks) = (faults.disturbances, taskEvents)
-    return ClientChecks(history: history, limits: workload.limits)
+    var limits = workload.limits
+    let database = workload.stack(clients.desired.withLock { $0.release }).databases.first
+    // With an outside probe, a primary waits until that could have failed.
+    limits.relaxAfter = max(database?.relaxAfter?.inSeconds ?? .infinity, lab.layout.hasOutside ? 3.5 : 0)
+    return ClientChecks(history: history, limits: limits)
   }
 
   /// The lines of `deploy/lab.d/probe/run`.
@@ -217,11 +221,12 @@ extension LabRun {
   func summary(_ checks: ClientChecks) -> String {
     let history = checks.history
     let outage = checks.outages.map { $0.upperBound - $0.lowerBound }.max() ?? 0
+    let gap = checks.writeGaps.map { $0.upperBound - $0.lowerBound }.max() ?? 0
     return [
       "\(checks.acknowledgedRows) rows", "\(history.calls.count) API calls",
       "\(history.pages.count(where: \.isPurged)) pages purged (stale up to \((history.staleReads.map(\.age).max() ?? 0).tenths) s)",
       "\(history.visits.count { $0.error != nil }) of \(history.visits.count) requests failed",
-      "longest outage \(outage.tenths) s",
+      "longest outage \(outage.tenths) s", "longest gap in writes \(gap.tenths) s",
     ].joined(separator: ", ")
   }
 }

@@ -256,8 +256,8 @@ final class LabRun {
     case .database(.reinit):
       let node = ["node": observer.databaseMembers.last?.rawValue ?? ""]
       return [Request("reinitDatabase", database.merging(node) { $1 }, disruption: .failover)]
-    case .database(.pause): return [Request("pauseDatabase", database, disruption: .failover)]
-    case .database(.resume): return [Request("resumeDatabase", database)]
+    case .database(.pause): return [Request("pauseDatabase", database, disruption: .pause)]
+    case .database(.resume): return [Request("resumeDatabase", database, disruption: .resume)]
     case .database(.misconfigure): return [clients.deployment { $0.isMisconfigured = true }]
     case .release:
       guard let node = goals.currentStatus()?.service(ExampleStack.store)?.pin?.node else { return [] }

@@ -4,36 +4,20 @@ import Testing
 
 @Suite("Checks of a real run's history")
 struct ClientChecksTests {
-  private static func checks(needsDatabase: Bool = false, _ fill: (inout ClientHistory) -> Void)
-    -> ClientChecks
-  {
+  private static func checks(_ fill: (inout ClientHistory) -> Void) -> ClientChecks {
     var history = ClientHistory()
     fill(&history)
-    return ClientChecks(
-      history: history, limits: .init(recovery: 15, outage: 15, needsDatabase: needsDatabase))
+    return ClientChecks(history: history, limits: .init(recovery: 15, taskStart: 10, needsDatabase: false))
   }
 
-  private static func failed(needsDatabase: Bool = false, _ fill: (inout ClientHistory) -> Void) -> [Finding
-    .Check]
-  {
-    checks(needsDatabase: needsDatabase, fill).findings.map(\.check)
+  private static func failed(_ fill: (inout ClientHistory) -> Void) -> [Finding.Check] {
+    checks(fill).findings.map(\.check)
   }
 
   private static func write(_ zone: Zone, _ row: Int, _ times: ClosedRange<Double>, timeline: Int?)
     -> ClientHistory.Write
   {
     .init(zone: zone, rows: row...row, sent: times.lowerBound, answered: times.upperBound, timeline: timeline)
-  }
-
-  /// One a second from both zones, which fail within the given times.
-  private static func visits(failing: ClosedRange<Int>) -> [ClientHistory.Visit] {
-    (0..<60).flatMap { time in
-      Zone.data.map {
-        .init(
-          zone: $0, began: Double(time), ended: Double(time) + 0.1,
-          error: failing.contains(time) ? "503" : nil)
-      }
-    }
   }
 
   @Test("only an acknowledged row can be lost")
@@ -67,40 +51,6 @@ struct ClientChecksTests {
     #expect(history(claimsFresh: false, freshIn: [.a]).pageNotSeenFresh(purgedBy: 30)?.check == .noStalePage)
   }
 
-  @Test("a failed request needs a fault that can explain it")
-  func failedRequests() {
-    func failed(_ fault: Disturbance, needsDatabase: Bool = false, converged: Double? = nil) -> [Finding
-      .Check]
-    {
-      Self.failed(needsDatabase: needsDatabase) {
-        ($0.visits, $0.disturbances, $0.converged) = (Self.visits(failing: 30...31), [fault], converged)
-      }
-    }
-    let cut = Disturbance(zones: [.a, .b], began: 10, ended: 20, affectsWeb: true)
-    let deadManager = Disturbance(zones: [.a], began: 10, ended: 40, affectsWeb: false)
-    #expect(failed(cut) == [])
-    #expect(failed(cut, converged: 25) == [.noFailedRequest])
-    #expect(failed(Disturbance(zones: [.a], began: 1, ended: 10, affectsWeb: true)) == [.noFailedRequest])
-    #expect(failed(deadManager) == [.noFailedRequest])
-    #expect(failed(deadManager, needsDatabase: true) == [])
-  }
-
-  @Test("a deployment explains failed requests only until its rollout ends", arguments: [false, true])
-  func rollouts(isPlone: Bool) {
-    func failed(ends: [Double]) -> [Finding.Check] {
-      var history = ClientHistory()
-      history.calls = [
-        .init(zone: .a, summary: "deploy", called: 5, returned: 6, result: .done, disruption: .web)
-      ]
-      (history.visits, history.rolloutEnds) = (Self.visits(failing: 30...50), ends)
-      let limits = ClientChecks.Limits(recovery: isPlone ? 120 : 15, outage: 15, needsDatabase: isPlone)
-      return ClientChecks(history: history, limits: limits).findings.map(\.check)
-    }
-    #expect(failed(ends: []) == [])
-    #expect(failed(ends: [4, 48]) == [])
-    #expect(failed(ends: [20, 55]) == [.noFailedRequest, .shortOutage])
-  }
-
   @Test("a lab is used again only after a run that passed and left no fault")
   func reuse() {
     func isReusable(_ change: (inout LabOutcome) -> Void) -> Bool {
@@ -115,28 +65,6 @@ struct ClientChecksTests {
     #expect(!isReusable { $0.history.disturbances[0].ended = nil })
     #expect(!isReusable { $0.history.converged = nil })
     #expect(!isReusable { $0.isIntact = false })
-  }
-
-  @Test("a long outage needs faults in two zones")
-  func outages() {
-    func failed(_ zones: [Set<Zone>]) -> [Finding.Check] {
-      Self.failed {
-        $0.visits = Self.visits(failing: 10...30)
-        $0.disturbances = zones.map { Disturbance(zones: $0, began: 9, ended: 30, affectsWeb: true) }
-      }
-    }
-    #expect(failed([[.a]]) == [.shortOutage])
-    #expect(failed([[.a, .b], [.a, .c]]) == [.shortOutage])
-    #expect(failed([[.a], [.b]]) == [])
-  }
-
-  @Test("a long time of recovery does not excuse an outage long after two faults")
-  func outageAfterFaults() {
-    var history = ClientHistory()
-    history.visits = Self.visits(failing: 30...50)
-    history.disturbances = Zone.data.map { Disturbance(zones: [$0], began: 1, ended: 2, affectsWeb: true) }
-    let checks = ClientChecks(history: history, limits: .init(recovery: 120, outage: 15, needsDatabase: true))
-    #expect(checks.findings.map(\.check) == [.shortOutage])
   }
 
   @Test("a read may see a write that timed out, but not one that was refused or overwritten")

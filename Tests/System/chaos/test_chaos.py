@@ -27,6 +27,15 @@ for command in "vcl.load dropping $varnish/dropping.vcl" "vcl.use dropping"; do
   deploy/lab exec b varnishadm -t 60 -T 127.0.0.1:6082 -S "$varnish/secret" $command
 done
 """
+# For 15 s. The runner's visitors have not connected yet.
+BLOCKED_PORT = """
+for zone in a b; do
+  deploy/lab exec $zone nft 'table inet sabotage {
+    set ports { type inet_service; flags timeout; elements = { 8080 timeout 15s }; }
+    chain input { type filter hook input priority -10; iifname eth0 tcp dport @ports reject with tcp reset; }
+  }' || exit
+done
+"""
 
 
 def command(names, *options):
@@ -73,8 +82,7 @@ def test_scenario(played, name):
         raise Failure(own[0] if own else f"{name} has no result:\n{played}")
 
 
-def fails_with(sabotage, checks):
-    name = DEFAULT
+def fails_with(sabotage, checks, name=DEFAULT):
     with tempfile.TemporaryDirectory() as directory:
         code, output = play([name], "--after-setup", sabotage, "--output", directory)
         check(code == 1, "the run fails")
@@ -86,15 +94,27 @@ def fails_with(sabotage, checks):
 
 
 @pytest.mark.full
-def test_asynchronous_replication():
+def test_sabotage_asynchronous_commits():
     """With asynchronous commits, a failover loses rows and has two writers."""
     fails_with(ASYNCHRONOUS, ["no-lost-row", "one-writer"])
 
 
 @pytest.mark.full
-def test_dropped_purges():
+def test_sabotage_dropped_purges():
     """A cache that acknowledges purges and ignores them is found."""
     fails_with(DROPPING_CACHE, ["no-stale-page"])
+
+
+@pytest.mark.full
+def test_sabotage_no_failover():
+    """Writes that wait for the cut to end exceed the limit."""
+    fails_with("deploy/lab exec c tercet db pause shop", ["short-write-gap"])
+
+
+@pytest.mark.full
+def test_sabotage_blocked_port():
+    """A restart and a reinit excuse neither failed requests nor an outage."""
+    fails_with(BLOCKED_PORT, ["no-failed-request", "short-outage"], "database-restart-and-reinit")
 
 
 def traces(name):

@@ -5,12 +5,14 @@ import Simulation
 /// The checks of a finished run, from its clients' history alone.
 struct ClientChecks {
   struct Limits: Sendable {
-    /// For this many seconds after a fault's end, requests may still fail.
+    /// The longest that requests may fail after a fault's end, while the cluster has not recovered.
     var recovery: Double
-    /// The longest time without an answer from any zone, while the faults concern only one.
-    var outage: Double
+    /// The seconds that it takes to replace the service's tasks, if all were in the zone that has failed.
+    var taskStart: Double
     /// Whether a visitor's request needs the database, so that every fault can fail it.
     var needsDatabase: Bool
+    /// The seconds that commits wait for a lost secondary; infinite for `never`.
+    var relaxAfter = 5.0
   }
 
   /// The lab's `purge.maximumStalenessSeconds`, and two seconds for the reports that carry it.
@@ -23,14 +25,15 @@ struct ClientChecks {
   let limits: Limits
 
   var findings: [Finding] {
-    [twoWriters, stalePage, failedRequest, longOutage, repeatedWork].compactMap { $0 } + nonlinearRegisters
+    [twoWriters, stalePage, failedRequest, longOutage, longWriteGap, repeatedWork].compactMap { $0 }
+      + nonlinearRegisters
   }
 
   // MARK: Rows
 
   var acknowledgedRows: Int { acknowledged.reduce(0) { $0 + $1.rows.count } }
 
-  private var acknowledged: [ClientHistory.Write] { history.writes.filter { $0.timeline != nil } }
+  var acknowledged: [ClientHistory.Write] { history.writes.filter { $0.timeline != nil } }
 
   func lostRows(stored: Set<Int>, on zone: Zone) -> Finding? {
     let lost = acknowledged.filter { !$0.rows.allSatisfy(stored.contains) }
@@ -85,79 +88,6 @@ struct ClientChecks {
       isStale ? .noStalePage : .convergence,
       "\(zone) \(isStale ? "still serves the old" : "does not serve") \(page.path), whose purge was acknowledged at "
         + "\(page.changed.tenths) s (\(missing.count) such pages)")
-  }
-
-  // MARK: Visits
-
-  /// With their time of recovery, which ends early when the cluster has converged.
-  private func disturbances(recovery: Double) -> [Disturbance] {
-    let requests = history.calls.filter { $0.result != .refused && ($0.disruption ?? .none) != .none }.map {
-      call in
-      // A drain or an operation on the database goes on for an unknown time.
-      let end = call.disruption == .web ? history.rolloutEnds.first { $0 > call.returned } : nil
-      return Disturbance(
-        zones: [], began: call.called, ended: end, affectsWeb: call.disruption == .web,
-        preventsFailover: call.disruption == .failover)
-    }
-    let all = history.disturbances.map { ($0, recovery) } + requests.map { ($0, Self.rolloutGrace) }
-    return all.map { disturbance, recovery in
-      var extended = disturbance
-      let recovered = disturbance.ended.map { $0 + recovery } ?? .infinity
-      extended.ended = min(recovered, max(history.converged ?? .infinity, disturbance.ended ?? 0))
-      return extended
-    }
-  }
-
-  private var failedRequest: Finding? {
-    let excuses = disturbances(recovery: limits.recovery).filter { $0.affectsWeb || limits.needsDatabase }
-    let unexcused = history.visits.filter { visit in
-      visit.error != nil
-        && !excuses.contains { $0.began <= visit.ended && visit.began <= $0.ended ?? .infinity }
-    }
-    return unexcused.first.map { first in
-      Finding(
-        .noFailedRequest,
-        "\(unexcused.count) requests failed with no fault to explain it; the first in zone \(first.zone) at "
-          + "\(first.began.tenths) s: \(first.error ?? "")")
-    }
-  }
-
-  /// The times between two successful requests, to any zone, in which a request failed.
-  var outages: [ClosedRange<Double>] {
-    var outages: [ClosedRange<Double>] = []
-    var lastSuccess = 0.0
-    var lastFailure: Double?
-    for visit in history.visits.sorted(by: { $0.ended < $1.ended }) {
-      guard visit.error == nil else {
-        lastFailure = visit.ended
-        continue
-      }
-      if lastFailure != nil { outages.append(lastSuccess...visit.ended) }
-      (lastSuccess, lastFailure) = (visit.ended, nil)
-    }
-    return outages + (lastFailure.map { [lastSuccess...$0] } ?? [])
-  }
-
-  /// The cluster must survive the faults of any one zone. Time with faults in two zones does not count.
-  private var longOutage: Finding? {
-    // With Plone's whole time of recovery, two brief faults would excuse the rest of a run.
-    let disturbances = disturbances(recovery: min(limits.recovery, limits.outage))
-    for outage in outages where outage.upperBound - outage.lowerBound > limits.outage {
-      var counted = 0.0
-      for time in stride(from: outage.lowerBound, to: outage.upperBound, by: 0.1) {
-        let present = disturbances.filter { $0.began <= time && time <= $0.ended ?? .infinity }
-        let faults = present.filter { !$0.zones.isEmpty || $0.affectsWeb }
-        let isSingle = Zone.allCases.contains { zone in faults.allSatisfy { $0.zones.contains(zone) } }
-        let isExcused = limits.needsDatabase && present.contains(where: \.preventsFailover)
-        counted = isSingle && !isExcused ? counted + 0.1 : 0
-        guard counted > limits.outage else { continue }
-        return Finding(
-          .shortOutage,
-          "no zone answered from \(outage.lowerBound.tenths) s to \(outage.upperBound.tenths) s, of which more than "
-            + "\(Int(limits.outage)) s had faults in at most one zone")
-      }
-    }
-    return nil
   }
 
   // MARK: Tasks that end

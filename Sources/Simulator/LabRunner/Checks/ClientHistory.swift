@@ -64,6 +64,18 @@ package struct ClientHistory: Codable, Sendable {
     var task: String
   }
 
+  /// The status that a zone's manager gave while it had a quorum.
+  package struct Observation: Codable, Sendable {
+    var zone: Zone
+    var time: Double
+    /// The database takes writes, is in sync, and has no operation under way.
+    var isReplicated: Bool
+    /// All services run as desired.
+    var hasConverged: Bool
+    /// The zones in which a task of the workload's service serves.
+    var serving: [Zone]
+  }
+
   var writes: [Write] = []
   var calls: [Call] = []
   var visits: [Visit] = []
@@ -73,7 +85,9 @@ package struct ClientHistory: Codable, Sendable {
   var jobRecords: [JobRecord] = []
   var initialRegisters: [String: Int] = [:]
   var disturbances: [Disturbance] = []
-  /// When a manager was asked, and showed that no rollout was going on. Only after requests that may fail visitors.
+  /// In the order of their times.
+  var observations: [Observation] = []
+  /// When a manager was asked, and showed that no rollout was going on.
   var rolloutEnds: [Double] = []
   /// When all goals were met after the faults.
   var converged: Double?
@@ -81,23 +95,4 @@ package struct ClientHistory: Codable, Sendable {
   static func register(drained zone: Zone) -> String { "drained \(zone)" }
   /// A register with such a write is not checked.
   static let unknownValue = -1
-}
-
-/// A fault, or a request that may interrupt service.
-struct Disturbance: Codable, Sendable {
-  enum Disruption: String, Codable {
-    case none, database, web
-    /// The database cannot fail over.
-    case failover
-  }
-
-  /// A fault of a link belongs to either of its ends. Empty for a request.
-  var zones: Set<Zone>
-  var began: Double
-  /// Nil while it lasts.
-  var ended: Double?
-  /// Whether it can fail requests that need no database.
-  var affectsWeb: Bool
-  /// By design, the database does not fail over meanwhile.
-  var preventsFailover = false
 }

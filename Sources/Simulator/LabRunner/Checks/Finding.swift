@@ -7,6 +7,7 @@ package struct Finding: Error, Hashable, Sendable, CustomStringConvertible {
     case noStalePage = "no-stale-page"
     case noFailedRequest = "no-failed-request"
     case shortOutage = "short-outage"
+    case shortWriteGap = "short-write-gap"
     case jobRuns = "job-runs"
     case linearizable
     case noHalt = "no-halt"

@@ -38,7 +38,7 @@ final class Clients: Sendable {
       crew.start { self.readCache(of: zone) }
     }
     crew.start { self.edit() }
-    crew.start { self.watchRollouts() }
+    for zone in Zone.allCases { crew.start { self.watchRecovery(at: zone) } }
   }
 
   private func newClient() -> HTTPClient {
@@ -96,24 +96,28 @@ final class Clients: Sendable {
     }
   }
 
-  /// Notes when a stop-first deployment, a `forget` or a scaling to zero stops explaining failed requests.
-  private func watchRollouts() {
+  /// Notes the manager's status, from which the checks learn when a fault or a request stops explaining failures.
+  private func watchRecovery(at zone: Zone) {
     let api = OperatorAPI(layout) { self.crew.isStopping }
-    var turn = 0
-    while crew.sleep(0.5) {
-      let isOpen = history.withLock { history in
-        let end = history.rolloutEnds.last ?? -.infinity
-        return history.calls.contains { $0.disruption == .web && $0.result != .refused && $0.returned >= end }
-      }
-      guard isOpen else { continue }
-      turn += 1
+    while crew.sleep(1) {
       let asked = observer.now
-      // A forgotten node stops its old containers only when it comes back.
-      guard let status = api.status(at: Zone.allCases[turn % 3]), status.isCurrent, status.nodes.count == 3,
-        status.service(workload.service)?.desired != 0,
-        status.services.allSatisfy({ $0.converged || $0.name == CounterStack.service.description })
-      else { continue }
-      history.withLock { $0.rolloutEnds.append(asked) }
+      guard observer.manager(zone).isRunning, let status = api.status(at: zone), status.isCurrent else {
+        continue
+      }
+      let service = status.service(workload.service)
+      let seen = ClientHistory.Observation(
+        zone: zone, time: asked, isReplicated: status.database(workload.login.name)?.isSettled == true,
+        hasConverged: status.services.allSatisfy {
+          $0.converged || $0.name == CounterStack.service.description
+        },
+        serving: Zone.data.filter { service?.serves(in: $0) == true })
+      history.withLock { history in
+        let place = history.observations.lastIndex { $0.time <= asked }.map { $0 + 1 } ?? 0
+        history.observations.insert(seen, at: place)
+        // A forgotten node stops its old containers only when it comes back.
+        guard seen.hasConverged, status.nodes.count == 3, service?.desired != 0 else { return }
+        history.rolloutEnds.append(asked)
+      }
     }
   }
 

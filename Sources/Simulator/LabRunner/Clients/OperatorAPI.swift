@@ -15,20 +15,32 @@ struct Status: Decodable {
     struct Pin: Decodable { var node: Zone? }
     struct Job: Decodable {}
 
+    struct Task: Decodable {
+      var node: String
+      var phase: String
+    }
+
     var name: String
     var desired: Int
     var serving: Int
     var converged: Bool
     var pin: Pin?
     var job: Job?
+    var tasks: [Task]
+
+    func serves(in zone: Zone) -> Bool {
+      tasks.contains { $0.node == zone.rawValue && $0.phase == "serving" }
+    }
 
     private enum CodingKeys: String, CodingKey {
-      case name, serving, converged, pin, job
+      case name, serving, converged, pin, job, tasks
       case desired = "wanted"
     }
   }
 
   struct Database: Decodable {
+    struct Request: Decodable {}
+
     var name: String
     var mode: String
     var summary: String
@@ -36,6 +48,9 @@ struct Status: Decodable {
     var writable: Bool
     var replicated: Bool
     var paused: Bool?
+    var request: Request?
+
+    var isSettled: Bool { mode == "sync" && writable && replicated && request == nil }
   }
 
   struct Cache: Decodable {

@@ -20,6 +20,18 @@ final class Faults {
       default: false
       }
     }
+
+    var cause: Disturbance.Cause {
+      switch self {
+      case .power, .booting: .power
+      case .manager, .paused, .managerDisk: .manager
+      case .docker, .haproxy, .varnish: .server
+      case .internet: .internet
+      case .postgresFrozen, .postgresOverloaded: .postgresHung
+      case .postgresDisk: .postgresCrashed
+      case .cut, .quality: .link
+      }
+    }
   }
 
   struct Fault: Hashable {
@@ -66,7 +78,7 @@ final class Faults {
     disturbances.append(
       Disturbance(
         zones: zones, began: observer.now, affectsWeb: kind.affectsWeb,
-        preventsFailover: kind == .postgresOverloaded))
+        preventsFailover: kind == .postgresOverloaded, cause: kind.cause))
   }
 
   /// Returns whether the fault was active.
@@ -77,9 +89,10 @@ final class Faults {
     return true
   }
 
-  private func noteMoment(in zones: [Zone], affectsWeb: Bool) {
+  private func noteMoment(of cause: Disturbance.Cause, in zones: [Zone]) {
     disturbances += zones.map {
-      Disturbance(zones: [$0], began: observer.now, ended: observer.now, affectsWeb: affectsWeb)
+      Disturbance(
+        zones: [$0], began: observer.now, ended: observer.now, affectsWeb: cause == .server, cause: cause)
     }
   }
 
@@ -271,7 +284,7 @@ final class Faults {
   }
 
   private func crashContainer(in zones: [Zone]) -> Bool {
-    noteMoment(in: zones, affectsWeb: true)
+    noteMoment(of: .server, in: zones)
     // It fails where no container runs.
     let crashed = zones.filter { (try? lab.run("container", $0.rawValue, "crash")) != nil }
     if !crashed.isEmpty { observer.count(.crashes) }
@@ -289,7 +302,7 @@ final class Faults {
     case .varnish(_, .restart):
       for zone in zones { transitions[zone] = try lab.start(["varnish", zone.rawValue, "restart"]) }
     case .postgres(_, .crash):
-      noteMoment(in: zones, affectsWeb: false)
+      noteMoment(of: .postgresCrashed, in: zones)
       try lab.run(together: zones.map { ["postgres", $0.rawValue, "crash"] })
     case .postgres(_, .freeze): try begin(.postgresFrozen, in: zones) { ["postgres", $0, "freeze"] }
     case .postgres(_, .hang): try begin(.postgresFrozen, in: zones) { ["postgres", $0, "hang"] }

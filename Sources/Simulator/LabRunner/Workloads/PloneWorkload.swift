@@ -7,7 +7,7 @@ struct PloneWorkload: Workload {
   let service = ServiceName(stack: "plone", service: "backend")
   let host = "plone.example"
   let pace = Pace(visit: 1, edit: 4, reread: 3)
-  let limits = ClientChecks.Limits(recovery: 120, outage: 45, needsDatabase: true)
+  let limits = ClientChecks.Limits(recovery: 120, taskStart: 40, needsDatabase: true)
   let followsLoad = false
   private let layout: LabLayout
   private let deployed: Stack

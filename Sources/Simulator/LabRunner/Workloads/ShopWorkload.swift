@@ -12,7 +12,7 @@ struct ShopWorkload: Workload {
   let service = ExampleStack.web
   let host = "shop.example"
   let pace = Pace(visit: 0.2, edit: 0.25, reread: 2)
-  let limits = ClientChecks.Limits(recovery: 15, outage: 15, needsDatabase: false)
+  let limits = ClientChecks.Limits(recovery: 15, taskStart: 10, needsDatabase: false)
   let followsLoad = true
 
   /// Gives both engines one image under every name that the scenario can deploy.
