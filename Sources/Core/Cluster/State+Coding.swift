@@ -35,6 +35,7 @@ extension State: WireCodable {
     if recoveries > 0 { writer.field(16, recoveries) }
     writer.field(17, network)
     writer.entries(18, purgers) { $0.present(1, $1) }
+    writer.entries(105, ingresses) { $0.present(1, $1) }
     writer.repeated(19, volumeRecords.values)
     writer.entries(34, jobs) { $0.field(1, $1) }
     writer.entries(20, removedDatabases) { $0.present(1, $1) }
@@ -78,6 +79,7 @@ extension State: WireCodable {
       case 84: try reader.entry(into: &stackRecords) { key throws(WireError) in try key.string() }
       case 17: network = try reader.record()
       case 18: try reader.entry(into: &purgers) { key throws(WireError) in try key.string() }
+      case 105: try reader.entry(into: &ingresses) { key throws(WireError) in try key.string() }
       case 34: try reader.entry(into: &jobs) { key throws(WireError) in try key.record() }
       case 40: try reader.entry(into: &registryLogins) { key throws(WireError) in try key.string() }
       case 19:

@@ -33,6 +33,8 @@ public struct State: Hashable, Sendable {
   public internal(set) var purges = PurgeQueue()
   /// By stack.
   public internal(set) var purgers = SortedMap<String, Purger>()
+  /// By stack.
+  public internal(set) var ingresses = SortedMap<String, IngressState>()
   /// Nil until an operator enables it.
   public internal(set) var network: ClusterNetwork?
   public internal(set) var access = Access()

@@ -6,6 +6,7 @@ extension Stack: WireCodable {
     writer.repeated(2, services)
     writer.repeated(3, databases)
     writer.field(4, purger)
+    writer.field(105, ingress)
     writer.repeated(30, secrets ?? [])
     writer.field(40, images)
   }
@@ -15,6 +16,7 @@ extension Stack: WireCodable {
     var services: [Service] = []
     var databases: [DatabaseSpecification] = []
     var purger: Purger?
+    var ingress: Ingress?
     var secrets: [SecretDefinition] = []
     var images: StackImages?
     while let field = try reader.next() {
@@ -23,12 +25,14 @@ extension Stack: WireCodable {
       case 2: services.append(try reader.record())
       case 3: databases.append(try reader.record())
       case 4: purger = try reader.record()
+      case 105: ingress = try reader.record()
       case 30: secrets.append(try reader.record())
       case 40: images = try reader.record()
       default: throw reader.unknown(field)
       }
     }
     self.init(name: name, services: services, databases: databases, purger: purger)
+    self.ingress = ingress
     self.secrets = secrets.isEmpty ? nil : secrets
     self.images = images
   }

@@ -9,7 +9,7 @@ extension Stack {
   /// whether a secret's content was guessed.
   package var secretEffects: [StackEffect] {
     // `images` changes only this stack's logins and templates. The other parts have their functions below.
-    _ = Stack.init(name:services:databases:images:purger:secrets:)
+    _ = Stack.init(name:services:databases:images:purger:ingress:secrets:)
     let mounted = services.flatMap { $0.template.secrets ?? [] }
     return (secrets ?? []).map { .definesSecret($0.id) } + mounted.map { .readsSecret($0.id) }
       + databases.flatMap(\.secretEffects)
