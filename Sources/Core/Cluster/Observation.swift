@@ -5,6 +5,7 @@ public enum Observation: Hashable, Sendable {
   case database(DatabaseObservation)
   case cache(CacheObservation)
   case balancer(BalancerObservation)
+  case hold(HoldObservation)
   case network(NetworkObservation)
   case outside(OutsideReport)
   /// The machine shuts down.

@@ -20,6 +20,7 @@ extension Report: WireCodable {
     writer.field(58, outside)
     writer.field(64, isShuttingDown)
     writer.repeated(74, problems.tags)
+    if !holds.isEmpty { writer.field(100, holds) }
   }
 
   public init(from reader: inout WireReader) throws(WireError) {
@@ -36,6 +37,7 @@ extension Report: WireCodable {
     var lacksEngine = false
     var network: NetworkReport?
     var outside: OutsideReport?
+    var holds = HoldReport()
     var isShuttingDown = false
     while let field = try reader.next() {
       switch field {
@@ -51,6 +53,7 @@ extension Report: WireCodable {
       case 9: images.append(try reader.record())
       case 10: lacksEngine = try reader.bool()
       case 11: network = try reader.record()
+      case 100: holds = try reader.record()
       case 64: isShuttingDown = try reader.bool()
       case 58: outside = try reader.record()
       default: try reader.skip()
@@ -66,6 +69,7 @@ extension Report: WireCodable {
     self.problems = [Problem](messages: problems, tags: problemTags)
     self.images = images
     self.lacksEngine = lacksEngine
+    self.holds = holds
     self.network = network
     self.outside = outside
     self.isShuttingDown = isShuttingDown

@@ -252,5 +252,9 @@ public struct Manager: Sendable {
     let actions = reconciler.reconcile(
       state, others: others, wasAway: wasAway, isCatchingUp: isCatchingUp, at: now)
     for (id, action) in actions { effects.append(.perform(id, action)) }
+    if let events = reconciler.takeHoldNews() {
+      changes.needsPass = true
+      for event in events { effects.append(.event(event)) }
+    }
   }
 }

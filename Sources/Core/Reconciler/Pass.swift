@@ -7,7 +7,7 @@ package typealias ActionID = UInt64
 /// The inputs of one reconcile pass, besides the state. `Reconciler.reconcile` describes them.
 struct Pass {
   let others: [Report]
-  let facts: LocalFacts
+  var facts: LocalFacts
   let wasAway: Bool
   let isCatchingUp: Bool
   let now: Instant
@@ -28,6 +28,7 @@ struct LocalFacts {
   var isBalancerDown = false
   /// The node's database servers.
   var databases: [DatabaseObservation] = []
+  var holds = HoldReport()
 }
 
 /// The actions that one pass starts, numbered across all resources.

@@ -10,6 +10,9 @@ package struct Reconciler: Sendable {
   private var network: NetworkReconciler
   private var services: ServiceReconciler
   private var databases: DatabaseReconciler
+  /// It starts no actions: the load balancer gets its plan with the driver settings.
+  private var holds: RequestHolds
+  private var hasHoldNews = false
   /// The manager reaches it directly on the purge path, which must not wake the other resources.
   package var caches: CacheReconciler
   /// Only reported: the leader acts on it.
@@ -26,6 +29,7 @@ package struct Reconciler: Sendable {
     network = NetworkReconciler(node: node)
     services = ServiceReconciler(node: node, cluster: cluster)
     databases = DatabaseReconciler(node: node)
+    holds = RequestHolds(node: node)
     caches = CacheReconciler(node: node)
   }
 
@@ -49,10 +53,31 @@ package struct Reconciler: Sendable {
     var batch = ActionBatch(nextID: nextID, nextPass: now + .seconds(1))
     network.run(pass, state, into: &batch)
     services.run(pass, state, into: &batch)
-    databases.run(pass, state, into: &batch)
+    runDatabases(pass, state, into: &batch)
     caches.run(pass, state, into: &batch)
     (nextID, nextPass) = (batch.nextID, batch.nextPass)
     return batch.actions
+  }
+
+  /// A planned stop waits for this node's own hold, and that follows the stop.
+  private mutating func runDatabases(_ pass: Pass, _ state: State, into batch: inout ActionBatch) {
+    let (plan, report) = (holds.plan, holds.report)
+    let balancing = pass.facts.isBalancerDown ? nil : services.balancing
+    var pass = pass
+    holds.update(pass, state, stops: report.stops, balancing: balancing)
+    pass.facts.holds = holds.report
+    databases.run(pass, state, into: &batch)
+    holds.update(pass, state, stops: databases.plannedStops.values.map(\.stop), balancing: balancing)
+    if holds.plan != plan || holds.report != report { hasHoldNews = true }
+    if !holds.report.isEmpty { batch.nextPass = min(batch.nextPass, pass.now + .milliseconds(100)) }
+  }
+
+  /// The events of planned stops; nil unless a stop or a hold has changed since the last call. After a change
+  /// the report and the driver settings are due at once.
+  package mutating func takeHoldNews() -> [ClusterEvent]? {
+    guard hasHoldNews else { return nil }
+    defer { (hasHoldNews, databases.events) = (false, []) }
+    return databases.events
   }
 
   /// The next actions on the caches alone.
@@ -91,6 +116,7 @@ package struct Reconciler: Sendable {
       defer { outside = result }
       return outside != result
     }
+    if case .hold(let seen) = observation { return holds.take(seen) }
     if case .shutdown = observation {
       defer { isShuttingDown = true }
       return !isShuttingDown
@@ -110,6 +136,7 @@ package struct Reconciler: Sendable {
     services.contribute(to: &report, &problems, state, facts)
     network.contribute(to: &report, &problems, state, facts)
     if state.featureLevel >= .passesOverUnknownFields { report.outside = outside }
+    report.holds = holds.report
     report.isShuttingDown = isShuttingDown && state.featureLevel >= .drainsAtShutdown
     report.problems = problems.all(on: report.description.name)
   }
@@ -124,6 +151,7 @@ package struct Reconciler: Sendable {
   package mutating func changedDriverSettings(_ state: State) -> DriverSettings? {
     var settings = DriverSettings()
     databases.configure(&settings, state)
+    settings.hold = holds.plan
     settings.dataPath = network.network.dataPathTargets
     settings.caches = caches.serviceCaches(state, containers: services.containers)
     guard settings != driverSettings else { return nil }

@@ -14,6 +14,7 @@ public actor LoadBalancer {
   /// The current worker.
   let worker: Worker
   let master: Master
+  public nonisolated let holder: RequestHolder
   /// Used unless the running HAProxy has a token.
   private let newToken = Int.random(in: 1 << 60 ... .max)
   /// The configuration that this process last applied.
@@ -23,14 +24,17 @@ public actor LoadBalancer {
   public init(configuration: Configuration, group: any EventLoopGroup, logger: Logger) {
     self.configuration = configuration
     self.logger = logger
-    worker = Worker(
+    let worker = Worker(
       socket: RuntimeSocket(
         path: configuration.adminSocket, timeoutMilliseconds: configuration.timeoutMilliseconds, group: group)
     )
-    master = Master(
+    let master = Master(
       socket: RuntimeSocket(
         path: configuration.masterSocket, timeoutMilliseconds: configuration.timeoutMilliseconds, group: group
       ))
+    self.worker = worker
+    self.master = master
+    holder = RequestHolder(worker: worker, master: master, logger: logger)
   }
 
   /// Makes HAProxy balance exactly this.
@@ -143,6 +147,7 @@ extension LoadBalancer {
       rendering.variables[database.effectiveVariable] =
         database.effective(given: rendering.variables).rawValue
     }
+    rendering.hold = holder.settings
     return rendering
   }
 

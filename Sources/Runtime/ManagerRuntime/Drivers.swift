@@ -85,6 +85,7 @@ public struct Drivers: Sendable {
   func configure(_ settings: DriverSettings) {
     databases?.watch(settings.databases)
     databases?.hurry(settings.pollsDatabasesFast)
+    balancer?.holder.hold(settings.hold)
     if let endpoints = settings.caches { caches?.set(endpoints) }
     network?.dataPath.configure(settings.dataPath)
   }
@@ -99,6 +100,7 @@ public struct Drivers: Sendable {
       if let network { group.addTask { await network.dataPath.run(report) } }
       if let outside { group.addTask { await outside.run(report) } }
       if let balancer { group.addTask { await watch(balancer, report) } }
+      if let balancer { group.addTask { await balancer.holder.run { report(.hold($0)) } } }
     }
   }
 

@@ -11,6 +11,11 @@ extension RandomValues {
     report.problems = list { $0.problem() }
     report.images = list { $0.imageReport() }
     report.lacksEngine = bool()
+    let stop = PlannedStop.ID(database: "db", epoch: uint(), request: uint(), isPrimary: bool())
+    report.holds.stops = list { PlannedStop(id: stop, phase: $0.bool() ? .preparing : .draining) }
+    report.holds.holds = list {
+      .init(stop: stop, services: [ServiceName(stack: "a", service: "b")], running: $0.bool() ? nil : 0)
+    }
     report.isShuttingDown = bool()
     report.network = optional { $0.networkReport() }
     report.outside = optional { OutsideReport(isReachable: $0.bool(), detectionTime: $0.duration()) }

@@ -149,6 +149,9 @@ public struct Worker: Sendable {
     }
     if latest.purges.last != state.purges.last { reconciler.caches.cachesNeedPass = true }
     if update.delta.changesState { needsPass = true }
+    if update.reports.contains(where: { $0.holds != others[$0.description.name]?.holds ?? HoldReport() }) {
+      needsPass = true
+    }
     (state, others, leadership, confirmedAt) = (latest, inbox.reports, sender, now)
     isBehindOnPurges = update.delta.isBehind
     adopt(state.managers, into: &effects)
@@ -220,6 +223,7 @@ public struct Worker: Sendable {
         let fresh = silence(at: now) < control.nodeHeardWithin ? otherReports : []
         actions = reconciler.reconcile(
           state, others: fresh, wasAway: isUnsure, isCatchingUp: isUnsure, at: now)
+        if reconciler.takeHoldNews() != nil { needsPass = true }
       } else if reconciler.caches.cachesNeedPass || now >= reconciler.caches.nextCachePass {
         actions = reconciler.reconcileCaches(state, at: now)
       }

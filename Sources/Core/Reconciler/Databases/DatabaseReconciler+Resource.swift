@@ -27,6 +27,7 @@ extension DatabaseReconciler: ResourceReconciler {
   }
 
   mutating func plan(_ pass: Pass, _ state: State, _ desired: inout [Action]) {
+    planStops(pass, state, &desired)
     reconcileDatabases(state, others: pass.others, at: pass.now, &desired)
     reconcileBackups(state, &desired)
   }

@@ -2,6 +2,7 @@
 package enum ServiceLabel: String, CaseIterable, Sendable {
   case backupFirst = "tercet.backup-first"
   case cache = "tercet.cache"
+  case hold = "tercet.hold"
   case httpPorts = "tercet.http-ports"
   case jobStartDeadline = "tercet.job.start-deadline"
   case metricsPath = "tercet.metrics.path"
@@ -26,6 +27,7 @@ package enum ServiceLabel: String, CaseIterable, Sendable {
     switch known {
     case .backupFirst: return .startsBackup(database: label.value)
     case .cache: return label.value == "false" ? nil : .cache(service: service, port: label.value)
+    case .hold: return nil
     case .uptimePushSecret: return .usesSecret(SecretID(.secret, label.value))
     case .httpPorts, .jobStartDeadline, .metricsPath, .metricsPort, .movable, .proxyProtocol, .tcpPorts,
       .uptimeInterval, .uptimePush, .uptimeTimeout, .uptimeURL:

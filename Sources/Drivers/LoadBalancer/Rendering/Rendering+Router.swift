@@ -61,6 +61,7 @@ extension Rendering {
     section("frontend tercet:router") {
       "bind \(localSocket("router")) accept-proxy"
       receiveRoute
+      restoreHeldPort
       for tier in Route.Tier.allCases { "acl \(tier) \(hasServers(tier))" }
       "acl exhausted var(txn.hops) -m int ge \(Self.hopLimit)"
       waitForChecks
@@ -70,6 +71,7 @@ extension Rendering {
       "http-after-response set-status 425 if { res.hdr(\(Self.unansweredHeader)) -m found }"
       "unique-id-format %[var(sess.route)]/%[var(sess.mode)]/%[var(txn.hops),add(1)]"
       "use_backend tercet:relay:%[var(sess.mode)] if { stopping } !exhausted"
+      useHold
       use(.local, if: "local { var(txn.hops) -m int le \(Self.hopLimit) }")
       use(.zone, if: "zone !exhausted")
       use(.remote, if: "remote !exhausted")

@@ -62,7 +62,7 @@ extension Problem {
     case .databaseUnsafe: "Apply the remedy in the message."
     case .databaseCollationMismatch:
       "Run the same system release on both nodes, then rebuild the indexes on text with REINDEX."
-    case .databaseWarning: "Follow the message. A warning about cancelled commits ends after an hour."
+    case .databaseWarning: "Follow the message. A warning about commits or requests ends after an hour."
     case .databasePaused: "When the work on it is done, run `tercet db resume \(subject)`."
     case .databaseParametersRejected: "Correct the parameters in the stack file, and deploy it."
     case .databaseRestartPending: "Restart it at a quiet time: the primary's clients are disconnected."

@@ -26,12 +26,21 @@ extension ViewReader {
         .init(id: $0.id, state: $0.rejection == nil ? .validating : .rejected, reason: $0.rejection)
       },
       request: database.request.map { .init(id: $0.id, kind: $0.kind.name, nodes: $0.nodes) })
+    if let text = heldRequests(of: name) { status.summary += "; \(text)" }
     if status.promotionObstacle != nil { status.replicated = false }
     status.upgrade = database.upgrade.map(DatabaseUpgradeStatus.init)
     status.vacuumStartedMilliseconds = database.vacuum.map { $0.startedAt &* 1_000 }
     status.vacuumFinishedMilliseconds = database.vacuum?.finishedAt.map { $0 &* 1_000 }
     status.backup = backupStatus(of: database)
     return status
+  }
+
+  /// Nil unless a planned stop holds requests.
+  private func heldRequests(of database: String) -> String? {
+    let holds = state.nodes.keys.flatMap { freshReport(of: $0)?.holds.holds ?? [] }
+    let services = Set(holds.filter { $0.stop.database == database }.flatMap(\.services))
+    guard !services.isEmpty else { return nil }
+    return "holding requests to " + services.sorted().map(\.description).joined(separator: ", ")
   }
 
   private func isWritable(_ database: Database) -> Bool {

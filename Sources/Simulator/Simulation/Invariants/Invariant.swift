@@ -54,6 +54,11 @@ public enum Invariant: String, Hashable, CaseIterable, Sendable {
   case fencesRise = "fences-rise"
   /// A replaced primary rejects clients within 3 s, whatever becomes of its manager.
   case replacedPrimaryFenced = "replaced-primary-fenced"
+  /// A switchover or restart stops a primary only when its clients' requests are held and the running ones
+  /// have finished, or after the limit. A node releases them only when its route leads to a primary.
+  case plannedStopsAreHeld = "planned-stops-are-held"
+  /// Only services that use the database are held, and for a limited time.
+  case holdsAreBounded = "holds-are-bounded"
   /// Data that could follow its primary is not rewound or copied, unless an operator asks for it.
   case copyNeedsEvidence = "copy-needs-evidence"
   /// With a quorum and an intact copy, a database becomes writable, or the status names a command that is accepted.

@@ -134,7 +134,9 @@ extension ClusterSimulation {
         violate(.assertionsHold, "on \(machines[index].name), this is false: \(invariant)")
       case .managers(_, let removed): machines[index].refused = removed
       case .renewLease(let database): renewLease(of: database, on: index)
-      case .configureDrivers(let settings): machines[index].process?.drivers = settings
+      case .configureDrivers(let settings):
+        machines[index].process?.drivers = settings
+        setHold(settings.hold, on: index)
       case .changed: if checksDrains { checkDrains(seenBy: index) }
       }
     }

@@ -103,6 +103,8 @@ struct Process: Sendable {
   @Boxed var manager: Manager
   /// As the manager last told its drivers; they end with the process.
   var drivers = DriverSettings()
+  /// HAProxy ends it soon after the process has ended.
+  var hold = HoldModel()
 }
 
 /// The properties of a manager that the simulation reads after each step. They are cached because reading

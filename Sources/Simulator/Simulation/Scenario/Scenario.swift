@@ -263,6 +263,8 @@ extension Scenario {
       case rollbacks = "upgrade-rollbacks"
       /// How often a primary's guard began to reject clients.
       case fences
+      /// Planned stops of a primary during which no request ran.
+      case holds
       /// The longest that an acknowledged commit waited, in milliseconds.
       case longestCommit = "longest-commit-ms"
       /// Due times of the cron job that started a container, were missed, or were skipped.

@@ -46,6 +46,7 @@ extension ClusterSimulation {
       checkSecrets(of: launch)
     }
     if case .database(let action) = action, action.step.background == nil {
+      checkHolds(before: action, on: index)
       let begun = begunEpochs[action.specification.name]?[index] ?? 0
       begunEpochs[action.specification.name, default: [:]][index] = max(begun, action.epoch)
     }
@@ -276,6 +277,7 @@ extension ClusterSimulation {
       tell(.cache(seen), of: "cache", on: index)
     }
     observeContained(on: index)
+    observeHold(on: index)
     if node.runsBalancer {
       let isDown = machines[index].balancer.isDown
       tell(
