@@ -242,8 +242,8 @@ let package = Package(
     module(
       "SwarmAPI",
       [
-        "Manager", "Cluster", "Raft", "DockerEngine", nio, nioHTTP1, nioPosix, crypto, collections, logging,
-        lifecycle,
+        "APIDocuments", "StackFile", "Manager", "Cluster", "Raft", "DockerEngine", nio, nioHTTP1, nioPosix,
+        crypto, collections, logging, lifecycle,
       ]),
     module(
       "Monitoring",
@@ -319,7 +319,12 @@ let package = Package(
     tests("ClusterAuthority", [x509, asn1, subprocess, system]),
     tests("Peers", ["Eventually", "ClusterAuthority", "Raft", nio, nioPosix, nioSSL, logging]),
     tests("DockerEngine", ["Eventually", "Cluster", "Raft", logging]),
-    tests("SwarmAPI", ["Mutation", "Eventually", "Manager", "Cluster", "Raft", nio, nioHTTP1, logging]),
+    tests(
+      "SwarmAPI",
+      [
+        "Mutation", "Eventually", "APIDocuments", "StackFile", "Manager", "Cluster", "Raft", nio, nioHTTP1,
+        logging,
+      ]),
     tests("PostgresServer", ["Eventually", "FreePorts", "Cluster", "Raft", logging]),
     tests("VarnishCache", ["Eventually", "FreePorts", "Cluster", "Raft", nio, nioPosix, nioHTTP1, logging]),
     tests("LoadBalancer", ["Eventually", "FreePorts", "Cluster", "Raft", nio, nioPosix, nioHTTP1, logging]),

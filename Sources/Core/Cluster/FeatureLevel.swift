@@ -105,6 +105,7 @@ extension Intent {
     case .deploy(let stack) where stack.needsFullFormat: .fullStackFormat
     case .deploy(let stack): stack.hasNetworkFields ? .clusterNetwork : .first
     case .managerStep(.disk), .managerStep(.completed): .first
+    case .edit: .verifiedEffects
     case .remove, .scale, .promote, .purge, .drain, .activate, .managers, .recovery, .register, .health,
       .assign,
       .rollout, .cachePositions, .raise:

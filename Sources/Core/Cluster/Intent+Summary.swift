@@ -17,6 +17,7 @@ extension Intent {
     case .rollBack(let service): "roll back \(service)"
     case .restart(let service): "restart \(service)"
     case .label(let change): change.summary
+    case .edit(let edit): edit.summary
     case .promote(let database): "promote database \(database)"
     case .takeOver(let database, let node): "database \(database): \(node) takes over with what it holds"
     case .databaseChange(let database, let change): "database \(database): \(change.summary)"

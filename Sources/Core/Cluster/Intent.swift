@@ -8,6 +8,8 @@ public enum Intent: Hashable, Sendable {
   case rollBack(ServiceName)
   case restart(ServiceName)
   case label(LabelChange)
+  /// From the Swarm API.
+  case edit(Edit)
   case promote(database: String)
   /// Makes the node's possibly incomplete copy the primary, because the complete copy is permanently lost.
   case takeOver(database: String, on: String)

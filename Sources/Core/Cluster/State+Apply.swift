@@ -55,6 +55,7 @@ extension State {
     case .rollBack(let service): rollBack(service)
     case .restart(let service): restart(service, at: index)
     case .label(let change): self.change(change)
+    case .edit(let edit): perform(edit: edit, at: index, time: proposal.wallClockMilliseconds)
     case .promote(let database): promote(database)
     case .takeOver(let database, let node): takeOver(database, on: node)
     case .databaseChange(let database, let change): self.change(database: database, change, at: index)
@@ -100,7 +101,7 @@ extension Intent {
   /// Whether it may change tasks or the labels of their services.
   fileprivate var movesTasks: Bool {
     switch self {
-    case .deploy, .remove, .assign, .done, .failed, .job, .release: true
+    case .deploy, .edit, .remove, .assign, .done, .failed, .job, .release: true
     default: false
     }
   }

@@ -40,6 +40,7 @@ extension State: WireCodable {
     writer.entries(34, jobs) { $0.field(1, $1) }
     writer.entries(20, removedDatabases) { $0.present(1, $1) }
     writer.repeated(30, secrets.values)
+    writer.entries(130, objectLabels) { $0.present(1, $1) }
     writer.entries(40, registryLogins) { $0.present(1, $1) }
     if access != Access() { writer.field(64, access) }
     writer.entries(84, stackRecords) { $0.present(1, $1) }
@@ -77,6 +78,7 @@ extension State: WireCodable {
       case 16: recoveries = try reader.uint()
       case 64: access = try reader.record()
       case 84: try reader.entry(into: &stackRecords) { key throws(WireError) in try key.string() }
+      case 130: try reader.entry(into: &objectLabels) { key throws(WireError) in try key.string() }
       case 17: network = try reader.record()
       case 18: try reader.entry(into: &purgers) { key throws(WireError) in try key.string() }
       case 105: try reader.entry(into: &ingresses) { key throws(WireError) in try key.string() }

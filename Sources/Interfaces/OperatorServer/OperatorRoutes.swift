@@ -20,7 +20,7 @@ struct OperatorRoutes {
   var monitoring: (any MonitoringGateway)?
 
   func add(to router: Router<OperatorContext>) {
-    route(router, .get, "/v1/logs/{stack}/{service}", for: .deployer, getLogs)
+    route(router, .get, "/v1/logs/{stack}/{service}", for: .logReader, getLogs)
     addEngineRoutes(to: router)
     addMonitoringRoutes(to: router)
     guard !configuration.isWorker else { return }

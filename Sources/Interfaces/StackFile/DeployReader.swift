@@ -28,6 +28,9 @@ enum DeployReader {
     if ["tercet.movable", "tercet.hold"].contains(label.name), !["true", "false"].contains(label.value) {
       element.error("`\(label.value)` is neither `true` nor `false`")
     }
+    if label.name == ServiceLabel.swarmAPI.rawValue, !["read", "write"].contains(label.value) {
+      element.error("`\(label.value)` is neither `read` nor `write`")
+    }
     guard label.name == Service.cacheLabel, Service.cachePort(of: label.value) == nil else { return }
     element.error(
       "`\(label.value)` is not a valid Varnish CLI port",

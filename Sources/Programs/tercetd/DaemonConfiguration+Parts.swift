@@ -77,10 +77,14 @@ extension DaemonConfiguration {
   }
 
   /// Nil on a node without Docker.
-  func swarmServer(runtime: ManagerRuntime, drivers: Drivers, logger: Logger) -> SwarmServer? {
+  func swarmServer(runtime: ManagerRuntime, drivers: Drivers, store: CredentialStore, logger: Logger)
+    -> SwarmServer?
+  {
     guard let docker, let engine = drivers.containers else { return nil }
+    let gateway = SwarmCluster(runtime: runtime, node: name, cluster: cluster, members: members, store: store)
     return SwarmServer(
-      engineSocket: docker.socket, logger: logger, view: runtime.view, provide: engine.provideSwarmSocket)
+      engineSocket: docker.socket, logger: logger, view: runtime.view, gateway: isWorker ? nil : gateway,
+      provide: engine.provideSwarmSocket)
   }
 
   /// Nil on a node without Docker, or one that keeps all images.

@@ -20,7 +20,7 @@ ROUTES = {
     "GET /v1/inspection": READERS,
     "GET /v1/secrets": "deployer admin",
     "GET /v1/stacks/blog": "deployer admin",
-    "GET /v1/logs/blog/web": "deployer admin",
+    "GET /v1/logs/blog/web": "deployer admin manager",
     "POST /v1/intents": "deployer admin",
     "POST /v1/plan": "deployer admin",
     "POST /v1/images/inspect": "deployer admin",

@@ -87,7 +87,7 @@ public struct Policy {
   {
     let (old, new) = (Reach(of: stack, in: before), Reach(of: stack, in: after))
     let held = Set(old.desired.map(\.key))
-    let kept = isDeployed ? held.filter { $0.container == nil } : held
+    let kept = isDeployed ? held.filter { $0.container == nil && $0.effect != .writesSwarmAPI } : held
     func refusal(of items: [Reach.Item], besides known: Set<Reach.Key>) -> String? {
       for item in items where !known.contains(item.key) {
         if let reason = self.refusal(of: item.effect, in: stack, ownership, after: after) {
@@ -144,6 +144,7 @@ public struct Policy {
         "changing its backup, or a secret of it,", unless: backup == nil && !before.databases.has(database))
     case .cache: return privilege("a new cache, whose health decides that of its zone,")
     case .purger: return privilege("a new purger")
+    case .writesSwarmAPI: return "write access to the Swarm API is an admin's, so only an admin deploys this stack"
     case .unknownLabel(let label): return privilege("the unknown label \(label.name)")
     }
   }
@@ -163,6 +164,7 @@ extension Intent {
     case .remove(let stack): .stack(stack)
     case .scale(let service, _), .rollBack(let service), .restart(let service): .stack(service.stack)
     case .job(let service, let change): change.isRequest ? .stack(service.stack) : .cluster
+    case .edit: .cluster
     case .secret(.stage(let secret)): .secret(secret.id)
     case .secret, .label, .promote, .takeOver, .databaseChange, .backup, .purge, .drain, .activate, .forget,
       .release, .managers, .network, .access, .recovery, .register, .health, .shutdown, .assign, .done,

@@ -168,6 +168,7 @@ extension State {
       let isRotation =
         switch proposal.intent {
         case .secret: true
+        case .edit(let edit): edit.changesSecret
         case .deploy(let stack): stack.name != name.stack
         default: false
         }

@@ -65,7 +65,7 @@ extension State {
   }
 
   /// With the version of each mount, and with the databases' values.
-  private func resolved(_ stack: Stack) throws(SecretRefusal) -> Stack {
+  func resolved(_ stack: Stack) throws(SecretRefusal) -> Stack {
     var stack = stack.resolvingSecretVersions { secrets[$0]?.current }
     for service in stack.services {
       let mounts = service.template.secrets ?? []
@@ -243,7 +243,7 @@ extension ServiceState {
   }
 }
 
-private struct SecretRefusal: Error {
+struct SecretRefusal: Error {
   let reason: String
 
   init(_ reason: String) { self.reason = reason }

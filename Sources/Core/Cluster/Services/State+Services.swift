@@ -34,7 +34,8 @@ extension State {
     return (services, databases, stacks, purgers) == before ? .unchanged : .accepted
   }
 
-  private func refusal(of stack: Stack) -> String? {
+  /// - Parameter isWhole: false while the stack arrives service by service, and one may name a later one.
+  func refusal(of stack: Stack, isWhole: Bool = true) -> String? {
     guard isValidName(stack.name) else { return "\(stack.name) is not a valid name for a stack" }
     for (first, second) in zip(stack.services, stack.services.dropFirst()) where first.name == second.name {
       return "service \(first.name) appears twice in stack \(stack.name)"
@@ -116,7 +117,7 @@ extension State {
     }?.0
   }
 
-  private mutating func deploy(_ service: Service, as name: ServiceName, at index: Index) {
+  mutating func deploy(_ service: Service, as name: ServiceName, at index: Index) {
     guard var state = services[name] else {
       services[name] = ServiceState(specification: service, revision: index)
       return
@@ -145,7 +146,7 @@ extension State {
     return .accepted
   }
 
-  private mutating func removeService(_ name: ServiceName) {
+  mutating func removeService(_ name: ServiceName) {
     services[name] = nil
     tasks.removeAll { $1.service == name }
   }

@@ -9,6 +9,7 @@ package enum ServiceLabel: String, CaseIterable, Sendable {
   case metricsPort = "tercet.metrics.port"
   case movable = "tercet.movable"
   case proxyProtocol = "tercet.proxy-protocol"
+  case swarmAPI = "tercet.swarm-api"
   case tcpPorts = "tercet.tcp-ports"
   case uptimeInterval = "tercet.uptime.*.interval"
   case uptimePush = "tercet.uptime.*.push"
@@ -28,6 +29,7 @@ package enum ServiceLabel: String, CaseIterable, Sendable {
     case .backupFirst: return .startsBackup(database: label.value)
     case .cache: return label.value == "false" ? nil : .cache(service: service, port: label.value)
     case .hold: return nil
+    case .swarmAPI: return label.value == "write" ? .writesSwarmAPI : nil
     case .uptimePushSecret: return .usesSecret(SecretID(.secret, label.value))
     case .httpPorts, .jobStartDeadline, .metricsPath, .metricsPort, .movable, .proxyProtocol, .tcpPorts,
       .uptimeInterval, .uptimePush, .uptimeTimeout, .uptimeURL:

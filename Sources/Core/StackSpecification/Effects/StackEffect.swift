@@ -18,6 +18,8 @@ package enum StackEffect: Hashable, Sendable {
   case cache(service: String, port: String)
   /// The stack's containers may add purges to the cluster's queue.
   case purger
+  /// The stack's containers may change the whole cluster through the Swarm API.
+  case writesSwarmAPI
   /// A `tercet.` label that `ServiceLabel` lacks.
   case unknownLabel(Setting)
 }

@@ -9,6 +9,9 @@ extension ViewReader {
     }
     let stacks = state.stacks.compactMap(stack(named:)).map { stack in
       var stack = stack.withoutLocalPins
+      // Docker's client can remove a purger's cache, and an import would refuse the purger without it.
+      let cache = stack.purger?.cache
+      if !stack.services.contains(where: { $0.name == cache }) { stack.purger = nil }
       let logins = state.logins(ofStack: stack.name)
       stack.images = logins.isEmpty ? nil : StackImages(logins: logins)
       stack.secrets = stack.secrets?.map { definition($0.id, $0.version) }

@@ -35,12 +35,14 @@ extension SwarmView {
     let template = service.template(of: task.revision) ?? service.specification.template
     let status = status(of: task)
     let run = state.run(of: task)
+    // Swarm counts a job's slots from 0, and its client's progress display relies on that.
+    let slot = run == nil ? task.slot : task.slot - 1
     let ports = template.ports.filter { $0.mode == .host }.map(\.swarmDocument)
     return metadata(id: task.id.description, created: task.id.placedAt).merging([
       "ServiceID": id(task.service), "NodeID": task.node, "Labels": JSON([:]),
       "DesiredState": desiredState(of: task),
       "JobIteration": run.map { JSON(["Index": $0.number]) },
-      "Slot": service.specification.mode == .global ? nil : task.slot,
+      "Slot": service.specification.mode == .global ? nil : slot,
       "Spec": taskSpecification(template, of: service.specification, stack: task.service.stack),
       "NetworksAttachments": attachments(of: task),
       "Status": JSON([
