@@ -85,6 +85,7 @@ extension Intent {
     case .deploy(let stack) where stack.databases.contains { $0.backup != nil }: .backsUpDatabases
     case .rollBack, .restart, .label: .operatesServices
     case .deploy(let stack) where stack.hasImageFields: .pinsImages
+    case .oneOff: .verifiedEffects
     case .done: .remembersWork
     case .failed: .remembersFailures
     case .takeOver: .takesOverIncomplete

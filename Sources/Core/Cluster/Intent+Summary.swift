@@ -16,6 +16,7 @@ extension Intent {
     case .scale(let service, let replicas): "scale \(service) to \(replicas)"
     case .rollBack(let service): "roll back \(service)"
     case .restart(let service): "restart \(service)"
+    case .oneOff(let change): change.summary
     case .label(let change): change.summary
     case .promote(let database): "promote database \(database)"
     case .takeOver(let database, let node): "database \(database): \(node) takes over with what it holds"

@@ -7,6 +7,7 @@ public enum Intent: Hashable, Sendable {
   case scale(ServiceName, replicas: Int)
   case rollBack(ServiceName)
   case restart(ServiceName)
+  case oneOff(OneOffChange)
   case label(LabelChange)
   case promote(database: String)
   /// Makes the node's possibly incomplete copy the primary, because the complete copy is permanently lost.

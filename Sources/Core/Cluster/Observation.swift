@@ -2,6 +2,8 @@
 public enum Observation: Hashable, Sendable {
   /// All containers of this cluster on the node, in any condition.
   case containers([ContainerObservation])
+  /// The one-off containers that exist on the node or are being created; sorted.
+  case oneOffs([TaskID])
   case database(DatabaseObservation)
   case cache(CacheObservation)
   case balancer(BalancerObservation)

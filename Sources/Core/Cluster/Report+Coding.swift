@@ -15,6 +15,8 @@ extension Report: WireCodable {
     writer.repeated(7, problems.map(\.message))
     writer.field(8, process)
     writer.repeated(9, images)
+    writer.repeated(120, refusedImages)
+    writer.packed(121, oneOffs.map(\.rawValue))
     writer.field(10, lacksEngine)
     writer.field(11, network)
     writer.field(58, outside)
@@ -33,6 +35,8 @@ extension Report: WireCodable {
     var problemTags: [ProblemTag] = []
     var process: UInt64 = 0
     var images: [ImageReport] = []
+    var refusedImages: [String] = []
+    var oneOffs: [TaskID] = []
     var lacksEngine = false
     var network: NetworkReport?
     var outside: OutsideReport?
@@ -49,6 +53,8 @@ extension Report: WireCodable {
       case 74: problemTags.append(try reader.record())
       case 8: process = try reader.uint()
       case 9: images.append(try reader.record())
+      case 120: refusedImages.append(try reader.string())
+      case 121: oneOffs = try reader.packed().map { TaskID($0) }
       case 10: lacksEngine = try reader.bool()
       case 11: network = try reader.record()
       case 64: isShuttingDown = try reader.bool()
@@ -65,6 +71,7 @@ extension Report: WireCodable {
     self.caches = caches
     self.problems = [Problem](messages: problems, tags: problemTags)
     self.images = images
+    (self.refusedImages, self.oneOffs) = (refusedImages, oneOffs)
     self.lacksEngine = lacksEngine
     self.network = network
     self.outside = outside

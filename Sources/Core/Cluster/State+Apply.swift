@@ -54,6 +54,7 @@ extension State {
     case .scale(let service, let replicas): scale(service, to: replicas)
     case .rollBack(let service): rollBack(service)
     case .restart(let service): restart(service, at: index)
+    case .oneOff(let change): self.change(change, at: index)
     case .label(let change): self.change(change)
     case .promote(let database): promote(database)
     case .takeOver(let database, let node): takeOver(database, on: node)
@@ -87,6 +88,7 @@ extension State {
   private mutating func record(_ proposal: Proposal, _ outcome: Outcome, at index: Index) {
     if case .cachePositions = proposal.intent { return }
     if case .network(.release) = proposal.intent { return }
+    if case .oneOff(.end) = proposal.intent { return }
     if case .job(_, let change) = proposal.intent, !change.isRequest { return }
     history.append(
       HistoryRecord(

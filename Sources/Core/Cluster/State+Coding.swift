@@ -18,6 +18,7 @@ extension State: WireCodable {
       }
     }
     writer.repeated(7, tasks.values)
+    writer.repeated(120, oneOffs.values)
     writer.repeated(8, databases.values)
     writer.repeated(9, caches.values)
     writer.field(10, purges)
@@ -62,6 +63,9 @@ extension State: WireCodable {
       case 7:
         let task = try reader.record(Task.self)
         tasks[task.id] = task
+      case 120:
+        let task = try reader.record(Task.self)
+        oneOffs[task.id] = task
       case 8:
         let database = try reader.record(Database.self)
         databases[database.specification.name] = database

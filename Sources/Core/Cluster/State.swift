@@ -19,6 +19,8 @@ public struct State: Hashable, Sendable {
   public internal(set) var stacks: [String] = []
   public internal(set) var services = SortedMap<ServiceName, ServiceState>()
   public internal(set) var tasks = SortedMap<TaskID, Task>()
+  /// See `OneOffChange`.
+  public internal(set) var oneOffs = SortedMap<TaskID, Task>()
   /// One for each service that is a job.
   public internal(set) var jobs = SortedMap<ServiceName, JobState>()
   var volumeRecords = SortedMap<ServiceName, VolumeRecord>()

@@ -1,25 +1,31 @@
-internal import Cluster
+package import Cluster
 
 extension DockerEngine {
   /// Docker gives a container the default route of the network whose name sorts first.
-  static let clusterNetwork = "0-tercet"
+  package static let clusterNetwork = "0-tercet"
   private static let settingsLabel = "tercet.network"
 
   /// Makes the node's bridge if the task is on the cluster network, and returns the launch with only those
   /// node-local networks that the container joins besides.
   func preparingNetworks(of launch: TaskLaunch) async throws -> TaskLaunch {
     guard let interface = launch.network else { return launch }
-    try await flights.run("cluster network") { [self] in try await ensureBridge(interface) }
+    try await prepareBridge(for: interface)
     guard !interface.isTransitional else { return launch }
     var prepared = launch
     prepared.networks = []
     for name in launch.networks {
-      guard let local = try await network(named: name), local.name == name, local.isJoinedByTasks else {
-        continue
-      }
-      prepared.networks.append(name)
+      if try await isOperatorsNetwork(name) { prepared.networks.append(name) }
     }
     return prepared
+  }
+
+  package func prepareBridge(for interface: TaskInterface) async throws {
+    try await flights.run("cluster network") { [self] in try await ensureBridge(interface) }
+  }
+
+  /// Whether the engine has a network of this name that `NetworkSummary.isJoinedByTasks`.
+  package func isOperatorsNetwork(_ name: String) async throws -> Bool {
+    try await network(named: name).map { $0.name == name && $0.isJoinedByTasks } ?? false
   }
 
   private func network(named name: String) async throws -> NetworkSummary? {

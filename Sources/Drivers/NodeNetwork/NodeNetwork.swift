@@ -37,6 +37,9 @@ public actor NodeNetwork {
     }
   }
 
+  /// Whether the packet filter and the resolver know the task's address.
+  public func isAttached(_ task: TaskID) -> Bool { applied?.tasks.contains(task) == true }
+
   private func apply(_ plan: NetworkPlan, after old: NetworkPlan?) async throws(NetworkError) {
     let isNewTopology = plan.topology != old?.topology
     if isNewTopology {

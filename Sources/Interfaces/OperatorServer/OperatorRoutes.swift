@@ -25,6 +25,7 @@ struct OperatorRoutes {
     addMonitoringRoutes(to: router)
     guard !configuration.isWorker else { return }
     route(router, .post, "/v1/intents", for: .deployer, needsQuorum: true, postIntent)
+    route(router, .post, "/v1/run", for: .admin, needsQuorum: true, postOneOff)
     route(router, .get, "/v1/status", for: .observer, getStatus)
     route(router, .get, "/v1/services", for: .observer, getServices)
     route(router, .get, "/v1/nodes", for: .observer, getNodes)

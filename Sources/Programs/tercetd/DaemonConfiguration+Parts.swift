@@ -96,7 +96,8 @@ extension DaemonConfiguration {
       containers: docker.map {
         DockerEngine(
           socket: $0.socket, cluster: cluster, node: name, logger: logger,
-          imagesFile: "\(dataDirectory)/images.json")
+          imagesFile: "\(dataDirectory)/images.json", tasksDirectory: "\(dataDirectory)/tasks-\(cluster)",
+          retriesPulls: true)
       },
       databases: postgres.map { PostgresServer(configuration: databases($0), logger: logger) },
       caches: caches(group: group, logger: logger),

@@ -161,6 +161,7 @@ extension Intent {
     switch self {
     case .deploy(let stack): .stack(stack.name)
     case .remove(let stack): .stack(stack)
+    case .oneOff: .cluster
     case .scale(let service, _), .rollBack(let service), .restart(let service): .stack(service.stack)
     case .job(let service, let change): change.isRequest ? .stack(service.stack) : .cluster
     case .secret(.stage(let secret)): .secret(secret.id)

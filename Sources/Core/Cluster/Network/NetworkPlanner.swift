@@ -91,8 +91,8 @@ struct NetworkPlanner {
   }
 
   private func template(of id: TaskID) -> TaskTemplate? {
-    state.tasks[id].flatMap { task in state.services[task.service, { $0.template(of: task.revision) }] ?? nil
-    }
+    guard let task = state.tasks[id] ?? state.oneOffs[id] else { return nil }
+    return state.services[task.service, { $0.template(of: task.revision) }] ?? nil
   }
 
   // MARK: Names

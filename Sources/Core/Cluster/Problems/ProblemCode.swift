@@ -18,6 +18,7 @@ public enum ProblemCode: OpenEnum {
   case nodeDrained
   case outsideUnreachable
   case dockerUnavailable
+  case nodeFailing
   case balancerFailed
   case fallbackUsed
   case other
@@ -99,6 +100,7 @@ public enum ProblemCode: OpenEnum {
     .nodeDrained: "node_drained",
     .outsideUnreachable: "outside_unreachable",
     .dockerUnavailable: "docker_unavailable",
+    .nodeFailing: "node_failing",
     .balancerFailed: "balancer_failed",
     .fallbackUsed: "fallback_used",
     .other: "other",

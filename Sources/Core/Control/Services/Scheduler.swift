@@ -48,7 +48,15 @@ struct Scheduler {
   func nodes(of service: ServiceName) -> [String] { placed.nodes(of: service) }
 
   /// Whether a service's tasks go to the node only if there is no other.
-  func avoids(_ node: String, for service: ServiceName) -> Bool { setbacks.contains(node, for: service) }
+  func avoids(_ node: String, for service: ServiceName) -> Bool {
+    setbacks.contains(node, for: service) || isFailing(node, for: service)
+  }
+
+  /// Whether a node reports a fault of its own with the service's image, or with several images.
+  func isFailing(_ node: String, for service: ServiceName) -> Bool {
+    guard let refused = input.reports[node, \.refusedImages], let first = refused.first else { return false }
+    return refused.count > 1 || input.state.services[service, \.specification.template.imageKey] == first
+  }
 
   mutating func avoid(_ node: String, for service: ServiceName, until end: Instant) {
     setbacks.add(node, for: service, until: end)

@@ -21,6 +21,7 @@ extension Controllers {
       scheduler = plan.scheduler
     }
     decideJobs(input, &scheduler, &pass)
+    decideOneOffs(input, &pass)
     setbacks = scheduler.setbacks
   }
 }

@@ -116,7 +116,7 @@ struct NetworkReconciler: Sendable {
     if let containers = facts.containers {
       report.unused = cluster.attachments.filter { task, attachment in
         attachment.node == node && !state.tasks.has(task) && !facts.launching.contains(task)
-          && !containers.contains { $0.task == task }
+          && !state.oneOffs.has(task) && !containers.contains { $0.task == task }
       }.map(\.0)
     }
     return report

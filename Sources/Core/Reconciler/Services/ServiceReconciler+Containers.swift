@@ -40,14 +40,7 @@ extension ServiceReconciler {
       }) {
         continue
       }
-      let labels = state.services[task.service, \.specification.labels] ?? []
-      var launch = TaskLaunch(
-        task: task, template: template.filled(for: task, on: description, serviceLabels: labels),
-        networks: template.networks(inStack: task.service.stack), cluster: cluster,
-        network: state.interface(of: task.id))
-      launch.secrets = state.secretFiles(of: template)
-      launch.login = state.login(forImage: template.image, ofStack: task.service.stack)
-      desired.append(.runTask(launch))
+      if let launch = state.launch(of: task, cluster: cluster) { desired.append(.runTask(launch)) }
     }
     for container in containers where !tasks.contains(where: { $0.id == container.task }) {
       if needed.values.contains(where: { $0.contains(container) }) {

@@ -21,6 +21,7 @@ extension Problem {
     case .outsideUnreachable:
       "Check the uplink and `outside.targets`, and send visitors to a zone that is reachable."
     case .dockerUnavailable: "Check `systemctl status docker` on \(node)."
+    case .nodeFailing: "Remove that cause on \(node). Its share of the tasks returns by itself."
     case .balancerFailed: "Remove that cause on \(node); Tercet retries by itself."
     case .fallbackUsed: "Nothing, unless it repeats. It is shown for an hour."
     case .other, .unrecognized: "Follow the message, and read `journalctl -u tercetd` on \(node)."

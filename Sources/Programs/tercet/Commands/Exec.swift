@@ -68,14 +68,19 @@ struct Exec: ClusterCommand {
     request.hasTerminal = tty
     request.user = user
     request.workingDirectory = workdir
-    request.environment = env.compactMap { text in
-      text.contains("=") ? text : ProcessInfo.processInfo.environment[text].map { "\(text)=\($0)" }
-    }
+    request.environment = Self.environment(env)
     do {
       let session = ExecSession(client: client, manager: try client.manager(on: task.node), request: request)
       Foundation.exit(Int32(truncatingIfNeeded: try await session.run()))
     } catch {
       throw CommandFailure(.error, "\(task.service).\(task.slot) on node \(task.node): \(error)")
+    }
+  }
+
+  /// `NAME=value` for each option; a name alone takes this process's value.
+  static func environment(_ options: [String]) -> [String] {
+    options.compactMap { text in
+      text.contains("=") ? text : ProcessInfo.processInfo.environment[text].map { "\(text)=\($0)" }
     }
   }
 

@@ -7,8 +7,9 @@ struct Logs: ClusterCommand {
   static let configuration = CommandConfiguration(
     abstract: "Shows the output of a service's containers on all nodes.",
     discussion: """
-      Lines are in the order of their time. Nodes that cannot be reached are named, and the exit code is 1; the \
-      others' lines are shown.
+      Lines are in the order of their time. They include those of each slot's last five ended tasks, with the \
+      reason for each failure. Nodes that cannot be reached are named, and the exit code is 1; the others' lines \
+      are shown.
 
       Examples:
         tercet logs shop/web --tail 100
@@ -42,7 +43,8 @@ struct Logs: ClusterCommand {
       throw CommandFailure(.error, "there is no service \(service.name)")
     }
     try await LogPrinter(
-      client: client, service: service.name, tail: tail, since: since, follow: follow, json: cluster.json
+      client: client, service: service.name, tail: tail, since: since, follow: follow, json: cluster.json,
+      showsEndings: !cluster.json
     ).run()
   }
 }

@@ -278,11 +278,14 @@ extension ClusterSimulation {
     case .failing: machines[index].containers.isFailing = true
     case .halfDone: machines[index].containers.isHalfDone = true
     case .answersTwice: machines[index].containers.answersTwice = true
+    case .full: machines[index].containers.isFull = true
+    case .prune: machines[index].containers.prune()
     case .healthy:
       machines[index].containers.extraTime = .zero
       machines[index].containers.isFailing = false
       machines[index].containers.isHalfDone = false
       machines[index].containers.answersTwice = false
+      machines[index].containers.isFull = false
     }
     changed(index)
   }

@@ -10,7 +10,8 @@ extension ClusterSimulation {
   mutating func checkWork(_ task: Task, on index: Int) {
     // Each run of the cron job uses the same slot again; `CronRule` checks those.
     guard task.service != ExampleStack.cron else { return }
-    if machines[index].process?.manager.hasDone(task) == true {
+    let hasRun = task.service == ExampleStack.work && machines[index].containers.pruned.contains(task.id)
+    if hasRun || machines[index].process?.manager.hasDone(task) == true {
       violate(.workDoneOnce, "\(machines[index].name) does \(task.containerName) again")
     }
   }
