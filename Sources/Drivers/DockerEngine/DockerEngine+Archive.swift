@@ -68,7 +68,9 @@ extension DockerEngine {
     } else {
       record.message = message
     }
-    if record.outcome != .completed, let check = health?.checks?.last, let result = check.exitCode, result != 0 {
+    if record.outcome != .completed, let check = health?.checks?.last, let result = check.exitCode,
+      result != 0
+    {
       let lines = (check.output ?? "").split(whereSeparator: \.isNewline).map(String.init)
       let output = masked(lines.joined(separator: " | "), of: details) ?? ""
       record.healthCheck = output.isEmpty ? "exit code \(result)" : output

@@ -91,7 +91,9 @@ extension DockerEngine {
           }
         }
         for record in await endedTasks()
-        where query.scope.contains(record) && !record.container.isEmpty && knownTasks.insert(record.task).inserted {
+        where query.scope.contains(record) && !record.container.isEmpty
+          && knownTasks.insert(record.task).inserted
+        {
           known.insert(record.container)
           try await replay(record.task, query, deliver)
         }
@@ -104,7 +106,9 @@ extension DockerEngine {
   }
 
   /// Delivers the archived lines of a task whose container is gone.
-  private func replay(_ task: TaskID, _ query: LogQuery, _ deliver: (LogLine) async throws -> Void) async throws {
+  private func replay(_ task: TaskID, _ query: LogQuery, _ deliver: (LogLine) async throws -> Void)
+    async throws
+  {
     guard let archive, let record = await archive.records[task] else { return }
     for line in await archive.lines(of: task).suffix(query.tail ?? .max)
     where line.nanoseconds >= query.sinceNanoseconds ?? .min {

@@ -83,7 +83,8 @@ extension DockerEngine {
   func removeAbandonedOneOffs(only chosen: TaskID? = nil) async throws {
     let label = Labels.oneOff + (chosen.map { "=\($0)" } ?? "")
     for container in try await containers(matching: ["\(Labels.cluster)=\(cluster)", label]) {
-      guard let id = Labels.taskID(container.labels[Labels.oneOff]), let stack = container.labels[Labels.stack],
+      guard let id = Labels.taskID(container.labels[Labels.oneOff]),
+        let stack = container.labels[Labels.stack],
         let service = container.labels[Labels.service], !oneOffSessions.withLock({ $0.contains(id) })
       else { continue }
       let name = Self.oneOffName(ServiceName(stack: stack, service: service), id)

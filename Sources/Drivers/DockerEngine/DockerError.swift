@@ -86,7 +86,9 @@ public enum DockerError: Error, Hashable, Sendable, CustomStringConvertible {
     let signs =
       isLookup
       ? ["timeout", "server misbehaving", "temporary failure"]
-      : ["timeout", "deadline exceeded", "connection refused", "connection reset", "no route to host", "eof"]
+      : [
+        "timeout", "deadline exceeded", "connection refused", "connection reset", "no route to host", " eof",
+      ]
     return isRegistryBusy || signs.contains { lowered.contains($0) }
   }
 
@@ -108,7 +110,9 @@ public enum DockerError: Error, Hashable, Sendable, CustomStringConvertible {
       let lowered = reason.lowercased()
       // The runtime also says so when a task mounts something into its own read-only file system.
       let isReadOnly = lowered.contains("read-only file system") && !lowered.contains("oci runtime")
-      let signs = ["input/output error", "disk quota exceeded", "too many open files", "cannot allocate memory"]
+      let signs = [
+        "input/output error", "disk quota exceeded", "too many open files", "cannot allocate memory",
+      ]
       return isTransient || isReadOnly || signs.contains { lowered.contains($0) }
     default: return false
     }

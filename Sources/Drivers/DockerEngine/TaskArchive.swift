@@ -38,7 +38,8 @@ actor TaskArchive {
       if parts.last == "started" {
         started[task] = String(decoding: files.contents(atPath: path) ?? Data(), as: UTF8.self)
       } else if parts.last == "log", records[task] != nil {
-        logBytes[task] = ((try? files.attributesOfItem(atPath: path))?[.size] as? NSNumber)?.intValue ?? 0
+        var status = stat()
+        logBytes[task] = stat(path, &status) == 0 ? Int(status.st_size) : 0
       } else if parts.last == "json", let data = files.contents(atPath: path),
         let record = try? JSONDecoder().decode(TaskRecord.self, from: data)
       {
@@ -158,7 +159,8 @@ actor TaskArchive {
   /// A task is replaced even if its end cannot be saved.
   private func attempt(_ body: () throws -> Void) {
     do { try body() } catch {
-      logger.warning("cannot save an ended task", metadata: ["directory": "\(directory)", "error": "\(error)"])
+      logger.warning(
+        "cannot save an ended task", metadata: ["directory": "\(directory)", "error": "\(error)"])
     }
   }
 }

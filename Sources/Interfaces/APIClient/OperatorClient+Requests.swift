@@ -23,7 +23,8 @@ extension OperatorClient {
   ///
   /// - Throws: `ClientError.rejected` with `notFound` if the manager is too old.
   public func addOneOff(of service: ServiceName, on node: String?) async throws(ClientError) -> RunReply {
-    let order = RunRequest(requestID: RequestID.random().hexadecimal, service: service.description, node: node)
+    let order = RunRequest(
+      requestID: RequestID.random().hexadecimal, service: service.description, node: node)
     return try await document(RunReply.self, Question("/v1/run", body: ByteBuffer(string: JSON.text(order))))
   }
 

@@ -23,11 +23,13 @@ extension OperatorRoutes {
     let order = try await body(RunRequest.self, of: request)
     guard let id = RequestID(hexadecimal: order.requestID), let name = ServiceName(order.service) else {
       throw APIFailure(
-        .badRequest, .badRequest, "requestID must be 32 hexadecimal digits, and service must read stack/service")
+        .badRequest, .badRequest,
+        "requestID must be 32 hexadecimal digits, and service must read stack/service")
     }
     try await gateway.barrier()
     let node = try Self.node(for: name, chosen: order.node, in: await gateway.view())
-    let applied = try await gateway.submit(.oneOff(.run(name, node: node)), request: id, origin: context.origin)
+    let applied = try await gateway.submit(
+      .oneOff(.run(name, node: node)), request: id, origin: context.origin)
     if case .refused(let reason) = applied.outcome { throw APIFailure(.badRequest, .badRequest, reason) }
     guard let task = await gateway.view().state.oneOff(placedAt: applied.index) else {
       throw APIFailure(.badRequest, .badRequest, "the container of this request has ended")

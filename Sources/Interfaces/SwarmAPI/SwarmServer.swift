@@ -19,6 +19,7 @@ public final class SwarmServer: Service {
   private let logger: Logger
   private let view: @Sendable () async -> ClusterView
   private let provide: @Sendable (String) async throws -> Bool
+  private let attacher: ContainerAttacher?
   private let connections = Atomic(0)
   /// The last failure of each step: a repeated one is logged once.
   private let failures = Mutex<[String: String]>([:])
@@ -29,7 +30,7 @@ public final class SwarmServer: Service {
   public init(
     path: String = "/run/tercet/swarm.sock", engineSocket: String, checkInterval: Duration = .seconds(1),
     logger: Logger, view: @escaping @Sendable () async -> ClusterView,
-    provide: @escaping @Sendable (String) async throws -> Bool
+    provide: @escaping @Sendable (String) async throws -> Bool, attacher: ContainerAttacher? = nil
   ) {
     self.path = path
     self.engineSocket = engineSocket
@@ -37,6 +38,7 @@ public final class SwarmServer: Service {
     self.logger = logger
     self.view = view
     self.provide = provide
+    self.attacher = attacher
   }
 
   public func run() async {
@@ -88,7 +90,7 @@ public final class SwarmServer: Service {
   }
 
   private func serve(_ client: Connection) async {
-    let session = ClientSession(client: client, engineSocket: engineSocket, view: view)
+    let session = ClientSession(client: client, engineSocket: engineSocket, view: view, attacher: attacher)
     defer { connections.subtract(1, ordering: .relaxed) }
     guard connections.add(1, ordering: .relaxed).newValue <= Self.maximumConnections else {
       return await session.refuse(

@@ -89,7 +89,11 @@ struct SwarmView {
 
   /// An ID in Swarm's format, the same on every node.
   func id(_ collection: Route.Collection, _ name: String) -> String {
-    SHA256.hash(data: Array("\(state.cluster)/\(collection.rawValue)/\(name)".utf8)).prefix(25)
+    Self.id(collection, name, cluster: state.cluster)
+  }
+
+  static func id(_ collection: Route.Collection, _ name: String, cluster: String) -> String {
+    SHA256.hash(data: Array("\(cluster)/\(collection.rawValue)/\(name)".utf8)).prefix(25)
       .map { String($0 % 36, radix: 36) }.joined()
   }
 

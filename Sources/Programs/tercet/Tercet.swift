@@ -34,7 +34,8 @@ struct Tercet: AsyncParsableCommand {
       CommandGroup(
         name: "Service",
         subcommands: [
-          Scale.self, Restart.self, Rollback.self, Exec.self, RunCommand.self, JobCommand.self, ReleaseCommand.self,
+          Scale.self, Restart.self, Rollback.self, Exec.self, RunCommand.self, JobCommand.self,
+          ReleaseCommand.self,
         ]),
       CommandGroup(name: "Database", subcommands: [DatabaseCommand.self, Promote.self, BackupCommand.self]),
       CommandGroup(name: "Cache", subcommands: [PurgeCommand.self, CacheCommand.self]),

@@ -80,7 +80,8 @@ extension DaemonConfiguration {
   func swarmServer(runtime: ManagerRuntime, drivers: Drivers, logger: Logger) -> SwarmServer? {
     guard let docker, let engine = drivers.containers else { return nil }
     return SwarmServer(
-      engineSocket: docker.socket, logger: logger, view: runtime.view, provide: engine.provideSwarmSocket)
+      engineSocket: docker.socket, logger: logger, view: runtime.view, provide: engine.provideSwarmSocket,
+      attacher: ContainerAttacher(engine: engine) { try await runtime.attachOneOff($0) })
   }
 
   /// Nil on a node without Docker, or one that keeps all images.

@@ -10,6 +10,7 @@ extension RandomValues {
     report.caches = list { $0.cacheReport() }
     report.problems = list { $0.problem() }
     report.images = list { $0.imageReport() }
+    (report.refusedImages, report.oneOffs) = (texts(), list { $0.taskID() })
     report.lacksEngine = bool()
     report.isShuttingDown = bool()
     report.network = optional { $0.networkReport() }

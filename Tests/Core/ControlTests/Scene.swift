@@ -17,6 +17,9 @@ struct Scene {
   var caches = SortedMap<String, CacheReport>()
   /// The images that each node has said something of.
   var images = SortedMap<String, [ImageReport]>()
+  var refusedImages = SortedMap<String, [String]>()
+  /// The one-off containers that exist, on whichever node.
+  var oneOffs: [TaskID] = []
   /// Nodes whose container engine does not answer. Looked up only.
   var engineless: Set<String> = []
   /// The wall clock at `Instant.origin`, in milliseconds.
@@ -120,6 +123,7 @@ struct Scene {
       description: node.description, process: processes[node.name] ?? 1,
       sequence: lastSequence[node.name] ?? 1, appliedIndex: state.appliedIndex)
     report.images = images[node.name] ?? []
+    (report.refusedImages, report.oneOffs) = (refusedImages[node.name] ?? [], oneOffs)
     report.lacksEngine = engineless.contains(node.name)
     report.outside = outside[node.name].map { OutsideReport(isReachable: $0, detectionTime: .seconds(3)) }
     for task in state.tasks(on: node.name) {

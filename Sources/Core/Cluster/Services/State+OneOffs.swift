@@ -32,7 +32,9 @@ extension State {
     }
     if let pinned = pinnedNode(of: name), pinned != node { return "the data of \(name) is on node \(pinned)" }
     if let reason = oneOffRefusal(on: node) { return reason }
-    return constraints.first { nodes[node]?.satisfies([$0]) != true }.map { "node \(node) does not fit \($0)" }
+    return constraints.first { nodes[node]?.satisfies([$0]) != true }.map {
+      "node \(node) does not fit \($0)"
+    }
   }
 
   private func oneOffRefusal(on name: String) -> String? {
@@ -71,7 +73,9 @@ extension State {
 
   /// The stack that the network is named after, or else the only one that uses it.
   private func owner(ofNetwork network: String) -> String? {
-    let users = services.filter { $0.1.specification.template.networks(inStack: $0.0.stack).contains(network) }
+    let users = services.filter {
+      $0.1.specification.template.networks(inStack: $0.0.stack).contains(network)
+    }
     let names = Set(users.map(\.0.stack)).sorted()
     return names.last { network.hasPrefix($0 + "_") } ?? (names.count == 1 ? names[0] : nil)
   }

@@ -10,6 +10,7 @@ struct ClientSession: Sendable {
   let client: Connection
   let engineSocket: String
   let view: @Sendable () async -> ClusterView
+  var attacher: ContainerAttacher?
 
   func run() async {
     defer { client.close() }
@@ -39,6 +40,9 @@ struct ClientSession: Sendable {
     let framing = try head.requestFraming()
     let request = APIRequest(
       method: head.method, target: head.target, userAgent: head.headers.first(name: "user-agent"))
+    if let attacher, !request.isRead, request.path == ["containers", "create"] {
+      return try await createContainer(head, framing, with: attacher)
+    }
     guard let route = Route(request) else { return try await relay(head).stream(framing) && head.keepsAlive }
 
     if head.headers.contains(name: "expect") { try await client.write(MessageHead(status: .continue).bytes) }
@@ -54,6 +58,22 @@ struct ClientSession: Sendable {
     if !head.keepsAlive { response.head.headers.replaceOrAdd(name: "Connection", value: "close") }
     try await client.write(
       head.method == "HEAD" ? response.head.bytes : response.head.message(body: response.body))
+    return head.keepsAlive && response.head.keepsAlive
+  }
+
+  private func createContainer(
+    _ head: MessageHead, _ framing: MessageHead.Framing, with attacher: ContainerAttacher
+  ) async throws -> Bool {
+    if head.headers.contains(name: "expect") { try await client.write(MessageHead(status: .continue).bytes) }
+    // A container's environment alone may have 2 MiB.
+    var body = try await client.readBody(framing, limit: 16 << 20)
+    if let given = JSON(parsing: body),
+      let attached = try await attacher.attaching(given, in: SwarmView(view()))
+    {
+      body = attached.bytes
+    }
+    let response = try await relay(head).fetch(body: body)
+    try await client.write(response.head.message(body: response.body))
     return head.keepsAlive && response.head.keepsAlive
   }
 

@@ -49,7 +49,8 @@ struct RunCommand: ClusterCommand {
 
   @Argument(
     parsing: .captureForPassthrough,
-    help: ArgumentHelp("The service, then the command; by default its own.", valueName: "stack/service command"))
+    help: ArgumentHelp(
+      "The service, then the command; by default its own.", valueName: "stack/service command"))
   var words: [String] = []
 
   var command: [String] { Array(words.dropFirst(words.dropFirst().first == "--" ? 2 : 1)) }

@@ -54,7 +54,8 @@ struct LogPrinter {
   private func endings() async -> [LogLine] {
     guard showsEndings else { return [] }
     let start = startMilliseconds ?? 0
-    return await EndedTasks(ofStack: service.stack, at: managers, client).tasks.compactMap { task -> LogLine? in
+    return await EndedTasks(ofStack: service.stack, at: managers, client).tasks.compactMap {
+      task -> LogLine? in
       guard task.service == service.description, task.state == .failed || task.healthCheck != nil,
         task.endedMilliseconds >= start, let id = UInt64(task.id, radix: 36)
       else { return nil }
@@ -70,7 +71,8 @@ struct LogPrinter {
 
   /// Runs until it is cancelled.
   private func followEndings() async {
-    var shown = Set(tail == 0 ? await endings().map(\.task) : [])
+    var shown: Set<TaskID> = []
+    if tail == 0 { shown = Set(await endings().map(\.task)) }
     while (try? await _Concurrency.Task.sleep(for: .seconds(2))) != nil {
       for line in await endings().sorted(by: LogText.precedes) where shown.insert(line.task).inserted {
         show(line)

@@ -102,7 +102,8 @@ final class NodeEngine: EngineGateway {
       var task = EndedTask(
         id: record.task.description, service: record.name.description, slot: record.slot, node: node,
         revision: record.revision, image: service.template(of: record.revision)?.image ?? record.image,
-        state: EndedTask.State(rawValue: record.outcome.rawValue), endedMilliseconds: record.endedMilliseconds)
+        state: EndedTask.State(rawValue: record.outcome.rawValue), endedMilliseconds: record.endedMilliseconds
+      )
       task.isGlobal = service.specification.mode == .global
       (task.exitCode, task.outOfMemory) = (record.exitCode, record.isOutOfMemory)
       (task.message, task.healthCheck) = (record.message, record.healthCheck)
@@ -119,7 +120,9 @@ final class NodeEngine: EngineGateway {
   func run(_ request: ExecRequest, as launch: TaskLaunch, send: (ExecFrame) async -> Void) async {
     var launch = launch
     // As in Docker, another entrypoint does not get the default command.
-    if let program = request.entrypoint { (launch.template.entrypoint, launch.template.command) = ([program], nil) }
+    if let program = request.entrypoint {
+      (launch.template.entrypoint, launch.template.command) = ([program], nil)
+    }
     await attend(request, in: .oneOff(launch), send: send)
   }
 
@@ -128,7 +131,8 @@ final class NodeEngine: EngineGateway {
     case oneOff(TaskLaunch)
   }
 
-  private func attend(_ request: ExecRequest, in container: Container, send: (ExecFrame) async -> Void) async {
+  private func attend(_ request: ExecRequest, in container: Container, send: (ExecFrame) async -> Void) async
+  {
     var command = ExecCommand(request.command)
     command.hasInput = request.hasInput
     command.hasTerminal = request.hasTerminal

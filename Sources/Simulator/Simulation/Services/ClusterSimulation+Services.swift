@@ -68,7 +68,8 @@ extension ClusterSimulation {
       case .fetchImage(let image) where images[image.name] == .missing: .failed("no such image")
       case .runTask(let launch) where machines[index].containers.holder(ofAddressOf: launch) != nil:
         .failed("address already in use")
-      case .runTask where machines[index].containers.isFull, .fetchImage where machines[index].containers.isFull:
+      case .runTask where machines[index].containers.isFull,
+        .fetchImage where machines[index].containers.isFull:
         .refused("the disk is full")
       case .network(let plan): machines[index].network.apply(plan, life: life)
       case .fetchImage: inEngine(on: index) { _ in }

@@ -1,0 +1,96 @@
+public import Cluster
+public import DockerEngine
+internal import Manager
+internal import NIOHTTP1
+
+/// Makes `docker run --network NAME` work for a stack network, which the engine does not have. The container gets
+/// an address from the log, and is created on the node's bridge like a task's.
+public struct ContainerAttacher: Sendable {
+  private let engine: DockerEngine
+  private let record: @Sendable (OneOffChange) async throws -> (id: TaskID, interface: TaskInterface)
+
+  /// - Parameter record: commits the change, and returns when the node's network knows the new address.
+  public init(
+    engine: DockerEngine,
+    record: @escaping @Sendable (OneOffChange) async throws -> (id: TaskID, interface: TaskInterface)
+  ) {
+    self.engine = engine
+    self.record = record
+  }
+
+  /// The body of `POST /containers/create` for the engine; nil if it names no stack network.
+  func attaching(_ body: JSON, in swarm: SwarmView) async throws -> JSON? {
+    let request = ContainerRequest(body)
+    var networks: [String] = []
+    for name in request.networks where swarm.state.network?.isActive == true {
+      guard let network = swarm.network(name), try await !engine.isOperatorsNetwork(network) else { continue }
+      networks.append(network)
+    }
+    guard !networks.isEmpty else { return nil }
+    if let reason = request.refusal(stackNetworks: networks.count) { throw APIError(.badRequest, reason) }
+    guard !swarm.view.isWorker else {
+      throw APIError(
+        .notImplemented, "only a manager can attach a container to \(networks[0]); use `tercet run`")
+    }
+    do {
+      let (id, interface) = try await record(.attach(node: swarm.view.node, networks: networks))
+      try await engine.prepareBridge(for: interface)
+      return request.body(on: interface, labels: Labels.ofOneOff(id, cluster: swarm.state.cluster))
+    } catch {
+      throw APIError(.serviceUnavailable, "cannot attach the container to \(networks[0]): \(error)")
+    }
+  }
+}
+
+/// The body of `POST /containers/create`.
+struct ContainerRequest {
+  private let body: JSON
+
+  init(_ body: JSON) { self.body = body }
+
+  private var endpoints: [String: JSON] {
+    if case .object(let members)? = body["NetworkingConfig"]?["EndpointsConfig"] { members } else { [:] }
+  }
+
+  /// Sorted, each once.
+  var networks: [String] {
+    var names = Set(endpoints.keys)
+    if case .string(let mode)? = body["HostConfig"]?["NetworkMode"] { names.insert(mode) }
+    return names.subtracting(["", "default"]).sorted()
+  }
+
+  /// The setting that cannot be honoured on a stack network; nil if there is none.
+  func refusal(stackNetworks: Int) -> String? {
+    guard stackNetworks == networks.count else {
+      return
+        "a stack network cannot be combined with another kind; use `docker network connect` for the other"
+    }
+    for endpoint in endpoints.values {
+      if !Self.list(endpoint["Aliases"]).isEmpty {
+        return "--network-alias is not supported on a stack network; make the container a service"
+      }
+      if case .string(let address)? = endpoint["IPAMConfig"]?["IPv4Address"], !address.isEmpty {
+        return "--ip is not supported on a stack network, whose addresses the cluster assigns"
+      }
+    }
+    return nil
+  }
+
+  func body(on interface: TaskInterface, labels: [String: String]) -> JSON {
+    let (host, bridge) = (body["HostConfig"] ?? .null, DockerEngine.clusterNetwork)
+    let servers: [JSON] = [.string("\(interface.subnet.gateway)")] + Self.list(host["Dns"])
+    // With the node's own `ndots`, a short name would be looked up in its search domains first.
+    let own = Self.list(host["DnsOptions"])
+    let options: [JSON] = own.isEmpty ? [.string("ndots:0")] : own
+    let endpoint = JSON(["IPAMConfig": JSON(["IPv4Address": "\(interface.address)"])])
+    return body.merging([
+      "Labels": (body["Labels"] ?? .null).merging(labels.json),
+      "HostConfig": host.merging(["NetworkMode": bridge, "Dns": servers, "DnsOptions": options]),
+      "NetworkingConfig": JSON(["EndpointsConfig": JSON.object([bridge: endpoint])]),
+    ])
+  }
+
+  private static func list(_ value: JSON?) -> [JSON] {
+    if case .array(let items)? = value { items } else { [] }
+  }
+}
