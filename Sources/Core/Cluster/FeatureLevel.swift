@@ -80,6 +80,8 @@ extension Intent {
   public var requiredLevel: FeatureLevel {
     switch self {
     case .forget: .forgetsNodes
+    case .deploy(let stack) where stack.hasJobEventsOrLimits: .verifiedEffects
+    case .job(_, .observe), .job(_, .repeatElsewhere): .verifiedEffects
     case .release: .pinsVolumes
     case .backup: .backsUpDatabases
     case .deploy(let stack) where stack.databases.contains { $0.backup != nil }: .backsUpDatabases

@@ -12,6 +12,9 @@ enum Condition: Hashable, Comparable, Sendable {
   case notServing(TaskID)
   case failed(TaskID)
   case done(TaskID)
+  case jobTaskRunning(TaskID)
+  /// A node does not reach any task of a service that a job observes.
+  case unreached(ServiceName, from: String)
 
   /// The rollout is stalled at this number of updated places.
   case rolloutStalled(ServiceName, to: UInt64, updated: Int)

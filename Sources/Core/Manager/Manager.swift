@@ -218,6 +218,9 @@ public struct Manager: Sendable {
     guard raft.isCurrent else { return }
     if raft.leader != nil {
       if isAway(at: now) || !contact.hasBeenCurrent { contact.returnedAt = now }
+      if !contact.hasBeenCurrent || now - contact.confirmedAt >= configuration.control.nodeLostAfter {
+        contact.leaderlessUntil = now
+      }
       contact.confirmedAt = now
     }
     // The entry that made the state current may have changed nothing, and earlier observations are still

@@ -57,6 +57,7 @@ struct StackReader {
     stack.secrets = surroundings.secrets.definitions
     let replaced = stack.providedServices.map(\.name)
     stack.services.removeAll { replaced.contains($0.name) }
+    for service in services { JobReader.checkEvents(of: service.field, in: stack) }
     return stack
   }
 

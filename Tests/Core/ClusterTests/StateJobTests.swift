@@ -84,6 +84,21 @@ struct StateJobTests {
     #expect(try State(decoding: replica.state.encoded()) == replica.state)
   }
 
+  @Test("a snapshot holds a job's events, its run's cause and its task's start")
+  mutating func snapshotWithEvents() throws {
+    var stack = try Self.stack()
+    stack.services[0].job?.runsAfterOutageOf = ["zope"]
+    stack.services[0].job?.timeLimit = .seconds(5)
+    stack.services.append(Service(name: "zope", template: TaskTemplate(image: "zope:1")))
+    replica.accept(.raise(.verifiedEffects), .deploy(stack))
+    for servers in [["1"], ["2"]] {
+      replica.accept(.job(shopWeb, .observe(service: "zope", servers: servers)))
+    }
+    #expect(start(1) == .accepted)
+    #expect(runs.map(\.trigger) == [.outage])
+    #expect(try State(decoding: replica.state.encoded()) == replica.state)
+  }
+
   @Test("a job cannot be scaled or run twice at once, and goes with its service")
   mutating func requests() {
     #expect(replica.apply(.scale(shopWeb, replicas: 2)).isRefused)

@@ -23,6 +23,9 @@ struct Scene {
   var wallClockOrigin: Int64 = 1_800_000_000_000
   /// Whether each node with a probe reaches the outside.
   var outside = SortedMap<String, Bool>()
+  /// Whether proposals carry the wall clock's time.
+  var stampsProposals = false
+  var leaderlessUntil: Instant?
   var leadingSince = Instant.origin
   var listeningSince = Instant.origin
   /// When the nodes that keep silent spoke last.
@@ -59,7 +62,8 @@ struct Scene {
 
   @discardableResult
   mutating func apply(_ intent: Intent) -> Outcome {
-    let proposal = Proposal(request: nil, origin: "test", wallClockMilliseconds: 0, intent: intent)
+    let time = stampsProposals ? wallClockOrigin + now.nanoseconds / 1_000_000 : 0
+    let proposal = Proposal(request: nil, origin: "test", wallClockMilliseconds: time, intent: intent)
     return state.apply(proposal, at: state.appliedIndex + 1).outcome
   }
 
@@ -83,6 +87,7 @@ struct Scene {
       state: state, reports: reports, heard: heard, listeningSince: listeningSince,
       leadingSince: leadingSince, now: now)
     input.wallClockMilliseconds = wallClockOrigin + now.nanoseconds / 1_000_000
+    input.leaderlessUntil = leaderlessUntil
     input.checksAssertions = true
     let intents = controllers.decide(input)
     #expect(controllers.failedAssertion == nil)

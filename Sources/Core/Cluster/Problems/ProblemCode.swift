@@ -34,6 +34,8 @@ public enum ProblemCode: OpenEnum {
   case jobFailed
   case jobWaiting
   case jobClockAhead
+  case jobOverrunning
+  case jobKeepsFailing
 
   // Databases
   case databaseNotWritable
@@ -113,6 +115,8 @@ public enum ProblemCode: OpenEnum {
     .jobFailed: "job_failed",
     .jobWaiting: "job_waiting",
     .jobClockAhead: "job_clock_ahead",
+    .jobOverrunning: "job_overrunning",
+    .jobKeepsFailing: "job_keeps_failing",
     .databaseNotWritable: "database_not_writable",
     .databaseNotReplicated: "database_not_replicated",
     .databasePrimaryLost: "database_primary_lost",

@@ -49,6 +49,7 @@ extension State {
       if let reason = volumeNameRefusal(of: service, inStack: stack.name) { return reason }
       if let reason = portConflict(of: service, in: stack) { return reason }
     }
+    if let reason = stack.jobRefusal { return reason }
     for specification in stack.databases {
       if let reason = refusal(of: specification, of: stack.name) { return reason }
     }

@@ -45,6 +45,7 @@ extension ServiceReconciler {
         task: task, template: template.filled(for: task, on: description, serviceLabels: labels),
         networks: template.networks(inStack: task.service.stack), cluster: cluster,
         network: state.interface(of: task.id))
+      launch.template.environment = state.environment(launch.template.environment, of: task)
       launch.secrets = state.secretFiles(of: template)
       launch.login = state.login(forImage: template.image, ofStack: task.service.stack)
       desired.append(.runTask(launch))

@@ -3,7 +3,10 @@ package enum ServiceLabel: String, CaseIterable, Sendable {
   case backupFirst = "tercet.backup-first"
   case cache = "tercet.cache"
   case httpPorts = "tercet.http-ports"
+  case jobAfterIngressMove = "tercet.job.after-ingress-move"
+  case jobAfterOutage = "tercet.job.after-outage"
   case jobStartDeadline = "tercet.job.start-deadline"
+  case jobTimeLimit = "tercet.job.time-limit"
   case metricsPath = "tercet.metrics.path"
   case metricsPort = "tercet.metrics.port"
   case movable = "tercet.movable"
@@ -26,6 +29,7 @@ package enum ServiceLabel: String, CaseIterable, Sendable {
     switch known {
     case .backupFirst: return .startsBackup(database: label.value)
     case .cache: return label.value == "false" ? nil : .cache(service: service, port: label.value)
+    case .jobAfterIngressMove, .jobAfterOutage, .jobTimeLimit: return nil
     case .uptimePushSecret: return .usesSecret(SecretID(.secret, label.value))
     case .httpPorts, .jobStartDeadline, .metricsPath, .metricsPort, .movable, .proxyProtocol, .tcpPorts,
       .uptimeInterval, .uptimePush, .uptimeTimeout, .uptimeURL:

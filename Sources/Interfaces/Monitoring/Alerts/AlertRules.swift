@@ -189,7 +189,11 @@ package struct AlertRules {
   }
 
   private var jobs: [Finding] {
-    (status.jobs ?? []).compactMap { job in
+    (status.jobs ?? []).compactMap { job -> Finding? in
+      let stuck = status.problemDetails?.first {
+        $0.subject == job.name && ($0.code == .jobOverrunning || $0.code == .jobKeepsFailing)
+      }
+      if let stuck { return Finding("job:\(job.name)", "job_failed", stuck.message) }
       guard let last = job.last, last.state != .succeeded,
         [.failed, .missed, .replaced].contains(last.state) || open.contains("job:\(job.name)")
       else { return nil }

@@ -36,6 +36,10 @@ extension Problem {
     case .rolloutRolledBack: "Read `tercet logs \(subject)`, and deploy a fix."
     case .jobFailed: "Read `tercet job history \(subject)` and `tercet job logs \(subject)`."
     case .jobWaiting: "Remove that cause, or abandon the run with `tercet job stop \(subject)`."
+    case .jobOverrunning:
+      "Read `tercet job logs \(subject)`. `tercet job stop \(subject)` ends the run; the label tercet.job.time-limit "
+        + "ends later ones."
+    case .jobKeepsFailing: "Read `tercet job logs \(subject)`. The next attempt uses a corrected deploy."
     case .jobClockAhead:
       "Check the clocks with `tercet doctor`. Meanwhile `tercet job run \(subject)` starts a run."
     case .databaseNotWritable: "A failover takes seconds. If this lasts, read `tercet db status \(subject)`."

@@ -373,7 +373,9 @@ extension ClusterSimulation {
       let stack = ExampleStack.stack(
         image: image, replicas: replicas, order: order, zones: dataZones, hasAgents: hasAgents,
         agentsAreCaches: agentsAreCaches, jobs: jobs, hasStore: hasStore, namesDatabase: hasActiveNetwork)
-      return [submit(.deploy(addingSecret(to: stack, image: image, via: index)), to: index)]
+      return [
+        submit(.deploy(addingSecret(to: addingEventJob(to: stack), image: image, via: index)), to: index)
+      ]
     case .scale(let replicas): return [submit(.scale(ExampleStack.web, replicas: replicas), to: index)]
     case .rollBack: return [submit(.rollBack(ExampleStack.web), to: index)]
     case .restart: return [submit(.restart(ExampleStack.web), to: index)]

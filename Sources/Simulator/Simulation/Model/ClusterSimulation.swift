@@ -60,6 +60,8 @@ public struct ClusterSimulation: Sendable {
   var addresses = AddressRule()
   var volumes = VolumeRule()
   var cron = CronRule()
+  /// Nil without a job on events.
+  var eventJob: EventJobModel?
   private var queue = Heap<Event>()
   private(set) var sequence: UInt64 = 0
   private var nextToken: UInt64 = 1

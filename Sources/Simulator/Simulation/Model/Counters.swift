@@ -59,6 +59,7 @@ extension Scenario.Measure.Counter {
     case .rollbacks: 30
     case .backups: 31
     case .restores: 32
+    case .eventRuns: 33
     }
   }
 }

@@ -102,6 +102,8 @@ extension Scenario {
     case jobs(Int)
     /// A cron job that is due every five seconds runs beside the example stack.
     case cron(CronOverlap)
+    /// A job runs after each outage of the service of `volume`, and after each move of the ingress if there is one.
+    case events
     /// A single replica with a local volume runs beside the replicated service.
     case volume
     /// The cluster network is active before the stack is deployed.
@@ -269,6 +271,8 @@ extension Scenario {
       case cronStarts = "cron-starts"
       case cronMissed = "cron-missed"
       case cronSkipped = "cron-skipped"
+      /// Tasks of the job on events that succeeded.
+      case eventRuns = "event-runs"
     }
   }
 

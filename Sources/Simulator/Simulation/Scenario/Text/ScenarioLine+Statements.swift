@@ -73,6 +73,7 @@ extension ScenarioLine {
       case .replicas: .replicas(try count("a number of tasks", in: 0...1_000))
       case .agents: try flag(.agents, "everywhere")
       case .cron: .cron(try choice("a policy for overlapping runs"))
+      case .events: try flag(.events, "job")
       case .volume: try flag(.volume, "local")
       case .network: try flag(.network, "enabled")
       case .probe: try flag(.probe, "outside")
@@ -189,6 +190,7 @@ extension Scenario.ScenarioSetting {
     case jobs
     case program
     case cron
+    case events
     case volume
     case network
     case probe
@@ -208,6 +210,7 @@ extension Scenario.ScenarioSetting {
     case .agents: .agents
     case .jobs: .jobs
     case .cron: .cron
+    case .events: .events
     case .volume: .volume
     case .network: .network
     case .probe: .probe
@@ -226,6 +229,7 @@ extension Scenario.ScenarioSetting {
         "\(count)"
       case .agents: "everywhere"
       case .cron(let overlap): overlap.rawValue
+      case .events: "job"
       case .volume: "local"
       case .network: "enabled"
       case .probe: "outside"
