@@ -183,16 +183,25 @@ struct RequestHoldTests {
     #expect(held == [nil, nil])
   }
 
-  @Test("a silent node is not waited for, and a silent announcer's hold ends", arguments: [0, 1])
-  mutating func silence(of host: Int) throws {
+  @Test("a silent node is not waited for, unless it is to take over", arguments: [false, true])
+  mutating func silence(isSwitchover: Bool) throws {
+    try start()
+    try commit(isSwitchover ? .promote(database: "shop") : .databaseChange("shop", .restart(nodes: ["a"])))
+    confirm(on: 0)
+    silent = 1
+    settle()
+    #expect(hasStopped == !isSwitchover)
+  }
+
+  @Test("a hold ends soon after its announcer has fallen silent")
+  mutating func silentAnnouncer() throws {
     try start()
     try commit(.promote(database: "shop"))
-    confirm(on: 0)
-    silent = host
-    settle()
-    #expect(hasStopped == (host == 1) && held[1] != nil)
-    settle(after: .seconds(3))
-    #expect((held[1] == nil) == (host == 0))
+    silent = 0
+    settle(after: .seconds(2))
+    #expect(held[1] != nil)
+    settle(after: .seconds(1))
+    #expect(held[1] == nil)
   }
 
   @Test("a primary that hangs meanwhile is stopped at once")

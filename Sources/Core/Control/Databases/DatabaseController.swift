@@ -345,6 +345,9 @@ extension Controllers {
       // Until the primary stopped, every commit waited for the secondary, which therefore has them all.
       return .promoting(primary: to, from: from)
     }
+    if input.awaitsHolds(name, on: from), input.silence(of: to) >= settings.nodeLostAfter, !isLost {
+      return .sync(primary: from, secondary: to)
+    }
     if let seen = input.database(name, on: from), seen.server == .stopped || seen.isStopping {
       // After its shutdown checkpoint a server writes nothing more, however long its archiver runs on.
       if case .present(_, _, _, let position?) = seen.data {

@@ -102,6 +102,12 @@ extension DatabaseReconciler {
       case nil: obstacles.append("\(name) did not confirm the hold")
       }
     }
+    // The leader is about to abandon a switchover to a silent node.
+    if case .switching(_, let target)? = state.databases[id.database, \.mode],
+      !reports.contains(where: { $0.0 == target })
+    {
+      obstacles.append("\(target) does not report")
+    }
     guard obstacles.isEmpty || elapsed >= PlannedStop.drainWithin else { return progress }
     let names = services.sorted().map(\.description).joined(separator: ", ")
     let operation = id.request == 0 ? "switchover" : "restart"
