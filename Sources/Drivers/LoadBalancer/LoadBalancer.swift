@@ -73,9 +73,9 @@ public actor LoadBalancer {
     return await ConfigurationFile(path: configuration.file).isForeign()
   }
 
-  private func replaceFile(with text: String) async throws(LoadBalancerError) {
+  private func replaceFile(with text: String, isChecked: Bool = true) async throws(LoadBalancerError) {
     let file = ConfigurationFile(path: configuration.file)
-    guard try await file.write(text, checkedBy: configuration.program) else { return }
+    guard try await file.write(text, checkedBy: isChecked ? configuration.program : nil) else { return }
     logger.warning(
       "replaced an HAProxy configuration that was not Tercet's and saved a copy; publish its ports in stacks",
       metadata: ["file": "\(file.path)", "kept": "\(file.keptPath)"])
@@ -117,6 +117,9 @@ public actor LoadBalancer {
 
 extension LoadBalancer {
   private func bring(_ balancing: Balancing) async throws(LoadBalancerError) {
+    // Roles are only numbers in the file, and held requests would wait for a check at each step of a
+    // switchover.
+    let changesOnlyRoles = applied?.withoutRoles == balancing.withoutRoles
     applied = nil
     let rendering = await rendering(balancing)
     // A failover does not wait for the disk. The second call reports errors.
@@ -124,7 +127,7 @@ extension LoadBalancer {
     let file = ConfigurationFile(path: configuration.file)
     let previous = await file.read()
     let text = rendering.text
-    if text != previous { try await replaceFile(with: text) }
+    if text != previous { try await replaceFile(with: text, isChecked: !changesOnlyRoles) }
     do throws(LoadBalancerError) {
       try await apply(rendering)
     } catch {
