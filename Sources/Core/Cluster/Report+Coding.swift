@@ -22,6 +22,7 @@ extension Report: WireCodable {
     writer.field(58, outside)
     writer.field(64, isShuttingDown)
     writer.repeated(74, problems.tags)
+    if !holds.isEmpty { writer.field(100, holds) }
   }
 
   public init(from reader: inout WireReader) throws(WireError) {
@@ -40,6 +41,7 @@ extension Report: WireCodable {
     var lacksEngine = false
     var network: NetworkReport?
     var outside: OutsideReport?
+    var holds = HoldReport()
     var isShuttingDown = false
     while let field = try reader.next() {
       switch field {
@@ -57,6 +59,7 @@ extension Report: WireCodable {
       case 121: oneOffs = try reader.packed().map { TaskID($0) }
       case 10: lacksEngine = try reader.bool()
       case 11: network = try reader.record()
+      case 100: holds = try reader.record()
       case 64: isShuttingDown = try reader.bool()
       case 58: outside = try reader.record()
       default: try reader.skip()
@@ -73,6 +76,7 @@ extension Report: WireCodable {
     self.images = images
     (self.refusedImages, self.oneOffs) = (refusedImages, oneOffs)
     self.lacksEngine = lacksEngine
+    self.holds = holds
     self.network = network
     self.outside = outside
     self.isShuttingDown = isShuttingDown

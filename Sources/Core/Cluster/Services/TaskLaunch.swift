@@ -53,6 +53,7 @@ extension State {
       task: task, template: template.filled(for: task, on: node, serviceLabels: labels),
       networks: template.networks(inStack: task.service.stack), cluster: cluster,
       network: interface(of: task.id))
+    launch.template.environment = environment(launch.template.environment, of: task)
     launch.secrets = secretFiles(of: template)
     launch.login = login(forImage: template.image, ofStack: task.service.stack)
     launch.startsOnce = !task.isOneOff && startsOnce(task.service)

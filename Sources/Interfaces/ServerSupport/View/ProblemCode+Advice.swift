@@ -37,6 +37,10 @@ extension Problem {
     case .rolloutRolledBack: "Read `tercet logs \(subject)`, and deploy a fix."
     case .jobFailed: "Read `tercet job history \(subject)` and `tercet job logs \(subject)`."
     case .jobWaiting: "Remove that cause, or abandon the run with `tercet job stop \(subject)`."
+    case .jobOverrunning:
+      "Read `tercet job logs \(subject)`. `tercet job stop \(subject)` ends the run; the label tercet.job.time-limit "
+        + "ends later ones."
+    case .jobKeepsFailing: "Read `tercet job logs \(subject)`. The next attempt uses a corrected deploy."
     case .jobClockAhead:
       "Check the clocks with `tercet doctor`. Meanwhile `tercet job run \(subject)` starts a run."
     case .databaseNotWritable: "A failover takes seconds. If this lasts, read `tercet db status \(subject)`."
@@ -63,7 +67,7 @@ extension Problem {
     case .databaseUnsafe: "Apply the remedy in the message."
     case .databaseCollationMismatch:
       "Run the same system release on both nodes, then rebuild the indexes on text with REINDEX."
-    case .databaseWarning: "Follow the message. A warning about cancelled commits ends after an hour."
+    case .databaseWarning: "Follow the message. A warning about commits or requests ends after an hour."
     case .databasePaused: "When the work on it is done, run `tercet db resume \(subject)`."
     case .databaseParametersRejected: "Correct the parameters in the stack file, and deploy it."
     case .databaseRestartPending: "Restart it at a quiet time: the primary's clients are disconnected."

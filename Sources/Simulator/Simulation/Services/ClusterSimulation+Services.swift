@@ -46,6 +46,7 @@ extension ClusterSimulation {
       checkSecrets(of: launch)
     }
     if case .database(let action) = action, action.step.background == nil {
+      checkHolds(before: action, on: index)
       let begun = begunEpochs[action.specification.name]?[index] ?? 0
       begunEpochs[action.specification.name, default: [:]][index] = max(begun, action.epoch)
     }
@@ -126,6 +127,7 @@ extension ClusterSimulation {
     counters[.starts] += 1
     if launch.task.service == ExampleStack.work { beginWork(launch.task, on: index) }
     if launch.task.service == ExampleStack.cron { beginCronTask(launch.task, on: index) }
+    if eventJob != nil { noteForEventJob(launch, on: index) }
     if launch.task.service == ExampleStack.store { mountVolume(for: launch.task, on: index) }
     let nature = images[launch.template.image] ?? .healthy
     guard let started = machines[index].containers.run(launch, as: nature, at: now) else { return }
@@ -279,6 +281,7 @@ extension ClusterSimulation {
       tell(.cache(seen), of: "cache", on: index)
     }
     observeContained(on: index)
+    observeHold(on: index)
     if node.runsBalancer {
       let isDown = machines[index].balancer.isDown
       tell(
