@@ -185,7 +185,8 @@ let package = Package(
     module(
       "DockerEngine",
       [
-        "Cluster", "Raft", "Support", "ImageFingerprint", "CMount", httpClient, nio, nioPosix, nioHTTP1,
+        "Cluster", "Raft", "Support", "ImageFingerprint", "CMount", crypto, httpClient, nio, nioPosix,
+        nioHTTP1,
         nioFoundation, logging,
       ]),
     module(

@@ -33,12 +33,13 @@ public final class DockerEngine: Sendable {
   ///   - node: this node's name.
   ///   - credentialsFile: Docker's own `config.json`, read anew for each pull; it need not exist.
   ///   - imagesFile: where the images that this driver fetches are listed, so that they can be pruned after a restart.
-  ///   - tasksDirectory: where ended tasks and single starts are recorded; nil records none.
+  ///   - tasks: where ended tasks and single starts are recorded, and a lasting secret of the node that
+  ///     encrypts them; nil records none.
   ///   - retriesPulls: whether a pull waits up to 15 s for a registry that fails.
   public init(
     socket: String, cluster: String, node: String, logger: Logger,
     credentialsFile: String = "/root/.docker/config.json", imagesFile: String? = nil,
-    tasksDirectory: String? = nil, retriesPulls: Bool = false
+    tasks: (directory: String, secret: String)? = nil, retriesPulls: Bool = false
   ) {
     client = EngineClient(socket: socket)
     self.cluster = cluster
@@ -47,7 +48,7 @@ public final class DockerEngine: Sendable {
     secrets = SecretDirectory(root: "/run/tercet/secrets-\(cluster)-\(node)")
     credentials = RegistryCredentials(file: credentialsFile)
     ledger = ImageLedger(file: imagesFile, logger: logger)
-    archive = tasksDirectory.map { TaskArchive(directory: $0, logger: logger) }
+    archive = tasks.map { TaskArchive(directory: $0.directory, secret: $0.secret, logger: logger) }
     pullPauses = retriesPulls ? [.seconds(1), .seconds(2), .seconds(4), .seconds(8)] : []
   }
 

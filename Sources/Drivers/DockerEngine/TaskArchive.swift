@@ -1,4 +1,5 @@
 internal import Cluster
+internal import Crypto
 internal import Foundation
 internal import Logging
 internal import Support
@@ -6,7 +7,8 @@ internal import Support
 /// The node's memory of tasks whose containers may be gone. Exited containers would not do: they hold on to
 /// volumes and networks, and `docker container prune` removes them. The actor guards the directory:
 ///
-/// - `TASK.json` is a `TaskRecord`, and `TASK.log` the end of the task's output.
+/// - `TASK.json` is a `TaskRecord`, and `TASK.log` the end of the task's output. Both are encrypted,
+///   because output may hold secrets.
 /// - `TASK.started` marks a task that must not start again, until the task is removed.
 actor TaskArchive {
   /// For each slot, as in Swarm.
@@ -18,6 +20,7 @@ actor TaskArchive {
   private static let recordBytes = 4 << 10
 
   private let directory: String
+  private let key: SymmetricKey
   private let logger: Logger
   private(set) var records: [TaskID: TaskRecord] = [:]
   private var logBytes: [TaskID: Int] = [:]
@@ -26,8 +29,12 @@ actor TaskArchive {
   /// The containers that this process is stopping: their exit is not a failure.
   private(set) var stopping: Set<String> = []
 
-  init(directory: String, logger: Logger) {
+  init(directory: String, secret: String, logger: Logger) {
+    let key = HKDF<SHA256>.deriveKey(
+      inputKeyMaterial: SymmetricKey(data: Array(secret.utf8)), info: Array("tercet ended tasks".utf8),
+      outputByteCount: 32)
     self.directory = directory
+    self.key = key
     self.logger = logger
     let files = FileManager.default
     var (records, logBytes, started) = ([TaskID: TaskRecord](), [TaskID: Int](), [TaskID: String]())
@@ -40,12 +47,12 @@ actor TaskArchive {
       } else if parts.last == "log", records[task] != nil {
         var status = stat()
         logBytes[task] = stat(path, &status) == 0 ? Int(status.st_size) : 0
-      } else if parts.last == "json", let data = files.contents(atPath: path),
+      } else if parts.last == "json", let data = Self.decrypt(path, with: key),
         let record = try? JSONDecoder().decode(TaskRecord.self, from: data)
       {
         records[task] = record
       } else {
-        // A crash has left it incomplete.
+        // A crash has left it incomplete, or the node had another key.
         unlink(path)
       }
     }
@@ -98,7 +105,9 @@ actor TaskArchive {
     for task in slot.map(\.task).sorted().dropLast(Self.tasksKept) { remove(task) }
     trim()
     guard records[record.task] != nil else { return }
-    attempt { try write(Array(try JSONEncoder().encode(record)), to: path(record.task, "json")) }
+    attempt {
+      try write(try encrypted(Array(try JSONEncoder().encode(record))), to: path(record.task, "json"))
+    }
   }
 
   func lacksLog(of task: TaskID) -> Bool { records[task] != nil && logBytes[task] == nil }
@@ -107,12 +116,12 @@ actor TaskArchive {
     guard lacksLog(of: task) else { return }
     let text = lines.map { "\($0.nanoseconds) \($0.stream.rawValue) \($0.text)\n" }.joined()
     logBytes[task] = text.utf8.count
-    attempt { try write(Array(text.utf8), to: path(task, "log")) }
+    attempt { try write(try encrypted(Array(text.utf8)), to: path(task, "log")) }
     trim()
   }
 
   func lines(of task: TaskID) -> [LogLines.Line] {
-    let bytes = Array(FileManager.default.contents(atPath: path(task, "log")) ?? Data())
+    let bytes = Array(Self.decrypt(path(task, "log"), with: key) ?? Data())
     return bytes.split(separator: UInt8(ascii: "\n")).compactMap { line -> LogLines.Line? in
       let parts = line.split(separator: UInt8(ascii: " "), maxSplits: 2, omittingEmptySubsequences: false)
         .map { String(decoding: $0, as: UTF8.self) }
@@ -146,6 +155,17 @@ actor TaskArchive {
   // MARK: Files
 
   private func path(_ task: TaskID, _ kind: String) -> String { "\(directory)/\(task).\(kind)" }
+
+  private func encrypted(_ bytes: [UInt8]) throws -> [UInt8] {
+    // The combined form exists for every nonce of the default size.
+    Array(try AES.GCM.seal(bytes, using: key).combined ?? Data())
+  }
+
+  /// Nil if the file is missing or damaged.
+  private static func decrypt(_ path: String, with key: SymmetricKey) -> Data? {
+    guard let data = FileManager.default.contents(atPath: path) else { return nil }
+    return try? AES.GCM.open(AES.GCM.SealedBox(combined: data), using: key)
+  }
 
   private func write(_ bytes: [UInt8], to path: String) throws {
     if !FileManager.default.fileExists(atPath: directory) {

@@ -97,7 +97,8 @@ extension DaemonConfiguration {
       containers: docker.map {
         DockerEngine(
           socket: $0.socket, cluster: cluster, node: name, logger: logger,
-          imagesFile: "\(dataDirectory)/images.json", tasksDirectory: "\(dataDirectory)/tasks-\(cluster)",
+          imagesFile: "\(dataDirectory)/images.json",
+          tasks: (directory: "\(dataDirectory)/tasks-\(cluster)", secret: credentials.keyPEM),
           retriesPulls: true)
       },
       databases: postgres.map { PostgresServer(configuration: databases($0), logger: logger) },
