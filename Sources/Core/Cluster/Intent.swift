@@ -7,6 +7,7 @@ public enum Intent: Hashable, Sendable {
   case scale(ServiceName, replicas: Int)
   case rollBack(ServiceName)
   case restart(ServiceName)
+  case oneOff(OneOffChange)
   case label(LabelChange)
   /// From the Swarm API.
   case edit(Edit)

@@ -57,6 +57,9 @@ struct StackReader {
     stack.secrets = surroundings.secrets.definitions
     let replaced = stack.providedServices.map(\.name)
     stack.services.removeAll { replaced.contains($0.name) }
+    for service in services where reading.surroundings.isWholeStack {
+      JobReader.checkEvents(of: service.field, in: stack)
+    }
     return stack
   }
 

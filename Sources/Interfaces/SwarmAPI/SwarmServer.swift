@@ -21,6 +21,7 @@ public final class SwarmServer: Service {
   private let provide: @Sendable (String) async throws -> Bool
   private let gateway: (any SwarmGateway)?
   private let loggedTasks = LoggedTasks()
+  private let attacher: ContainerAttacher?
   private let connections = Atomic(0)
   /// The last failure of each step: a repeated one is logged once.
   private let failures = Mutex<[String: String]>([:])
@@ -32,7 +33,7 @@ public final class SwarmServer: Service {
   public init(
     path: String = "/run/tercet/swarm.sock", engineSocket: String, checkInterval: Duration = .seconds(1),
     logger: Logger, view: @escaping @Sendable () async -> ClusterView, gateway: (any SwarmGateway)? = nil,
-    provide: @escaping @Sendable (String) async throws -> Bool
+    provide: @escaping @Sendable (String) async throws -> Bool, attacher: ContainerAttacher? = nil
   ) {
     self.path = path
     self.engineSocket = engineSocket
@@ -41,6 +42,7 @@ public final class SwarmServer: Service {
     self.view = view
     self.gateway = gateway
     self.provide = provide
+    self.attacher = attacher
   }
 
   public func run() async {
@@ -96,7 +98,7 @@ public final class SwarmServer: Service {
     let peer = await client.peer()
     let session = ClientSession(
       client: client, peer: peer, engineSocket: engineSocket, view: view, gateway: gateway,
-      loggedTasks: loggedTasks, logger: logger)
+      loggedTasks: loggedTasks, logger: logger, attacher: attacher)
     defer { connections.subtract(1, ordering: .relaxed) }
     guard connections.add(1, ordering: .relaxed).newValue <= Self.maximumConnections else {
       return await session.refuse(

@@ -34,7 +34,8 @@ struct Tercet: AsyncParsableCommand {
       CommandGroup(
         name: "Service",
         subcommands: [
-          Scale.self, Restart.self, Rollback.self, Exec.self, JobCommand.self, ReleaseCommand.self,
+          Scale.self, Restart.self, Rollback.self, Exec.self, RunCommand.self, JobCommand.self,
+          ReleaseCommand.self,
         ]),
       CommandGroup(name: "Database", subcommands: [DatabaseCommand.self, Promote.self, BackupCommand.self]),
       CommandGroup(name: "Cache", subcommands: [PurgeCommand.self, CacheCommand.self]),
@@ -49,7 +50,7 @@ struct Tercet: AsyncParsableCommand {
   @concurrent
   static func start() async {
     do {
-      var command = try parseAsRoot()
+      var command = try parseAsRoot(WaitOptions.rewritingDetach(in: Array(CommandLine.arguments.dropFirst())))
       if var asynchronous = command as? any AsyncParsableCommand {
         try await asynchronous.run()
       } else {

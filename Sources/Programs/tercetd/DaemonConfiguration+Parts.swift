@@ -84,7 +84,8 @@ extension DaemonConfiguration {
     let gateway = SwarmCluster(runtime: runtime, node: name, cluster: cluster, members: members, store: store)
     return SwarmServer(
       engineSocket: docker.socket, logger: logger, view: runtime.view, gateway: isWorker ? nil : gateway,
-      provide: engine.provideSwarmSocket)
+      provide: engine.provideSwarmSocket,
+      attacher: ContainerAttacher(engine: engine) { try await runtime.attachOneOff($0) })
   }
 
   /// Nil on a node without Docker, or one that keeps all images.
@@ -100,7 +101,9 @@ extension DaemonConfiguration {
       containers: docker.map {
         DockerEngine(
           socket: $0.socket, cluster: cluster, node: name, logger: logger,
-          imagesFile: "\(dataDirectory)/images.json")
+          imagesFile: "\(dataDirectory)/images.json",
+          tasks: (directory: "\(dataDirectory)/tasks-\(cluster)", secret: credentials.keyPEM),
+          retriesPulls: true)
       },
       databases: postgres.map { PostgresServer(configuration: databases($0), logger: logger) },
       caches: caches(group: group, logger: logger),

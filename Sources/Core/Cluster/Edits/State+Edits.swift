@@ -109,6 +109,12 @@ extension State {
     for own in takeImages(of: stack).services where own.name == name.service {
       deploy(own, as: name, at: index)
     }
+    if serviceBlockingChallenges == name,
+      let certificate = certificates.values.first(where: { $0.specification.usesHTTPChallenge })
+    {
+      return .refused(
+        reason: "certificate \(certificate.name) needs HTTP on port 80; publish it as an ordinary port")
+    }
     updateMembership(ofStack: name.stack)
     allocateAddresses()
     if let network, network.isActive, !network.serviceAddresses.has(name) {
@@ -175,7 +181,8 @@ extension State {
   private mutating func updateMembership(ofStack stack: String) {
     let hasParts =
       services.keys.contains { $0.stack == stack } || databases.values.contains { $0.stack == stack }
-      || secrets.values.contains { $0.stack == stack } || purgers.has(stack)
+      || secrets.values.contains { $0.stack == stack } || purgers.has(stack) || ingresses.has(stack)
+      || certificateSpecifications(ofStack: stack) != nil
     if !hasParts {
       _ = remove(stack: stack)
     } else if !stacks.contains(stack) {

@@ -18,6 +18,7 @@ public enum ProblemCode: OpenEnum {
   case nodeDrained
   case outsideUnreachable
   case dockerUnavailable
+  case nodeFailing
   case balancerFailed
   case fallbackUsed
   case other
@@ -34,6 +35,8 @@ public enum ProblemCode: OpenEnum {
   case jobFailed
   case jobWaiting
   case jobClockAhead
+  case jobOverrunning
+  case jobKeepsFailing
 
   // Databases
   case databaseNotWritable
@@ -99,6 +102,7 @@ public enum ProblemCode: OpenEnum {
     .nodeDrained: "node_drained",
     .outsideUnreachable: "outside_unreachable",
     .dockerUnavailable: "docker_unavailable",
+    .nodeFailing: "node_failing",
     .balancerFailed: "balancer_failed",
     .fallbackUsed: "fallback_used",
     .other: "other",
@@ -113,6 +117,8 @@ public enum ProblemCode: OpenEnum {
     .jobFailed: "job_failed",
     .jobWaiting: "job_waiting",
     .jobClockAhead: "job_clock_ahead",
+    .jobOverrunning: "job_overrunning",
+    .jobKeepsFailing: "job_keeps_failing",
     .databaseNotWritable: "database_not_writable",
     .databaseNotReplicated: "database_not_replicated",
     .databasePrimaryLost: "database_primary_lost",

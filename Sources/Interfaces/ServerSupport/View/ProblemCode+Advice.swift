@@ -21,6 +21,7 @@ extension Problem {
     case .outsideUnreachable:
       "Check the uplink and `outside.targets`, and send visitors to a zone that is reachable."
     case .dockerUnavailable: "Check `systemctl status docker` on \(node)."
+    case .nodeFailing: "Remove that cause on \(node). Its share of the tasks returns by itself."
     case .balancerFailed: "Remove that cause on \(node); Tercet retries by itself."
     case .fallbackUsed: "Nothing, unless it repeats. It is shown for an hour."
     case .other, .unrecognized: "Follow the message, and read `journalctl -u tercetd` on \(node)."
@@ -36,6 +37,10 @@ extension Problem {
     case .rolloutRolledBack: "Read `tercet logs \(subject)`, and deploy a fix."
     case .jobFailed: "Read `tercet job history \(subject)` and `tercet job logs \(subject)`."
     case .jobWaiting: "Remove that cause, or abandon the run with `tercet job stop \(subject)`."
+    case .jobOverrunning:
+      "Read `tercet job logs \(subject)`. `tercet job stop \(subject)` ends the run; the label tercet.job.time-limit "
+        + "ends later ones."
+    case .jobKeepsFailing: "Read `tercet job logs \(subject)`. The next attempt uses a corrected deploy."
     case .jobClockAhead:
       "Check the clocks with `tercet doctor`. Meanwhile `tercet job run \(subject)` starts a run."
     case .databaseNotWritable: "A failover takes seconds. If this lasts, read `tercet db status \(subject)`."

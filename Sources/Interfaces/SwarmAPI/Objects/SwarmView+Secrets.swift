@@ -44,7 +44,10 @@ extension SwarmView {
   /// `docker stack rm` removes what has the stack's label, so a secret that outlives the services lacks it.
   private func labels(of secret: StoredSecret) -> [String: String] {
     var labels = state.labels(ofSecret: secret.id).dictionary
-    if state.databases(using: secret.id).isEmpty { labels[Self.stackLabel] = secret.stack }
+    let isOfCertificate = state.certificates.values.contains {
+      $0.files.contains(secret.id) || $0.specification.usedSecrets.contains(secret.id)
+    }
+    if !isOfCertificate, state.databases(using: secret.id).isEmpty { labels[Self.stackLabel] = secret.stack }
     return labels
   }
 
@@ -55,7 +58,8 @@ extension SwarmView {
       let file: JSON = [
         "Name": mount.target, "UID": String(mount.user), "GID": String(mount.group), "Mode": mount.mode,
       ]
-      let identifier = id(mount.id, isCurrent: mount.version == state.secrets[mount.id]?.current)
+      let isCurrent = mount.version == nil || mount.version == state.secrets[mount.id]?.current
+      let identifier = id(mount.id, isCurrent: isCurrent)
       return .object(["File": file, field + "ID": .string(identifier), field + "Name": .string(mount.id.name)])
     }
   }

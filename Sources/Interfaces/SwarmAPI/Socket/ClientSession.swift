@@ -13,6 +13,7 @@ struct ClientSession: Sendable {
   let gateway: (any SwarmGateway)?
   let loggedTasks: LoggedTasks
   let logger: Logger
+  var attacher: ContainerAttacher?
 
   func run() async {
     defer { client.close() }
@@ -43,6 +44,9 @@ struct ClientSession: Sendable {
     var request = APIRequest(
       method: head.method, target: head.target, userAgent: head.headers.first(name: "user-agent"))
     request.registryAuthentication = head.headers.first(name: "x-registry-auth")
+    if let attacher, !request.isRead, request.path == ["containers", "create"] {
+      return try await createContainer(head, framing, with: attacher)
+    }
     guard let route = Route(request) else { return try await relay(head).stream(framing) && head.keepsAlive }
 
     if head.headers.contains(name: "expect") { try await client.write(MessageHead(status: .continue).bytes) }
@@ -75,6 +79,22 @@ struct ClientSession: Sendable {
     if !head.keepsAlive { response.head.headers.replaceOrAdd(name: "Connection", value: "close") }
     try await client.write(
       head.method == "HEAD" ? response.head.bytes : response.head.message(body: response.body))
+    return head.keepsAlive && response.head.keepsAlive
+  }
+
+  private func createContainer(
+    _ head: MessageHead, _ framing: MessageHead.Framing, with attacher: ContainerAttacher
+  ) async throws -> Bool {
+    if head.headers.contains(name: "expect") { try await client.write(MessageHead(status: .continue).bytes) }
+    // A container's environment alone may have 2 MiB.
+    var body = try await client.readBody(framing, limit: 16 << 20)
+    var swarm = SwarmView(await view())
+    swarm.author = await author(in: swarm)
+    if let given = JSON(parsing: body), let attached = try await attacher.attaching(given, in: swarm) {
+      body = attached.bytes
+    }
+    let response = try await relay(head).fetch(body: body)
+    try await client.write(response.head.message(body: response.body))
     return head.keepsAlive && response.head.keepsAlive
   }
 

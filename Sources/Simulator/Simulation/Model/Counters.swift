@@ -60,6 +60,7 @@ extension Scenario.Measure.Counter {
     case .backups: 31
     case .restores: 32
     case .holds: 33
+    case .eventRuns: 34
     }
   }
 }

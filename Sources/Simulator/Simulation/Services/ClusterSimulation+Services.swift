@@ -69,6 +69,9 @@ extension ClusterSimulation {
       case .fetchImage(let image) where images[image.name] == .missing: .failed("no such image")
       case .runTask(let launch) where machines[index].containers.holder(ofAddressOf: launch) != nil:
         .failed("address already in use")
+      case .runTask where machines[index].containers.isFull,
+        .fetchImage where machines[index].containers.isFull:
+        .refused("the disk is full")
       case .network(let plan): machines[index].network.apply(plan, life: life)
       case .fetchImage: inEngine(on: index) { _ in }
       case .runTask(let launch): inEngine(on: index) { $0.run(launch, on: index) }
@@ -124,6 +127,7 @@ extension ClusterSimulation {
     counters[.starts] += 1
     if launch.task.service == ExampleStack.work { beginWork(launch.task, on: index) }
     if launch.task.service == ExampleStack.cron { beginCronTask(launch.task, on: index) }
+    if eventJob != nil { noteForEventJob(launch, on: index) }
     if launch.task.service == ExampleStack.store { mountVolume(for: launch.task, on: index) }
     let nature = images[launch.template.image] ?? .healthy
     guard let started = machines[index].containers.run(launch, as: nature, at: now) else { return }
