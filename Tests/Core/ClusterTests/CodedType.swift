@@ -37,6 +37,7 @@ struct CodedType: Sendable, CustomTestStringConvertible {
     CodedType(name: "Mount") { $0.mount() },
     CodedType(name: "Mount.Kind") { $0.mountKind() },
     CodedType(name: "Intent.secret") { Intent.secret($0.secretChange()) },
+    CodedType(name: "Intent.edit") { Intent.edit($0.edit()) },
     CodedType(name: "StoredSecret") { $0.storedSecret() },
     CodedType(name: "Port") { $0.port() },
     CodedType(name: "Healthcheck") { $0.healthcheck() },
