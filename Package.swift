@@ -44,7 +44,7 @@ let layers = [
     "SwarmAPI", "StackFile", "YAMLReader", "Monitoring", "MonitoringLabels", "Dashboard",
   ],
   "Runtime": ["ManagerRuntime", "Peers", "LogStore", "ClusterAuthority"],
-  "Drivers": ["DockerEngine", "PostgresServer", "VarnishCache", "LoadBalancer", "NodeNetwork"],
+  "Drivers": ["DockerEngine", "PostgresServer", "VarnishCache", "LoadBalancer", "NodeNetwork", "LegoClient"],
   "Core": [
     "Manager", "Reconciler", "Control", "Cluster", "StackSpecification", "Cron", "TextTemplates",
     "BanExpressions", "Spelling", "Raft", "WireFormat",
@@ -200,6 +200,7 @@ let package = Package(
         "Cluster", "Raft", "Support", "CMount", httpClient, nio, nioHTTP1, nioPosix, subprocess, system,
         logging,
       ]),
+    module("LegoClient", ["Cluster", "Support", x509, crypto, asn1, subprocess, system]),
     // The shell.
     module("LogStore", ["Raft", "WireFormat", "CSQLite"]),
     module("ClusterAuthority", ["Support", x509, crypto, asn1]),
@@ -269,6 +270,7 @@ let package = Package(
         "Control", "Cluster", "Raft", "Peers",
         "LogStore", "DockerEngine", "SwarmAPI", "Monitoring", "MonitoringLabels", "APIClient",
         "PostgresServer", "VarnishCache", "LoadBalancer", "NodeNetwork", "StandardStreams", "CMalloc",
+        "LegoClient",
         "YAMLReader", "Spelling", "APIDocuments", "Support", nio, nioPosix, nioSSL, arguments, logging,
         lifecycle,
         unixSignals,
@@ -323,6 +325,7 @@ let package = Package(
     tests("PostgresServer", ["Eventually", "FreePorts", "Cluster", "Raft", logging]),
     tests("VarnishCache", ["Eventually", "FreePorts", "Cluster", "Raft", nio, nioPosix, nioHTTP1, logging]),
     tests("LoadBalancer", ["Eventually", "FreePorts", "Cluster", "Raft", nio, nioPosix, nioHTTP1, logging]),
+    tests("LegoClient", ["Cluster", x509, crypto, asn1]),
     tests("NodeNetwork", ["Eventually", "Cluster", "Raft", nioPosix, subprocess, system, logging]),
     tests(
       "ManagerRuntime",

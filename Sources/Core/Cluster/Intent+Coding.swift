@@ -89,6 +89,11 @@ extension Intent: WireCodable {
     case .failed(let tasks): writer.record(20) { $0.packed(1, tasks.lazy.map(\.rawValue)) }
     case .network(let change): writer.field(22, change)
     case .secret(let change): writer.field(30, change)
+    case .certificate(let name, let change):
+      writer.record(110) {
+        $0.field(1, name)
+        $0.field(2, change)
+      }
     case .access(let change): writer.field(64, change)
     case .shutdown(let node, let isShuttingDown): writer.present(isShuttingDown ? 65 : 66, node)
     case .job(let name, let change): writer.record(34) { Self.encode(job: name, change, into: &$0) }
@@ -143,6 +148,7 @@ extension Intent: WireCodable {
     case 21: self = try Self.takeOver(reader.nested())
     case 22: self = .network(try reader.record())
     case 30: self = .secret(try reader.record())
+    case 110: self = try Self.certificateChange(reader.nested())
     case 64: self = .access(try reader.record())
     case 65: self = .shutdown(node: try reader.string(), isShuttingDown: true)
     case 66: self = .shutdown(node: try reader.string(), isShuttingDown: false)

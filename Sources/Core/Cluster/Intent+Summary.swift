@@ -38,6 +38,7 @@ extension Intent {
     case .managers(let change): change.summary
     case .network(let change): change.summary
     case .secret(let change): change.summary
+    case .certificate(let name, let change): "certificate \(name): \(change.summary)"
     case .access(let change): change.summary
     case .shutdown(let node, true): "node \(node) is shutting down"
     case .shutdown(let node, false): "node \(node) has started again"

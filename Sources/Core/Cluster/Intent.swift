@@ -23,6 +23,8 @@ public enum Intent: Hashable, Sendable {
   case managers(ManagerChange)
   case network(NetworkChange)
   case secret(SecretChange)
+  /// An operator's request, or a step of an order. The name is `stack/name`.
+  case certificate(String, CertificateChange)
   case access(AccessChange)
   /// An operator's request, or a step of the leader.
   case job(ServiceName, JobChange)

@@ -46,8 +46,10 @@ extension State {
 
   mutating func perform(_ proposal: Proposal, at index: Index) -> Outcome {
     switch proposal.intent {
-    case .deploy(let stack): deployWithSecrets(stack, at: index, time: proposal.wallClockMilliseconds)
+    case .deploy(let stack): deployWithCertificates(stack, at: index, time: proposal.wallClockMilliseconds)
     case .secret(let change): self.change(change, at: index, time: proposal.wallClockMilliseconds)
+    case .certificate(let name, let change):
+      self.change(certificate: name, change, at: index, time: proposal.wallClockMilliseconds)
     case .access(let change): self.change(change, at: index, time: proposal.wallClockMilliseconds)
     case .shutdown(let node, let isShuttingDown): setShutdown(node, isShuttingDown)
     case .remove(let stack): remove(stack: stack)

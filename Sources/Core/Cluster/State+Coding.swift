@@ -40,6 +40,7 @@ extension State: WireCodable {
     writer.entries(34, jobs) { $0.field(1, $1) }
     writer.entries(20, removedDatabases) { $0.present(1, $1) }
     writer.repeated(30, secrets.values)
+    writer.repeated(110, certificates.values)
     writer.entries(40, registryLogins) { $0.present(1, $1) }
     if access != Access() { writer.field(64, access) }
     writer.entries(84, stackRecords) { $0.present(1, $1) }
@@ -86,6 +87,9 @@ extension State: WireCodable {
         let record = try reader.record(VolumeRecord.self)
         volumeRecords[record.service] = record
       case 20: try reader.entry(into: &removedDatabases) { key throws(WireError) in try key.string() }
+      case 110:
+        let certificate = try reader.record(CertificateState.self)
+        certificates[certificate.name] = certificate
       case 30:
         let secret = try reader.record(StoredSecret.self)
         secrets[secret.id] = secret

@@ -29,6 +29,8 @@ public struct State: Hashable, Sendable {
   public internal(set) var databases = SortedMap<String, Database>()
   public internal(set) var removedDatabases = SortedMap<String, RemovedDatabase>()
   public internal(set) var secrets = SortedMap<SecretID, StoredSecret>()
+  /// By `stack/name`.
+  public internal(set) var certificates = SortedMap<String, CertificateState>()
   public internal(set) var caches = SortedMap<String, Cache>()
   public internal(set) var purges = PurgeQueue()
   /// By stack.

@@ -48,6 +48,7 @@ public struct Controllers: Hashable, Sendable {
       decideNetwork(input, &pass)
       decideServices(input, &pass)
       decideCaches(input, &pass)
+      decideCertificates(input, &pass)
       // Only a full pass has checked every condition. A node that joins or leaves must not reset other
       // timers.
       timers.forgetUnused()

@@ -37,6 +37,9 @@ enum Condition: Hashable, Comparable, Sendable {
   /// A restore has created a new database, which does not serve yet.
   case restoredCopyOpening(run: Index)
 
+  case certificateDue(String)
+  case certificateOutdated(ServiceName)
+
   case cachesMoved
 }
 

@@ -9,6 +9,7 @@ extension Stack: WireCodable {
     writer.field(105, ingress)
     writer.repeated(30, secrets ?? [])
     writer.field(40, images)
+    writer.repeated(110, certificates ?? [])
   }
 
   public init(from reader: inout WireReader) throws(WireError) {
@@ -18,6 +19,7 @@ extension Stack: WireCodable {
     var purger: Purger?
     var ingress: Ingress?
     var secrets: [SecretDefinition] = []
+    var certificates: [CertificateSpecification] = []
     var images: StackImages?
     while let field = try reader.next() {
       switch field {
@@ -28,12 +30,14 @@ extension Stack: WireCodable {
       case 105: ingress = try reader.record()
       case 30: secrets.append(try reader.record())
       case 40: images = try reader.record()
+      case 110: certificates.append(try reader.record())
       default: throw reader.unknown(field)
       }
     }
     self.init(name: name, services: services, databases: databases, purger: purger)
     self.ingress = ingress
     self.secrets = secrets.isEmpty ? nil : secrets
+    self.certificates = certificates.isEmpty ? nil : certificates
     self.images = images
   }
 }

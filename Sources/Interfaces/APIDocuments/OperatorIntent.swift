@@ -39,6 +39,7 @@ internal import Raft
 ///     {"replaceSecret": {…as in createSecret…}}
 ///     {"stageSecret": {…as in createSecret; for a deploy that names this version without its content…}}
 ///     {"removeSecret": {"kind": "config", "name": "site_vcl"}}
+///     {"renewCertificate": {"name": "shop/site"}}
 ///     {"encryptNetwork": {"enabled": true}}
 ///     {"grantOperator": {"name": "ci", "grant": {"role": "deployer", "stacks": ["shop"], "isPrivileged": false}}}
 ///     {"revokeOperator": {"name": "ci"}}
@@ -80,6 +81,7 @@ public enum OperatorIntent: Hashable, Sendable {
   case createSecret(SecretDefinition, replaces: Bool)
   case stageSecret(SecretDefinition)
   case removeSecret(SecretID)
+  case renewCertificate(String)
   case encryptNetwork(Bool)
   case grantOperator(GrantOrder)
   case revokeOperator(String)
@@ -137,6 +139,7 @@ public enum OperatorIntent: Hashable, Sendable {
     case .createSecret(let secret, let replaces): .secret(.create(secret, replaces: replaces))
     case .stageSecret(let secret): .secret(.stage(secret))
     case .removeSecret(let id): .secret(.remove(id))
+    case .renewCertificate(let name): .certificate(name, .renew)
     case .release(let service, let node): .release(service, from: node)
     case .addManager(let member): .managers(ManagerChange(adding: member))
     case .replaceManager(let id, let member): .managers(ManagerChange(adding: member, removing: NodeID(id)))
@@ -154,6 +157,7 @@ extension OperatorIntent: Codable {
     case rollBack, restart, label
     case enableNetwork, joinNetwork, disableNetwork
     case createSecret, replaceSecret, stageSecret, removeSecret
+    case renewCertificate
     case upgradeDatabase, cancelReinit
     case restartDatabase, reinitDatabase, pauseDatabase, resumeDatabase, removeDatabase
     case encryptNetwork, grantOperator, revokeOperator, removeToken, removeWorker, storeAuthority
@@ -253,6 +257,7 @@ extension OperatorIntent: Codable {
       self = .createSecret(
         try container.decode(SecretDefinition.self, forKey: kind), replaces: kind == .replaceSecret)
     case .stageSecret: self = .stageSecret(try container.decode(SecretDefinition.self, forKey: kind))
+    case .renewCertificate: self = .renewCertificate(try container.decode(Named.self, forKey: kind).name)
     case .removeSecret: self = .removeSecret(try container.decode(SecretID.self, forKey: kind))
     case .release:
       let order = try container.decode(Releasing.self, forKey: kind)
@@ -330,6 +335,7 @@ extension OperatorIntent: Codable {
     case .createSecret(let secret, let replaces):
       try container.encode(secret, forKey: replaces ? .replaceSecret : .createSecret)
     case .stageSecret(let secret): try container.encode(secret, forKey: .stageSecret)
+    case .renewCertificate(let name): try container.encode(Named(name: name), forKey: .renewCertificate)
     case .removeSecret(let id): try container.encode(id, forKey: .removeSecret)
     case .release(let service, let node):
       try container.encode(Releasing(service: service.description, node: node), forKey: .release)

@@ -9,6 +9,7 @@ struct StackReader {
   private static let keys = Keys(
     known: [
       "version", "name", "services", "networks", "volumes", "secrets", "configs", "x-databases", "x-purger",
+      "x-certificates",
     ],
     unsupported: [
       "include": "merge the files before deploying, as `docker stack config` does"
@@ -28,10 +29,13 @@ struct StackReader {
     if let name = record["name"]?.text(), name != stackName {
       record.keyElement("name")?.warning("the key has no effect: the stack is deployed as `\(stackName)`")
     }
+    let certificates = CertificateReader(record, stackName: stackName)
+    var secrets = SecretDefinitions(record, stackName: stackName)
+    certificates.provide(to: &secrets)
     let surroundings = Definitions(
       networks: NetworkDefinitions(record["networks"], stackName: stackName),
       volumes: VolumeDefinitions(record["volumes"], stackName: stackName),
-      secrets: SecretDefinitions(record, stackName: stackName))
+      secrets: secrets)
     let services = read(record["services"], Self.readService(surroundings))
     let databases = read(record["x-databases"]) {
       DatabaseReader.read($0, services: services.map(\.value), secrets: surroundings.secrets)
@@ -53,8 +57,10 @@ struct StackReader {
     for service in services {
       BackupReader.checkLabel(of: service.field, in: stack)
       MonitoringLabelCheck.check(service.value, at: service.field)
+      TraefikACMECheck.check(service.value, at: service.field)
     }
     stack.secrets = surroundings.secrets.definitions
+    stack.certificates = certificates.read(secrets, services: stack.services)
     let replaced = stack.providedServices.map(\.name)
     stack.services.removeAll { replaced.contains($0.name) }
     for service in services { JobReader.checkEvents(of: service.field, in: stack) }

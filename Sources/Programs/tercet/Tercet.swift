@@ -29,7 +29,7 @@ struct Tercet: AsyncParsableCommand {
         name: "Stack",
         subcommands: [
           PlanCommand.self, Deploy.self, Remove.self, ImageCommand.self, SecretCommand.self,
-          ConfigCommand.self,
+          ConfigCommand.self, StackCertificateCommand.self,
         ]),
       CommandGroup(
         name: "Service",

@@ -157,6 +157,9 @@ struct Daemon: AsyncParsableCommand {
     if let pruner = configuration.imagePruner(runtime: runtime, drivers: drivers, logger: logger) {
       services.append(pruner)
     }
+    if !configuration.isWorker {
+      services.append(CertificateOrdering(configuration: configuration, runtime: runtime, logger: logger))
+    }
     services += configuration.purgerServices(gateway: runtime, registry: registry, logger: logger)
     services +=
       [

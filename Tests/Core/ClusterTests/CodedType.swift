@@ -37,6 +37,8 @@ struct CodedType: Sendable, CustomTestStringConvertible {
     CodedType(name: "Mount") { $0.mount() },
     CodedType(name: "Mount.Kind") { $0.mountKind() },
     CodedType(name: "Intent.secret") { Intent.secret($0.secretChange()) },
+    CodedType(name: "Intent.certificate") { Intent.certificate($0.text(), $0.certificateChange()) },
+    CodedType(name: "CertificateState") { $0.certificateState() },
     CodedType(name: "StoredSecret") { $0.storedSecret() },
     CodedType(name: "Port") { $0.port() },
     CodedType(name: "Healthcheck") { $0.healthcheck() },

@@ -9,6 +9,7 @@ extension RandomValues {
     stack.purger = optional { $0.purger() }
     stack.secrets = optional { [$0.secretDefinition()] }
     stack.images = optional { $0.stackImages() }
+    stack.certificates = optional { [$0.certificateSpecification()] }
     return stack
   }
 

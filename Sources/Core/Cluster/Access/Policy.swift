@@ -77,7 +77,13 @@ public struct Policy {
       $0.0.stack != stack && before.services[$0.0, \.revision] != $0.1.revision
     }
     let databases = after.databases.filter { before.databases[$0.0, \.specification] != $0.1.specification }
-    return Set(services.map(\.0.stack) + databases.map(\.1.stack)).subtracting([stack]).sorted()
+    let certificates = after.certificates.values.filter { certificate in
+      certificate.specification.usedSecrets.contains {
+        before.secrets[$0]?.current != after.secrets[$0]?.current
+      }
+    }
+    let stacks = services.map(\.0.stack) + databases.map(\.1.stack)
+    return Set(stacks + certificates.map(\.stack)).subtracting([stack]).sorted()
   }
 
   /// A stack may keep what an admin has deployed, and gain only what is its own. A deploy keeps no host privilege: it
@@ -142,6 +148,8 @@ public struct Policy {
     case .backup(let database, let backup):
       return privilege(
         "changing its backup, or a secret of it,", unless: backup == nil && !before.databases.has(database))
+    case .certificate: return privilege("adding or changing it, or a secret of it,")
+    case .importsCertificate: return "an admin has to import a certificate's keys"
     case .cache: return privilege("a new cache, whose health decides that of its zone,")
     case .purger: return privilege("a new purger")
     case .unknownLabel(let label): return privilege("the unknown label \(label.name)")
@@ -163,6 +171,8 @@ extension Intent {
     case .remove(let stack): .stack(stack)
     case .scale(let service, _), .rollBack(let service), .restart(let service): .stack(service.stack)
     case .job(let service, let change): change.isRequest ? .stack(service.stack) : .cluster
+    case .certificate(let name, let change):
+      change == .renew ? .stack(String(name.prefix { $0 != "/" })) : .cluster
     case .secret(.stage(let secret)): .secret(secret.id)
     case .secret, .label, .promote, .takeOver, .databaseChange, .backup, .purge, .drain, .activate, .forget,
       .release, .managers, .network, .access, .recovery, .register, .health, .shutdown, .assign, .done,

@@ -42,6 +42,10 @@ struct Reach {
       }
       desired += Self.items(effects, of: "database \(name)")
     }
+    for certificate in state.certificateSpecifications(ofStack: stack) ?? [] {
+      let effects = certificate.effects { state.secrets[$0]?.current }
+      desired += Self.items(effects, of: "certificate \(certificate.name)")
+    }
     desired += Self.items(state.purgers[stack]?.effects ?? [], of: "the purger")
   }
 

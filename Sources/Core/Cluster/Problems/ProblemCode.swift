@@ -69,6 +69,12 @@ public enum ProblemCode: OpenEnum {
   case backupFailed
   case backupDrillFailed
 
+  // Certificates
+  case certificateNotIssued
+  case certificateOrderFailed
+  case certificateExpiring
+  case certificateNotInUse
+
   // Caches
   case cacheUnreachable
   case varnishUnavailable
@@ -145,6 +151,10 @@ public enum ProblemCode: OpenEnum {
     .backupBadPages: "backup_bad_pages",
     .backupFailed: "backup_failed",
     .backupDrillFailed: "backup_drill_failed",
+    .certificateNotIssued: "certificate_not_issued",
+    .certificateOrderFailed: "certificate_order_failed",
+    .certificateExpiring: "certificate_expiring",
+    .certificateNotInUse: "certificate_not_in_use",
     .cacheUnreachable: "cache_unreachable",
     .varnishUnavailable: "varnish_unavailable",
     .cacheBehind: "cache_behind",

@@ -28,6 +28,11 @@ public struct Balancing: Hashable, Sendable {
     public var applicationProtocol: ApplicationProtocol?
     /// The servers expect a PROXY protocol header.
     public var sendsProxyProtocol = false
+    /// The load balancer answers these itself.
+    public var challenges: [HTTPChallenge] = []
+
+    /// The name of a frontend that no service publishes.
+    public static let challengesOnly = "tercet.challenges"
 
     public init(name: String, port: Int, servers: [Server], elsewhere: [Server] = []) {
       self.name = name

@@ -137,6 +137,7 @@ extension State {
           "stack \(stack) holds the database \(database.specification.name); Tercet does not delete data. "
           + "Run `tercet db remove \(database.specification.name)` first")
     }
+    if let reason = removeCertificates(of: stack) { return .refused(reason: reason) }
     for name in services.keys where name.stack == stack { removeService(name) }
     stacks.removeAll { $0 == stack }
     purgers[stack] = nil

@@ -39,6 +39,7 @@ public struct StateDelta: Hashable, Sendable {
     (changed.registryLogins, removed.registryLogins) = new.registryLogins.difference(from: old.registryLogins)
     (changed.databases, removed.databases) = new.databases.difference(from: old.databases)
     (changed.secrets, removed.secrets) = new.secrets.difference(from: old.secrets)
+    (changed.certificates, removed.certificates) = new.certificates.difference(from: old.certificates)
     (changed.caches, removed.caches) = new.caches.difference(from: old.caches)
     (changed.purgers, removed.purgers) = new.purgers.difference(from: old.purgers)
     guard let network = new.network else { return }
@@ -90,6 +91,7 @@ public struct StateDelta: Hashable, Sendable {
     state.registryLogins.merge(changed.registryLogins, removing: removed.registryLogins)
     state.databases.merge(changed.databases, removing: removed.databases)
     state.secrets.merge(changed.secrets, removing: removed.secrets)
+    state.certificates.merge(changed.certificates, removing: removed.certificates)
     state.caches.merge(changed.caches, removing: removed.caches)
     state.purgers.merge(changed.purgers, removing: removed.purgers)
     guard let added = changed.network, let gone = removed.network else {

@@ -25,6 +25,7 @@ public struct WorkerProjection: Sendable {
       shared.services[name] = service.routingPart(withImage: !state.registryLogins.has(name.stack))
     }
     for (name, database) in state.databases { shared.databases[name] = database.routingPart }
+    for (name, certificate) in state.certificates { shared.certificates[name] = certificate.challengePart }
     self.shared = shared
     full = state
     tasksByNode = Dictionary(grouping: state.tasks.values.filter { !$0.isDone }, by: \.node)
@@ -76,7 +77,10 @@ extension State {
 
   fileprivate mutating func add(_ file: SecretFileContent) {
     var secret = secrets[file.mount.id] ?? StoredSecret(file.mount.id)
-    guard let version = file.mount.version, secret.content(of: version) == nil else { return }
+    // A certificate's mounts name no version.
+    let version = file.mount.version ?? "current"
+    if file.mount.version == nil { secret.current = version }
+    guard secret.content(of: version) == nil else { return }
     secret.versions.append(.init(version: version, content: file.content))
     secrets[file.mount.id] = secret
   }

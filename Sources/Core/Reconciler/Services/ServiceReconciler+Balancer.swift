@@ -34,7 +34,7 @@ extension ServiceReconciler {
         frontends.append(frontend)
       }
     }
-    return frontends.sorted { $0.port < $1.port }
+    return frontends.answeringChallenges(of: state).sorted { $0.port < $1.port }
   }
 
   private func balancersElsewhere(_ state: State, port: Int) -> [Balancing.Server] {

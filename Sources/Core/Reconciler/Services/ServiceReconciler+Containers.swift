@@ -29,6 +29,7 @@ extension ServiceReconciler {
       else {
         continue
       }
+      if state.awaitsCertificate(template) { continue }
       // The port is free when the container that had it is gone.
       if template.ports.contains(where: { $0.mode == .host }), hasOrphan(of: task.service, tasks) {
         continue

@@ -31,6 +31,7 @@ extension Rendering {
       "acl monitor path \(Self.monitorPath)"
       accessLog
       monitor(frontend)
+      challenges(frontend)
       forwardedHeaders
       useRelay
     }

@@ -39,7 +39,7 @@ package struct AlertRules {
 
   package var findings: [Finding] {
     lostNodes + dataPaths + databases + servers + backups + rollouts + tasks + jobs + sites
-      + nodes.flatMap(resources)
+      + nodes.flatMap(resources) + orders
   }
 
   // MARK: Nodes and databases
@@ -222,6 +222,23 @@ package struct AlertRules {
   }
 
   // MARK: Disks and certificates
+
+  /// One finding for each certificate from `x-certificates`. Three orders may fail before it counts.
+  private var orders: [Finding] {
+    let codes: [ProblemCode] = [
+      .certificateNotIssued, .certificateOrderFailed, .certificateExpiring, .certificateNotInUse,
+    ]
+    return (status.certificates ?? []).compactMap { certificate -> Finding? in
+      let own = (status.problemDetails ?? []).filter {
+        $0.subject == certificate.name && codes.contains($0.code)
+      }
+      guard !own.isEmpty else { return nil }
+      let isUrgent = own.contains { $0.code == .certificateExpiring }
+      return Finding(
+        "order:\(certificate.name)", "certificate_failing", own.map(\.message).joined(separator: "; "),
+        holdMilliseconds: isUrgent ? 0 : 600_000)
+    }
+  }
 
   private func resources(of node: NodeMonitoring) -> [Finding] {
     var findings = node.disks.compactMap { disk -> Finding? in

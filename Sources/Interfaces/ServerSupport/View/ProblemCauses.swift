@@ -97,6 +97,7 @@ struct ProblemCauses {
     case .servicePinned: candidates = [outage, local(.nodeDrained, .dockerUnavailable)]
     case .taskUnplaceable: candidates = [outage, taskHosts(of: problem).lazy.compactMap(absence(of:)).first]
     case .containerFailed, .imagePullFailed: candidates = [outage, local(.dockerUnavailable)]
+    case .certificateNotIssued, .certificateExpiring: candidates = [sibling(.certificateOrderFailed)]
     case .cacheUnreachable: candidates = [outage, local(.varnishUnavailable)]
     case .cacheBehind: candidates = [outage, sibling(.cacheStale, .purgeFailed)]
     case .purgeFailed: candidates = [outage, sibling(.cacheUnreachable)]

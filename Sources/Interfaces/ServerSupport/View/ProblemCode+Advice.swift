@@ -75,6 +75,11 @@ extension Problem {
     case .backupBadPages: "Check the node's disk, then switch to the secondary or restore."
     case .backupFailed: "Remove that cause; the backup is retried by itself."
     case .backupDrillFailed: "Remove that cause, then run `tercet backup verify \(subject)`."
+    case .certificateNotIssued: "Name its issuer in `directory`, and watch `tercet certificate ls`."
+    case .certificateOrderFailed:
+      "Remove that cause. The order is retried by itself, or now by `tercet certificate renew \(subject)`."
+    case .certificateExpiring: "Read `tercet certificate ls`, then run `tercet certificate renew \(subject)`."
+    case .certificateNotInUse: "Repair that service's rollout before the earlier certificate expires."
     case .cacheUnreachable: "Check Varnish on \(node). It catches up on purges by itself."
     case .varnishUnavailable: "Check Varnish and the `varnish` section of tercetd.yaml on \(node)."
     case .cacheBehind: "Watch it catch up in `tercet cache ls`."

@@ -12,6 +12,10 @@ extension ViewReader {
       let logins = state.logins(ofStack: stack.name)
       stack.images = logins.isEmpty ? nil : StackImages(logins: logins)
       stack.secrets = stack.secrets?.map { definition($0.id, $0.version) }
+      for (place, certificate) in (stack.certificates ?? []).enumerated() {
+        let keys = state.certificates["\(stack.name)/\(certificate.name)"].flatMap { state.keys(of: $0) }
+        stack.certificates?[place].keys = keys
+      }
       return stack
     }
     let created = state.secrets.values.filter { $0.stack == nil }.compactMap { secret in

@@ -36,6 +36,7 @@ struct Deploy: ClusterCommand {
     try await checkNetwork(stack, client)
     // An older manager would run a job as an ordinary service.
     if stack.hasJobs { _ = try await client.status(isCurrent: true).supportedJobs() }
+    if stack.certificates != nil { _ = try await client.status(isCurrent: true).supportedCertificates() }
     let pinned = try await images.resolve(stack, client).deployment
     let submitted = try await StackSecrets(of: pinned, client).upload(client)
     try await Change(client: client, cluster: cluster, waiting: waiting, stack: stack.name).make(

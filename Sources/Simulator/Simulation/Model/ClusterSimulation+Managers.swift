@@ -95,6 +95,7 @@ extension ClusterSimulation {
     if invariants.appliedAnywhere > checked, let state = machines[index].process?.manager.currentState() {
       if hasStore { volumes.observe(state) }
       checkCron(in: state)
+      checkCertificates(in: state)
       checkAddresses(in: state)
       if probesOutside { checkMoves(in: state) }
       if hasUpgrades { noteUpgrade(in: state) }

@@ -60,6 +60,8 @@ public struct ClusterSimulation: Sendable {
   var addresses = AddressRule()
   var volumes = VolumeRule()
   var cron = CronRule()
+  /// Nil unless a stack has a certificate.
+  var issuer: IssuerModel?
   /// Nil without a job on events.
   var eventJob: EventJobModel?
   private var queue = Heap<Event>()
@@ -285,6 +287,7 @@ public struct ClusterSimulation: Sendable {
       observeNetwork(on: index)
       probeOutside(on: index)
       wakeGuards(on: index)
+      runOrders(on: index)
       schedule(.observe(machine: index), after: .milliseconds(500))
     case .notice(let index):
       machines[index].isObservationDue = false

@@ -1,0 +1,20 @@
+import Cluster
+
+extension [Balancing.Frontend] {
+  /// With the HTTP challenges on port 80, which is opened for them if no service publishes it.
+  func answeringChallenges(of state: State) -> [Balancing.Frontend] {
+    let challenges = state.httpChallenges
+    guard !challenges.isEmpty, state.serviceBlockingChallenges == nil else { return self }
+    var frontends = self
+    if !contains(where: { $0.port == HTTPChallenge.port }) {
+      var own = Balancing.Frontend(
+        name: Balancing.Frontend.challengesOnly, port: HTTPChallenge.port, servers: [])
+      own.applicationProtocol = .http
+      frontends.append(own)
+    }
+    for place in frontends.indices where frontends[place].port == HTTPChallenge.port {
+      frontends[place].challenges = challenges
+    }
+    return frontends
+  }
+}
