@@ -62,9 +62,11 @@ package enum SiteCertificate {
     guard first.notValidBefore <= now.addingTimeInterval(clockTolerance),
       first.notValidAfter > max(now, first.notValidBefore).addingTimeInterval(1)
     else { throw failure("is not valid now; check this manager's clock") }
-    return CertificateBundle(
+    let bundle = CertificateBundle(
       chain: file(documents.map(\.pemString).joined(separator: "\n")), key: SecretContent(Array(key.utf8)),
       leaf: leaf(first, domains: specification.domains, directory: specification.directory, at: now))
+    guard bundle.error == nil else { throw failure("cannot be stored") }
+    return bundle
   }
 
   private static func leaf(_ certificate: Certificate, domains: [String], directory: String?, at now: Date)

@@ -26,7 +26,7 @@ struct CertificateReader {
     } else if !hasAnchor, !hasSettings, !element.isMapping || !fields.isEmpty {
       key.warning(
         "the key is ignored because it defines no certificate",
-        remedy: "write `x-certificates: {site: {domains: [www.example.org], email: admin@example.org}}`")
+        remedy: "write `x-certificates: {site: {domains: [DOMAIN], email: ADDRESS, directory: URL}}`")
     }
   }
 

@@ -122,6 +122,16 @@ struct StateCertificateTests {
     #expect(mounted(replica.state) == ["chain 1", "key 1"])
   }
 
+  @Test("a short lifetime shortens the delays only at its own issuer")
+  func shortLifetime() throws {
+    var certificate = try #require(issued().state.certificates["shop/site"])
+    certificate.leaf?.notAfterMilliseconds = 61_000
+    certificate.failures = 3
+    #expect(certificate.retryDelayMilliseconds == 5_000)
+    certificate.specification.directory = "https://other.test/dir"
+    #expect(certificate.retryDelayMilliseconds == 480_000)
+  }
+
   @Test("another stack gets neither the domain nor port 80, and commands cannot change the secrets")
   func conflicts() {
     var replica = issued()

@@ -57,7 +57,8 @@ public struct CertificateState: Hashable, Sendable {
   public var retryDelayMilliseconds: Int64 {
     guard failures > 0 else { return 0 }
     let delay = min(Int64(30_000) << Int64(2 * min(failures - 1, 5)), 14_400_000)
-    return min(delay, max((issued?.lifetimeMilliseconds ?? .max) / 12, 2_000))
+    guard let issued, issued.directory == specification.directory else { return delay }
+    return min(delay, max(issued.lifetimeMilliseconds / 12, 2_000))
   }
 
   /// When the next order is due, given the time; nil if there is no issuer. Waits count in both directions from the last

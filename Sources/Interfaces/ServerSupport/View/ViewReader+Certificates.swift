@@ -58,11 +58,15 @@ extension ViewReader {
         .certificateOrderFailed,
         ": \(count) failed, last on \(certificate.failedNode): \(certificate.failure)")
     }
+    // An update that never ends holds the restart up too.
+    let age = view.wallClockMilliseconds - (state.secrets[certificate.files[0]]?.updatedMilliseconds ?? 0)
+    let isOverdue = age > min(max((certificate.leaf?.lifetimeMilliseconds ?? 0) / 12, 60_000), 3_600_000)
     for service in state.services(using: certificate) where isOutdated(service, certificate) {
       switch state.services[service]?.rollout?.phase {
-      case .paused?, .rolledBack?: add(.certificateNotInUse, ": \(service) still runs with an earlier one")
-      default: break
+      case .paused?, .rolledBack?: break
+      default: guard isOverdue else { continue }
       }
+      add(.certificateNotInUse, ": \(service) still runs with an earlier one")
     }
     return problems
   }
