@@ -78,8 +78,21 @@ extension ContainerBody {
     guard launch.networks.isEmpty, launch.template.nameServers.isEmpty,
       (hostConfig.searchDomains ?? []).isEmpty, (hostConfig.resolverOptions ?? []).isEmpty,
       !hostConfig.mounts.contains(where: { [file, "/etc"].contains($0.target) })
-    else { return }
+    else { return keepNdotsFromDocker() }
     hostConfig.mounts.append(
       MountBody(type: "bind", source: ClusterNetwork.resolverFile, target: file, isReadOnly: true))
+  }
+
+  /// With any `ndots` option, the node's included, Docker's resolver forwards no name without a dot. Options of
+  /// the container's own replace the node's. The GNU C library also reads `ndots` from the environment.
+  private mutating func keepNdotsFromDocker() {
+    let options = hostConfig.resolverOptions ?? []
+    let others = options.filter { !$0.hasPrefix("ndots:") }
+    // Two attempts are the default.
+    hostConfig.resolverOptions = others.isEmpty ? ["attempts:2"] : others
+    guard let ndots = options.last(where: { $0.hasPrefix("ndots:") }),
+      !environment.contains(where: { $0.hasPrefix("RES_OPTIONS=") })
+    else { return }
+    environment.append("RES_OPTIONS=\(ndots)")
   }
 }

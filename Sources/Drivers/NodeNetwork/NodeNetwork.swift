@@ -56,6 +56,9 @@ public actor NodeNetwork {
     } else if PacketFilter(plan).text != old.map(PacketFilter.init)?.text {
       try await PacketFilter(plan).load()
     }
+    if isNewTopology || old?.datagramPorts.isEmpty != false {
+      try await PacketFilter(plan).openDockerChainForDatagrams()
+    }
     try await resolver.serve(plan)
     if let old { await PacketFilter(plan).forgetDatagramFlows(since: old) }
   }
@@ -89,6 +92,7 @@ public actor NodeNetwork {
         if isIntact, ContinuousClock.now >= nextInspection {
           nextInspection = .now + .seconds(5)
           isIntact = Tunnel.exists ? await PacketFilter.isLoaded() : false
+          if isIntact { isIntact = await PacketFilter(plan).forwardsDatagrams() }
         }
         if !isIntact, !isChanging, plan == applied {
           applied = nil

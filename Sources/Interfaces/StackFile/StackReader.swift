@@ -97,18 +97,19 @@ struct StackReader {
     }
   }
 
-  /// A published port belongs to one service in the cluster, so that its owner on a node does not depend on
-  /// task placement.
+  /// A published port belongs to one service in the cluster, unless all have it as a host port.
   private func checkPorts(_ services: [Placed<Service>]) {
-    var owners: [PublishedPort: String] = [:]
+    var owners: [PublishedPort: (name: String, mode: Port.Mode)] = [:]
     for service in services {
       for port in service.value.template.ports where port.published != 0 {
         let published = PublishedPort(number: port.published, transport: port.transport)
-        if let owner = owners[published], owner != service.field.key {
+        if let owner = owners[published], owner.name != service.field.key,
+          owner.mode != .host || port.mode != .host
+        {
           service.field.keyElement.error(
-            "port \(port.published) is published by `\(owner)` already", remedy: "publish another one")
+            "port \(port.published) is published by `\(owner.name)` already", remedy: "publish another one")
         }
-        owners[published] = service.field.key
+        owners[published] = (service.field.key, port.mode)
       }
     }
   }

@@ -87,7 +87,7 @@ struct ServiceTests {
       ("'8080:80'", [Port(target: 80, published: 8080)]),
       ("22:22", [Port(target: 22, published: 22)]),
       ("'8080-8081:80-81'", [Port(target: 80, published: 8080), Port(target: 81, published: 8081)]),
-      ("'53:53/udp'", [Port(target: 53, published: 53, transport: .udp, mode: .host)]),
+      ("'53:53/udp'", [Port(target: 53, published: 53, transport: .udp)]),
       ("'127.0.0.1:8080:80'", [Port(target: 80, published: 8080)]),
       ("'[::1]:8080:80/tcp'", [Port(target: 80, published: 8080)]),
     ])

@@ -28,6 +28,8 @@ public struct Balancing: Hashable, Sendable {
     public var applicationProtocol: ApplicationProtocol?
     /// The servers expect a PROXY protocol header.
     public var sendsProxyProtocol = false
+    /// A cache keeps more of its node's requests before they spill over.
+    public var isCache = false
     /// The load balancer answers these itself.
     public var challenges: [HTTPChallenge] = []
 

@@ -10,6 +10,7 @@ extension State {
     guard var stack = assigningPorts(in: stack) else {
       return .refused(reason: "too few ports from 30000 to 32767 are free; name the published ports")
     }
+    if featureLevel >= .verifiedEffects, network?.isActive != true { stack = stack.withUDPOnHosts }
     if let reason = refusal(of: stack) { return .refused(reason: reason) }
     if let reason = imageRefusal(of: stack) { return .refused(reason: reason) }
     let logins = registryLogins
@@ -56,10 +57,10 @@ extension State {
     return databaseConflict(in: stack) ?? networkRefusal(of: stack)
   }
 
-  /// A published port belongs to one service in the cluster.
+  /// A published port belongs to one service in the cluster, unless all have it as a host port.
   private func portConflict(of service: Service, in stack: Stack) -> String? {
     func conflict(_ port: Port, _ other: TaskTemplate) -> Bool {
-      other.ports.contains { $0.published == port.published && $0.transport == port.transport }
+      other.ports.contains { conflicts(port, with: $0) }
     }
     var published: [(number: Int, transport: Port.Transport)] = []
     for port in service.template.ports {
@@ -86,10 +87,7 @@ extension State {
   public func holder(ofPortsOf revision: UInt64, of name: ServiceName) -> String? {
     for port in services[name]?.template(of: revision)?.ports ?? [] {
       let service = services.first { other, service in
-        other != name
-          && service.specification.template.ports.contains {
-            $0.published == port.published && $0.transport == port.transport
-          }
+        other != name && service.specification.template.ports.contains { conflicts(port, with: $0) }
       }
       let database = databases.values.first {
         port.transport == .tcp && $0.specification.port == port.published

@@ -141,7 +141,14 @@ struct Scheduler {
     if let port = service.specification.template.ports.first(where: { $0.mode == .host }), here > 0 {
       return "has its port \(port.published) in use"
     }
-    return shortage(for: service, on: node)
+    return takenPort(of: name, service, on: node.name) ?? shortage(for: service, on: node)
+  }
+
+  /// Names another service that has one of this service's host ports on the node; nil if none has.
+  func takenPort(of name: ServiceName, _ service: ServiceState, on node: String) -> String? {
+    input.state.rivals(of: name, for: service.specification.template.ports)
+      .first { nodes(of: $0.service).contains(node) }
+      .map { "has its port \($0.port) in use by \($0.service)" }
   }
 
   private func shortage(for service: ServiceState, on node: Node) -> String? {

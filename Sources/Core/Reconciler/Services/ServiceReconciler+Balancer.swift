@@ -22,12 +22,13 @@ extension ServiceReconciler {
   private func frontends(_ state: State, _ needed: Orphans) -> [Balancing.Frontend] {
     var frontends: [Balancing.Frontend] = []
     for name in state.services.keys {
-      for port in state.services[name, \.specification.template.ports] ?? [] where port.mode == .balanced {
+      for port in state.services[name, \.specification.template.ports] ?? [] where port.isProxied {
         var frontend = Balancing.Frontend(
           name: "\(name.stack)_\(name.service)_\(port.published)", port: port.published,
           servers: servers(of: name, at: port, besides: needed[name] ?? [], state),
           elsewhere: balancersElsewhere(state, port: port.published))
         frontend.targetPort = port.target
+        frontend.isCache = state.isCache(name)
         frontend.applicationProtocol = state.services[name, \.specification.declaredProtocols]?[port.target]
         frontend.sendsProxyProtocol =
           state.services[name, \.specification.proxyProtocolPorts]?.contains(port.target) == true

@@ -34,6 +34,11 @@ extension ServiceReconciler {
       if template.ports.contains(where: { $0.mode == .host }), hasOrphan(of: task.service, tasks) {
         continue
       }
+      if state.rivals(of: task.service, for: template.ports).contains(where: {
+        hasOrphan(of: $0.service, tasks)
+      }) {
+        continue
+      }
       if !template.localVolumes.isEmpty, awaitsPredecessor(of: task, tasks, state) { continue }
       // A renamed service must not write to its volume beside its former self.
       if state.pinGroup(of: task.service).contains(where: {

@@ -55,7 +55,7 @@ struct Rendering {
       if let probe = routing.probe { sections += backends(of: probe) }
     }
     if !balancing.isEmpty {
-      sections += relays + [router, holdBackend, unavailable] + routes.flatMap(backends)
+      sections += relays + [router, holdBackend, unavailable, loadTable] + routes.flatMap(backends)
     }
     return sections.joined(separator: "\n\n") + "\n"
   }
@@ -106,6 +106,7 @@ struct Rendering {
       "mode \(mode)"
       // Otherwise each hop holds back a part of a streamed response for 200 ms.
       if mode == .http { "option http-no-delay" }
+      if mode == .http { acceptInvalid("response") }
       "timeout tunnel \(mode == .http ? timeouts.webSocketSeconds : timeouts.tcpIdleSeconds)s"
       body()
     }

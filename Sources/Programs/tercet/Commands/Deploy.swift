@@ -30,7 +30,7 @@ struct Deploy: ClusterCommand {
   @OptionGroup var cluster: ClusterOptions
 
   func run(with client: OperatorClient) async throws {
-    let stack = try file.read()
+    let stack = try await file.read().fitted(toNetworkOf: client)
     try await checkFormat(stack, client)
     if !prune { try await checkNoServiceIsRemoved(stack, client) }
     try await checkNetwork(stack, client)
