@@ -33,6 +33,8 @@ public struct State: Hashable, Sendable {
   public internal(set) var secrets = SortedMap<SecretID, StoredSecret>()
   /// By kind and name, such as `network public`.
   var objectLabels = SortedMap<String, ObjectLabels>()
+  /// By `stack/name`.
+  public internal(set) var certificates = SortedMap<String, CertificateState>()
   public internal(set) var caches = SortedMap<String, Cache>()
   public internal(set) var purges = PurgeQueue()
   /// By stack.

@@ -161,6 +161,9 @@ struct Daemon: AsyncParsableCommand {
     if let engine = drivers.containers {
       services.append(EngineUpkeep(engine: engine, runtime: runtime, logger: logger))
     }
+    if !configuration.isWorker {
+      services.append(CertificateOrdering(configuration: configuration, runtime: runtime, logger: logger))
+    }
     services += configuration.purgerServices(gateway: runtime, registry: registry, logger: logger)
     services +=
       [

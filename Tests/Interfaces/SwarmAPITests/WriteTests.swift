@@ -196,9 +196,9 @@ import Testing
     let document = try scene.get("/services/py")
     #expect(document.values("Spec/Mode/Replicated/Replicas") == ["2"])
     #expect(document["Spec"]?["Labels"] == .object([:]))
-    let scene = scene
-    #expect(throws: APIError.self) { try scene.write("POST", "/services/create", body) }
-    #expect(throws: APIError.self) { try scene.write("POST", "/services/py/update?version=1", body) }
+    let result = scene
+    #expect(throws: APIError.self) { try result.write("POST", "/services/create", body) }
+    #expect(throws: APIError.self) { try result.write("POST", "/services/py/update?version=1", body) }
   }
 
   @Test("a replaced service is accepted, counts as converged, and is in no list")
@@ -245,9 +245,9 @@ import Testing
     #expect(try scene.get("/networks/edge").values("Scope") == ["swarm"])
     let node = try #require(scene.view.state.nodes["b"])
     #expect(node.availability == .drained && node.label("d") == "1")
-    let scene = scene
+    let result = scene
     #expect(throws: APIError.self) {
-      try scene.write("POST", "/networks/create", #"{"Name":"x","Driver":"overlay","Internal":true}"#)
+      try result.write("POST", "/networks/create", #"{"Name":"x","Driver":"overlay","Internal":true}"#)
     }
   }
 }

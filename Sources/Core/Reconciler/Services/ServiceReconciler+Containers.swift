@@ -29,8 +29,14 @@ extension ServiceReconciler {
       else {
         continue
       }
+      if state.awaitsCertificate(template) { continue }
       // The port is free when the container that had it is gone.
       if template.ports.contains(where: { $0.mode == .host }), hasOrphan(of: task.service, tasks) {
+        continue
+      }
+      if state.rivals(of: task.service, for: template.ports).contains(where: {
+        hasOrphan(of: $0.service, tasks)
+      }) {
         continue
       }
       if !template.localVolumes.isEmpty, awaitsPredecessor(of: task, tasks, state) { continue }

@@ -24,8 +24,8 @@ extension ServiceTranslation {
     labels[SwarmView.stackLabel] = nil
     keys["labels"] = labels.json
     keys["environment"] = try environment(of: container).json
-    keys["entrypoint"] = try masks.restore(container.texts("Command"), from: template?.entrypoint, in: "Command")
-      .json
+    let entrypoint = try masks.restore(container.texts("Command"), from: template?.entrypoint, in: "Command")
+    if !entrypoint.isEmpty { keys["entrypoint"] = entrypoint.json }
     keys["command"] = try masks.restore(container.texts("Args"), from: template?.command, in: "Args").json
     keys["healthcheck"] = try healthcheck(of: container)
     keys["stop_grace_period"] = try container.quantity("StopGracePeriod", unit: "ns", keepsZero: true)?.json

@@ -30,12 +30,13 @@ struct Deploy: ClusterCommand {
   @OptionGroup var cluster: ClusterOptions
 
   func run(with client: OperatorClient) async throws {
-    let stack = try file.read()
+    let stack = try await file.read().fitted(toNetworkOf: client)
     try await checkFormat(stack, client)
     if !prune { try await checkNoServiceIsRemoved(stack, client) }
     try await checkNetwork(stack, client)
     // An older manager would run a job as an ordinary service.
     if stack.hasJobs { _ = try await client.status(isCurrent: true).supportedJobs() }
+    if stack.certificates != nil { _ = try await client.status(isCurrent: true).supportedCertificates() }
     let pinned = try await images.resolve(stack, client).deployment
     let submitted = try await StackSecrets(of: pinned, client).upload(client)
     try await Change(client: client, cluster: cluster, waiting: waiting, stack: stack.name).make(
