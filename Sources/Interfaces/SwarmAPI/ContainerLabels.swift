@@ -16,7 +16,9 @@ public enum ContainerLabels {
       Setting("com.docker.swarm.task.id", task.id.description),
       Setting("com.docker.swarm.task.name", task.containerName),
     ]
-    if task.service.stack == ServiceName.standaloneStack { added.removeAll { $0.name == SwarmView.stackLabel } }
+    if task.service.stack == ServiceName.standaloneStack {
+      added.removeAll { $0.name == SwarmView.stackLabel }
+    }
     var launch = launch
     launch.template.labels.removeAll { own in added.contains { $0.name == own.name } }
     launch.template.labels += added

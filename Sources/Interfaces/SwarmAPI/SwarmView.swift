@@ -145,7 +145,8 @@ struct SwarmView {
 
   /// The time of a log entry; for one older than the history, the time of the oldest record.
   func timestamp(_ index: Index) -> String {
-    Self.timestamp(milliseconds: state.history.intents.first { $0.index >= index }?.wallClockMilliseconds ?? 0)
+    Self.timestamp(
+      milliseconds: state.history.intents.first { $0.index >= index }?.wallClockMilliseconds ?? 0)
   }
 
   static func timestamp(milliseconds: Int64) -> String {

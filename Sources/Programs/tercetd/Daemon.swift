@@ -152,7 +152,8 @@ struct Daemon: AsyncParsableCommand {
         logger: logger,
         group: group),
     ]
-    if let swarm = configuration.swarmServer(runtime: runtime, drivers: drivers, store: store, logger: logger) {
+    if let swarm = configuration.swarmServer(runtime: runtime, drivers: drivers, store: store, logger: logger)
+    {
       services.append(swarm)
     }
     if let pruner = configuration.imagePruner(runtime: runtime, drivers: drivers, logger: logger) {

@@ -19,7 +19,8 @@ private struct OneLineGateway: SwarmGateway {
   ) async throws {
     guard node == "a" else { throw GatewayError.unavailable(reason: "silent") }
     try await take(
-      LogLine(task: TaskID(35), slot: 7, node: node, stream: .output, wallClockMilliseconds: 1_005, text: "hello"))
+      LogLine(
+        task: TaskID(35), slot: 7, node: node, stream: .output, wallClockMilliseconds: 1_005, text: "hello"))
   }
 }
 
@@ -28,7 +29,8 @@ private struct OneLineGateway: SwarmGateway {
   func peers() {
     let (one, two) = (String(repeating: "a", count: 64), String(repeating: "b", count: 64))
     func peer(_ groups: String, isRoot: Bool = true, shares: Bool = true) -> Peer {
-      Peer(isRoot: isRoot, sharesNamespace: shares, controlGroups: groups, ownControlGroups: "0::/outer/\(two)")
+      Peer(
+        isRoot: isRoot, sharesNamespace: shares, controlGroups: groups, ownControlGroups: "0::/outer/\(two)")
     }
     #expect(peer("0::/user.slice/session-3.scope") == .root)
     #expect(peer("0::/outer/\(two)") == .root)

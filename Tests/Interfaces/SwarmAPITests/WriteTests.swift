@@ -89,7 +89,8 @@ import Testing
 
   private static let digest = "sha256:" + String(repeating: "a", count: 64)
 
-  @Test("a service from Docker's client equals the one from its stack file, and sending it again changes nothing")
+  @Test(
+    "a service from Docker's client equals the one from its stack file, and sending it again changes nothing")
   mutating func sameAsFile() throws {
     let file = """
       services:
@@ -114,7 +115,9 @@ import Testing
     #expect(scene.view.state.login(forImage: "r.example:5000/web", ofStack: "t")?.secret == "p")
 
     let again = try scene.update("/services/t_web") { _ in Self.recorded }
-    let unresolved = try scene.update("/services/t_web") { _ in Self.recorded.replacing("@" + Self.digest, with: "") }
+    let unresolved = try scene.update("/services/t_web") { _ in
+      Self.recorded.replacing("@" + Self.digest, with: "")
+    }
     #expect(again == .unchanged && unresolved == .unchanged)
   }
 
@@ -169,9 +172,15 @@ import Testing
   @Test(
     "what Tercet cannot honour is an error that names it",
     arguments: [
-      (#""ContainerSpec":{"Image":"a","Privileges":{"CredentialSpec":{"File":"f"}}}"#, "Privileges.CredentialSpec"),
+      (
+        #""ContainerSpec":{"Image":"a","Privileges":{"CredentialSpec":{"File":"f"}}}"#,
+        "Privileges.CredentialSpec"
+      ),
       (#""ContainerSpec":{"Image":"a","Future":1}"#, "TaskTemplate.ContainerSpec.Future"),
-      (#""ContainerSpec":{"Image":"a","Mounts":[{"VolumeOptions":{"Subpath":"s"}}]}"#, "Mounts[0].VolumeOptions.Subpath"),
+      (
+        #""ContainerSpec":{"Image":"a","Mounts":[{"VolumeOptions":{"Subpath":"s"}}]}"#,
+        "Mounts[0].VolumeOptions.Subpath"
+      ),
       (#""ContainerSpec":{"Image":"a","Dir":"relative"}"#, "working_dir"),
       (#""ContainerSpec":{"Image":"a","Env":"A=1"}"#, "Env: expected a list"),
       (#""ContainerSpec":{"Image":"a","Env":["A=***"]}"#, "Env: A"),
@@ -213,7 +222,9 @@ import Testing
 
   @Test("a client does not wait for a cron job, and waits for a scale after a completed update")
   mutating func progress() throws {
-    func state(_ name: String) throws -> [String] { try scene.get("/services/\(name)").values("UpdateStatus/State") }
+    func state(_ name: String) throws -> [String] {
+      try scene.get("/services/\(name)").values("UpdateStatus/State")
+    }
     try scene.deploy(file: Self.full, as: "full")
     let jobs = [try state("full_pack"), try state("full_migrate")]
     #expect(jobs == [["completed"], []])
@@ -233,7 +244,9 @@ import Testing
     let outcomes = [
       try scene.send("POST", "/secrets/create", body), try scene.send("POST", "/configs/create", body),
       try scene.send("POST", "/networks/create", network),
-      try scene.update("/nodes/b") { $0.replacing("active", with: "drain").replacing(#""rack""#, with: #""d":"1","rack""#) },
+      try scene.update("/nodes/b") {
+        $0.replacing("active", with: "drain").replacing(#""rack""#, with: #""d":"1","rack""#)
+      },
     ]
     #expect(outcomes == [.accepted, .accepted, .accepted, .accepted])
     let same = try scene.update("/secrets/t_c") { _ in body }

@@ -20,7 +20,9 @@ struct DockerHabitTests {
     #expect(throws: CommandFailure.self) { try name("no_such_service") }
   }
 
-  @Test("-d and --detach=true detach, and --detach=false waits", arguments: ["-d", "--detach=true", "--detach=false"])
+  @Test(
+    "-d and --detach=true detach, and --detach=false waits",
+    arguments: ["-d", "--detach=true", "--detach=false"])
   func detach(option: String) throws {
     let words = WaitOptions.rewritingDetach(in: ["deploy", option, "-c", "stack.yml", "shop"])
     let command = try #require(try Tercet.parseAsRoot(words) as? Deploy)

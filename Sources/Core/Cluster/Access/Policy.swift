@@ -152,7 +152,8 @@ public struct Policy {
     case .importsCertificate: return "an admin has to import a certificate's keys"
     case .cache: return privilege("a new cache, whose health decides that of its zone,")
     case .purger: return privilege("a new purger")
-    case .writesSwarmAPI: return "write access to the Swarm API is an admin's, so only an admin deploys this stack"
+    case .writesSwarmAPI:
+      return "write access to the Swarm API is an admin's, so only an admin deploys this stack"
     case .unknownLabel(let label): return privilege("the unknown label \(label.name)")
     }
   }

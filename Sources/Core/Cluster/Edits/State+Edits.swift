@@ -141,7 +141,8 @@ extension State {
     if let stored = secrets[id], stored.current != nil, stored.stack != stack {
       let owner = stored.stack.map { "stack \($0)" } ?? "outside any stack"
       return .refused(
-        reason: "\(id) exists with other content, from \(owner); declare it `external`, or give it another name")
+        reason:
+          "\(id) exists with other content, from \(owner); declare it `external`, or give it another name")
     }
     // Only the operator API checks that a new passphrase opens the backups.
     if let database = databases(using: id).first {

@@ -25,7 +25,8 @@ extension SwarmView {
       guard filters.accepts("name", prefixOf: name), filters.accepts("names", where: { $0 == name }) else {
         return false
       }
-      return filters.accepts("id", prefixOf: id(secret.id)) && filters.accepts("label", labels: labels(of: secret))
+      return filters.accepts("id", prefixOf: id(secret.id))
+        && filters.accepts("label", labels: labels(of: secret))
     }.map { document(secret: $0) }
   }
 
@@ -60,7 +61,9 @@ extension SwarmView {
       ]
       let isCurrent = mount.version == nil || mount.version == state.secrets[mount.id]?.current
       let identifier = id(mount.id, isCurrent: isCurrent)
-      return .object(["File": file, field + "ID": .string(identifier), field + "Name": .string(mount.id.name)])
+      return .object([
+        "File": file, field + "ID": .string(identifier), field + "Name": .string(mount.id.name),
+      ])
     }
   }
 }

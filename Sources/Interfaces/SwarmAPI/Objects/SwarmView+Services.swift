@@ -40,7 +40,8 @@ extension SwarmView {
     if let label = addedTraefikLabel(of: service, request) { labels[label] = "true" }
     let desired = specification(of: service).merging(["Labels": labels])
     let endpoint: JSON = [
-      "Spec": desired["EndpointSpec"], "Ports": service.state.specification.template.ports.map(\.swarmDocument),
+      "Spec": desired["EndpointSpec"],
+      "Ports": service.state.specification.template.ports.map(\.swarmDocument),
       "VirtualIPs": virtualAddresses(of: service),
     ]
     let revisions = service.state.revisions.map(\.number)
@@ -106,7 +107,8 @@ extension SwarmView {
     let states = state.tasks(of: service.name).filter { state.nodes[$0.node, \.health] == .ready }
       .map { status(of: $0).state }
     let isConverged = states.count == state.desiredTasks(of: service.state)
-    return isConverged && states.allSatisfy({ $0 == .running || $0 == .complete }) ? updateStatus(rollout) : nil
+    return isConverged && states.allSatisfy({ $0 == .running || $0 == .complete })
+      ? updateStatus(rollout) : nil
   }
 
   private func updateStatus(_ rollout: Rollout) -> JSON {

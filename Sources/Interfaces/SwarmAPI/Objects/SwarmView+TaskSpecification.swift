@@ -45,7 +45,8 @@ extension SwarmView {
     ]
     let options = template.options ?? ContainerOptions()
     let resolver: JSON = [
-      "Nameservers": template.nameServers, "Search": options.searchDomains, "Options": options.resolverOptions,
+      "Nameservers": template.nameServers, "Search": options.searchDomains,
+      "Options": options.resolverOptions,
     ]
     let hosts = template.extraHosts.map { host -> String in
       let name = host.prefix { $0 != ":" }
@@ -66,7 +67,9 @@ extension Mount {
     let more = options ?? MountOptions()
     switch kind {
     case .bind:
-      return common.merging(["Type": "bind", "BindOptions": more.propagation.map { JSON(["Propagation": $0]) }])
+      return common.merging([
+        "Type": "bind", "BindOptions": more.propagation.map { JSON(["Propagation": $0]) },
+      ])
     case .volume(let settings):
       var driver: JSON?
       if configuresDriver { driver = JSON(["Name": more.driver, "Options": Masks.hiding(settings)]) }

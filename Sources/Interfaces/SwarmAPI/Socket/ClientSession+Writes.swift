@@ -43,7 +43,8 @@ extension ClientSession {
   func submit(_ write: Write, by origin: String) async throws(APIError) {
     for warning in write.warnings {
       logger.warning(
-        "a request to the Swarm API got a warning", metadata: ["origin": "\(origin)", "warning": "\(warning)"])
+        "a request to the Swarm API got a warning",
+        metadata: ["origin": "\(origin)", "warning": "\(warning)"])
     }
     guard let edit = write.edit, let gateway else { return }
     let outcome: Outcome

@@ -18,7 +18,8 @@ enum Peer: Equatable, Sendable {
   /// A process that cannot be examined, because it has ended or is in an outer PID namespace, is `other`.
   init(_ credentials: Credentials) {
     func describe(_ process: String) -> (namespace: String, groups: String)? {
-      guard let namespace = try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/\(process)/ns/pid"),
+      guard
+        let namespace = try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/\(process)/ns/pid"),
         let groups = try? String(contentsOfFile: "/proc/\(process)/cgroup", encoding: .utf8), !groups.isEmpty
       else { return nil }
       return (namespace, groups)

@@ -12,7 +12,9 @@ struct Masks {
   /// The template of the service that is updated.
   let stored: TaskTemplate?
 
-  static func hiding(_ settings: [Setting]) -> [String: String] { settings.dictionary.mapValues { _ in mask } }
+  static func hiding(_ settings: [Setting]) -> [String: String] {
+    settings.dictionary.mapValues { _ in mask }
+  }
 
   func restore(_ values: [String: String], from settings: [Setting]?, in field: String) throws(APIError)
     -> [String: String]

@@ -82,7 +82,8 @@ struct ServiceTranslation {
     let result: (Stack, [Diagnostic])
     do throws(StackFileError) {
       result = try StackFile.parse(
-        text: JSON.object(file).stackFileText, fileName: "", stackName: name.stack, surroundings: surroundings)
+        text: JSON.object(file).stackFileText, fileName: "", stackName: name.stack, surroundings: surroundings
+      )
     } catch {
       let errors = error.diagnostics.filter { $0.severity == .error }
       throw APIError(.badRequest, errors.map(text).joined(separator: "\n"))
@@ -194,7 +195,9 @@ struct ServiceTranslation {
   private mutating func networks(of owner: Fields) throws(APIError) -> JSON {
     var networks: [String: JSON] = [:]
     for attachment in try owner.objects("Networks", known: "Target Aliases DriverOpts") {
-      guard let target = try attachment.text("Target") else { throw attachment.error("Target", "it is empty") }
+      guard let target = try attachment.text("Target") else {
+        throw attachment.error("Target", "it is empty")
+      }
       let known = view.network(target)
       // As in a stack file, a name needs no earlier creation.
       guard known != nil || !SwarmView.isID(target) else {

@@ -14,7 +14,8 @@ extension SwarmView {
       return created(nil, id: id(name), ["\(name.swarmName) is not deployed: \(Self.replacement)"])
     }
     guard !state.services.keys.contains(where: { $0.swarmName == name.swarmName }) else {
-      throw APIError(.conflict, "name conflicts with an existing object: service \(name.swarmName) already exists")
+      throw APIError(
+        .conflict, "name conflicts with an existing object: service \(name.swarmName) already exists")
     }
     var translation = ServiceTranslation(view: self, name: name, stored: nil)
     guard let service = try translation.read(fields) else {
@@ -110,7 +111,8 @@ extension SwarmView {
     let replaced = state.providedServices.first { id($0.name) == identifier }
     guard replaced != nil || identifier == schedulerID else { return nil }
     let specification: JSON = [
-      "Name": replaced?.name.swarmName ?? "swarm-cronjob", "Mode": JSON(["Replicated": JSON(["Replicas": 0])]),
+      "Name": replaced?.name.swarmName ?? "swarm-cronjob",
+      "Mode": JSON(["Replicated": JSON(["Replicas": 0])]),
       "TaskTemplate": JSON(["ContainerSpec": JSON(["Image": ""])]),
     ]
     let status: JSON = ["State": "completed", "Message": "provided by Tercet"]

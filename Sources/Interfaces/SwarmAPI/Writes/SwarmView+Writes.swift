@@ -44,7 +44,8 @@ extension SwarmView {
       throw APIError(.badRequest, "invalid version: send `version` as it was read from the \(object)")
     }
     guard version == current else {
-      throw APIError(.conflict, "\(Edit.outOfSequence): the \(object) has changed since it was read; try again")
+      throw APIError(
+        .conflict, "\(Edit.outOfSequence): the \(object) has changed since it was read; try again")
     }
     return version
   }
@@ -111,7 +112,9 @@ extension SwarmView {
           + "`tercet network encrypt` encrypts it")
     }
     // A stack's network gets warnings, as from `tercet deploy`.
-    if !isOfStack, let first = ignored.first { throw APIError(.badRequest, "Tercet does not support \(first)") }
+    if !isOfStack, let first = ignored.first {
+      throw APIError(.badRequest, "Tercet does not support \(first)")
+    }
     let warnings = ignored.map { "network \(name.prefix(127)): no effect of \($0)" }
     return Write(
       edit: Edit(.network(name, labels: Self.settings(labels))), status: .created,
