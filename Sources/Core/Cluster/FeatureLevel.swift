@@ -79,6 +79,8 @@ extension Intent {
   /// new intent does not compile without a level.
   public var requiredLevel: FeatureLevel {
     switch self {
+    case .ingress: .verifiedEffects
+    case .deploy(let stack) where stack.ingress != nil: .verifiedEffects
     case .forget: .forgetsNodes
     case .deploy(let stack) where stack.hasJobEventsOrLimits: .verifiedEffects
     case .job(_, .observe), .job(_, .repeatElsewhere): .verifiedEffects

@@ -88,6 +88,7 @@ extension Intent: WireCodable {
     case .done(let tasks): writer.record(19) { $0.packed(1, tasks.lazy.map(\.rawValue)) }
     case .failed(let tasks): writer.record(20) { $0.packed(1, tasks.lazy.map(\.rawValue)) }
     case .network(let change): writer.field(22, change)
+    case .ingress(let stack, let change): writer.record(105) { Self.encode(ingress: stack, change, into: &$0) }
     case .secret(let change): writer.field(30, change)
     case .access(let change): writer.field(64, change)
     case .shutdown(let node, let isShuttingDown): writer.present(isShuttingDown ? 65 : 66, node)
@@ -142,6 +143,7 @@ extension Intent: WireCodable {
     case 20: self = .failed(try Self.tasks(reader.nested()))
     case 21: self = try Self.takeOver(reader.nested())
     case 22: self = .network(try reader.record())
+    case 105: self = try Self.ingress(reading: reader.nested())
     case 30: self = .secret(try reader.record())
     case 64: self = .access(try reader.record())
     case 65: self = .shutdown(node: try reader.string(), isShuttingDown: true)

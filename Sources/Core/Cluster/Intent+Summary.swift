@@ -37,6 +37,7 @@ extension Intent {
     case .database(let step): "database \(step.database): \(step.mode.summary)"
     case .managers(let change): change.summary
     case .network(let change): change.summary
+    case .ingress(let stack, let change): "ingress \(stack): \(change.summary)"
     case .secret(let change): change.summary
     case .access(let change): change.summary
     case .shutdown(let node, true): "node \(node) is shutting down"

@@ -26,6 +26,8 @@ public enum Intent: Hashable, Sendable {
   case access(AccessChange)
   /// An operator's request, or a step of the leader.
   case job(ServiceName, JobChange)
+  /// By stack: an operator's request, or a decision of the leader.
+  case ingress(String, IngressChange)
   /// Never proposed: it is written into the log of a stopped manager.
   case recovery(Recovery)
   // MARK: Decisions of the leader's controllers

@@ -8,6 +8,7 @@ public enum Observation: Hashable, Sendable {
   case hold(HoldObservation)
   case network(NetworkObservation)
   case outside(OutsideReport)
+  case ingress(IngressObservation)
   /// The machine shuts down.
   case shutdown
   /// The local service does not answer, so its last observation may be out of date.

@@ -18,6 +18,7 @@ extension Report: WireCodable {
     writer.field(10, lacksEngine)
     writer.field(11, network)
     writer.field(58, outside)
+    writer.repeated(105, ingresses)
     writer.field(64, isShuttingDown)
     writer.repeated(74, problems.tags)
     if !holds.isEmpty { writer.field(100, holds) }
@@ -37,6 +38,7 @@ extension Report: WireCodable {
     var lacksEngine = false
     var network: NetworkReport?
     var outside: OutsideReport?
+    var ingresses: [IngressReport] = []
     var holds = HoldReport()
     var isShuttingDown = false
     while let field = try reader.next() {
@@ -56,6 +58,7 @@ extension Report: WireCodable {
       case 100: holds = try reader.record()
       case 64: isShuttingDown = try reader.bool()
       case 58: outside = try reader.record()
+      case 105: ingresses.append(try reader.record())
       default: try reader.skip()
       }
     }
@@ -72,6 +75,7 @@ extension Report: WireCodable {
     self.holds = holds
     self.network = network
     self.outside = outside
+    self.ingresses = ingresses
     self.isShuttingDown = isShuttingDown
   }
 }

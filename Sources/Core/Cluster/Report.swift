@@ -23,6 +23,7 @@ public struct Report: Hashable, Sendable {
   public var network: NetworkReport?
   /// Nil if the node does not probe the outside, or has no result yet.
   public var outside: OutsideReport?
+  public var ingresses: [IngressReport] = []
   public var holds = HoldReport()
   /// The machine shuts down, and asks to be drained.
   public var isShuttingDown = false

@@ -75,6 +75,7 @@ extension State {
     case .cachePositions(let positions): acknowledge(positions)
     case .managers(let change): self.change(change, at: index)
     case .network(let change): self.change(change, at: index)
+    case .ingress(let stack, let change): self.change(ingress: stack, change, at: index)
     case .job(let name, let change):
       self.change(job: name, change, proposedAt: proposal.wallClockMilliseconds, at: index)
     case .managerStep(let step): take(step)

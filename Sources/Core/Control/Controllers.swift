@@ -45,6 +45,7 @@ public struct Controllers: Hashable, Sendable {
     if pass.intents.isEmpty {
       decideDatabases(input, &pass)
       decideBackups(input, &pass)
+      decideIngresses(input, &pass)
       decideNetwork(input, &pass)
       decideServices(input, &pass)
       decideCaches(input, &pass)

@@ -37,6 +37,13 @@ enum Condition: Hashable, Comparable, Sendable {
   /// A restore has created a new database, which does not serve yet.
   case restoredCopyOpening(run: Index)
 
+  /// Another node is fitter than the holder.
+  case ingressMayMove(stack: String, generation: UInt64)
+  case ingressRequested(stack: String)
+  case ingressHandover(stack: String, generation: UInt64)
+  /// The former holder has no connections left.
+  case ingressIdle(stack: String)
+
   case cachesMoved
 }
 

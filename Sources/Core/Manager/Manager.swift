@@ -233,6 +233,7 @@ public struct Manager: Sendable {
   private mutating func renewLeases(at now: Instant, into effects: inout [Effect]) {
     guard now >= contact.nextLeaseRenewal, raft.isCurrent, raft.leader != nil else { return }
     contact.nextLeaseRenewal = now + PrimaryFence.renewalInterval
+    if !state.ingresses.isEmpty { effects.append(.renewIngressLease) }
     for (name, database) in state.databases where database.mayServe(on: configuration.node.name) {
       effects.append(.renewLease(database: name))
     }

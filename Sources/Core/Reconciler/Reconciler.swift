@@ -8,6 +8,7 @@ package import Raft
 /// Each resource is a `ResourceReconciler` in its own directory. This type holds them and forwards.
 package struct Reconciler: Sendable {
   private var network: NetworkReconciler
+  private var ingress: IngressReconciler
   private var services: ServiceReconciler
   private var databases: DatabaseReconciler
   /// It starts no actions: the load balancer gets its plan with the driver settings.
@@ -27,6 +28,7 @@ package struct Reconciler: Sendable {
 
   package init(node: String, cluster: String) {
     network = NetworkReconciler(node: node)
+    ingress = IngressReconciler(node: node)
     services = ServiceReconciler(node: node, cluster: cluster)
     databases = DatabaseReconciler(node: node)
     holds = RequestHolds(node: node)
@@ -51,6 +53,8 @@ package struct Reconciler: Sendable {
   ) -> [(ActionID, Action)] {
     let pass = Pass(others: others, facts: facts, wasAway: wasAway, isCatchingUp: isCatchingUp, now: now)
     var batch = ActionBatch(nextID: nextID, nextPass: now + .seconds(1))
+    ingress.run(pass, state, into: &batch)
+    batch.nextPass = min(batch.nextPass, ingress.nextPass)
     network.run(pass, state, into: &batch)
     services.run(pass, state, into: &batch)
     runDatabases(pass, state, into: &batch)
@@ -105,6 +109,7 @@ package struct Reconciler: Sendable {
       return Ending()
     }
     if let ending = network.finish(id, result, at: now) { return ending }
+    if let ending = ingress.finish(id, result, at: now) { return ending }
     if let ending = services.finish(id, result, at: now) { return ending }
     if let ending = databases.finish(id, result, at: now) { return ending }
     return Ending()
@@ -124,6 +129,7 @@ package struct Reconciler: Sendable {
     // Each observation belongs to one resource; the others answer false.
     return caches.take(observation, at: now)
       || network.take(observation, at: now)
+      || ingress.take(observation, at: now)
       || services.take(observation, at: now)
       || databases.take(observation, at: now)
   }
@@ -135,6 +141,7 @@ package struct Reconciler: Sendable {
     databases.contribute(to: &report, &problems, state, facts)
     services.contribute(to: &report, &problems, state, facts)
     network.contribute(to: &report, &problems, state, facts)
+    ingress.contribute(to: &report, &problems, state, facts)
     if state.featureLevel >= .passesOverUnknownFields { report.outside = outside }
     report.holds = holds.report
     report.isShuttingDown = isShuttingDown && state.featureLevel >= .drainsAtShutdown
@@ -174,6 +181,7 @@ extension Action {
     case .backups: RetryKey(target: .backups, word: "plan")
     case .cache(let action): Self.retryKey(ofCache: action.cache)
     case .network(let plan): Self.retryKey(ofNetwork: plan)
+    case .ingress: RetryKey(target: .ingress, word: "plan")
     }
   }
 }

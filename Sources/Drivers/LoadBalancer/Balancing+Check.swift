@@ -15,6 +15,7 @@ extension Balancing {
       }
       try check(frontend.servers)
       try check(frontend.elsewhere)
+      for address in frontend.ingressAddresses { try checkAddress(address) }
     }
     if let routing { try check(routing) }
   }

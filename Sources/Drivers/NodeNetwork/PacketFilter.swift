@@ -68,6 +68,8 @@ struct PacketFilter {
     return (plan.isEncrypted ? [clamp] : []) + [
       // Masqueraded, a container's packet would pass for one of this node's tunnel.
       "\(underlay) daddr \(nodes) udp dport \(topology.settings.port) drop",
+      // Or for one of its guard's.
+      "\(underlay) daddr \(nodes) udp dport \(IngressPlan.guardPort) drop",
       "oifname != { \(bridge), \(tunnel) } accept",
       "ct state established,related accept",
       "ct status dnat accept",

@@ -26,6 +26,7 @@ internal import Raft
 ///     {"activate": {"node": "a"}}
 ///     {"forget": {"node": "d"}}
 ///     {"release": {"service": "shop/search", "node": "a"}}
+///     {"moveIngress": {"stack": "shop", "node": "b"}}
 ///     {"addManager": {"id": 4, "name": "d", "zone": "c", "address": "10.0.3.11",
 ///                     "peersPort": 7444, "operatorsPort": 7443}}
 ///     {"replaceManager": {"id": 1, "by": {…as in addManager, with an id that nobody had…}}}
@@ -69,6 +70,7 @@ public enum OperatorIntent: Hashable, Sendable {
   case activate(node: String)
   case forget(node: String)
   case release(ServiceName, node: String)
+  case moveIngress(stack: String, node: String)
   case addManager(ManagerMember)
   case replaceManager(id: UInt64, by: ManagerMember)
   case removeManager(id: UInt64)
@@ -138,6 +140,7 @@ public enum OperatorIntent: Hashable, Sendable {
     case .stageSecret(let secret): .secret(.stage(secret))
     case .removeSecret(let id): .secret(.remove(id))
     case .release(let service, let node): .release(service, from: node)
+    case .moveIngress(let stack, let node): .ingress(stack, .move(to: node))
     case .addManager(let member): .managers(ManagerChange(adding: member))
     case .replaceManager(let id, let member): .managers(ManagerChange(adding: member, removing: NodeID(id)))
     case .removeManager(let id): .managers(ManagerChange(removing: NodeID(id)))
@@ -151,6 +154,7 @@ extension OperatorIntent: Codable {
     case backup
     case addManager, replaceManager, removeManager
     case runJob, stopJob
+    case moveIngress
     case rollBack, restart, label
     case enableNetwork, joinNetwork, disableNetwork
     case createSecret, replaceSecret, stageSecret, removeSecret
@@ -185,6 +189,10 @@ extension OperatorIntent: Codable {
   }
   private struct Releasing: Codable {
     var service: String
+    var node: String
+  }
+  private struct IngressMove: Codable {
+    var stack: String
     var node: String
   }
   private struct Scaling: Codable {
@@ -257,6 +265,9 @@ extension OperatorIntent: Codable {
     case .release:
       let order = try container.decode(Releasing.self, forKey: kind)
       self = .release(try Self.service(order.service, of: kind, in: container), node: order.node)
+    case .moveIngress:
+      let order = try container.decode(IngressMove.self, forKey: kind)
+      self = .moveIngress(stack: order.stack, node: order.node)
     case .addManager: self = .addManager(try container.decode(ManagerMember.self, forKey: kind))
     case .replaceManager:
       let replacement = try container.decode(Replacement.self, forKey: kind)
@@ -333,6 +344,8 @@ extension OperatorIntent: Codable {
     case .removeSecret(let id): try container.encode(id, forKey: .removeSecret)
     case .release(let service, let node):
       try container.encode(Releasing(service: service.description, node: node), forKey: .release)
+    case .moveIngress(let stack, let node):
+      try container.encode(IngressMove(stack: stack, node: node), forKey: .moveIngress)
     case .addManager(let member): try container.encode(member, forKey: .addManager)
     case .replaceManager(let id, let member):
       try container.encode(Replacement(id: id, by: member), forKey: .replaceManager)

@@ -9,6 +9,7 @@ struct StackReader {
   private static let keys = Keys(
     known: [
       "version", "name", "services", "networks", "volumes", "secrets", "configs", "x-databases", "x-purger",
+      "x-ingress",
     ],
     unsupported: [
       "include": "merge the files before deploying, as `docker stack config` does"
@@ -57,6 +58,7 @@ struct StackReader {
     stack.secrets = surroundings.secrets.definitions
     let replaced = stack.providedServices.map(\.name)
     stack.services.removeAll { replaced.contains($0.name) }
+    stack.ingress = IngressReader.read(record, services: stack.services)
     for service in services { JobReader.checkEvents(of: service.field, in: stack) }
     return stack
   }

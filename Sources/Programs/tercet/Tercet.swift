@@ -41,7 +41,7 @@ struct Tercet: AsyncParsableCommand {
       CommandGroup(
         name: "Node", subcommands: [NodeCommand.self, Drain.self, Activate.self, Maintain.self, Forget.self]),
       CommandGroup(
-        name: "Cluster", subcommands: [ManagerCommand.self, NetworkCommand.self, ClusterStateCommand.self]),
+        name: "Cluster", subcommands: [ManagerCommand.self, NetworkCommand.self, IngressCommand.self, ClusterStateCommand.self]),
       CommandGroup(
         name: "Access", subcommands: [OperatorCommand.self, TokenCommand.self, AuthorityCommand.self]),
     ])

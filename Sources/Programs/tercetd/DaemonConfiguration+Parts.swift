@@ -106,6 +106,7 @@ extension DaemonConfiguration {
       network: docker != nil || haproxy != nil
         ? NodeNetwork(group: group, keyFile: "\(dataDirectory)/wireguard.key") : nil)
     drivers.outside = outside.map { OutsideProbe(configuration: $0, group: group, logger: logger) }
+    drivers.ingress = IngressDriver(guardProgram: Self.guardProgram, logger: logger)
     return drivers
   }
 
@@ -121,8 +122,7 @@ extension DaemonConfiguration {
       node: name, tls: tls)
     configuration.otherBinaries = postgres.otherBinaries
     configuration.upstreamPatience = .milliseconds(control.databaseFailoverAfter.milliseconds / 2)
-    // Resolved at the start: once an upgrade has replaced the file, the link names a deleted one.
-    configuration.guardProgram = try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")
+    configuration.guardProgram = Self.guardProgram
     return configuration
   }
 
@@ -139,6 +139,9 @@ extension DaemonConfiguration {
     }
     return VarnishCaches(own: own, secretFile: cacheSecret ?? varnish?.secret, group: group, logger: logger)
   }
+
+  /// Resolved at the start: once an upgrade has replaced the file, the link names a deleted one.
+  private static let guardProgram = try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")
 
   private static var architecture: String {
     #if arch(x86_64)

@@ -50,6 +50,9 @@ public struct Policy {
 
   private func verdict(on intent: Intent, changing stack: String) -> Verdict {
     let ownership = Ownership(grant, in: before)
+    if case .ingress = intent, !grant.isPrivileged {
+      return forbid("moving an ingress needs a privileged deployer")
+    }
     var isDeploy = false
     if case .deploy(let request) = intent {
       isDeploy = true
@@ -144,6 +147,7 @@ public struct Policy {
         "changing its backup, or a secret of it,", unless: backup == nil && !before.databases.has(database))
     case .cache: return privilege("a new cache, whose health decides that of its zone,")
     case .purger: return privilege("a new purger")
+    case .ingress: return privilege("a new or changed ingress")
     case .unknownLabel(let label): return privilege("the unknown label \(label.name)")
     }
   }
@@ -163,6 +167,7 @@ extension Intent {
     case .remove(let stack): .stack(stack)
     case .scale(let service, _), .rollBack(let service), .restart(let service): .stack(service.stack)
     case .job(let service, let change): change.isRequest ? .stack(service.stack) : .cluster
+    case .ingress(let stack, let change): change.isRequest ? .stack(stack) : .cluster
     case .secret(.stage(let secret)): .secret(secret.id)
     case .secret, .label, .promote, .takeOver, .databaseChange, .backup, .purge, .drain, .activate, .forget,
       .release, .managers, .network, .access, .recovery, .register, .health, .shutdown, .assign, .done,

@@ -43,6 +43,7 @@ struct Reach {
       desired += Self.items(effects, of: "database \(name)")
     }
     desired += Self.items(state.purgers[stack]?.effects ?? [], of: "the purger")
+    desired += Self.items(state.ingresses[stack]?.specification.effects ?? [], of: "x-ingress")
   }
 
   private mutating func add(_ state: ServiceState, running: Set<UInt64>) {

@@ -62,6 +62,7 @@ extension State {
       return "the range \(new.range) overlaps the address of node \(node.name), \(node.description.address); "
         + "choose another with `tercet network enable --range`"
     }
+    if let reason = ingressConflict(with: new.range) { return reason }
     guard services.count + providedServices.count <= new.servicePool.capacity else {
       return "the range \(new.range) is too small for the cluster's services; choose a larger one"
     }

@@ -77,6 +77,11 @@ public enum ProblemCode: OpenEnum {
   case purgeFailed
   case cacheNameConflict
 
+  // Ingress
+  case ingressUnheld
+  case ingressFailed
+  case ingressUnguarded
+
   // Cluster network
   case networkFailed
   case networkNotActive
@@ -151,6 +156,9 @@ public enum ProblemCode: OpenEnum {
     .cacheStale: "cache_stale",
     .purgeFailed: "purge_failed",
     .cacheNameConflict: "cache_name_conflict",
+    .ingressUnheld: "ingress_unheld",
+    .ingressFailed: "ingress_failed",
+    .ingressUnguarded: "ingress_unguarded",
     .networkFailed: "network_failed",
     .networkNotActive: "network_not_active",
     .networkNotJoined: "network_not_joined",

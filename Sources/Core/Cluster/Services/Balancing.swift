@@ -28,6 +28,10 @@ public struct Balancing: Hashable, Sendable {
     public var applicationProtocol: ApplicationProtocol?
     /// The servers expect a PROXY protocol header.
     public var sendsProxyProtocol = false
+    /// The stack's ingress addresses, without prefix lengths. The node need not have them.
+    public var ingressAddresses: [String] = []
+    /// The ingress has moved away, so HTTP connections to those addresses end after their next response.
+    public var isLeavingIngress = false
 
     public init(name: String, port: Int, servers: [Server], elsewhere: [Server] = []) {
       self.name = name

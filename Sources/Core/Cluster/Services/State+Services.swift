@@ -12,6 +12,7 @@ extension State {
     }
     if let reason = refusal(of: stack) { return .refused(reason: reason) }
     if let reason = imageRefusal(of: stack) { return .refused(reason: reason) }
+    if let reason = ingressRefusal(of: stack) { return .refused(reason: reason) }
     let logins = registryLogins
     stack = takeImages(of: stack)
     let before = (services, databases, stacks, purgers)
@@ -30,6 +31,7 @@ extension State {
     }
     purgers[stack.name] = stack.purger
     allocateAddresses()
+    if deployIngress(of: stack) { return .accepted }
     guard registryLogins == logins else { return .accepted }
     return (services, databases, stacks, purgers) == before ? .unchanged : .accepted
   }
@@ -140,6 +142,7 @@ extension State {
     for name in services.keys where name.stack == stack { removeService(name) }
     stacks.removeAll { $0 == stack }
     purgers[stack] = nil
+    ingresses[stack] = nil
     releaseSecrets(of: stack)
     registryLogins[stack] = nil
     allocateAddresses()

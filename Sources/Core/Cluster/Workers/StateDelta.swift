@@ -41,6 +41,7 @@ public struct StateDelta: Hashable, Sendable {
     (changed.secrets, removed.secrets) = new.secrets.difference(from: old.secrets)
     (changed.caches, removed.caches) = new.caches.difference(from: old.caches)
     (changed.purgers, removed.purgers) = new.purgers.difference(from: old.purgers)
+    (changed.ingresses, removed.ingresses) = new.ingresses.difference(from: old.ingresses)
     guard let network = new.network else { return }
     var (added, gone) = (network, network)
     (added.nodes, gone.nodes) = network.nodes.difference(from: old.network?.nodes ?? SortedMap())
@@ -92,6 +93,7 @@ public struct StateDelta: Hashable, Sendable {
     state.secrets.merge(changed.secrets, removing: removed.secrets)
     state.caches.merge(changed.caches, removing: removed.caches)
     state.purgers.merge(changed.purgers, removing: removed.purgers)
+    state.ingresses.merge(changed.ingresses, removing: removed.ingresses)
     guard let added = changed.network, let gone = removed.network else {
       state.network = nil
       return

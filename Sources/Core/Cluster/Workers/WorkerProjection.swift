@@ -21,6 +21,7 @@ public struct WorkerProjection: Sendable {
     (shared.jobs, shared.volumeRecords) = (state.jobs, state.volumeRecords)
     shared.jobs.updateAll { $0.removeMessages() }
     (shared.caches, shared.purgers, shared.network) = (state.caches, state.purgers, state.network)
+    shared.ingresses = state.ingresses
     for (name, service) in state.services {
       shared.services[name] = service.routingPart(withImage: !state.registryLogins.has(name.stack))
     }

@@ -154,6 +154,7 @@ public struct Worker: Sendable {
     }
     (state, others, leadership, confirmedAt) = (latest, inbox.reports, sender, now)
     isBehindOnPurges = update.delta.isBehind
+    if !state.ingresses.isEmpty { effects.append(.renewIngressLease) }
     adopt(state.managers, into: &effects)
   }
 

@@ -31,6 +31,7 @@ extension ServiceReconciler {
         frontend.applicationProtocol = state.services[name, \.specification.declaredProtocols]?[port.target]
         frontend.sendsProxyProtocol =
           state.services[name, \.specification.proxyProtocolPorts]?.contains(port.target) == true
+        state.addIngress(ofStack: name.stack, to: &frontend, on: node)
         frontends.append(frontend)
       }
     }

@@ -108,6 +108,10 @@ extension Purger {
   }
 }
 
+extension Ingress {
+  package var effects: [StackEffect] { [.ingress(self)] }
+}
+
 extension ProvidedService {
   fileprivate var effects: [StackEffect] { (networks + aliases.map(\.network)).map { .network($0) } }
 }

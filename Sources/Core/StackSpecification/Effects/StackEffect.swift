@@ -18,6 +18,8 @@ package enum StackEffect: Hashable, Sendable {
   case cache(service: String, port: String)
   /// The stack's containers may add purges to the cluster's queue.
   case purger
+  /// A node takes these addresses on its own network.
+  case ingress(Ingress)
   /// A `tercet.` label that `ServiceLabel` lacks.
   case unknownLabel(Setting)
 }

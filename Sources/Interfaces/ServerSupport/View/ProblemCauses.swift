@@ -88,6 +88,8 @@ struct ProblemCauses {
         server(.databaseDiskFull, .databaseHung, .databaseDamaged, .databaseStepFailed),
         problem.node == nil ? secondaryHosts(of: problem).lazy.compactMap(absence(of:)).first : nil,
       ]
+    case .ingressUnheld: candidates = [quorum, sibling(.ingressFailed), outage]
+    case .ingressFailed: candidates = [outage, local(.balancerFailed)]
     case .databaseMovePending: candidates = [outage, local(.outsideUnreachable)]
     case .serviceDegraded:
       candidates = [

@@ -82,6 +82,9 @@ extension Problem {
     case .purgeFailed: "Check the cache's VCL; Tercet retries by itself."
     case .cacheNameConflict:
       "Change varnish.name in tercetd.yaml on one of the nodes, and restart its tercetd."
+    case .ingressUnheld: "A move takes a second. If this lasts, read `tercet ingress`."
+    case .ingressFailed: "Remove that cause on \(node), or correct x-ingress; Tercet retries by itself."
+    case .ingressUnguarded: "Open that port in the firewalls of all nodes, the witness included."
     case .networkFailed: "Follow the message, and test the links with `tercet doctor`."
     case .networkNotActive: "Read `tercet network ls`."
     case .networkNotJoined: "Run `tercet network join`, which replaces those tasks."

@@ -24,6 +24,7 @@ extension ViewReader {
     status.nextManagerID = used.max().flatMap { $0.rawValue < .max ? $0.rawValue + 1 : nil }
     status.network = network
     status.jobs = jobs
+    status.ingresses = ingresses
     let problems = Diagnosis(status, self).problems
     status.problems = problems.map(\.message)
     status.problemDetails = ProblemCauses(problems, status, self).details
@@ -49,6 +50,7 @@ extension ViewReader {
       drainedNodes: nodes.filter { $0.availability == .drained }.map(\.name), removals: removals)
     let orphans = report.drainedNodes.map { ($0, view.orphans(on: $0)) }.filter { !$0.1.isEmpty }
     if stack == nil, !orphans.isEmpty { report.orphans = Dictionary(uniqueKeysWithValues: orphans) }
+    if !state.ingresses.isEmpty { report.ingresses = ingresses }
     return report
   }
 
@@ -68,6 +70,7 @@ extension ViewReader {
       name: name, services: state.services.filter { $0.0.stack == name }.map(\.1.specification),
       databases: state.databases.values.filter { $0.stack == name }.map(\.specification),
       purger: state.purgers[name])
+    stack.ingress = state.ingresses[name]?.specification
     stack.secrets = secretDefinitions(ofStack: name)
     return stack
   }

@@ -27,6 +27,7 @@ struct VisitorOutlook {
     let usable = entries.filter(takesVisitors)
     var doubts = services.filter { $0.serving == 0 }.map { "\($0.name) has no ready task" }
     doubts += status.databases.compactMap(doubt(about:)) + failedProbes
+    doubts += (status.ingresses ?? []).filter { !$0.held }.map { "no node holds the ingress of \($0.stack)" }
     if usable.isEmpty, !published.isEmpty { doubts.append("no node is known to take them") }
     guard doubts.isEmpty else {
       return VisitorStatus(

@@ -36,6 +36,9 @@ struct Deploy: ClusterCommand {
     try await checkNetwork(stack, client)
     // An older manager would run a job as an ordinary service.
     if stack.hasJobs { _ = try await client.status(isCurrent: true).supportedJobs() }
+    if stack.ingress != nil, try await client.status(isCurrent: true).ingresses == nil {
+      throw CommandFailure(.error, "nothing was changed: this manager's version lacks x-ingress; upgrade the managers")
+    }
     let pinned = try await images.resolve(stack, client).deployment
     let submitted = try await StackSecrets(of: pinned, client).upload(client)
     try await Change(client: client, cluster: cluster, waiting: waiting, stack: stack.name).make(
@@ -44,7 +47,7 @@ struct Deploy: ClusterCommand {
     ) { reply in
       DeployGoal(
         services: ServicesGoal(index: reply.index, names: stack.services.map { "\(stack.name)/\($0.name)" }),
-        databases: stack.databases.map(\.name))
+        databases: stack.databases.map(\.name), ingress: stack.ingress == nil ? nil : stack.name)
     }
     await printAssignedPorts(stack, client)
   }

@@ -10,7 +10,7 @@ struct Plan: Encodable, Equatable {
   }
 
   struct Change: Encodable, Equatable {
-    enum Kind: String, Encodable { case service, database, purger, secret, config }
+    enum Kind: String, Encodable { case service, database, purger, ingress, secret, config }
 
     let kind: Kind
     let name: String
@@ -47,6 +47,7 @@ struct Plan: Encodable, Equatable {
       Self.services(from: deployed?.services ?? [], to: desired.services, secrets)
       + Self.databases(from: deployed?.databases ?? [], to: desired.databases, secrets)
       + Self.purger(from: deployed?.purger, to: desired.purger, secrets)
+    changes += Self.ingress(of: desired.name, from: deployed?.ingress, to: desired.ingress, secrets)
   }
 
   func count(_ action: Action) -> Int { changes.count { $0.action == action } }
@@ -90,6 +91,14 @@ struct Plan: Encodable, Equatable {
     guard before != after, let name = (after ?? before)?.service.name else { return [] }
     let keys = keys(from: before?.attributes, to: after?.attributes, defaults: [], secrets)
     return [Change(kind: .purger, name: name, action: action(before, after), keys: keys, effect: nil)]
+  }
+
+  private static func ingress(of stack: String, from before: Ingress?, to after: Ingress?, _ secrets: SecretValues)
+    -> [Change]
+  {
+    guard before != after else { return [] }
+    let keys = keys(from: before?.attributes, to: after?.attributes, defaults: [], secrets)
+    return [Change(kind: .ingress, name: stack, action: action(before, after), keys: keys, effect: nil)]
   }
 
   private static func names(_ old: [String], _ new: [String]) -> [String] {

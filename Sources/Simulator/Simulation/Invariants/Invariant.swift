@@ -99,6 +99,12 @@ public enum Invariant: String, Hashable, CaseIterable, Sendable {
   case addressHeldWhileUsed = "address-held-while-used"
   /// A container starts only after its node's network knows the task.
   case networkBeforeStart = "network-before-start"
+  /// A machine that the log does not name holds the ingress address beside another for at most 3 s.
+  case oneIngressHolder = "one-ingress-holder"
+  /// A machine takes the ingress address only if the log names it, or did a moment ago.
+  case ingressFollowsLog = "ingress-follows-log"
+  /// With a quorum and a serving node, the ingress address is never without a holder for 10 s.
+  case ingressHasHolder = "ingress-has-holder"
   /// The clients' history is equivalent to a sequential one (Herlihy and Wing, 1990).
   case linearizable = "linearizable"
   /// Once faults have ended, the cluster converges in bounded time.

@@ -46,6 +46,7 @@ public struct Machine: Sendable {
   public var balancer = BalancerModel()
   var network = NodeNetworkModel()
   var uplink = UplinkModel()
+  var ingress = IngressModel()
   /// Whether its engine has created the store's volume.
   var hasVolume = false
 

@@ -75,7 +75,7 @@ extension ClusterSimulation {
       return own == 0 || serving(at: index).count >= own
     }
     return running == desired && present == desired && isServing && misconfigured == nil && hasDoneWork(state)
-      && followsSchedule(state)
+      && followsSchedule(state) && ingressShortfall(state) == nil
       && state.services.values.allSatisfy { $0.rollout?.isMoving != true }
       && isSpread(containers.map { $0.count { !$0.isOfStore } })
   }
@@ -148,6 +148,8 @@ extension ClusterSimulation {
         .joined(separator: ", ")
         + ", replicated in fact: \(newestState?.databases.values.allSatisfy(isReplicated) == true), problems \(problems)"
     case .desiredIsActual where eventShortfall != nil: eventShortfall ?? ""
+    case .desiredIsActual where newestState.flatMap(ingressShortfall) != nil:
+      newestState.flatMap(ingressShortfall) ?? ""
     case .desiredIsActual:
       "containers "
         + machines.indices.map { index in

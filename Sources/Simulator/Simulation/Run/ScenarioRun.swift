@@ -116,6 +116,7 @@ public struct ScenarioRun: Sendable {
     let goals: [Scenario.Goal] = [.oneLeader, .onePrimary, .desiredIsActual]
     for _ in 0..<600 where simulation.isGoingOn {
       if simulation.newestState?.services.isEmpty == false, goals.allSatisfy({ simulation.meets($0) }) {
+        if scenario.settings.contains(.ingress) { deployIngress(within: limit) }
         // Do not wait for the jobs: the faults are meant to hit them while they run.
         if simulation.jobs > 0 { deploy(jobs: simulation.jobs) }
         if let skips = simulation.cronSkipsRunning {
@@ -135,6 +136,15 @@ public struct ScenarioRun: Sendable {
     load.note(simulation.operate(.network(.enable), via: nil))
     if !simulation.run(within: limit, until: \.hasActiveNetwork), simulation.isGoingOn {
       fail(.convergence, "the cluster network did not become active")
+    }
+  }
+
+  private mutating func deployIngress(within limit: Duration) {
+    simulation.run(within: limit) { $0.meets(.levelRaised) && $0.meets(.allApplied) }
+    simulation.beginIngress()
+    deploy(jobs: 0)
+    if !simulation.run(within: limit, until: \.ingress.wasHeld), simulation.isGoingOn {
+      fail(.convergence, "no machine took the ingress")
     }
   }
 
@@ -371,7 +381,7 @@ extension Manager.Configuration {
       case .inFlight(let count): inFlight = count
       case .program(let program): featureLevel = program.featureLevel
       case .events: break
-      case .relaxAfter, .replicas, .agents, .jobs, .cron, .volume, .network, .probe: break
+      case .relaxAfter, .replicas, .agents, .jobs, .cron, .volume, .network, .probe, .ingress: break
       }
     }
     do throws(SettingsError) {

@@ -110,6 +110,8 @@ extension Scenario {
     case network
     /// Every machine probes the outside.
     case probe
+    /// The example stack has an ingress address.
+    case ingress
     /// The version of the managers' program at the beginning.
     case program(Program)
   }
@@ -269,6 +271,10 @@ extension Scenario {
       case holds
       /// The longest that an acknowledged commit waited, in milliseconds.
       case longestCommit = "longest-commit-ms"
+      /// Changes of the ingress's holder, addresses that a guard removed, and the longest time without any holder.
+      case ingressMoves = "ingress-moves"
+      case ingressDrops = "ingress-drops"
+      case longestIngressGap = "longest-ingress-gap-ms"
       /// Due times of the cron job that started a container, were missed, or were skipped.
       case cronStarts = "cron-starts"
       case cronMissed = "cron-missed"

@@ -17,6 +17,7 @@ extension ClusterSimulation {
       case .database(let action): duration(of: action.step) + slowness(of: action, on: index)
       case .validateParameters: .milliseconds(300)
       case .backups: .milliseconds(1)
+      case .ingress: .milliseconds(10)
       case .cache: .milliseconds(machine.cache.isSlow ? 3_000 : 2)
       case .balance: .milliseconds(50)
       case .network: .milliseconds(50) + machine.network.extraTime
@@ -70,6 +71,7 @@ extension ClusterSimulation {
       case .runTask(let launch) where machines[index].containers.holder(ofAddressOf: launch) != nil:
         .failed("address already in use")
       case .network(let plan): machines[index].network.apply(plan, life: life)
+      case .ingress(let plan): apply(plan, on: index)
       case .fetchImage: inEngine(on: index) { _ in }
       case .runTask(let launch): inEngine(on: index) { $0.run(launch, on: index) }
       // The model has no requests in flight.

@@ -77,6 +77,7 @@ extension ScenarioLine {
       case .volume: try flag(.volume, "local")
       case .network: try flag(.network, "enabled")
       case .probe: try flag(.probe, "outside")
+      case .ingress: try flag(.ingress, "address")
       case .jobs: .jobs(try count("a number of tasks", in: 0...100))
       case .program: .program(try choice("a version of the program"))
       }
@@ -194,6 +195,7 @@ extension Scenario.ScenarioSetting {
     case volume
     case network
     case probe
+    case ingress
   }
 
   var key: Key {
@@ -214,6 +216,7 @@ extension Scenario.ScenarioSetting {
     case .volume: .volume
     case .network: .network
     case .probe: .probe
+    case .ingress: .ingress
     case .program: .program
     }
   }
@@ -233,6 +236,7 @@ extension Scenario.ScenarioSetting {
       case .volume: "local"
       case .network: "enabled"
       case .probe: "outside"
+      case .ingress: "address"
       case .program(let program): program.rawValue
       }
     return "\(key.rawValue) \(value)"
