@@ -81,6 +81,8 @@ extension Intent {
     switch self {
     case .ingress: .verifiedEffects
     case .deploy(let stack) where stack.ingress != nil: .verifiedEffects
+    case .certificate: .verifiedEffects
+    case .deploy(let stack) where stack.certificates != nil: .verifiedEffects
     case .forget: .forgetsNodes
     case .deploy(let stack) where stack.hasJobEventsOrLimits: .verifiedEffects
     case .job(_, .observe), .job(_, .repeatElsewhere): .verifiedEffects
@@ -89,6 +91,7 @@ extension Intent {
     case .deploy(let stack) where stack.databases.contains { $0.backup != nil }: .backsUpDatabases
     case .rollBack, .restart, .label: .operatesServices
     case .deploy(let stack) where stack.hasImageFields: .pinsImages
+    case .oneOff: .verifiedEffects
     case .done: .remembersWork
     case .failed: .remembersFailures
     case .takeOver: .takesOverIncomplete

@@ -7,6 +7,7 @@ public enum Intent: Hashable, Sendable {
   case scale(ServiceName, replicas: Int)
   case rollBack(ServiceName)
   case restart(ServiceName)
+  case oneOff(OneOffChange)
   case label(LabelChange)
   case promote(database: String)
   /// Makes the node's possibly incomplete copy the primary, because the complete copy is permanently lost.
@@ -23,6 +24,8 @@ public enum Intent: Hashable, Sendable {
   case managers(ManagerChange)
   case network(NetworkChange)
   case secret(SecretChange)
+  /// An operator's request, or a step of an order. The name is `stack/name`.
+  case certificate(String, CertificateChange)
   case access(AccessChange)
   /// An operator's request, or a step of the leader.
   case job(ServiceName, JobChange)

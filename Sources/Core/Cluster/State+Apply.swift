@@ -46,14 +46,17 @@ extension State {
 
   mutating func perform(_ proposal: Proposal, at index: Index) -> Outcome {
     switch proposal.intent {
-    case .deploy(let stack): deployWithSecrets(stack, at: index, time: proposal.wallClockMilliseconds)
+    case .deploy(let stack): deployWithCertificates(stack, at: index, time: proposal.wallClockMilliseconds)
     case .secret(let change): self.change(change, at: index, time: proposal.wallClockMilliseconds)
+    case .certificate(let name, let change):
+      self.change(certificate: name, change, at: index, time: proposal.wallClockMilliseconds)
     case .access(let change): self.change(change, at: index, time: proposal.wallClockMilliseconds)
     case .shutdown(let node, let isShuttingDown): setShutdown(node, isShuttingDown)
     case .remove(let stack): remove(stack: stack)
     case .scale(let service, let replicas): scale(service, to: replicas)
     case .rollBack(let service): rollBack(service)
     case .restart(let service): restart(service, at: index)
+    case .oneOff(let change): self.change(change, at: index)
     case .label(let change): self.change(change)
     case .promote(let database): promote(database)
     case .takeOver(let database, let node): takeOver(database, on: node)
@@ -88,6 +91,7 @@ extension State {
   private mutating func record(_ proposal: Proposal, _ outcome: Outcome, at index: Index) {
     if case .cachePositions = proposal.intent { return }
     if case .network(.release) = proposal.intent { return }
+    if case .oneOff(.end) = proposal.intent { return }
     if case .job(_, let change) = proposal.intent, !change.isRequest { return }
     history.append(
       HistoryRecord(

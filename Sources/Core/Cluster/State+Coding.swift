@@ -18,6 +18,7 @@ extension State: WireCodable {
       }
     }
     writer.repeated(7, tasks.values)
+    writer.repeated(120, oneOffs.values)
     writer.repeated(8, databases.values)
     writer.repeated(9, caches.values)
     writer.field(10, purges)
@@ -40,6 +41,7 @@ extension State: WireCodable {
     writer.entries(34, jobs) { $0.field(1, $1) }
     writer.entries(20, removedDatabases) { $0.present(1, $1) }
     writer.repeated(30, secrets.values)
+    writer.repeated(110, certificates.values)
     writer.entries(40, registryLogins) { $0.present(1, $1) }
     if access != Access() { writer.field(64, access) }
     writer.entries(84, stackRecords) { $0.present(1, $1) }
@@ -62,6 +64,9 @@ extension State: WireCodable {
       case 7:
         let task = try reader.record(Task.self)
         tasks[task.id] = task
+      case 120:
+        let task = try reader.record(Task.self)
+        oneOffs[task.id] = task
       case 8:
         let database = try reader.record(Database.self)
         databases[database.specification.name] = database
@@ -86,6 +91,9 @@ extension State: WireCodable {
         let record = try reader.record(VolumeRecord.self)
         volumeRecords[record.service] = record
       case 20: try reader.entry(into: &removedDatabases) { key throws(WireError) in try key.string() }
+      case 110:
+        let certificate = try reader.record(CertificateState.self)
+        certificates[certificate.name] = certificate
       case 30:
         let secret = try reader.record(StoredSecret.self)
         secrets[secret.id] = secret

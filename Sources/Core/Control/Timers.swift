@@ -43,6 +43,8 @@ enum Condition: Hashable, Comparable, Sendable {
   case ingressHandover(stack: String, generation: UInt64)
   /// The former holder has no connections left.
   case ingressIdle(stack: String)
+  case certificateDue(String)
+  case certificateOutdated(ServiceName)
 
   case cachesMoved
 }

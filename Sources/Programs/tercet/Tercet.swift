@@ -29,12 +29,13 @@ struct Tercet: AsyncParsableCommand {
         name: "Stack",
         subcommands: [
           PlanCommand.self, Deploy.self, Remove.self, ImageCommand.self, SecretCommand.self,
-          ConfigCommand.self,
+          ConfigCommand.self, StackCertificateCommand.self,
         ]),
       CommandGroup(
         name: "Service",
         subcommands: [
-          Scale.self, Restart.self, Rollback.self, Exec.self, JobCommand.self, ReleaseCommand.self,
+          Scale.self, Restart.self, Rollback.self, Exec.self, RunCommand.self, JobCommand.self,
+          ReleaseCommand.self,
         ]),
       CommandGroup(name: "Database", subcommands: [DatabaseCommand.self, Promote.self, BackupCommand.self]),
       CommandGroup(name: "Cache", subcommands: [PurgeCommand.self, CacheCommand.self]),

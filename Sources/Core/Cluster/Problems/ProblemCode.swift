@@ -18,6 +18,7 @@ public enum ProblemCode: OpenEnum {
   case nodeDrained
   case outsideUnreachable
   case dockerUnavailable
+  case nodeFailing
   case balancerFailed
   case fallbackUsed
   case other
@@ -69,6 +70,12 @@ public enum ProblemCode: OpenEnum {
   case backupFailed
   case backupDrillFailed
 
+  // Certificates
+  case certificateNotIssued
+  case certificateOrderFailed
+  case certificateExpiring
+  case certificateNotInUse
+
   // Caches
   case cacheUnreachable
   case varnishUnavailable
@@ -106,6 +113,7 @@ public enum ProblemCode: OpenEnum {
     .nodeDrained: "node_drained",
     .outsideUnreachable: "outside_unreachable",
     .dockerUnavailable: "docker_unavailable",
+    .nodeFailing: "node_failing",
     .balancerFailed: "balancer_failed",
     .fallbackUsed: "fallback_used",
     .other: "other",
@@ -150,6 +158,10 @@ public enum ProblemCode: OpenEnum {
     .backupBadPages: "backup_bad_pages",
     .backupFailed: "backup_failed",
     .backupDrillFailed: "backup_drill_failed",
+    .certificateNotIssued: "certificate_not_issued",
+    .certificateOrderFailed: "certificate_order_failed",
+    .certificateExpiring: "certificate_expiring",
+    .certificateNotInUse: "certificate_not_in_use",
     .cacheUnreachable: "cache_unreachable",
     .varnishUnavailable: "varnish_unavailable",
     .cacheBehind: "cache_behind",

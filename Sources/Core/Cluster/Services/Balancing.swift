@@ -32,6 +32,11 @@ public struct Balancing: Hashable, Sendable {
     public var ingressAddresses: [String] = []
     /// The ingress has moved away, so HTTP connections to those addresses end after their next response.
     public var isLeavingIngress = false
+    /// The load balancer answers these itself.
+    public var challenges: [HTTPChallenge] = []
+
+    /// The name of a frontend that no service publishes.
+    public static let challengesOnly = "tercet.challenges"
 
     public init(name: String, port: Int, servers: [Server], elsewhere: [Server] = []) {
       self.name = name

@@ -32,6 +32,7 @@ extension Rendering {
       "acl monitor path \(Self.monitorPath)"
       accessLog
       monitor(frontend)
+      challenges(frontend)
       forwardedHeaders
       ingressHandover(frontend)
       useRelay

@@ -22,6 +22,7 @@ package struct ClusterMetrics {
     writeServices(to: &text)
     writeJobs(to: &text)
     writeIngresses(to: &text)
+    writeCertificates(to: &text)
     writeDatabases(to: &text)
     writeBackups(to: &text)
     writeCaches(to: &text)

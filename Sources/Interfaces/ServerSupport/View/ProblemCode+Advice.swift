@@ -21,6 +21,7 @@ extension Problem {
     case .outsideUnreachable:
       "Check the uplink and `outside.targets`, and send visitors to a zone that is reachable."
     case .dockerUnavailable: "Check `systemctl status docker` on \(node)."
+    case .nodeFailing: "Remove that cause on \(node). Its share of the tasks returns by itself."
     case .balancerFailed: "Remove that cause on \(node); Tercet retries by itself."
     case .fallbackUsed: "Nothing, unless it repeats. It is shown for an hour."
     case .other, .unrecognized: "Follow the message, and read `journalctl -u tercetd` on \(node)."
@@ -75,6 +76,11 @@ extension Problem {
     case .backupBadPages: "Check the node's disk, then switch to the secondary or restore."
     case .backupFailed: "Remove that cause; the backup is retried by itself."
     case .backupDrillFailed: "Remove that cause, then run `tercet backup verify \(subject)`."
+    case .certificateNotIssued: "Name its issuer in `directory`, and watch `tercet certificate ls`."
+    case .certificateOrderFailed:
+      "Remove that cause. The order is retried by itself, or now by `tercet certificate renew \(subject)`."
+    case .certificateExpiring: "Read `tercet certificate ls`, then run `tercet certificate renew \(subject)`."
+    case .certificateNotInUse: "Repair that service's rollout before the earlier certificate expires."
     case .cacheUnreachable: "Check Varnish on \(node). It catches up on purges by itself."
     case .varnishUnavailable: "Check Varnish and the `varnish` section of tercetd.yaml on \(node)."
     case .cacheBehind: "Watch it catch up in `tercet cache ls`."

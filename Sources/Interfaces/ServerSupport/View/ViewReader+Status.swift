@@ -25,6 +25,7 @@ extension ViewReader {
     status.network = network
     status.jobs = jobs
     status.ingresses = ingresses
+    status.certificates = certificates
     let problems = Diagnosis(status, self).problems
     status.problems = problems.map(\.message)
     status.problemDetails = ProblemCauses(problems, status, self).details
@@ -48,6 +49,11 @@ extension ViewReader {
       caches: caches,
       lostNodes: nodes.filter { $0.health == .lost }.map(\.name),
       drainedNodes: nodes.filter { $0.availability == .drained }.map(\.name), removals: removals)
+    for var certificate in certificates {
+      // It may be the present time, which would make every report a change.
+      certificate.nextOrderMilliseconds = nil
+      report.certificates = (report.certificates ?? []) + [certificate]
+    }
     let orphans = report.drainedNodes.map { ($0, view.orphans(on: $0)) }.filter { !$0.1.isEmpty }
     if stack == nil, !orphans.isEmpty { report.orphans = Dictionary(uniqueKeysWithValues: orphans) }
     if !state.ingresses.isEmpty { report.ingresses = ingresses }
@@ -72,6 +78,7 @@ extension ViewReader {
       purger: state.purgers[name])
     stack.ingress = state.ingresses[name]?.specification
     stack.secrets = secretDefinitions(ofStack: name)
+    stack.certificates = state.certificateSpecifications(ofStack: name)
     return stack
   }
 

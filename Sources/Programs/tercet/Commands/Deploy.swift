@@ -39,6 +39,7 @@ struct Deploy: ClusterCommand {
     if stack.ingress != nil, try await client.status(isCurrent: true).ingresses == nil {
       throw CommandFailure(.error, "nothing was changed: this manager's version lacks x-ingress; upgrade the managers")
     }
+    if stack.certificates != nil { _ = try await client.status(isCurrent: true).supportedCertificates() }
     let pinned = try await images.resolve(stack, client).deployment
     let submitted = try await StackSecrets(of: pinned, client).upload(client)
     try await Change(client: client, cluster: cluster, waiting: waiting, stack: stack.name).make(

@@ -278,11 +278,14 @@ extension ClusterSimulation {
     case .failing: machines[index].containers.isFailing = true
     case .halfDone: machines[index].containers.isHalfDone = true
     case .answersTwice: machines[index].containers.answersTwice = true
+    case .full: machines[index].containers.isFull = true
+    case .prune: machines[index].containers.prune()
     case .healthy:
       machines[index].containers.extraTime = .zero
       machines[index].containers.isFailing = false
       machines[index].containers.isHalfDone = false
       machines[index].containers.answersTwice = false
+      machines[index].containers.isFull = false
     }
     changed(index)
   }
@@ -374,7 +377,7 @@ extension ClusterSimulation {
         image: image, replicas: replicas, order: order, zones: dataZones, hasAgents: hasAgents,
         agentsAreCaches: agentsAreCaches, jobs: jobs, hasStore: hasStore, namesDatabase: hasActiveNetwork)
       return [
-        submit(.deploy(addingSecret(to: addingEventJob(to: stack), image: image, via: index)), to: index)
+        submit(.deploy(addingSecret(to: addingEventJob(to: addingIngress(to: stack)), image: image, via: index)), to: index)
       ]
     case .scale(let replicas): return [submit(.scale(ExampleStack.web, replicas: replicas), to: index)]
     case .rollBack: return [submit(.rollBack(ExampleStack.web), to: index)]

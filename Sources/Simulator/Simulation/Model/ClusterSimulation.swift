@@ -63,6 +63,8 @@ public struct ClusterSimulation: Sendable {
   var addresses = AddressRule()
   var volumes = VolumeRule()
   var cron = CronRule()
+  /// Nil unless a stack has a certificate.
+  var issuer: IssuerModel?
   /// Nil without a job on events.
   var eventJob: EventJobModel?
   private var queue = Heap<Event>()
@@ -289,6 +291,7 @@ public struct ClusterSimulation: Sendable {
       observeNetwork(on: index)
       probeOutside(on: index)
       wakeGuards(on: index)
+      runOrders(on: index)
       schedule(.observe(machine: index), after: .milliseconds(500))
     case .notice(let index):
       machines[index].isObservationDue = false

@@ -60,11 +60,11 @@ extension Scenario.Measure.Counter {
     case .rollbacks: 30
     case .backups: 31
     case .restores: 32
-    case .ingressMoves: 33
-    case .ingressDrops: 34
-    case .longestIngressGap: 35
     case .holds: 33
     case .eventRuns: 34
+    case .ingressMoves: 35
+    case .ingressDrops: 36
+    case .longestIngressGap: 37
     }
   }
 }

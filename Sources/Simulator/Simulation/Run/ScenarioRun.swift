@@ -153,7 +153,7 @@ public struct ScenarioRun: Sendable {
       replicas: scenario.replicas, zones: simulation.dataZones, relaxAfter: scenario.relaxAfter,
       hasAgents: simulation.hasAgents, agentsAreCaches: simulation.agentsAreCaches, jobs: jobs,
       hasStore: simulation.hasStore, namesDatabase: simulation.hasActiveNetwork)
-    load.note([simulation.submit(.deploy(simulation.addingEventJob(to: stack)), to: 0)])
+    load.note([simulation.submit(.deploy(simulation.addingEventJob(to: simulation.addingIngress(to: stack))), to: 0)])
   }
 
   // MARK: Steps
