@@ -96,6 +96,7 @@ services:
     secrets:
       # libpq ignores a password file that others can read.
       - &pgpass {source: pgpass, uid: "65534", mode: 0400}
+      - &repair-password {source: repair-password, uid: "65534", mode: 0400}
     volumes:
       - backend-cache:/data
     networks: [web, search, database]
@@ -133,6 +134,22 @@ services:
         - swarm.cronjob.skip-running=true
         # An interrupted pack can destroy blobs.
         - tercet.backup-first=plone
+
+  # collective.solr drops the updates that it cannot deliver, and keeps those of a save that fails in a failover.
+  search-repair:
+    image: example/plone-backend:${PLONE_VERSION:-1}
+    command: [python3, /app/repair_search.py]
+    secrets: [*repair-password]
+    networks: [search]
+    deploy:
+      replicas: 0
+      restart_policy: {condition: on-failure, delay: 2s, max_attempts: 3}
+      labels:
+        - tercet.job.after-outage=solr-leader,db
+        - tercet.job.time-limit=30m
+        # For interruptions that were too short to count as an outage.
+        - swarm.cronjob.enable=true
+        - swarm.cronjob.schedule=30 3 * * *
 
   # Replaced by the managed database (x-databases), which keeps its networks.
   db:
@@ -181,6 +198,7 @@ secrets:
   # The same password in the format of libpq's password file.
   pgpass: {content: "db:5432:plone:plone:${PLONE_DB_PASSWORD:?}"}
   backup-passphrase: {environment: PLONE_BACKUP_PASSPHRASE}
+  repair-password: {environment: PLONE_REPAIR_PASSWORD}
 
 configs:
   zodbpack: {file: ./zodbpack.conf}

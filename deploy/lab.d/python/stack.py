@@ -52,6 +52,7 @@ def load_settings() -> None:
             f"export PLONE_CERTIFICATES={CERTIFICATE.parent}\n"
             f"export PLONE_DB_PASSWORD={secrets.token_hex(16)}\n"
             f"export PLONE_BACKUP_PASSPHRASE={secrets.token_hex(16)}\n"
+            f"export PLONE_REPAIR_PASSWORD={secrets.token_hex(16)}\n"
             f"export PLONE_ADMIN_PASSWORD={secrets.token_hex(16)}\n"
         )
     for line in SETTINGS.read_text().splitlines():
