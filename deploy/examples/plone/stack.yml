@@ -1,8 +1,8 @@
 # Plone in two zones. deploy/docs/plone.md explains it; deploy/quickstart --plone runs it on the lab.
 #
-#   visitor → Traefik (HTTPS) → Varnish → Traefik → Plone → Postgres, Solr
+#   visitor → ingress address → Traefik (HTTPS) → Varnish → Traefik → Plone → Postgres, Solr
 #
-# Specific to Tercet: the two x- keys at the end, the tercet.* labels, the node.zone constraints, and secrets that
+# Specific to Tercet: the x- keys at the end, the tercet.* labels, the node.zone constraints, and secrets that
 # come from variables.
 
 services:
@@ -32,7 +32,8 @@ services:
       - "443:443"
     volumes:
       - /var/run/docker.sock:/var/run/docker.sock:ro
-      - ${PLONE_CERTIFICATES:?a directory with site.pem and site.key, on every node}:/certificates:ro
+    # From x-certificates. Each renewal replaces the tasks.
+    secrets: [site.crt, site.key]
     networks:
       web:
       search:
@@ -105,7 +106,8 @@ services:
       <<: *checks
     stop_grace_period: 60s
     deploy:
-      replicas: 2
+      # A replacement for a lost zone's Plone would take the other zone's CPU just when all visitors arrive there.
+      mode: global
       update_config: *rolling
       labels:
         - traefik.enable=true
@@ -202,6 +204,15 @@ secrets:
 
 configs:
   zodbpack: {file: ./zodbpack.conf}
+
+x-ingress:
+  address: ${PLONE_ADDRESS:?the address of the site with its prefix length, such as 203.0.113.10/24}
+
+x-certificates:
+  site:
+    domains: ["${PLONE_HOST:-plone.example}"]
+    email: ${PLONE_EMAIL:?a contact for the issuer of the certificate}
+    directory: ${ACME_DIRECTORY:?the URL of the ACME directory of the issuer}
 
 x-purger: purger
 
