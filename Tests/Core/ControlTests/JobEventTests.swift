@@ -166,6 +166,19 @@ struct JobEventTests {
     #expect(phases == [.replaced, .replaced, .running])
   }
 
+  @Test("the next run waits for the replaced container, also with start-first")
+  mutating func noOverlap() {
+    deploy(Self.stack { $0.update.order = .startFirst })
+    cut("a1")
+    scene.orphans = running.map { TaskReport(task: $0.id, name: $0.containerName, phase: .starting) }
+    scene.leaderlessUntil = scene.now
+    pass(2)
+    #expect(phases == [.replaced, .waiting])
+    scene.orphans = []
+    pass(0)
+    #expect(phases == [.replaced, .running])
+  }
+
   @Test("a run whose node is lost is repeated elsewhere, and once more after the old one has ended")
   mutating func lostNode() {
     deploy()

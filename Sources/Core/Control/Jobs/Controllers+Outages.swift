@@ -66,9 +66,9 @@ extension Controllers {
     var isReached = true
     for (client, report) in input.reports
     where !nodes.contains(client) && input.state.nodes[client, \.takesTasks] == true {
-      guard let reached = report.network?.reached, !nodes.contains(where: { reached.contains($0) }) else {
-        continue
-      }
+      guard let reached = report.network?.reached, !nodes.contains(where: { reached.contains($0) }),
+        input.state.tasks(on: client).contains(where: { $0.service.stack == name.stack && !$0.isDone })
+      else { continue }
       if timers.hasHeld(.unreached(name, from: client), for: Self.unreachedAfter, &pass) { isReached = false }
     }
     return isReached

@@ -103,7 +103,7 @@ struct JobPlan {
       return "run \(earlier.number) is being stopped"
     }
     let replicas = if case .replicated(let count) = service.specification.mode { max(1, count) } else { 1 }
-    guard service.replacement.order == .stopFirst,
+    guard service.replacement.order == .stopFirst || run.trigger.isEvent,
       (1...replicas).contains(where: { input.hasOrphan(of: name, slot: $0) })
     else { return nil }
     return run.reason.hasSuffix("is being stopped") ? run.reason : "an earlier task is being stopped"

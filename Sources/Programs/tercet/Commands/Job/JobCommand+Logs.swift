@@ -54,8 +54,13 @@ extension JobCommand {
 
     private func tasks(among runs: [JobRunStatus]) throws -> [JobRunStatus.Task] {
       let history = "see `tercet job history \(job.name)`"
+      // A task that was stopped, as at its time limit, has no container. Its node archives the last few of a slot.
+      let recent = runs.flatMap(\.tasks).suffix(State.runsWithLogs).map(\.id)
+      func hasOutput(_ task: JobRunStatus.Task) -> Bool {
+        task.hasLogs || task.state == .stopped && recent.contains(task.id)
+      }
       guard let number else {
-        if let run = runs.last(where: { $0.tasks.contains(where: \.hasLogs) }) {
+        if let run = runs.last(where: { $0.tasks.contains(where: hasOutput) }) {
           if !cluster.json { StandardError.line("tercet: \(run.summary)") }
           return run.tasks
         }
@@ -65,7 +70,7 @@ extension JobCommand {
       guard let run = runs.first(where: { $0.run == number }) else {
         throw CommandFailure(.error, "\(job.name) has no run \(number); \(history)")
       }
-      guard run.tasks.contains(where: \.hasLogs) else {
+      guard run.tasks.contains(where: hasOutput) else {
         let why = run.tasks.isEmpty ? "it has not started" : "its containers were removed"
         throw CommandFailure(.error, "run \(number) of \(job.name) has no output to show: \(why)")
       }
