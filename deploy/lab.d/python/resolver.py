@@ -11,7 +11,8 @@ PORT = 8053
 
 def resolve(name: str) -> str:
     """The name's one IPv4 address."""
-    question = b"".join(bytes([len(label)]) + label.encode() for label in name.split(".")) + struct.pack("!BHH", 0, 1, 1)
+    labels = b"".join(bytes([len(label)]) + label.encode() for label in name.split("."))
+    question = labels + struct.pack("!BHH", 0, 1, 1)
     with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as server:
         server.settimeout(5)
         try:
