@@ -89,7 +89,8 @@ extension Intent: WireCodable {
     case .done(let tasks): writer.record(19) { $0.packed(1, tasks.lazy.map(\.rawValue)) }
     case .failed(let tasks): writer.record(20) { $0.packed(1, tasks.lazy.map(\.rawValue)) }
     case .network(let change): writer.field(22, change)
-    case .ingress(let stack, let change): writer.record(105) { Self.encode(ingress: stack, change, into: &$0) }
+    case .ingress(let stack, let change):
+      writer.record(105) { Self.encode(ingress: stack, change, into: &$0) }
     case .secret(let change): writer.field(30, change)
     case .certificate(let name, let change):
       writer.record(110) {

@@ -7,8 +7,8 @@ enum IngressReader {
   static func read(_ record: Record, services: [Service]) -> Ingress? {
     guard let key = record.keyElement("x-ingress"), let element = record["x-ingress"] else { return nil }
     // Files for Swarm and for earlier versions may use any extension key to hold a YAML anchor.
-    if element.isMapping, element.definesAnchor(under: key) {
-      if element.value("address") != nil {
+    if element.definesAnchor(under: key) {
+      if element.isMapping, element.value("address") != nil {
         key.warning(
           "the key is ignored because it defines a YAML anchor, although `address` is an ingress setting",
           remedy: "remove the anchor to use Tercet's ingress, or rename the key")

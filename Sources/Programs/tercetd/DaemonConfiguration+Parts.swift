@@ -144,7 +144,8 @@ extension DaemonConfiguration {
   }
 
   /// Resolved at the start: once an upgrade has replaced the file, the link names a deleted one.
-  private static let guardProgram = try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")
+  private static let guardProgram = try? FileManager.default.destinationOfSymbolicLink(
+    atPath: "/proc/self/exe")
 
   private static var architecture: String {
     #if arch(x86_64)

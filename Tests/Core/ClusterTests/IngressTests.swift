@@ -36,8 +36,10 @@ struct IngressTests {
   @Test(
     "other text, and addresses that visitors cannot reach, are refused",
     arguments: [
-      "", "/", "1.2.3", "1.2.3.04", "1.2.3.4/33", "1.2.3.4/+8", "1.2.3.4/24/1", "1.2.3.4 dev lo", ":::", "1::2::3",
-      "2001:db8:1", ":2001::1", "2001::1:", "2001::+1", "2001::1/129", "1:2:3:4:5:6:7::8", "127.0.0.2", "224.0.0.1",
+      "", "/", "1.2.3", "1.2.3.04", "1.2.3.4/33", "1.2.3.4/+8", "1.2.3.4/24/1", "1.2.3.4 dev lo", ":::",
+      "1::2::3",
+      "2001:db8:1", ":2001::1", "2001::1:", "2001::+1", "2001::1/129", "1:2:3:4:5:6:7::8", "127.0.0.2",
+      "224.0.0.1",
       "203.0.113.0/24", "203.0.113.255/24", "169.254.1.1", "fe80::1", "ff02::1", "::1", "203.0.113.10/0",
     ])
   func invalid(text: String) {
@@ -64,7 +66,8 @@ struct IngressTests {
     var replica = Self.cluster()
     let handover = IngressState.Handover(node: "b", nextHops: ["10.0.0.2"])
     replica.accept(
-      .deploy(Self.site("10.0.0.9/24")), .ingress("shop", .assign("a", after: 0, reason: "", handover: handover)),
+      .deploy(Self.site("10.0.0.9/24")),
+      .ingress("shop", .assign("a", after: 0, reason: "", handover: handover)),
       .ingress("shop", .move(to: "b")))
     let first = try #require(replica.state.ingresses["shop"])
     #expect(try State(decoding: replica.state.encoded()) == replica.state)
@@ -104,7 +107,9 @@ struct IngressTests {
       -> DrainStatus.Phase
     {
       var input = DrainInput(node: "a", isDrained: true, leader: "c", managers: ["a", "b", "c"])
-      input.ingresses = [.init(stack: "shop", holder: holder, formerHolder: former, nodes: nodes, fitNodes: fit)]
+      input.ingresses = [
+        .init(stack: "shop", holder: holder, formerHolder: former, nodes: nodes, fitNodes: fit)
+      ]
       return DrainStatus(input).phase
     }
     #expect(phase("a", fit: ["b"]) == .moving && phase("b", former: "a") == .moving)
@@ -127,7 +132,8 @@ struct IngressTests {
     return 5_000
   }
 
-  @Test("without a lease, the guard keeps the address only while a majority answers and knows no later holder")
+  @Test(
+    "without a lease, the guard keeps the address only while a majority answers and knows no later holder")
   func fence() {
     #expect(Self.kept(answers: ["c": 7]) == 5_000 && Self.kept(answers: ["b": 3, "c": 7]) == 5_000)
     #expect(Self.kept(answers: [:]) == 1_500 && Self.kept(answers: ["b": 7, "c": 9]) == 1_500)

@@ -10,7 +10,8 @@ struct IngressFileTests {
 
   @Test("it takes one address, several or none")
   func addresses() throws {
-    #expect(try parse(Self.file("{address: 203.0.113.10/24}")).0.ingress == Ingress(addresses: ["203.0.113.10/24"]))
+    #expect(
+      try parse(Self.file("{address: 203.0.113.10/24}")).0.ingress == Ingress(addresses: ["203.0.113.10/24"]))
     let several = try parse(Self.file("{address: [203.0.113.10, '2001:DB8::0010/64'], interface: eth1}")).0
     #expect(several.ingress == Ingress(addresses: ["203.0.113.10/32", "2001:db8::10/64"], interface: "eth1"))
     #expect(try parse(Self.file("{}")).0.ingress == Ingress())

@@ -108,7 +108,9 @@ public struct IngressFence: Hashable, Sendable {
   }
 
   public func silentManagers(at now: Instant) -> [String] {
-    managers.filter { $0 != node && now - max(answeredAt[$0] ?? askingSince, askingSince) >= Self.answerWithin }
+    managers.filter {
+      $0 != node && now - max(answeredAt[$0] ?? askingSince, askingSince) >= Self.answerWithin
+    }
   }
 
   /// The stacks whose holder has just asked.

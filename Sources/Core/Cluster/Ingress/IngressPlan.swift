@@ -44,7 +44,8 @@ public struct IngressPlan: Hashable, Sendable {
         ingress.holder == node ? .holder : ingress.handover?.node == node ? .formerHolder : .standby
       return Entry(
         stack: stack, specification: ingress.specification, generation: ingress.generation, role: role,
-        mayTake: mayTake && role == .holder, nextHops: role == .holder ? ingress.handover?.nextHops ?? [] : [])
+        mayTake: mayTake && role == .holder, nextHops: role == .holder ? ingress.handover?.nextHops ?? [] : []
+      )
     }
     let nodes = state.ingresses.isEmpty ? [] : state.nodes.values
     peers = nodes.filter { !state.isRemovedWorker($0.name) }.map {

@@ -21,7 +21,8 @@ extension State {
   public func ingressNodes(ofStack stack: String) -> [Node] {
     let needsBalancer = publishesPorts(.balanced, inStack: stack)
     return nodes.values.filter {
-      !isRemovedWorker($0.name) && (needsBalancer ? $0.description.runsBalancer : $0.description.runsContainers)
+      !isRemovedWorker($0.name)
+        && (needsBalancer ? $0.description.runsBalancer : $0.description.runsContainers)
     }
   }
 
@@ -55,7 +56,8 @@ extension State {
 
   func ingressConflict(with range: Subnet) -> String? {
     for (stack, ingress) in ingresses {
-      for address in ingress.specification.interfaceAddresses where IPv4(address.host).map(range.contains) == true {
+      for address in ingress.specification.interfaceAddresses
+      where IPv4(address.host).map(range.contains) == true {
         return "the range \(range) contains \(address.host), the ingress of stack \(stack); "
           + "choose another with `tercet network enable --range`"
       }

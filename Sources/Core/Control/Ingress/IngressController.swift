@@ -31,7 +31,9 @@ extension Controllers {
     of stack: String, _ ingress: IngressState, _ input: ControllerInput, _ pass: inout ControllerPass
   ) -> IngressChange? {
     let candidates = candidates(for: stack, besides: ingress.holder, input)
-    let best = candidates.filter { $0.fitness < .unable }.min { ($0.fitness, $0.rank) < ($1.fitness, $1.rank) }
+    let best = candidates.filter { $0.fitness < .unable }.min {
+      ($0.fitness, $0.rank) < ($1.fitness, $1.rank)
+    }
     let timer = Condition.ingressMayMove(stack: stack, generation: ingress.generation)
     guard let holder = ingress.holder else {
       guard let best, !reports(on: stack, input).contains(where: \.isInUse),
@@ -60,7 +62,8 @@ extension Controllers {
       ? .decline(reason: "\(requested) \(offered.summary)") : nil
   }
 
-  private func candidates(for stack: String, besides holder: String?, _ input: ControllerInput) -> [Candidate] {
+  private func candidates(for stack: String, besides holder: String?, _ input: ControllerInput) -> [Candidate]
+  {
     let services = input.state.publishers(ofStack: stack).map(\.name)
     let zone = holder.flatMap { input.state.nodes[$0, \.zone] }
     return input.state.ingressNodes(ofStack: stack).filter { $0.name != holder }.map { node in
@@ -86,8 +89,10 @@ extension Controllers {
       return (.lost, isHeard ? settings.databaseManagerGrace : .zero)
     }
     pass.wait(
-      until: input.now + Duration(nanoseconds: settings.databaseFailoverAfter.nanoseconds - silence.nanoseconds))
-    guard node.health == .ready, let report = input.reports[holder], let seen = report.ingress(of: stack) else {
+      until: input.now
+        + Duration(nanoseconds: settings.databaseFailoverAfter.nanoseconds - silence.nanoseconds))
+    guard node.health == .ready, let report = input.reports[holder], let seen = report.ingress(of: stack)
+    else {
       return (.returning, isHeard ? settings.databaseManagerGrace : .seconds(1))
     }
     let fitness = input.state.fitness(of: node, forIngress: stack, report: report)

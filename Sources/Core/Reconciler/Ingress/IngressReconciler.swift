@@ -56,7 +56,9 @@ extension IngressReconciler: ResourceReconciler {
       !seen.isHeld && plan.entries.contains { $0.stack == seen.stack && $0.mayTake }
     }
     let delay = missing.allSatisfy { $0.obstacle != nil } ? Self.retryAfter * 5 : Self.retryAfter
-    if plan != applied || needsRepair || (!missing.isEmpty && pass.now - appliedAt >= delay) { desired.append(.ingress(plan)) }
+    if plan != applied || needsRepair || (!missing.isEmpty && pass.now - appliedAt >= delay) {
+      desired.append(.ingress(plan))
+    }
     if !isSettled || !missing.isEmpty { nextPass = pass.now + Self.retryAfter }
   }
 

@@ -30,7 +30,9 @@ public struct Ingress: Hashable, Codable, Sendable {
       seen.append(address.bytes)
     }
     guard let interface else { return nil }
-    guard Self.isValid(interface: interface) else { return "`\(interface.prefix(60))` is not an interface's name" }
+    guard Self.isValid(interface: interface) else {
+      return "`\(interface.prefix(60))` is not an interface's name"
+    }
     return addresses.isEmpty ? "an interface needs an address" : nil
   }
 

@@ -88,7 +88,8 @@ public actor IngressDriver {
         isHeld: entry.role == .holder && own.count == entry.specification.addresses.count)
     }
     let staleAddresses = old.addresses.filter { each in !new.addresses.contains { $0.target == each.target } }
-    let staleRoutes = old.routes.filter { each in !new.routes.contains { Self.route($0) == Self.route(each) } }
+    let staleRoutes = old.routes.filter { each in !new.routes.contains { Self.route($0) == Self.route(each) }
+    }
     // Nothing is configured that the guard and the next process do not know of.
     var both = new
     both.addresses += staleAddresses
@@ -100,7 +101,9 @@ public actor IngressDriver {
     if !new.tables.isEmpty { notice = await load(layout.rules, replacing: both.tables) }
     for stack in Set(new.addresses.map(\.stack)).sorted() {
       guard await !add(stack, of: new, after: old, on: host) else { continue }
-      for place in new.claims.indices where new.claims[place].stack == stack { new.claims[place].isHeld = false }
+      for place in new.claims.indices where new.claims[place].stack == stack {
+        new.claims[place].isHeld = false
+      }
     }
     try await Tool.runIP(staleAddresses.filter { $0.exists(on: host) }.map { "address delete \($0.target)" })
     // A route is gone already if its interface was down.
@@ -177,7 +180,9 @@ public actor IngressDriver {
       let status = record.claims.isEmpty ? nil : IngressGuard.status(in: directory)
       if status == nil, !record.claims.isEmpty { await startGuard() }
       if changes.isMultiple(of: 2), ContinuousClock.now >= nextInspection { await inspect() }
-      if changes.isMultiple(of: 2), ContinuousClock.now >= nextAnnouncement, hasLease { repeatAnnouncements() }
+      if changes.isMultiple(of: 2), ContinuousClock.now >= nextAnnouncement, hasLease {
+        repeatAnnouncements()
+      }
       var seen = IngressObservation(reports: reports, silentManagers: status?.silentManagers ?? [])
       if status == nil, reports.contains(where: \.isHeld) {
         seen.silentManagers = record.peers.filter(\.isManager).map(\.name)
@@ -220,7 +225,8 @@ public actor IngressDriver {
   private func hasConnections(_ ingress: Ingress) async -> Bool {
     let sources = ingress.interfaceAddresses.map { $0.isIPv6 ? "src [\($0.host)]" : "src \($0.host)" }
     guard !sources.isEmpty else { return false }
-    let filter = "state connected exclude time-wait exclude fin-wait-2 ( \(sources.joined(separator: " or ")) )"
+    let filter =
+      "state connected exclude time-wait exclude fin-wait-2 ( \(sources.joined(separator: " or ")) )"
     let output = try? await Tool.ss.run(["-Htn"] + filter.split(separator: " ").map { String($0) })
     return output?.isEmpty != true
   }
@@ -240,7 +246,8 @@ public actor IngressDriver {
     nextGuardStart = .now + .seconds(2)
     do {
       _ = try await Subprocess.run(
-        .path(FilePath("/usr/bin/setsid")), arguments: ["--fork", guardProgram, IngressGuard.command, directory],
+        .path(FilePath("/usr/bin/setsid")),
+        arguments: ["--fork", guardProgram, IngressGuard.command, directory],
         workingDirectory: FilePath("/"), output: .discarded, error: .discarded)
     } catch {
       logger.error("the guard of the ingress cannot be started, so two nodes may hold an address: \(error)")

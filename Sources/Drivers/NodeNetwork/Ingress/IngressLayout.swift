@@ -48,7 +48,9 @@ struct IngressLayout {
     old.addresses.filter { $0.address.bytes == address.bytes && $0.exists(on: host) }
   }
 
-  private func interface(for address: InterfaceAddress, of entry: IngressPlan.Entry) -> HostInterfaces.Interface? {
+  private func interface(for address: InterfaceAddress, of entry: IngressPlan.Entry) -> HostInterfaces
+    .Interface?
+  {
     if let name = entry.specification.interface { return host[name] }
     return host.interface(for: address, node: record.address(of: record.node))
   }

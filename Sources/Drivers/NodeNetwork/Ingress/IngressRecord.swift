@@ -47,7 +47,9 @@ struct IngressRecord: Equatable, Sendable {
 
   func write(in directory: String) throws(NetworkError) {
     var text = "node \(cluster) \(node)\n"
-    for peer in peers { text += "peer \(peer.name) \(peer.address) \(peer.isManager ? "manager" : "worker")\n" }
+    for peer in peers {
+      text += "peer \(peer.name) \(peer.address) \(peer.isManager ? "manager" : "worker")\n"
+    }
     for claim in claims { text += claim.line }
     for each in addresses { text += "address \(each.stack) \(each.address) \(each.device)\n" }
     for each in routes { text += "route \(each.stack) \(each.address) \(each.device)\n" }

@@ -33,7 +33,8 @@ extension ViewReader {
       if !ingress.held {
         let details = [ingress.summary, ingress.obstacles].filter { !$0.isEmpty }.joined(separator: "; ")
         problems.append(
-          Problem(.ingressUnheld, "ingress \(stack) is not held: \(details)", subject: stack, node: ingress.holder))
+          Problem(
+            .ingressUnheld, "ingress \(stack) is not held: \(details)", subject: stack, node: ingress.holder))
       }
       // A node that could not take over matters only if no other one could.
       let hasStandby = ingress.fitNodes.contains { $0 != ingress.holder }
@@ -42,7 +43,9 @@ extension ViewReader {
           node == ingress.holder || seen.isInUse || !hasStandby
         else { continue }
         problems.append(
-          Problem(.ingressFailed, "ingress \(stack): \(node) cannot hold it: \(obstacle)", subject: stack, node: node))
+          Problem(
+            .ingressFailed, "ingress \(stack): \(node) cannot hold it: \(obstacle)", subject: stack,
+            node: node))
       }
       return problems
     }

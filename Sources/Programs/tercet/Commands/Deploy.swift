@@ -30,14 +30,15 @@ struct Deploy: ClusterCommand {
   @OptionGroup var cluster: ClusterOptions
 
   func run(with client: OperatorClient) async throws {
-    let stack = try file.read()
+    let stack = try await file.read().fitted(toNetworkOf: client)
     try await checkFormat(stack, client)
     if !prune { try await checkNoServiceIsRemoved(stack, client) }
     try await checkNetwork(stack, client)
     // An older manager would run a job as an ordinary service.
     if stack.hasJobs { _ = try await client.status(isCurrent: true).supportedJobs() }
     if stack.ingress != nil, try await client.status(isCurrent: true).ingresses == nil {
-      throw CommandFailure(.error, "nothing was changed: this manager's version lacks x-ingress; upgrade the managers")
+      throw CommandFailure(
+        .error, "nothing was changed: this manager's version lacks x-ingress; upgrade the managers")
     }
     if stack.certificates != nil { _ = try await client.status(isCurrent: true).supportedCertificates() }
     let pinned = try await images.resolve(stack, client).deployment

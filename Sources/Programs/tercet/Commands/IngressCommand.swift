@@ -57,11 +57,13 @@ struct IngressCommand: ParsableCommand {
     func run(with client: OperatorClient) async throws {
       let status = try await client.status(isCurrent: true)
       guard let ingress = status.ingresses?.first(where: { $0.stack == stack }) else {
-        throw CommandFailure(.error, "nothing was changed: stack \(stack) has no ingress; see `tercet ingress`")
+        throw CommandFailure(
+          .error, "nothing was changed: stack \(stack) has no ingress; see `tercet ingress`")
       }
       func zone(_ name: String?) -> String? { status.nodes.first { $0.name == name }?.zone }
       let others = ingress.fitNodes.filter { $0 != ingress.holder }
-      guard let target = node ?? others.first(where: { zone($0) != zone(ingress.holder) }) ?? others.first else {
+      guard let target = node ?? others.first(where: { zone($0) != zone(ingress.holder) }) ?? others.first
+      else {
         throw CommandFailure(.error, "nothing was changed: no other node is fit; see `tercet ingress`")
       }
       try await Change(client: client, cluster: cluster, waiting: waiting, followUp: "tercet ingress").make(
@@ -79,7 +81,9 @@ extension [IngressStatus] {
     var table = TextTable(["ingress", "address", "state", "standby"])
     for ingress in self {
       let standby = ingress.fitNodes.filter { $0 != ingress.holder }.joined(separator: ", ")
-      table.add([ingress.stack, ingress.addresses.first ?? "-", ingress.summary, standby.isEmpty ? "-" : standby])
+      table.add([
+        ingress.stack, ingress.addresses.first ?? "-", ingress.summary, standby.isEmpty ? "-" : standby,
+      ])
       for address in ingress.addresses.dropFirst() { table.add(["", address]) }
     }
     return table.text + "\n"

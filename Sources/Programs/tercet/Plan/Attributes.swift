@@ -175,7 +175,9 @@ extension Purger {
 }
 
 extension Ingress {
-  var attributes: [Attribute] { Attribute.list("address", addresses) + Attribute.optional("interface", interface) }
+  var attributes: [Attribute] {
+    Attribute.list("address", addresses) + Attribute.optional("interface", interface)
+  }
 }
 
 extension [NetworkAlias] {

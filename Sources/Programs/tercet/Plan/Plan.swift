@@ -94,7 +94,9 @@ struct Plan: Encodable, Equatable {
     return [Change(kind: .purger, name: name, action: action(before, after), keys: keys, effect: nil)]
   }
 
-  private static func ingress(of stack: String, from before: Ingress?, to after: Ingress?, _ secrets: SecretValues)
+  private static func ingress(
+    of stack: String, from before: Ingress?, to after: Ingress?, _ secrets: SecretValues
+  )
     -> [Change]
   {
     guard before != after else { return [] }

@@ -13,7 +13,8 @@ struct IngressMoveGoal: Goal {
     if ingress.requestedHolder == target { return .moving }
     guard ingress.holder == target else {
       let obstacle = ingress.nodes.first { $0.name == target }?.obstacle
-      return .failed("the ingress is \(ingress.summary); " + (obstacle.map { "\(target) \($0)" } ?? "see `tercet log`"))
+      return .failed(
+        "the ingress is \(ingress.summary); " + (obstacle.map { "\(target) \($0)" } ?? "see `tercet log`"))
     }
     return ingress.held && ingress.handoverFrom == nil ? .done : .moving
   }

@@ -377,7 +377,9 @@ extension ClusterSimulation {
         image: image, replicas: replicas, order: order, zones: dataZones, hasAgents: hasAgents,
         agentsAreCaches: agentsAreCaches, jobs: jobs, hasStore: hasStore, namesDatabase: hasActiveNetwork)
       return [
-        submit(.deploy(addingSecret(to: addingEventJob(to: addingIngress(to: stack)), image: image, via: index)), to: index)
+        submit(
+          .deploy(addingSecret(to: addingEventJob(to: addingIngress(to: stack)), image: image, via: index)),
+          to: index)
       ]
     case .scale(let replicas): return [submit(.scale(ExampleStack.web, replicas: replicas), to: index)]
     case .rollBack: return [submit(.rollBack(ExampleStack.web), to: index)]

@@ -122,7 +122,8 @@ extension ClusterSimulation {
       report.hasConnections = entry.role == .formerHolder && now - model.leftAt < .seconds(2)
       return report
     }
-    let seen = IngressObservation(reports: reports, silentManagers: model.fence?.silentManagers(at: now) ?? [])
+    let seen = IngressObservation(
+      reports: reports, silentManagers: model.fence?.silentManagers(at: now) ?? [])
     tell(.ingress(seen), of: "ingress", on: index)
   }
 
@@ -166,7 +167,8 @@ extension ClusterSimulation {
       let machine = machines[index]
       return machine.process != nil && !machine.isPaused && !machine.hasHalted && !machine.disk.isStalled
         && !machine.disk.isFull && machine.status.term == machines[leader].status.term
-        && network.isSound(from: leader, to: index, at: now) && network.isSound(from: index, to: leader, at: now)
+        && network.isSound(from: leader, to: index, at: now)
+        && network.isSound(from: index, to: leader, at: now)
     }
     return sound.contains(leader) && sound.count * 2 > machines.count
       && sound.contains { machines[$0].node.runsBalancer && !machines[$0].balancer.isDown }
@@ -179,6 +181,7 @@ extension ClusterSimulation {
       return holders.isEmpty ? nil : "\(holders) hold a removed ingress"
     }
     return holders == [logged.holder ?? ""] && logged.handover == nil
-      ? nil : "the ingress of \(logged.holder ?? "nobody") is on \(holders), handover: \(logged.handover != nil)"
+      ? nil
+      : "the ingress of \(logged.holder ?? "nobody") is on \(holders), handover: \(logged.handover != nil)"
   }
 }
