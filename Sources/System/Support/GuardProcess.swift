@@ -8,12 +8,13 @@ private let lockedInode = Mutex<UInt64?>(nil)
 
 /// A `tercet-guard`: a process that outlives the manager, which renews its lease with SIGUSR1.
 ///
-/// A running guard holds a lock in its directory. The kernel names the lock's holder, so a reused process number is
-/// never signalled.
+/// A running guard holds a lock in its directory. The kernel names the lock's holder, so a reused process
+/// number is never signalled.
 package enum GuardProcess {
   private static func lockPath(in directory: String) -> String { directory + "/guard" }
 
-  /// Makes this process the directory's guard for the rest of its life. Returns false if there is one already.
+  /// Makes this process the directory's guard for the rest of its life. Returns false if there is one
+  /// already.
   package static func become(in directory: String) -> Bool {
     signal(SIGUSR1) { _ in isLeaseRenewed.store(true, ordering: .relaxed) }
     // `killall tercetd` must not end it.

@@ -2,9 +2,10 @@ public import Raft
 
 /// Decides whether a node must drop the addresses of an ingress because another may have taken them.
 ///
-/// The rule is `PrimaryFence`'s, and it too runs in a guard that outlives the manager. Either of two proofs keeps the
-/// addresses: the manager renews a lease, or the guards of a majority of the managers answer and none of them knows a
-/// later holder. The holder's questions also tell the other nodes that only its manager is away.
+/// The rule is `PrimaryFence`'s, and it too runs in a guard that outlives the manager. Either of two proofs
+/// keeps the addresses: the manager renews a lease, or the guards of a majority of the managers answer and
+/// none of them knows a later holder. The holder's questions also tell the other nodes that only its manager
+/// is away.
 public struct IngressFence: Hashable, Sendable {
   /// How often a holder asks, and `step` is called.
   public static let interval = Duration.milliseconds(100)

@@ -15,7 +15,8 @@ public struct IngressPlan: Hashable, Sendable {
     public var specification: Ingress
     public var generation: UInt64
     public var role: Role
-    /// False while the node's state may be stale: a holder then keeps the addresses that it has, and adds none.
+    /// False while the node's state may be stale: a holder then keeps the addresses that it has, and adds
+    /// none.
     public var mayTake: Bool
     /// For a holder during a handover: see `IngressState.Handover`.
     public var nextHops: [String]

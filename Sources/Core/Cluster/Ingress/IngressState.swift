@@ -2,7 +2,8 @@ public import WireFormat
 
 /// The replicated state of a stack's ingress.
 public struct IngressState: Hashable, Sendable {
-  /// After a planned move, the former holder finishes its connections. The holder passes their packets on to it.
+  /// After a planned move, the former holder finishes its connections. The holder passes their packets on to
+  /// it.
   public struct Handover: Hashable, Sendable {
     public var node: String
     /// For each address, the former holder's own address on the same link; empty if it has none.

@@ -1,7 +1,8 @@
 import Cluster
 import Raft
 
-// Names the holder of each ingress. It moves only to a node that is fitter than the holder, so never back by itself.
+// Names the holder of each ingress. It moves only to a node that is fitter than the holder, so never back by
+// itself.
 
 extension Controllers {
   /// Lets all nodes report on a new ingress, so that none takes an address that another machine uses.

@@ -5,7 +5,8 @@ import Glibc
 private let kernelHasIPv6 = access("/proc/net/if_inet6", F_OK) == 0
 
 extension Rendering {
-  /// The ingress addresses that `configuration.bind` does not cover. `transparent` binds an address that the node lacks.
+  /// The ingress addresses that `configuration.bind` does not cover. `transparent` binds an address that the
+  /// node lacks.
   func ingressBinds(_ frontend: Balancing.Frontend) -> [String] {
     frontend.ingressAddresses.filter { address in
       configuration.bind != "::" && (address.contains(":") ? kernelHasIPv6 : configuration.bind != "0.0.0.0")

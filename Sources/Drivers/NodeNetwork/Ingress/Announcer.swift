@@ -22,7 +22,8 @@ struct Announcer {
     }
   }
 
-  /// RFC 4861, 7.2.6: an unsolicited neighbour advertisement with the override flag. The kernel adds the checksum.
+  /// RFC 4861, 7.2.6: an unsolicited neighbour advertisement with the override flag. The kernel adds the
+  /// checksum.
   private func advertise(_ address: InterfaceAddress, from hardware: [UInt8], on index: UInt32)
     throws(NetworkError)
   {

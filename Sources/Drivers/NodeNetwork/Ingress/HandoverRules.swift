@@ -2,8 +2,8 @@ import Cluster
 
 /// The nftables rules that carry established connections through a planned move.
 ///
-/// Visitors' packets arrive at the new holder, which passes those of connections that it does not know to the former
-/// holder. That one answers the visitors directly, and keeps quiet about the address on the link.
+/// Visitors' packets arrive at the new holder, which passes those of connections that it does not know to the
+/// former holder. That one answers the visitors directly, and keeps quiet about the address on the link.
 struct HandoverRules: Equatable, Sendable {
   private static let name = "tercet-ingress"
   private var ipv4: [String] = []

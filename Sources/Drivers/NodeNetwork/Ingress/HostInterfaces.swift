@@ -54,7 +54,8 @@ struct HostInterfaces: Sendable {
     }
   }
 
-  /// The interface in the address's network, else that of the default route, else that of the node's own address.
+  /// The interface in the address's network, else that of the default route, else that of the node's own
+  /// address.
   func interface(for address: InterfaceAddress, node: InterfaceAddress?) -> Interface? {
     let links = interfaces.filter { $0.name != Self.loopback }
     if let link = links.first(where: { $0.isInNetwork(with: address) }) { return link }

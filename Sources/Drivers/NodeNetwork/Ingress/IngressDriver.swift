@@ -7,8 +7,8 @@ import Support
 import Synchronization
 import SystemPackage
 
-/// Configures and announces the node's ingress addresses. They stay when this process ends; `IngressGuard` watches over
-/// them then. The reconciler sends one plan at a time.
+/// Configures and announces the node's ingress addresses. They stay when this process ends; `IngressGuard`
+/// watches over them then. The reconciler sends one plan at a time.
 public actor IngressDriver {
   private typealias Binding = IngressRecord.Binding
 

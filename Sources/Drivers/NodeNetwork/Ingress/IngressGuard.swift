@@ -3,11 +3,11 @@ import Glibc
 import Raft
 import Support
 
-/// The process that carries out `IngressFence` on one node. It only ever removes addresses, and ends when the node's
-/// record has had no ingress for a while.
+/// The process that carries out `IngressFence` on one node. It only ever removes addresses, and ends when the
+/// node's record has had no ingress for a while.
 ///
-/// A datagram is a line `tercet-ask CLUSTER NODE` or `tercet-answer CLUSTER NODE`, and a line for each claim. Like the
-/// cluster network's tunnel, it is trusted if it comes from that node's address.
+/// A datagram is a line `tercet-ask CLUSTER NODE` or `tercet-answer CLUSTER NODE`, and a line for each claim.
+/// Like the cluster network's tunnel, it is trusted if it comes from that node's address.
 public struct IngressGuard {
   /// The first argument with which the guard program is started; the second is the record's directory.
   public static let command = "guard-ingress"

@@ -10,7 +10,8 @@ struct IngressLayout {
   private let host: HostInterfaces
   private let old: IngressRecord
 
-  /// - Parameter hasLease: whether the node's state was confirmed a moment ago. A plan may have waited for long.
+  /// - Parameter hasLease: whether the node's state was confirmed a moment ago. A plan may have waited for
+  ///   long.
   init(_ plan: IngressPlan, on host: HostInterfaces, after old: IngressRecord, hasLease: Bool) {
     (self.host, self.old) = (host, old)
     (record.cluster, record.node, record.peers) = (plan.cluster, plan.node, plan.peers)

@@ -2,8 +2,9 @@ import Cluster
 import Glibc
 import Support
 
-/// The node's ingress configuration, for its guard and for the next tercetd. The file is lost at a reboot, like the
-/// addresses. Each line begins with its kind, and readers skip unknown kinds: a guard outlives an upgrade.
+/// The node's ingress configuration, for its guard and for the next tercetd. The file is lost at a reboot,
+/// like the addresses. Each line begins with its kind, and readers skip unknown kinds: a guard outlives an
+/// upgrade.
 struct IngressRecord: Equatable, Sendable {
   /// An address or a route that Tercet has added, or is about to add.
   struct Binding: Equatable, Sendable {
@@ -11,8 +12,8 @@ struct IngressRecord: Equatable, Sendable {
     let address: InterfaceAddress
     let device: String
 
-    /// An address is added alone, without its network. So it is neither a subnet's primary address, which the others
-    /// would vanish with, nor a route's source.
+    /// An address is added alone, without its network. So it is neither a subnet's primary address, which the
+    /// others would vanish with, nor a route's source.
     var target: String { "\(InterfaceAddress(bytes: address.bytes)) dev \(device)" }
 
     func exists(on host: HostInterfaces) -> Bool { host[device]?.has(address) == true }

@@ -271,7 +271,8 @@ extension Scenario {
       case holds
       /// The longest that an acknowledged commit waited, in milliseconds.
       case longestCommit = "longest-commit-ms"
-      /// Changes of the ingress's holder, addresses that a guard removed, and the longest time without any holder.
+      /// Changes of the ingress's holder, addresses that a guard removed, and the longest time without any
+      /// holder.
       case ingressMoves = "ingress-moves"
       case ingressDrops = "ingress-drops"
       case longestIngressGap = "longest-ingress-gap-ms"

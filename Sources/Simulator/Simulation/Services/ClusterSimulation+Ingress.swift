@@ -2,7 +2,8 @@ import Cluster
 import Manager
 import Raft
 
-/// The example's ingress address on one machine, and its guard. Both outlive the manager, and end with the power.
+/// The example's ingress address on one machine, and its guard. Both outlive the manager, and end with the
+/// power.
 struct IngressModel: Sendable {
   var plan: IngressPlan?
   /// The machine answers for the address on its link.
