@@ -9,6 +9,7 @@ struct StackReader {
   private static let keys = Keys(
     known: [
       "version", "name", "services", "networks", "volumes", "secrets", "configs", "x-databases", "x-purger",
+      "x-ingress",
       "x-certificates",
     ],
     unsupported: [
@@ -54,6 +55,7 @@ struct StackReader {
     var stack = Stack(
       name: stackName, services: JobReader.resolve(services.map { ($0.field, $0.value) }),
       databases: databases.map(\.value), purger: purger)
+    stack.ingress = IngressReader.read(record, services: stack.services)
     for service in services {
       BackupReader.checkLabel(of: service.field, in: stack)
       MonitoringLabelCheck.check(service.value, at: service.field)

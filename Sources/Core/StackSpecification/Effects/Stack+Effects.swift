@@ -127,6 +127,10 @@ extension Purger {
   }
 }
 
+extension Ingress {
+  package var effects: [StackEffect] { [.ingress(self)] }
+}
+
 extension ProvidedService {
   fileprivate var effects: [StackEffect] { (networks + aliases.map(\.network)).map { .network($0) } }
 }
