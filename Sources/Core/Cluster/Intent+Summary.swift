@@ -39,6 +39,7 @@ extension Intent {
     case .database(let step): "database \(step.database): \(step.mode.summary)"
     case .managers(let change): change.summary
     case .network(let change): change.summary
+    case .ingress(let stack, let change): "ingress \(stack): \(change.summary)"
     case .secret(let change): change.summary
     case .certificate(let name, let change): "certificate \(name): \(change.summary)"
     case .access(let change): change.summary

@@ -50,6 +50,9 @@ public struct Policy {
 
   private func verdict(on intent: Intent, changing stack: String) -> Verdict {
     let ownership = Ownership(grant, in: before)
+    if case .ingress = intent, !grant.isPrivileged {
+      return forbid("moving an ingress needs a privileged deployer")
+    }
     var isDeploy = false
     if case .deploy(let request) = intent {
       isDeploy = true
@@ -154,6 +157,7 @@ public struct Policy {
     case .purger: return privilege("a new purger")
     case .writesSwarmAPI:
       return "write access to the Swarm API is an admin's, so only an admin deploys this stack"
+    case .ingress: return privilege("a new or changed ingress")
     case .unknownLabel(let label): return privilege("the unknown label \(label.name)")
     }
   }
@@ -175,6 +179,7 @@ extension Intent {
     case .scale(let service, _), .rollBack(let service), .restart(let service): .stack(service.stack)
     case .job(let service, let change): change.isRequest ? .stack(service.stack) : .cluster
     case .edit: .cluster
+    case .ingress(let stack, let change): change.isRequest ? .stack(stack) : .cluster
     case .certificate(let name, let change):
       change == .renew ? .stack(String(name.prefix { $0 != "/" })) : .cluster
     case .secret(.stage(let secret)): .secret(secret.id)

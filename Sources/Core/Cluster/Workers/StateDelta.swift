@@ -43,6 +43,7 @@ public struct StateDelta: Hashable, Sendable {
     (changed.certificates, removed.certificates) = new.certificates.difference(from: old.certificates)
     (changed.caches, removed.caches) = new.caches.difference(from: old.caches)
     (changed.purgers, removed.purgers) = new.purgers.difference(from: old.purgers)
+    (changed.ingresses, removed.ingresses) = new.ingresses.difference(from: old.ingresses)
     guard let network = new.network else { return }
     var (added, gone) = (network, network)
     (added.nodes, gone.nodes) = network.nodes.difference(from: old.network?.nodes ?? SortedMap())
@@ -96,6 +97,7 @@ public struct StateDelta: Hashable, Sendable {
     state.certificates.merge(changed.certificates, removing: removed.certificates)
     state.caches.merge(changed.caches, removing: removed.caches)
     state.purgers.merge(changed.purgers, removing: removed.purgers)
+    state.ingresses.merge(changed.ingresses, removing: removed.ingresses)
     guard let added = changed.network, let gone = removed.network else {
       state.network = nil
       return

@@ -20,6 +20,8 @@ package enum StackEffect: Hashable, Sendable {
   case purger
   /// The stack's containers may change the whole cluster through the Swarm API.
   case writesSwarmAPI
+  /// A node takes these addresses on its own network.
+  case ingress(Ingress)
   /// With the versions of its secrets. Every node vouches for its domains, whichever stack serves them, and a manager
   /// connects to the servers that it names.
   case certificate(CertificateSpecification, versions: [String?])
