@@ -99,6 +99,7 @@ extension State {
     var draft = Stack(name: name.stack, services: others + [service])
     draft.images = login.map { StackImages(logins: [$0]) }
     do throws(SecretRefusal) { draft = try resolved(draft) } catch { return .refused(reason: error.reason) }
+    if network?.isActive != true { draft = draft.withUDPOnHosts }
     guard let stack = assigningPorts(in: draft) else {
       return .refused(reason: "too few ports from 30000 to 32767 are free; name the published ports")
     }
