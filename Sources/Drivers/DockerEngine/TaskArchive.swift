@@ -45,8 +45,7 @@ actor TaskArchive {
       if parts.last == "started" {
         started[task] = String(decoding: files.contents(atPath: path) ?? Data(), as: UTF8.self)
       } else if parts.last == "log", records[task] != nil {
-        var status = stat()
-        logBytes[task] = stat(path, &status) == 0 ? Int(status.st_size) : 0
+        logBytes[task] = (try? files.attributesOfItem(atPath: path))?[.size] as? Int ?? 0
       } else if parts.last == "json", let data = Self.decrypt(path, with: key),
         let record = try? JSONDecoder().decode(TaskRecord.self, from: data)
       {

@@ -53,6 +53,7 @@ extension ClientChecks {
       withoutFailover: limits.needsDatabase ? excuses.withoutFailover : nil)
     let operations = excuses.operations
     for silence in silences {
+      // Without any task, as after a crash of the only one, a new one has to start too.
       let serving = history.observations.last { $0.time <= silence.lowerBound }?.serving ?? Zone.data
       let excess = limit.excess(in: silence) { fault, zone, time in
         let database = limits.needsDatabase ? databaseSeconds(fault, in: zone, at: time, operations) : 0

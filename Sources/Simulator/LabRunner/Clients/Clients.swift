@@ -101,16 +101,16 @@ final class Clients: Sendable {
     let api = OperatorAPI(layout) { self.crew.isStopping }
     while crew.sleep(1) {
       let asked = observer.now
-      guard observer.manager(zone).isRunning, let status = api.status(at: zone), status.isCurrent else {
-        continue
-      }
+      guard observer.manager(zone).isRunning, let status = api.status(at: zone), status.isCurrent,
+        let serving = api.zones(serving: workload.service, at: zone)
+      else { continue }
       let service = status.service(workload.service)
       let seen = ClientHistory.Observation(
         zone: zone, time: asked, isReplicated: status.database(workload.login.name)?.isSettled == true,
         hasConverged: status.services.allSatisfy {
           $0.converged || $0.name == CounterStack.service.description
         },
-        serving: Zone.data.filter { service?.serves(in: $0) == true })
+        serving: serving)
       history.withLock { history in
         let place = history.observations.lastIndex { $0.time <= asked }.map { $0 + 1 } ?? 0
         history.observations.insert(seen, at: place)

@@ -15,25 +15,15 @@ struct Status: Decodable {
     struct Pin: Decodable { var node: Zone? }
     struct Job: Decodable {}
 
-    struct Task: Decodable {
-      var node: String
-      var phase: String
-    }
-
     var name: String
     var desired: Int
     var serving: Int
     var converged: Bool
     var pin: Pin?
     var job: Job?
-    var tasks: [Task]
-
-    func serves(in zone: Zone) -> Bool {
-      tasks.contains { $0.node == zone.rawValue && $0.phase == "serving" }
-    }
 
     private enum CodingKeys: String, CodingKey {
-      case name, serving, converged, pin, job, tasks
+      case name, serving, converged, pin, job
       case desired = "wanted"
     }
   }
@@ -83,6 +73,21 @@ struct Status: Decodable {
   func service(_ name: ServiceName) -> Service? { services.first { $0.name == name.description } }
 }
 
+/// The keys of `GET /v1/services` that the runner reads.
+private struct ServiceList: Decodable {
+  struct Service: Decodable {
+    var name: String
+    var tasks: [Task]
+  }
+
+  struct Task: Decodable {
+    var node: String
+    var phase: String
+  }
+
+  var services: [Service]
+}
+
 /// An operator's client of the managers' API. For one thread at a time.
 final class OperatorAPI {
   private let layout: LabLayout
@@ -108,6 +113,14 @@ final class OperatorAPI {
   /// Possibly stale; nil without an answer.
   func status(at zone: Zone) -> Status? {
     try? JSONDecoder().decode(Status.self, from: get("/v1/status", at: zone, seconds: 2).body)
+  }
+
+  /// The zones in which a task of the service serves; nil without an answer.
+  func zones(serving name: ServiceName, at zone: Zone) -> [Zone]? {
+    let response = get("/v1/services?stack=\(name.stack)", at: zone, seconds: 2)
+    guard let list = try? JSONDecoder().decode(ServiceList.self, from: response.body) else { return nil }
+    let tasks = list.services.first { $0.name == name.description }?.tasks ?? []
+    return Zone.data.filter { zone in tasks.contains { $0.node == zone.rawValue && $0.phase == "serving" } }
   }
 
   /// - Parameter intent: JSON, such as `{"drain": {"node": "a"}}`.
