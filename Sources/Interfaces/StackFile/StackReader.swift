@@ -65,7 +65,9 @@ struct StackReader {
     stack.certificates = certificates.read(secrets, services: stack.services)
     let replaced = stack.providedServices.map(\.name)
     stack.services.removeAll { replaced.contains($0.name) }
-    for service in services { JobReader.checkEvents(of: service.field, in: stack) }
+    for service in services where reading.surroundings.isWholeStack {
+      JobReader.checkEvents(of: service.field, in: stack)
+    }
     return stack
   }
 

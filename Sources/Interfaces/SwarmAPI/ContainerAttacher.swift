@@ -32,6 +32,7 @@ public struct ContainerAttacher: Sendable {
       throw APIError(
         .notImplemented, "only a manager can attach a container to \(networks[0]); use `tercet run`")
     }
+    _ = try swarm.author.get()
     do {
       let (id, interface) = try await record(.attach(node: swarm.view.node, networks: networks))
       try await engine.prepareBridge(for: interface)

@@ -96,7 +96,7 @@ public struct Policy {
   {
     let (old, new) = (Reach(of: stack, in: before), Reach(of: stack, in: after))
     let held = Set(old.desired.map(\.key))
-    let kept = isDeployed ? held.filter { $0.container == nil } : held
+    let kept = isDeployed ? held.filter { $0.container == nil && $0.effect != .writesSwarmAPI } : held
     func refusal(of items: [Reach.Item], besides known: Set<Reach.Key>) -> String? {
       for item in items where !known.contains(item.key) {
         if let reason = self.refusal(of: item.effect, in: stack, ownership, after: after) {
@@ -155,6 +155,8 @@ public struct Policy {
     case .importsCertificate: return "an admin has to import a certificate's keys"
     case .cache: return privilege("a new cache, whose health decides that of its zone,")
     case .purger: return privilege("a new purger")
+    case .writesSwarmAPI:
+      return "write access to the Swarm API is an admin's, so only an admin deploys this stack"
     case .ingress: return privilege("a new or changed ingress")
     case .unknownLabel(let label): return privilege("the unknown label \(label.name)")
     }
@@ -176,6 +178,7 @@ extension Intent {
     case .oneOff: .cluster
     case .scale(let service, _), .rollBack(let service), .restart(let service): .stack(service.stack)
     case .job(let service, let change): change.isRequest ? .stack(service.stack) : .cluster
+    case .edit: .cluster
     case .ingress(let stack, let change): change.isRequest ? .stack(stack) : .cluster
     case .certificate(let name, let change):
       change == .renew ? .stack(String(name.prefix { $0 != "/" })) : .cluster

@@ -74,7 +74,7 @@ extension State {
   }
 
   /// With the version of each mount, and with the databases' values.
-  private func resolved(_ stack: Stack) throws(SecretRefusal) -> Stack {
+  func resolved(_ stack: Stack) throws(SecretRefusal) -> Stack {
     var stack = stack.resolvingSecretVersions { secrets[$0]?.current }
     let provided = certificates.values.flatMap(\.files)
     for id in provided {
@@ -262,7 +262,7 @@ extension ServiceState {
   }
 }
 
-private struct SecretRefusal: Error {
+struct SecretRefusal: Error {
   let reason: String
 
   init(_ reason: String) { self.reason = reason }
