@@ -29,6 +29,7 @@ struct LocalFacts {
   /// The node's database servers.
   var databases: [DatabaseObservation] = []
   var holds = HoldReport()
+  var outside: OutsideReport?
 }
 
 /// The actions that one pass starts, numbered across all resources.

@@ -69,7 +69,7 @@ package struct Reconciler: Sendable {
     let balancing = pass.facts.isBalancerDown ? nil : services.balancing
     var pass = pass
     holds.update(pass, state, stops: report.stops, balancing: balancing)
-    pass.facts.holds = holds.report
+    (pass.facts.holds, pass.facts.outside) = (holds.report, outside)
     databases.run(pass, state, into: &batch)
     holds.update(pass, state, stops: databases.plannedStops.values.map(\.stop), balancing: balancing)
     if holds.plan != plan || holds.report != report { hasHoldNews = true }

@@ -204,6 +204,19 @@ struct RequestHoldTests {
     #expect(held[1] == nil)
   }
 
+  @Test("requests on a node that has lost the outside are waited for only briefly")
+  mutating func outside() throws {
+    try start()
+    let lost = OutsideReport(isReachable: false, detectionTime: .seconds(3))
+    _ = hosts[0].reconciler.observe(.outside(lost), at: now)
+    try commit(.promote(database: "shop"))
+    confirm(on: 0, running: 1)
+    confirm(on: 1)
+    #expect(!hasStopped)
+    settle(after: .seconds(1))
+    #expect(hasStopped)
+  }
+
   @Test("a primary that hangs meanwhile is stopped at once")
   mutating func failure() throws {
     try start()

@@ -202,7 +202,9 @@ def count_sessions(zone):
 @pytest.mark.lab(Ledger())
 def test_limit(running_lab):
     """A request that does not finish delays a switchover by 10 s, and the operator is told."""
+    primary = database()["primary"]
     with long_hold("promote", "ledger") as (slow, promotion):
+        check(cluster.ask(primary, "/primary")[0] == 200 and database()["writable"], "the old primary still serves")
         check(request("a", FRONT, "/ok") == 200 and not promotion.done(), "the other service answers meanwhile")
         check(request("a", APP, "/read/0") == 200, "a held request succeeds")
         output = promotion.result().stdout + promotion.result().stderr

@@ -43,8 +43,17 @@ extension ViewReader {
     return "holding requests to " + services.sorted().map(\.description).joined(separator: ", ")
   }
 
+  /// The primary, or the old primary of a switchover for as long as it waits for its clients' requests.
+  package func servingPrimary(of database: Database) -> String? {
+    guard case .switching(let from, _) = database.mode else { return database.primary }
+    // The announcement follows the log entry by a moment, in which the server has not begun to stop.
+    guard state.holdsRequests, let stops = freshReport(of: from)?.holds.stops else { return nil }
+    let isStopping = stops.contains { $0.id.database == database.specification.name && $0.phase == .stopping }
+    return isStopping ? nil : from
+  }
+
   private func isWritable(_ database: Database) -> Bool {
-    guard let primary = database.primary, !mayHaveBeenReplaced(database) else { return false }
+    guard let primary = servingPrimary(of: database), !mayHaveBeenReplaced(database) else { return false }
     let name = database.specification.name
     if let own = observation(of: name, on: primary) {
       return own.takesWrites && !own.findings.contains { $0.kind == .closed }

@@ -105,7 +105,8 @@ struct VisitorOutlook {
 
   private func doubt(about database: DatabaseStatus) -> String? {
     let subject = "database \(database.name)"
-    guard database.writable, let primary = database.primary else { return "\(subject) takes no writes" }
+    let serving = reader.state.databases[database.name].flatMap { reader.servingPrimary(of: $0) }
+    guard database.writable, let primary = serving else { return "\(subject) takes no writes" }
     let codes = problems.filter { $0.subject == database.name }.map(\.code)
     let seen = reader.observation(of: database.name, on: primary)
     let isSecondarySilent =

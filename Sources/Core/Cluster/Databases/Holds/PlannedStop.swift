@@ -74,3 +74,8 @@ public struct HoldReport: Hashable, Sendable {
 
   public func hold(for stop: PlannedStop.ID) -> Hold? { holds.first { $0.stop == stop } }
 }
+
+extension State {
+  /// Whether planned stops are announced.
+  public var holdsRequests: Bool { featureLevel >= .verifiedEffects && network?.isActive == true }
+}

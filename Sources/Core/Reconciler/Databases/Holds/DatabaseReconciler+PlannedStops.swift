@@ -18,6 +18,8 @@ struct StopWarning: Hashable, Sendable {
 
 extension DatabaseReconciler {
   private static let warnsFor = Duration.seconds(3_600)
+  /// On a node that has lost the outside, a request may wait in vain for its visitor or for a remote service.
+  private static let drainWithoutOutside = Duration.seconds(1)
 
   /// Whether the server has to keep running for now.
   func awaitsHolds(_ database: String) -> Bool {
@@ -27,7 +29,7 @@ extension DatabaseReconciler {
   mutating func planStops(_ pass: Pass, _ state: State, _ desired: inout [Action]) {
     plannedStops.removeAll { [databases] name, _ in !state.databases.has(name) || !databases.has(name) }
     stopWarnings.removeAll { _, warning in warning.until <= pass.now }
-    guard state.featureLevel >= .verifiedEffects, state.network?.isActive == true else {
+    guard state.holdsRequests else {
       plannedStops = SortedMap()
       return
     }
@@ -90,12 +92,14 @@ extension DatabaseReconciler {
       return progress.hasCheckpoint || elapsed >= PlannedStop.prepareWithin ? entering(.draining) : progress
     }
     // Nodes that are silent are not waited for.
-    let reports = pass.others.map { ($0.description.name, $0.holds) } + [(node, pass.facts.holds)]
+    var reports = pass.others.map { ($0.description.name, $0.holds, $0.outside) }
+    reports.append((node, pass.facts.holds, pass.facts.outside))
     var obstacles: [String] = []
     var services: Set<ServiceName> = []
-    for (name, report) in reports where state.nodes[name, \.description.runsBalancer] == true {
+    for (name, report, outside) in reports where state.nodes[name, \.description.runsBalancer] == true {
       let hold = report.hold(for: id)
       services.formUnion(hold?.services ?? [])
+      if outside?.isReachable == false, elapsed >= Self.drainWithoutOutside { continue }
       switch hold?.running {
       case 0?: break
       case let count?: obstacles.append("\(count) still ran on \(name)")
