@@ -5,7 +5,7 @@ public enum ContainerLabels {
   /// The launch with those labels, whose IDs are this API's. They win over the service's own.
   public static func adding(to launch: TaskLaunch) -> TaskLaunch {
     let task = launch.task
-    let added = [
+    var added = [
       Setting(SwarmView.stackLabel, task.service.stack),
       Setting("com.docker.swarm.node.id", task.node),
       Setting(
@@ -16,6 +16,9 @@ public enum ContainerLabels {
       Setting("com.docker.swarm.task.id", task.id.description),
       Setting("com.docker.swarm.task.name", task.containerName),
     ]
+    if task.service.stack == ServiceName.standaloneStack {
+      added.removeAll { $0.name == SwarmView.stackLabel }
+    }
     var launch = launch
     launch.template.labels.removeAll { own in added.contains { $0.name == own.name } }
     launch.template.labels += added

@@ -53,7 +53,7 @@ struct Tercet: AsyncParsableCommand {
   @concurrent
   static func start() async {
     do {
-      var command = try parseAsRoot()
+      var command = try parseAsRoot(WaitOptions.rewritingDetach(in: Array(CommandLine.arguments.dropFirst())))
       if var asynchronous = command as? any AsyncParsableCommand {
         try await asynchronous.run()
       } else {

@@ -38,23 +38,14 @@ struct Logs: ClusterCommand {
   }
 
   func run(with client: OperatorClient) async throws {
-    let known = try await client.services(ofStack: service.name.stack).services
-    guard known.contains(where: { $0.name == service.name.description }) else {
-      throw CommandFailure(.error, "there is no service \(service.name)")
+    let name = try await service.name(in: client)
+    let known = try await client.services(ofStack: name.stack).services
+    guard known.contains(where: { $0.name == name.description }) else {
+      throw CommandFailure(.error, "there is no service \(name)")
     }
     try await LogPrinter(
-      client: client, service: service.name, tail: tail, since: since, follow: follow, json: cluster.json,
+      client: client, service: name, tail: tail, since: since, follow: follow, json: cluster.json,
       showsEndings: !cluster.json
     ).run()
-  }
-}
-
-/// `STACK/SERVICE`.
-struct ServiceArgument: ExpressibleByArgument {
-  let name: ServiceName
-
-  init?(argument: String) {
-    guard let name = ServiceName(argument) else { return nil }
-    self.name = name
   }
 }

@@ -59,7 +59,7 @@ struct RunCommand: ClusterCommand {
     // The parser passes these through too.
     if ["--help", "-h"].contains(words.first) { throw CleanExit.helpRequest(self) }
     if let word = words.first, word.hasPrefix("-") { throw ValidationError("Unknown option '\(word)'") }
-    guard words.first.flatMap({ ServiceName($0) }) != nil else {
+    guard words.first.flatMap({ ServiceArgument(argument: $0) }) != nil else {
       throw ValidationError("write STACK/SERVICE and a command, such as: tercet run shop/web -- sh")
     }
     // After `--`, an option is for the entrypoint.
@@ -71,7 +71,9 @@ struct RunCommand: ClusterCommand {
   }
 
   func run(with client: OperatorClient) async throws {
-    guard let service = ServiceName(words[0]) else { preconditionFailure("`validate` has checked the name") }
+    guard let service = try await ServiceArgument(argument: words[0])?.name(in: client) else {
+      preconditionFailure("`validate` has checked the name")
+    }
     guard !(tty && interactive) || isatty(STDIN_FILENO) == 1 else {
       throw CommandFailure(.error, "standard input is not a terminal; leave out -t")
     }
