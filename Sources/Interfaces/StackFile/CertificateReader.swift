@@ -5,6 +5,12 @@ struct CertificateReader {
   private static let keys = Keys(known: ["domains", "email", "directory", "authority", "dns"])
   private static let dnsKeys = Keys(
     known: ["provider", "environment", "secrets", "resolvers", "check_propagation"])
+  private static let letsEncrypt = "https://acme-v02.api.letsencrypt.org/directory"
+  /// RFC 2606 and RFC 6762, and ICANN's name for private networks.
+  private static let reservedDomains = [
+    "test", "example", "invalid", "localhost", "local", "internal", "example.com", "example.net",
+    "example.org",
+  ]
 
   private let stackName: String
   private let entries: [Field]
@@ -26,7 +32,7 @@ struct CertificateReader {
     } else if !hasAnchor, !hasSettings, !element.isMapping || !fields.isEmpty {
       key.warning(
         "the key is ignored because it defines no certificate",
-        remedy: "write `x-certificates: {site: {domains: [DOMAIN], email: ADDRESS, directory: URL}}`")
+        remedy: "write `x-certificates: {site: {domains: [DOMAIN], email: ADDRESS}}`")
     }
   }
 
@@ -84,20 +90,37 @@ struct CertificateReader {
       Self.check(email, at: element, CertificateRules.remedy(forEmail: email))
       certificate.email = email
     }
+    certificate.directory = Self.directory(in: record, of: entry, domains: certificate.domains)
+    certificate.authority = record["authority"].flatMap { secrets.resolve($0, kind: .config)?.id.name }
+    certificate.dns = record["dns"].flatMap { Self.readDNS($0, secrets) }
+    return certificate
+  }
+
+  /// Let's Encrypt is the default only where it can be meant: an empty value, as from an unset variable, a private
+  /// authority and a reserved domain all keep the cluster from contacting it.
+  private static func directory(in record: Record, of entry: Field, domains: [String]) -> String? {
     if let element = record["directory"], let url = element.optionalText() {
       // Not quoted: it may hold a password.
       if let remedy = CertificateRules.remedy(forDirectory: url) {
         element.error("the URL is invalid", remedy: remedy)
       }
-      certificate.directory = url
-    } else {
-      entry.keyElement.warning(
-        "the certificate has no `directory`, so it stays self-signed",
-        remedy: "name the issuer; Let's Encrypt is https://acme-v02.api.letsencrypt.org/directory")
+      return url
     }
-    certificate.authority = record["authority"].flatMap { secrets.resolve($0, kind: .config)?.id.name }
-    certificate.dns = record["dns"].flatMap { Self.readDNS($0, secrets) }
-    return certificate
+    let reason: String
+    if record.keyElement("directory") != nil {
+      reason = "its `directory` is empty"
+    } else if record["authority"] != nil {
+      reason = "it has an `authority` but no `directory`"
+    } else if let domain = domains.first(where: { name in
+      reservedDomains.contains { ".\(name)".hasSuffix(".\($0)") }
+    }) {
+      reason = "Let's Encrypt does not issue for the reserved name `\(domain)`"
+    } else {
+      return letsEncrypt
+    }
+    entry.keyElement.warning(
+      "the certificate stays self-signed, because \(reason)", remedy: "name an issuer's URL in `directory`")
+    return nil
   }
 
   private static func readDNS(_ element: Element, _ secrets: SecretDefinitions) -> DNSChallenge? {

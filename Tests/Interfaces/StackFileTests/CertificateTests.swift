@@ -78,6 +78,18 @@ struct CertificateTests {
     #expect(warnings.contains { $0.message.contains("each renewal interrupts `web`") })
   }
 
+  @Test(
+    "Let's Encrypt is the default only for public names, and if `directory` is absent",
+    arguments: [
+      ("domains: plone.org", true), ("domains: plone.org, directory: ''", false),
+      ("domains: plone.org, directory: null", false), ("domains: [plone.org, www.example.org]", false),
+    ])
+  func defaultIssuer(keys: String, isDefault: Bool) throws {
+    let (stack, warnings) = try parse(yaml("email: a@a.test, \(keys)"))
+    let expected: String? = isDefault ? "https://acme-v02.api.letsencrypt.org/directory" : nil
+    #expect(stack.certificates?.first?.directory == expected && warnings.isEmpty == isDefault)
+  }
+
   @Test("files that use the key for something else deploy as before")
   func extensionKey() throws {
     for value in ["&c {site: {domains: [a.test]}}", "[./certs:/certs]", "{volumes: [a]}"] {
