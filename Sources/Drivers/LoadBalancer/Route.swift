@@ -29,7 +29,7 @@ struct Route {
   private(set) var rules: [Mode: [String]] = [:]
   /// Whether requests go to peers while the node's own servers are busy.
   private(set) var spills = true
-  private(set) var isCache = false
+  private(set) var isProxy = false
 
   /// Idle connections are dropped early, before most servers close them. A server that is added at run time has
   /// no pool by default.
@@ -47,14 +47,14 @@ struct Route {
         name: $0.name, endpoint: endpoint($0.address, $0.port), options: "\(Self.check) \(Self.pool)\(proxy)")
     }
     elsewhere = frontend.elsewhere
-    isCache = frontend.isCache
+    isProxy = frontend.isProxy
   }
 
   /// A server without a port gets the port that the client asked for.
   init(_ service: ServiceRouting.ServiceRoute) {
     id = "\(Kind.service):\(service.name)"
     servers = service.servers.map { Server(name: $0.name, endpoint: $0.address, options: Self.pool) }
-    isCache = service.isCache
+    isProxy = service.isProxy
   }
 
   init(_ purger: ServiceRouting.PurgerRoute, socket: String) {

@@ -1,7 +1,7 @@
 import Cluster
 import Testing
 
-@Suite("State: host ports, UDP ports and port checks")
+@Suite("State: host ports, UDP ports, proxies and port checks")
 final class StatePortTests {
   private var replica = Replica()
 
@@ -45,6 +45,17 @@ final class StatePortTests {
     let plan = try #require(replica.state.networkPlan(for: "a") { _, _ in true })
     #expect(plan.datagramPorts.map(\.published) == [5353])
     #expect(plan.datagramPorts[0].targets.map { "\($0.address):\($0.port)" } == ["172.16.8.2:53"])
+  }
+
+  @Test(
+    "Traefik counts as a proxy by the last part of its image's name",
+    arguments: [
+      ("traefik:v3", true), ("example/plone-traefik:1", true), ("traefik/whoami", false),
+      ("web:traefik", false),
+    ])
+  func proxies(image: String, isProxy: Bool) {
+    replica.accept(.deploy(shop(template(image))))
+    #expect(replica.state.isProxy(shopWeb) == isProxy)
   }
 
   @Test("a port check asks the nearest healthy tasks, or else those that may serve")

@@ -7,12 +7,12 @@ import Testing
 @Suite("Spilling over to peers on a real HAProxy", .serialized, .timeLimit(.minutes(3)))
 struct SpillTests {
   /// One task on each node, behind the service address.
-  private func serve(_ nodes: [ProxyNode], isCache: Bool = false) async throws -> [Origin] {
+  private func serve(_ nodes: [ProxyNode], isProxy: Bool = false) async throws -> [Origin] {
     var tasks: [Origin] = []
     for (index, node) in nodes.enumerated() {
       let task = try await node.startTask(index + 1)
       node.routing.services = [.init(name: "web", address: node.serviceAddress(), servers: [task.task])]
-      node.routing.services[0].isCache = isCache
+      node.routing.services[0].isProxy = isProxy
       try await node.apply()
       tasks.append(task)
     }
@@ -79,7 +79,7 @@ struct SpillTests {
   @Test("a cache keeps its node's requests")
   func cache() async throws {
     try await ProxyNode.run(2) { nodes in
-      let tasks = try await serve(nodes, isCache: true)
+      let tasks = try await serve(nodes, isProxy: true)
       let clients = try await occupy(20, tasks) { try await nodes[0].connect() }
       #expect(running(tasks) == [20, 0])
       withExtendedLifetime(clients) {}

@@ -32,8 +32,8 @@ public struct Balancing: Hashable, Sendable {
     public var ingressAddresses: [String] = []
     /// The ingress has moved away, so HTTP connections to those addresses end after their next response.
     public var isLeavingIngress = false
-    /// A cache keeps more of its node's requests before they spill over.
-    public var isCache = false
+    /// A cache or a router keeps more of its node's requests before they spill over.
+    public var isProxy = false
     /// The load balancer answers these itself.
     public var challenges: [HTTPChallenge] = []
 

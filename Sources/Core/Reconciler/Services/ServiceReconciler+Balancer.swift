@@ -28,7 +28,7 @@ extension ServiceReconciler {
           servers: servers(of: name, at: port, besides: needed[name] ?? [], state),
           elsewhere: balancersElsewhere(state, port: port.published))
         frontend.targetPort = port.target
-        frontend.isCache = state.isCache(name)
+        frontend.isProxy = state.isProxy(name)
         frontend.applicationProtocol = state.services[name, \.specification.declaredProtocols]?[port.target]
         frontend.sendsProxyProtocol =
           state.services[name, \.specification.proxyProtocolPorts]?.contains(port.target) == true

@@ -44,7 +44,7 @@ extension ServiceReconciler {
     var result = ServiceRouting.ServiceRoute(
       name: route.name, address: route.address, httpPorts: protocols.filter { $1 == .http }.map(\.0),
       tcpPorts: protocols.filter { $1 == .tcp }.map(\.0), servers: servers)
-    result.isCache = state.isCache(name)
+    result.isProxy = state.isProxy(name)
     return result
   }
 

@@ -10,8 +10,8 @@ import Cluster
 extension Rendering {
   /// Running requests for each task, from which on a node is busy.
   private static let busyRequests = 4
-  /// A cache's requests mostly wait for its backend, and another zone's cache would only fetch them again.
-  private static let busyCacheRequests = 64
+  /// The requests of a cache or a router mostly wait for a backend, whose own requests spill.
+  private static let busyProxyRequests = 64
 
   private static let table = "tercet:load"
   /// `TIER/TASKS/REQUESTS`. Older versions neither send nor read it, and so get no spilled request.
@@ -45,13 +45,13 @@ extension Rendering {
 
   /// For the router: sets `txn.tier` for the node's own clients. Loads are hundredths of a request per task.
   @Lines var chooseTierByLoad: [String] {
-    let caches = routes.filter(\.isCache)
+    let proxies = routes.filter(\.isProxy)
     "acl own_client var(txn.hops) -m int 0"
     "http-request set-var(txn.tasks) var(sess.route),concat(:local:tcp),nbsrv"
     "http-request set-var(txn.load) \(running(.local)),mul(100),div(txn.tasks) if own_client local"
-    for route in caches { "acl cache var(sess.route) -m str \(route.id)" }
-    if !caches.isEmpty {
-      "http-request unset-var(txn.load) if cache { var(txn.load) -m int lt \(Self.busyCacheRequests * 100) }"
+    for route in proxies { "acl proxy var(sess.route) -m str \(route.id)" }
+    if !proxies.isEmpty {
+      "http-request unset-var(txn.load) if proxy { var(txn.load) -m int lt \(Self.busyProxyRequests * 100) }"
     }
     "acl busy var(txn.load) -m int ge \(Self.busyRequests * 100)"
     spill(to: .zone)
