@@ -1,4 +1,5 @@
 import Cluster
+import NodeNetwork
 import Testing
 
 @Suite("Ports in the packet filter", .serialized)
