@@ -26,6 +26,7 @@ struct Scene {
   var wallClockOrigin: Int64 = 1_800_000_000_000
   /// Whether each node with a probe reaches the outside.
   var outside = SortedMap<String, Bool>()
+  var ingresses = SortedMap<String, IngressReport>()
   /// Whether proposals carry the wall clock's time.
   var stampsProposals = false
   var leaderlessUntil: Instant?
@@ -129,6 +130,7 @@ struct Scene {
       sequence: lastSequence[node.name] ?? 1, appliedIndex: state.appliedIndex)
     report.images = images[node.name] ?? []
     (report.refusedImages, report.oneOffs) = (refusedImages[node.name] ?? [], oneOffs)
+    report.ingresses = ingresses[node.name].map { [$0] } ?? []
     report.lacksEngine = engineless.contains(node.name)
     report.outside = outside[node.name].map { OutsideReport(isReachable: $0, detectionTime: .seconds(3)) }
     for task in state.tasks(on: node.name) {
