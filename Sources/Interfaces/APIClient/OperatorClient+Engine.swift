@@ -66,10 +66,12 @@ extension OperatorClient {
   }
 
   /// None on a node without Docker, or of a release that keeps none.
-  public func endedTasks(ofStack stack: String?, at manager: Manager) async throws -> [EndedTask] {
+  public func endedTasks(ofStack stack: String?, at manager: Manager, withinSeconds limit: Int64 = 10)
+    async throws -> [EndedTask]
+  {
     do {
       let list: EndedTaskList = try await document(
-        "/v1/ended-tasks" + Self.query([("stack", stack)]), nil, at: manager, within: .seconds(10))
+        "/v1/ended-tasks" + Self.query([("stack", stack)]), nil, at: manager, within: .seconds(limit))
       return list.tasks
     } catch let failure as NodeFailure where failure.code == .notFound {
       return []

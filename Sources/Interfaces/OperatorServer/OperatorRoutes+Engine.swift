@@ -20,7 +20,7 @@ extension OperatorRoutes {
     route(router, .post, "/v1/images/resolve", for: .deployer, resolveImage)
     route(router, .post, "/v1/images/load", for: .deployer, loadImage)
     route(router, .post, "/v1/images/prune", for: .admin, pruneImages)
-    route(router, .get, "/v1/ended-tasks", for: .viewer, getEndedTasks)
+    route(router, .get, "/v1/ended-tasks", for: .observer, getEndedTasks)
     route(router, .post, "/v1/run/start", for: .admin, needsQuorum: true, startOneOff)
     route(router, .post, "/v1/exec", for: .admin, exec)
     route(router, .post, "/v1/exec/{session}/input", for: .admin, execInput)

@@ -10,6 +10,8 @@ public protocol SwarmGateway: Sendable {
   /// Proposes an intent and waits until this manager has applied it.
   func submit(_ intent: Intent, origin: String) async throws(GatewayError) -> Outcome
 
+  func endedTasks(on node: String) async throws -> [EndedTask]
+
   /// Passes on the output of a service's containers on one node, at the pace of `take`.
   func readLogs(
     of service: ServiceName, on node: String, tail: Int?, sinceMilliseconds: Int64?, follows: Bool,

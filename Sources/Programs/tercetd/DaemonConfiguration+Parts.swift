@@ -81,7 +81,9 @@ extension DaemonConfiguration {
     -> SwarmServer?
   {
     guard let docker, let engine = drivers.containers else { return nil }
-    let gateway = SwarmCluster(runtime: runtime, node: name, cluster: cluster, members: members, store: store)
+    let gateway = SwarmCluster(
+      runtime: runtime, node: name, cluster: cluster, members: members, store: store,
+      engine: NodeEngine(engine, node: name, network: drivers.network))
     return SwarmServer(
       engineSocket: docker.socket, logger: logger, view: runtime.view, gateway: isWorker ? nil : gateway,
       provide: engine.provideSwarmSocket,

@@ -13,6 +13,15 @@ private struct OneLineGateway: SwarmGateway {
     .refused(reason: "\(origin): \(intent.summary)")
   }
 
+  func endedTasks(on node: String) async throws -> [EndedTask] {
+    guard node == "a" else { throw GatewayError.unavailable(reason: "silent") }
+    var task = EndedTask(
+      id: "z", service: "shop/web", slot: 7, node: node, revision: 1, image: "web", state: .failed,
+      endedMilliseconds: 1_005)
+    (task.exitCode, task.outOfMemory, task.healthCheck) = (137, true, "password")
+    return [task]
+  }
+
   func readLogs(
     of service: ServiceName, on node: String, tail: Int?, sinceMilliseconds: Int64?, follows: Bool,
     take: @Sendable (LogLine) async throws -> Void
@@ -45,6 +54,22 @@ private struct OneLineGateway: SwarmGateway {
     try await Sockets.with(gateway: OneLineGateway()) { sockets in
       let response = try await sockets.client("DELETE /services/shop_web HTTP/1.0\r\n\r\n").read()
       #expect(response.hasPrefix("HTTP/1.1 409") && response.contains("docker/a: remove shop/web"))
+    }
+  }
+
+  @Test(
+    "a service's tasks include ended ones, without their output, unless the filters rule them out",
+    arguments: [
+      (#"{"service":["shop_web"]}"#, true), (#"{"label":["com.docker.stack.namespace=shop"]}"#, true),
+      (#"{"service":["shop_web"],"desired-state":["running"]}"#, false), (#"{"node":["b"]}"#, false),
+      (#"{"label":["com.docker.stack.namespace=other"]}"#, false),
+    ])
+  func endedTasks(filters: String, isListed: Bool) async throws {
+    try await Sockets.with(gateway: OneLineGateway()) { sockets in
+      let query = filters.utf8.map { "%" + String($0, radix: 16) }.joined()
+      let response = try await sockets.client("GET /tasks?filters=\(query) HTTP/1.0\r\n\r\n").read()
+      #expect(response.hasPrefix("HTTP/1.1 200") && !response.contains("password"))
+      #expect(response.contains(#""Err":"exit code 137, out of memory""#) == isListed)
     }
   }
 

@@ -84,7 +84,7 @@ extension ThreeZones {
     private func taskAddress(_ service: String) async throws -> String {
       try await address(
         "inspect --type task --format '{{index (index .NetworksAttachments 0).Addresses 0}}' "
-          + "$(docker \(host) service ps --quiet swarm_\(service))")
+          + "$(docker \(host) service ps --quiet --filter desired-state=running swarm_\(service))")
     }
 
     private func address(_ command: String) async throws -> String {

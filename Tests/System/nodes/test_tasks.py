@@ -127,6 +127,8 @@ def test_ended_tasks():
         log, table = lab.tercet("logs", "ended/web"), lab.tercet("ps", "ended", "--all")
         check("new version" in log and "no route to db" in log, f"the rolled back task's output and check:\n{log}")
         check("no route to db" in table and "out of memory" in table, f"ps --all has the reasons:\n{table}")
+        table = lab.docker("b", *SWARM, "service", "ps", "--no-trunc", "ended_crash")
+        check(table.count("exit code 3") >= 5, f"docker service ps has them:\n{table}")
 
     check_history()
     step("a prune and a restart")

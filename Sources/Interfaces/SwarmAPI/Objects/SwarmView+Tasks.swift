@@ -7,13 +7,16 @@ extension SwarmView {
     case assigned, preparing, starting, running, complete, failed, orphaned
   }
 
+  static let taskFilters = [
+    "desired-state", "id", "label", "name", "node", "runtime", "service", "_up-to-date",
+  ]
+
   func task(_ text: String) throws(APIError) -> Task {
     try find(text, in: .tasks, state.tasks.values) { ($0.id.description, $0.containerName) }
   }
 
   func tasks(_ request: APIRequest) throws(APIError) -> [JSON] {
-    let filters = try Filters(
-      request, allowed: ["desired-state", "id", "label", "name", "node", "runtime", "service", "_up-to-date"])
+    let filters = try Filters(request, allowed: Self.taskFilters)
     let services = try filters["service"].map(service).map(\.name)
     let nodes = try filters["node"].map(node).map(\.name)
     return state.tasks.values.filter { task in

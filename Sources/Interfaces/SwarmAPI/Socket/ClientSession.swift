@@ -57,6 +57,9 @@ struct ClientSession: Sendable {
       var swarm = try await swarmView(for: route, body: json)
       if case .inspect(.tasks, let id) = route { swarm.endedTask = loggedTasks.document(of: id) }
       switch try swarm.answer(route, request, body: json) {
+      case .document(let current) where route == .list(.tasks):
+        let ended = try await endedTasks(for: request, in: swarm)
+        response = Self.response(.ok, current.merging(.array(ended)))
       case .document(let document):
         response = Self.response(.ok, document)
       case .engine(let addition):

@@ -15,11 +15,18 @@ struct SwarmCluster: SwarmGateway {
   /// The managers of this node's configuration.
   let members: [ManagerMember]
   let store: CredentialStore
+  let engine: NodeEngine
 
   func barrier() async throws(GatewayError) { try await runtime.barrier() }
 
   func submit(_ intent: Intent, origin: String) async throws(GatewayError) -> Outcome {
     try await runtime.submit(intent, request: .random(), origin: origin).outcome
+  }
+
+  func endedTasks(on node: String) async throws -> [EndedTask] {
+    guard node != self.node else { return await engine.endedTasks(in: runtime.view().state) }
+    let (client, endpoint) = try await connect(to: node)
+    return try await client.endedTasks(ofStack: nil, at: endpoint, withinSeconds: 2)
   }
 
   func readLogs(
@@ -32,6 +39,13 @@ struct SwarmCluster: SwarmGateway {
       for try await line in lines { try await take(line) }
       return
     }
+    let (client, endpoint) = try await connect(to: node)
+    let lines = client.logs(
+      of: service, at: endpoint, tail: tail, sinceMilliseconds: sinceMilliseconds, follows: follows)
+    for try await line in lines { try await take(line) }
+  }
+
+  private func connect(to node: String) async throws -> (OperatorClient, OperatorClient.Manager) {
     let reader = ViewReader(await runtime.view())
     let endpoints = reader.managerEndpoints(configured: members) + reader.workerEndpoints
     guard let endpoint = endpoints.first(where: { $0.name == node }) else {
@@ -42,8 +56,6 @@ struct SwarmCluster: SwarmGateway {
       OperatorClient.Configuration(
         cluster: cluster, managers: [endpoint], authorityPEM: credentials.authorityPEM,
         certificatePEM: credentials.certificatePEM, keyPEM: credentials.keyPEM))
-    let lines = client.logs(
-      of: service, at: endpoint, tail: tail, sinceMilliseconds: sinceMilliseconds, follows: follows)
-    for try await line in lines { try await take(line) }
+    return (client, endpoint)
   }
 }
