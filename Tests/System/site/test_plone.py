@@ -167,8 +167,6 @@ def test_switchovers():
 
 
 def drain(zone):
-    stack.move_primary(zone)
-    stack.move_ingress(zone)
     try:
         # 4: the zone's Solr cannot run anywhere else.
         print(lab.tercet("drain", zone, exit_codes=(0, 4)))
@@ -188,6 +186,7 @@ def drain(zone):
 def test_drains():
     """A drain of each zone, while it has the primary and the address, fails no read and no save."""
     first = stack.database()["primary"]
+    stack.move_ingress(first)
     fails_no_request(lambda: [drain(zone) for zone in (first, lab.other(first))])
 
 

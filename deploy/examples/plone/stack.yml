@@ -20,7 +20,7 @@ services:
       - --entrypoints.https.proxyprotocol.trustedips=${CLUSTER_RANGE:-172.16.0.0/16}
       # HAProxy cannot see where a request ends inside TLS, so Traefik has to close busy and idle connections itself
       # within stop_grace_period. Otherwise they are cut when this task is drained.
-      - --entrypoints.https.transport.keepalivemaxtime=20s
+      - --entrypoints.https.transport.keepalivemaxtime=10s
       - --entrypoints.https.transport.respondingtimeouts.idletimeout=30s
       # Not published: requests from Varnish to Plone, and from Plone to Solr.
       - --entrypoints.internal.address=:8000

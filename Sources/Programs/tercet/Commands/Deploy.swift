@@ -40,6 +40,11 @@ struct Deploy: ClusterCommand {
       throw CommandFailure(
         .error, "nothing was changed: this manager's version lacks x-ingress; upgrade the managers")
     }
+    // A manager that lists no ingresses would drop these fields of a job.
+    if stack.hasJobEventsOrLimits, try await client.status(isCurrent: true).ingresses == nil {
+      throw CommandFailure(
+        .error, "nothing was changed: this manager's version lacks jobs' events and time limits; upgrade it")
+    }
     if stack.certificates != nil { _ = try await client.status(isCurrent: true).supportedCertificates() }
     let pinned = try await images.resolve(stack, client).deployment
     let submitted = try await StackSecrets(of: pinned, client).upload(client)
