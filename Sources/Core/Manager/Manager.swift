@@ -222,6 +222,7 @@ public struct Manager: Sendable {
         contact.leaderlessUntil = now
       }
       contact.confirmedAt = now
+      contact.lapse.confirm(at: now)
     }
     // The entry that made the state current may have changed nothing, and earlier observations are still
     // unprocessed.
@@ -254,7 +255,8 @@ public struct Manager: Sendable {
     let wasAway = isAway(at: now) || hasJustReturned
     let isCatchingUp = wasAway || !raft.isCurrent
     let actions = reconciler.reconcile(
-      state, others: others, wasAway: wasAway, isCatchingUp: isCatchingUp, at: now)
+      state, others: others, wasAway: wasAway, isCatchingUp: isCatchingUp,
+      mayBeStale: contact.lapse.isRecent(at: now), at: now)
     for (id, action) in actions { effects.append(.perform(id, action)) }
     if let events = reconciler.takeHoldNews() {
       changes.needsPass = true

@@ -10,6 +10,7 @@ struct Pass {
   var facts: LocalFacts
   let wasAway: Bool
   let isCatchingUp: Bool
+  let mayBeStale: Bool
   let now: Instant
 }
 

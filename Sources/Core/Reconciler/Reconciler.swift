@@ -48,10 +48,14 @@ package struct Reconciler: Sendable {
   /// - Parameters: - others: the reports of other nodes that were heard recently. - wasAway: whether this
   ///   node had lost touch with the leader before it learned of this state. - isCatchingUp: whether it is not
   ///   in touch, or again for a moment only, and may not know all that it has missed.
+  ///   - mayBeStale: see `LeaseLapse`.
   package mutating func reconcile(
-    _ state: State, others: [Report], wasAway: Bool, isCatchingUp: Bool, at now: Instant
+    _ state: State, others: [Report], wasAway: Bool, isCatchingUp: Bool, mayBeStale: Bool = false,
+    at now: Instant
   ) -> [(ActionID, Action)] {
-    let pass = Pass(others: others, facts: facts, wasAway: wasAway, isCatchingUp: isCatchingUp, now: now)
+    let pass = Pass(
+      others: others, facts: facts, wasAway: wasAway, isCatchingUp: isCatchingUp, mayBeStale: mayBeStale,
+      now: now)
     var batch = ActionBatch(nextID: nextID, nextPass: now + .seconds(1))
     ingress.run(pass, state, into: &batch)
     batch.nextPass = min(batch.nextPass, ingress.nextPass)

@@ -15,6 +15,13 @@ enum IngressReader {
       }
       return nil
     }
+    let names = element.isMapping ? element.fields()?.map(\.key) : nil
+    guard let names, names.isEmpty || names.contains(where: { keys.known.contains($0) }) else {
+      key.warning(
+        "the key is ignored because it has no ingress setting",
+        remedy: "write `x-ingress: {address: 203.0.113.10/24}`, or rename the key")
+      return nil
+    }
     guard let settings = Record(element, keys) else { return nil }
     var ingress = Ingress()
     for item in settings["address"]?.oneOrMore ?? [] {

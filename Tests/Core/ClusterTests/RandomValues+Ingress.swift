@@ -17,7 +17,7 @@ extension RandomValues {
   mutating func ingressReport() -> IngressReport {
     var report = IngressReport(stack: text(), generation: uint())
     (report.isHeld, report.isInUse, report.hasConnections) = (bool(), bool(), bool())
-    (report.hearsHolder, report.isSettled) = (bool(), bool())
+    (report.hearsHolder, report.isSettled, report.lacksPrimary) = (bool(), bool(), bool())
     report.obstacle = optional { $0.text() }
     report.nextHops = texts()
     return report

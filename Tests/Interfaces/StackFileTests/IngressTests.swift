@@ -23,10 +23,17 @@ struct IngressFileTests {
     #expect(stack.ingress == nil && warnings.isEmpty)
   }
 
+  @Test("a key with another meaning is ignored, with a warning", arguments: ["{class: nginx}", "true"])
+  func foreign(value: String) throws {
+    let (stack, warnings) = try parse(Self.file(value))
+    #expect(stack.ingress == nil && warnings.count == 1)
+  }
+
   @Test(
     "a mistake is an error at its line",
     arguments: [
-      "{address: www.example.org}", "{address: 127.0.0.1}", "{adress: 203.0.113.10}", "{interface: eth0}",
+      "{address: www.example.org}", "{address: 127.0.0.1}", "{address: 203.0.113.10, device: eth0}",
+      "{interface: eth0}",
       "{address: [203.0.113.10, 203.0.113.10/24]}", "{address: 203.0.113.10, interface: 'eth0 up'}",
     ])
   func mistakes(value: String) {

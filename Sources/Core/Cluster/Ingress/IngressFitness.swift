@@ -2,7 +2,7 @@
 public enum IngressFitness: Hashable, Comparable, Sendable {
   case fit
   case drained
-  /// Some of the published ports may not answer.
+  /// Some of the published ports may not answer, or its tasks may not reach their services or database.
   case degraded
   case withoutOutside
   /// It has not been in touch with the leader for long enough to trust its state.
@@ -15,7 +15,7 @@ public enum IngressFitness: Hashable, Comparable, Sendable {
     switch self {
     case .fit: "is fit"
     case .drained: "is drained"
-    case .degraded: "does not serve all published ports"
+    case .degraded: "does not reach all ports, services and databases"
     case .withoutOutside: "does not reach the outside"
     case .returning: "is not ready"
     case .unable: "cannot hold it"
@@ -32,13 +32,23 @@ extension State {
     // A node that has the address does not need to take it.
     guard seen.isSettled || (seen.isHeld && ingresses[stack]?.holder == node.name) else { return .returning }
     if report.outside?.isReachable == false { return .withoutOutside }
-    let isBalancerFailing = report.problems.contains { $0.code == .balancerFailed }
+    let isPathBroken = report.network?.dataPath?.faults.contains { affects(stack, $0.step) } == true
+    if seen.lacksPrimary || isPathBroken { return .degraded }
+    // These may keep it from reaching other nodes' tasks, or concern only another stack's port.
+    let hasFault = report.network?.error != nil || report.problems.contains { $0.code == .balancerFailed }
     for (service, ports) in publishers(ofStack: stack) {
-      if isBalancerFailing, ports.contains(where: { $0.mode == .balanced }) { return .degraded }
-      let needsOwnTask = ports.contains { $0.mode == .host } || report.network?.error != nil
+      let needsOwnTask = hasFault || ports.contains { $0.mode == .host }
       if needsOwnTask, !report.serves(service) { return .degraded }
     }
     return node.availability == .active ? .fit : .drained
+  }
+
+  private func affects(_ stack: String, _ step: DataPathStep) -> Bool {
+    switch step {
+    case .name, .service: true
+    case .database(let name): databases[name, \.stack] == stack
+    case .peer: false
+    }
   }
 }
 

@@ -19,6 +19,8 @@ public struct IngressReport: Hashable, Sendable {
   public var hearsHolder = false
   /// The node trusts its state enough to take the addresses.
   public var isSettled = false
+  /// The node does not hear the node of one of the stack's primaries, although the leader does.
+  public var lacksPrimary = false
 
   public init(stack: String, generation: UInt64) { (self.stack, self.generation) = (stack, generation) }
 }
@@ -44,6 +46,7 @@ extension IngressReport: WireCodable {
     writer.field(7, hasConnections)
     writer.field(8, hearsHolder)
     writer.field(9, isSettled)
+    writer.field(10, lacksPrimary)
   }
 
   public init(from reader: inout WireReader) throws(WireError) {
@@ -59,6 +62,7 @@ extension IngressReport: WireCodable {
       case 7: hasConnections = try reader.bool()
       case 8: hearsHolder = try reader.bool()
       case 9: isSettled = try reader.bool()
+      case 10: lacksPrimary = try reader.bool()
       default: try reader.skip()
       }
     }

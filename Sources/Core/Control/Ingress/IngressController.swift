@@ -45,7 +45,7 @@ extension Controllers {
     let (fitness, patience) = condition(of: holder, stack, ingress, input, &pass)
     // A holder that visitors reach finishes its connections, and only one node can do so at a time.
     let isPlanned = fitness < .withoutOutside
-    if isPlanned, ingress.handover != nil { return nil }
+    if fitness < .degraded, ingress.handover != nil { return nil }
     func assign(_ node: String, _ reason: String) -> IngressChange {
       let reported = input.reports[holder]?.ingress(of: stack)?.nextHops ?? []
       let nextHops = reported.prefix(Ingress.maximumAddresses).map { InterfaceAddress($0)?.host ?? "" }

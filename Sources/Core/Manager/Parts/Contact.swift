@@ -21,6 +21,7 @@ struct Contact: Sendable {
   /// The end of the last period without a leader that was long enough to hide the loss of a node.
   var leaderlessUntil: Instant?
   var nextLeaseRenewal = Instant.origin
+  var lapse = LeaseLapse()
   /// Only a leader adds to them, but they are still sent after its term has ended.
   var heldAppends = HeldAppends()
 
