@@ -10,6 +10,7 @@ struct Pass {
   var facts: LocalFacts
   let wasAway: Bool
   let isCatchingUp: Bool
+  let mayBeStale: Bool
   let now: Instant
 }
 
@@ -29,6 +30,7 @@ struct LocalFacts {
   /// The node's database servers.
   var databases: [DatabaseObservation] = []
   var holds = HoldReport()
+  var outside: OutsideReport?
 }
 
 /// The actions that one pass starts, numbered across all resources.
