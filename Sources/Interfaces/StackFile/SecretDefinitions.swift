@@ -48,7 +48,8 @@ struct SecretDefinitions {
   /// Adds a secret that the cluster makes. Returns false if the file defines its key or its name.
   mutating func provide(_ id: SecretID, as key: String) -> Bool {
     let earlier = entries.updateValue(Entry(id: id, definition: nil), forKey: SecretID(id.kind, key))
-    return earlier == nil && defined[id] == nil
+    // Docker's client needs it declared, as `external` under its full name.
+    return (earlier?.id ?? id) == id && defined[id] == nil
   }
 
   func id(of key: String, kind: SecretID.Kind) -> SecretID? { entries[SecretID(kind, key)]?.id }

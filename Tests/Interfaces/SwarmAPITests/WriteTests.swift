@@ -220,6 +220,17 @@ import Testing
     #expect(try scene.get("/services").values("Spec/Name") == ["ops_agent", "shop_web"])
   }
 
+  @Test("one file can declare a certificate for `tercet`, and its secrets for Docker's client")
+  func certificate() throws {
+    let file = """
+      services: {web: {image: web, secrets: [site.crt]}}
+      secrets: {site.crt: {external: true, name: t_site.crt}}
+      x-certificates: {site: {domains: [shop.example], email: ops@shop.example}}
+      """
+    let stack = try StackFile.parse(text: file, fileName: "stack.yml", stackName: "t").0
+    #expect(stack.services[0].template.secrets?.map(\.id.name) == ["t_site.crt"])
+  }
+
   @Test("a client does not wait for a cron job, and waits for a scale after a completed update")
   mutating func progress() throws {
     func state(_ name: String) throws -> [String] {
