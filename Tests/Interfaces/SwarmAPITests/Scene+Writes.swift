@@ -2,7 +2,6 @@ import Cluster
 import Foundation
 import Manager
 import NIOCore
-import Raft
 import StackFile
 import Testing
 
