@@ -52,10 +52,11 @@ struct StackCertificateTests {
   func problems() {
     var (story, node) = (Story(), NodeDescription(name: "a", zone: "a", address: "10.0.0.1"))
     node.runsContainers = true
+    story.apply(.raise(.current))
     story.apply(.register(node))
     story.apply(.deploy(stack))
     let task = Assignment(
-      service: ServiceName(stack: "shop", service: "web"), slot: 1, node: "a", revision: 2)
+      service: ServiceName(stack: "shop", service: "web"), slot: 1, node: "a", revision: 3)
     story.apply(.assign(remove: [], add: [task]))
     let keys = CertificateKeys(
       accountKey: SecretContent([3]), thumbprint: "t", bundle: bundle(directory: nil))

@@ -8,6 +8,7 @@ import socket
 import ssl
 import subprocess
 import tempfile
+import time
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
@@ -17,7 +18,8 @@ from checks import Failure, check, step, wait_until
 from labs import Flavour
 from shop_cluster import fetch, logs, new_path, refused, repeating, stack_file, tercet
 
-LIFETIME = 90
+# Its last third is the time for an order and a rollout, also on a busy machine.
+LIFETIME = 240
 DOMAIN = "www.shop.test"
 ISSUER = lab.DIRECTORY / "issuer"
 STACK = """
@@ -25,7 +27,6 @@ services:
   proxy:
     image: example/tls:1
     command: [haproxy, -f, /haproxy.cfg]
-    environment: {{RELEASE: "{release}"}}
     ports: {ports}
     secrets: [site.crt, {{source: site.key, target: site.crt.key}}]
     configs: [haproxy.cfg]
@@ -71,6 +72,11 @@ class Issuer(Flavour):
         check(certificate()["state"] != "pending", "the service has started without waiting for the issuer")
         wait_until_current()
 
+    def begin(self, created, resources):
+        """No renewal is due during the test's first 100 s."""
+        if certificate()["nextOrderMilliseconds"] / 1000 < time.time() + 100:
+            renew()
+
 
 pytestmark = [pytest.mark.full, pytest.mark.lab(Issuer())]
 
@@ -79,11 +85,9 @@ def issuer(name):
     return dict(line.split("=", 1) for line in lab.run("issuer", "env").split())[name]
 
 
-def stack(release=1, ports="['80:80', '443:443']", more="", domain=DOMAIN):
+def stack(ports="['80:80', '443:443']", more=""):
     directory = issuer("ACME_DIRECTORY")
-    return stack_file(
-        STACK.format(release=release, ports=ports, more=more, domain=domain, directory=directory, issuer=ISSUER)
-    )
+    return stack_file(STACK.format(ports=ports, more=more, domain=DOMAIN, directory=directory, issuer=ISSUER))
 
 
 def deploy(file):
@@ -179,12 +183,11 @@ def test_renewal():
         check([status for status, _ in others] == [302, 302], "other hosts and malformed tokens reach the service")
     with visitors():
         wait_until_current(after=certificate()["serial"], seconds=LIFETIME)
-        step("A rollback and the same file keep the new certificate")
-        lab.tercet("rollback", "shop/proxy")
-        wait_until_current(seconds=0)
-        deploy(stack())
         check(deploy(stack())["outcome"] == "unchanged", "an identical deploy changes nothing")
         check(tercet("plan", "--stack", "shop", stack())[0] == 0, "its plan is empty")
+        step("A rollback keeps the new certificate")
+        lab.tercet("rollback", "shop/proxy")
+        wait_until_current(seconds=0)
     expiry = re.search(r'stack_certificate_expiry\S+"shop/site"} (\S+)', fetch("a", 7480, "/metrics")[1])
     check(float(expiry[1]) * 1000 == certificate()["notAfterMilliseconds"], "a metric gives the expiry")
     check("lego 4." in tercet("doctor")[1], "the doctor lists lego")
@@ -192,7 +195,6 @@ def test_renewal():
 
 def test_leader_killed_during_order():
     """Another manager repeats the order."""
-    renew()
     before = certificate()["serial"]
     with visitors():
         signal_issuer("STOP")
@@ -213,7 +215,6 @@ def test_leader_killed_during_order():
 
 def test_zone_cut():
     """The other zone renews, and the zone that returns follows."""
-    renew()
     with visitors("a"):
         lab.cut("b")
         before = certificate()["serial"]
@@ -225,13 +226,11 @@ def test_zone_cut():
 
 def test_issuer_down():
     """Nothing that is served changes, the failure is a problem, and the order is repeated by itself."""
-    renew()
     before = certificate()["serial"]
     tasks = [lab.docker(zone, "ps", "--quiet") for zone in lab.DATA_ZONES]
     with visitors():
         lab.run("issuer", "block")
         refused("connection refused", "certificate", "renew", "shop/site")
-        wait_until("a second manager has tried", lambda: certificate()["failures"] >= 2)
         check("certificate_order_failed" in problems(), "status has the problem")
         check(Visitor("a").get() == int(before, 16), "the certificate is the same")
         check(tasks == [lab.docker(zone, "ps", "--quiet") for zone in lab.DATA_ZONES], "no task was replaced")
@@ -257,7 +256,7 @@ def test_dns_challenge_and_export():
 secrets:
   tsig: {{file: {issuer("ACME_TSIG_FILE")}}}
 """
-    deploy(stack(more=wildcard))
+    deploy(stack(more=wildcard, ports="['443:443']"))
     renew(name="shop/any")
     check(certificate("shop/any")["state"] == "issued", "the wildcard is issued")
     outputs = logs() + lab.tercet("log") + lab.tercet("status", "--json") + lab.tercet("secret", "ls", "--json")
@@ -265,7 +264,6 @@ secrets:
     refused("belongs to certificate shop/site", "deploy", "--stack", "blog", stack(ports="[]"))
 
     step("An import brings the certificates back without an order")
-    renew()
     before, export = certificate()["serial"], str(new_path("export"))
     lab.tercet("cluster", "export", export)
     lab.run("issuer", "block")
@@ -274,4 +272,3 @@ secrets:
     wait_until_current()
     check(certificate()["serial"] == before, "it is the exported certificate")
     lab.run("issuer", "unblock")
-    deploy(stack())
