@@ -12,17 +12,22 @@ extension PacketFilter {
   private static let secondZone = ClusterNetwork.proxyPort + 1
   private static let zones = "{ \(firstZone), \(secondZone) }"
 
-  /// A new plan forgets all results, because they may be those of tasks that are gone.
-  static let portCheckSets =
-    dynamicSet("listening", of: "ipv4_addr . inet_service")
-    + dynamicSet("refused_once", of: "ipv4_addr . inet_service")
-    + dynamicSet("tried", of: "ipv4_addr . inet_service . ipv4_addr . inet_service")
+  /// Sets of service addresses with a port. A new plan empties them: their tasks may be gone.
+  ///
+  /// - `listening`: connections pass without a check.
+  /// - `served`: a client has received data since the last connection began, which spares the next its check.
+  /// - `asked`: a check has no answer yet. `just_asked`: it is too early for one.
+  /// - `refused_once`: the first of several tasks has refused.
+  static let portCheckSets = ["listening", "served", "asked", "just_asked", "refused_once"].map {
+    dynamicSet($0, of: "ipv4_addr . inet_service")
+  }.joined()
 
   var portCheckChains: [String] {
     let syn = "ip daddr \(topology.serviceRange) tcp flags & (syn | ack | rst) == syn goto port_check"
     return [
       chain("port_check", nil, portCheck),
       chain("port_answer", nil, portAnswer),
+      chain("proxied_data", "filter hook output priority mangle", proxiedData),
       chain("container_syn", "filter hook prerouting priority raw + 1", ["iifname \(bridge) \(syn)"]),
       chain("host_syn", "filter hook output priority raw + 1", [syn]),
       chain(
@@ -57,25 +62,43 @@ extension PacketFilter {
   }
 
   private var portCheck: [String] {
-    let (port, flow) = ("ip daddr . tcp dport", "ip saddr . tcp sport . ip daddr . tcp dport")
-    let remember = "update @tried { \(flow) timeout 3s } ct original zone set"
+    let port = "ip daddr . tcp dport"
+    let ask = "update @just_asked { \(port) timeout 200ms } ct original zone set \(Self.firstZone) accept"
     var rules = rule(where: { $0.targets.isEmpty }, { "ip daddr \($0) reject with tcp reset" })
     let others = rule(where: { !$0.targets.isEmpty }, { "ip daddr != \($0) accept" })
     guard !others.isEmpty else { return rules }
     rules += others
-    rules.append("\(port) @listening accept")
-    rules.append("\(port) @refused_once \(remember) \(Self.secondZone) accept")
-    // A repeated SYN means that the task is silent. HAProxy may know of a healthy one that this plan lacks.
-    rules += rule(where: { $0.refusesSilence }, { "ip daddr \($0) \(flow) @tried reject with tcp reset" })
-    rules.append("\(flow) @tried update @listening { \(port) timeout 1m } accept")
-    rules.append("\(remember) \(Self.firstZone)")
+    rules += [
+      "\(port) @listening accept",
+      "\(port) @served delete @served { \(port) } update @listening { \(port) timeout 2s } accept",
+      "\(port) @refused_once ct original zone set \(Self.secondZone) accept",
+      "\(port) @just_asked ct original zone set \(Self.firstZone) accept",
+    ]
+    rules += rule(where: { $0.refusesSilence }, { "ip daddr \($0) \(port) @asked reject with tcp reset" })
+    rules += rule(
+      where: { $0.refusesSilence }, { "ip daddr \($0) update @asked { \(port) timeout 3s } \(ask)" })
+    // The task is silent, but HAProxy may know of another.
+    rules += ["\(port) @asked accept", "update @asked { \(port) timeout 1m } \(ask)"]
     return rules
+  }
+
+  /// HAProxy's own 503, with the usual TCP header of 32 bytes, is no sign of a listening task.
+  private var proxiedData: [String] {
+    let data = "ip saddr \(gateway) tcp sport \(ClusterNetwork.proxyPort) tcp flags & psh == psh"
+    return [
+      "\(data) @th,328,24 0x353033 accept",
+      "\(data) update @served { ct original ip daddr . ct original proto-dst timeout 1h }",
+    ]
   }
 
   private var portAnswer: [String] {
     let (port, reset) = ("ct original ip daddr . tcp sport", "tcp flags & rst == rst")
-    // The mark ends the task's half-open connection when it repeats its SYN-ACK.
-    var rules = ["meta l4proto != tcp drop", "meta l4proto tcp ct mark \(Self.mark) reject with tcp reset"]
+    var rules = [
+      "meta l4proto != tcp drop",
+      // Ends the task's half-open connection when it repeats its SYN-ACK.
+      "meta l4proto tcp ct mark \(Self.mark) reject with tcp reset",
+      "delete @asked { \(port) }",
+    ]
     rules += rule(
       where: { $0.targets.count > 1 },
       {
@@ -83,7 +106,6 @@ extension PacketFilter {
           + "update @refused_once { \(port) timeout 3s } drop"
       })
     rules += [
-      "\(reset) delete @tried { ct original ip saddr . ct original proto-src . \(port) }",
       "\(reset) accept",
       "ct original zone \(Self.firstZone) update @listening { \(port) timeout 5s }",
       // Such a check takes two seconds.

@@ -40,6 +40,9 @@ final class StatePortTests {
     activate()
     replica.accept(.deploy(desired))
     #expect(mode == .balanced)
+    #expect("\(replica.apply(.network(.disable)))".contains("shop/web publishes a UDP port"))
+    let guards = stack("blog", Port(target: 9, published: 7444, transport: .udp))
+    #expect("\(replica.apply(.deploy(guards)))".contains("the nodes need UDP port 7444"))
     let revision = try #require(replica.state.services[shopWeb]).revision
     replica.accept(.assign(remove: [], add: [task(1, on: "b", revision: revision)]))
     let plan = try #require(replica.state.networkPlan(for: "a") { _, _ in true })

@@ -38,6 +38,22 @@ struct PortTests {
     }
   }
 
+  @Test("a silent task does not keep impatient clients from the proxy, and a port in use is not checked")
+  func silence() async throws {
+    try await Machine.run {
+      var site = try Site()
+      try site.deploy("shop", [service("web"), service("db")])
+      try await site.apply()
+      let (web, address) = (try await site.start("shop", "web"), try site.address(of: "shop", "db"))
+      try await servePage(at: "0.0.0.0:\(ClusterNetwork.proxyPort)")
+      let fetch = "\(web.enter) curl --silent --noproxy '*' --connect-timeout 0.4 http://\(address)/"
+      #expect(try await !attempt(fetch).succeeded)
+      #expect(try await attempt(fetch).output == "page")
+      try await shell("nft flush set inet tercet asked")
+      #expect(try await attempt(fetch).output == "page")
+    }
+  }
+
   @Test("a published UDP port leads from another machine to the task, past Docker's forward policy")
   func datagrams() async throws {
     try await Machine.run {

@@ -99,7 +99,7 @@ struct NetworkPlanner {
   /// A task of an old revision uses its own target port.
   private func datagramPorts(of target: Target) -> [NetworkPlan.DatagramPort] {
     let ports = state.services[target.name, \.specification.template.ports] ?? []
-    return ports.filter { $0.mode == .balanced && $0.transport == .udp }.map { port in
+    return ports.filter(\.isForwarded).map { port in
       var listeners: [(task: NetworkAttachment, port: Int)] = []
       for (id, task) in network.attachments where target.candidates.contains(task) {
         let own = (template(of: id)?.ports ?? ports).first(where: port.isSameListener)

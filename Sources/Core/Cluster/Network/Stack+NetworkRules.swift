@@ -113,6 +113,10 @@ extension ClusterNetwork {
         return "the cluster network needs port \(port.published), which service \(service.name) publishes; "
           + "publish another"
       }
+      let guards = IngressPlan.guardPort
+      if service.template.ports.contains(where: { $0.isForwarded && $0.published == guards }) {
+        return "the nodes need UDP port \(guards), which service \(service.name) publishes; publish another"
+      }
     }
     return databases.first { reserved.contains($0.port) }.map {
       "the cluster network needs port \($0.port) of database \($0.name)"

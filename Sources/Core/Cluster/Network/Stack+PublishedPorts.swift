@@ -12,13 +12,23 @@ extension Stack {
 }
 
 extension Port {
-  /// Whether HAProxy listens on it. The packet filter balances UDP.
+  /// Whether the packet filter balances it.
+  var isForwarded: Bool { mode == .balanced && transport == .udp }
+
+  /// Whether HAProxy listens on it.
   public var isProxied: Bool { mode == .balanced && transport == .tcp }
 
   func isSameListener(_ other: Port) -> Bool { published == other.published && transport == other.transport }
 }
 
 extension State {
+  /// Why the cluster network must stay; nil if no service has a balanced UDP port.
+  var forwardedPortUse: String? {
+    services.first { $0.1.specification.template.ports.contains(where: \.isForwarded) }.map {
+      "\($0.0) publishes a UDP port through the cluster network; remove it, or give the port `mode: host`"
+    }
+  }
+
   /// Whether two services cannot both have these ports. The scheduler keeps host ports apart.
   func conflicts(_ port: Port, with other: Port) -> Bool {
     port.isSameListener(other)

@@ -8,7 +8,7 @@ extension State {
     case .enable(let settings): return enableNetwork(settings)
     case .disable:
       guard network != nil else { return .unchanged }
-      if let reason = networkUse { return .refused(reason: reason) }
+      if let reason = networkUse ?? forwardedPortUse { return .refused(reason: reason) }
       network = nil
     case .join: return joinNetwork(at: index)
     case .activate(let settings):

@@ -147,7 +147,7 @@ struct RequestHolds: Sendable {
     guard let balancing else { return [] }
     let address = state.network?.serviceAddresses[service]?.description
     let ports = (state.services[service, \.specification.template.ports] ?? [])
-      .filter { $0.mode == .balanced }.map(\.published)
+      .filter(\.isProxied).map(\.published)
     return (balancing.routing?.services ?? []).filter { $0.address == address }.map(\.name)
       + balancing.frontends.filter { ports.contains($0.port) }.map(\.name)
   }
