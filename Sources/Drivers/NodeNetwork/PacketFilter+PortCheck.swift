@@ -28,6 +28,10 @@ extension PacketFilter {
       chain("port_check", nil, portCheck),
       chain("port_answer", nil, portAnswer),
       chain("proxied_data", "filter hook output priority mangle", proxiedData),
+      // A task that has left the bridge counts as silent.
+      chain(
+        "port_errors", "filter hook output priority mangle",
+        ["meta l4proto icmp ct original zone \(Self.zones) drop"]),
       chain("container_syn", "filter hook prerouting priority raw + 1", ["iifname \(bridge) \(syn)"]),
       chain("host_syn", "filter hook output priority raw + 1", [syn]),
       chain(
