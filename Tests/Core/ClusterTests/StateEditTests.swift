@@ -46,6 +46,18 @@ struct StateEditTests {
     }
   }
 
+  @Test("deploying the restored version ends the report of an automatic rollback")
+  mutating func afterRollback() {
+    replica.accept(put("web"))
+    let good = replica.state.appliedIndex
+    replica.accept(put("web", "web:2", version: webVersion))
+    replica.accept(.rollout(shopWeb, revision: replica.state.appliedIndex, .rollBack(reason: "failed")))
+    replica.accept(.rollout(shopWeb, revision: good, .completed))
+    replica.accept(put("web", version: webVersion))
+    let service = replica.state.services[shopWeb]
+    #expect(service?.revision == good && service?.rollout == nil && service?.rollbackTarget == nil)
+  }
+
   @Test("an edit does not retry the paused rollout of another service")
   mutating func pausedNeighbour() {
     replica.accept(put("web"))

@@ -119,6 +119,12 @@ import Testing
       Self.recorded.replacing("@" + Self.digest, with: "")
     }
     #expect(again == .unchanged && unresolved == .unchanged)
+
+    let version = try scene.get("/services/t_web").values("Version/Index")[0]
+    let forced = Self.recorded.replacing("@" + Self.digest, with: "")
+      .replacing(#""ForceUpdate":0"#, with: #""ForceUpdate":1"#)
+    let reply = try scene.write("POST", "/services/t_web/update?version=\(version)", forced).reply
+    #expect(reply?.values("Warnings").first?.contains("pinned build sha256:aaaa") == true)
   }
 
   @Test("a service that is read and written back stays as it is", arguments: ["app", "pack", "migrate"])

@@ -110,6 +110,8 @@ extension State {
     for own in takeImages(of: stack).services where own.name == name.service {
       deploy(own, as: name, at: index)
     }
+    // As in Swarm, an update ends the report of an earlier rollback. Pipelines fail while they see it.
+    if case .rolledBack? = services[name]?.rollout?.phase { services.update(name) { $0.rollout = nil } }
     if serviceBlockingChallenges == name,
       let certificate = certificates.values.first(where: { $0.specification.usesHTTPChallenge })
     {

@@ -55,10 +55,16 @@ extension SwarmView {
     let service = shown.map { stored.merging(new, shown: $0) } ?? new
     // The counter is always shown as 0.
     let restarts = try Fields(fields["TaskTemplate"], known: nil).given("ForceUpdate") != nil
+    var warnings = translation.warnings
+    if restarts, new.template.imagePin == nil, let pin = service.template.imagePin {
+      warnings.append(
+        "the tasks restart on the pinned build \(pin.summary); for a newer one, send the image's digest, "
+          + "or use --image with --with-registry-auth")
+    }
     let login = try Self.login(request, for: service)
     return Write(
       edit: Edit(.service(service, stack: name.stack, login: login, restarts: restarts), version: read),
-      reply: ["Warnings": translation.warnings])
+      reply: ["Warnings": warnings])
   }
 
   private func name(ofNew fields: Fields) throws(APIError) -> ServiceName {
