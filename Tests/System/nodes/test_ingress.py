@@ -2,6 +2,7 @@
 
 import http.client
 import json
+import os
 import threading
 import time
 from contextlib import ExitStack, contextmanager
@@ -23,6 +24,7 @@ def deployment(ingress):
 
 class ShopWithIngress(Flavour):
     def create(self, resources):
+        os.environ["TERCET_LAB_TIMINGS"] = "rebalanceSeconds: 2"
         lab.run("up", "--without-managers")
         lab.run("outside", "up")
         lab.run("up")
@@ -57,6 +59,8 @@ def neighbours():
 def settle():
     wait_until_healthy()
     wait_until("the other zone could take over", lambda: not any("obstacle" in each for each in ingress()["nodes"]))
+    for zone in lab.DATA_ZONES:
+        wait_until(f"{zone} has a task", lambda zone=zone: fetch(zone, 8080, "/.tercet/serves")[0] == 200)
     for address in ADDRESSES:
         visit(address)
 
@@ -161,12 +165,13 @@ def test_planned_moves():
             stack.callback(connection.close)
             connection.send(b"GET /ok HTTP/1.1\r\nHost: shop.example\r\n")
         lab.tercet("ingress", "move", "shop", "--detach")
-        check_moved(holder, standby)
-        check(ingress().get("handoverFrom") == holder, f"{holder} waits for its connections")
+        # HAProxy waits 10 s for the rest of a request.
+        within(5, f"the visitor sends to {standby}", lambda: neighbours() == {standby})
         for connection in halves:
             connection.send(b"\r\n")
             check(connection.sock.recv(12) == b"HTTP/1.1 200", f"the request to {connection.host} is answered")
             connection.close()
+        check_moved(holder, standby)
         within(10, "the handover ends with the connections", lambda: "handoverFrom" not in ingress(), interval=0.5)
         lab.tercet("drain", standby)
         check_moved(standby, holder)
