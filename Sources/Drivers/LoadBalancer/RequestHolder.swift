@@ -97,8 +97,14 @@ public final class RequestHolder: Sendable {
     var seen = HoldObservation(plan: plan, clients: [], running: SortedMap())
     try await worker.addTraffic(to: &seen)
     for old in try await master.oldWorkers() {
-      // It may have exited meanwhile.
-      try? await old.worker.addTraffic(to: &seen)
+      do throws(LoadBalancerError) {
+        try await old.worker.addTraffic(to: &seen)
+      } catch {
+        // It may have exited meanwhile. Otherwise its requests must not count as finished.
+        if try await master.oldWorkers().contains(where: { $0.worker.process == old.worker.process }) {
+          throw error
+        }
+      }
     }
     return seen
   }

@@ -51,9 +51,9 @@ struct RequestHolderTests {
       let node = nodes[0]
       let task = try await node.startTask(1, port: 4569)
       let published = try await Origin("1_80")
-      try await node.serve([task])
-      try await node.publish([published])
-      try await nodes[1].serve([])
+      try await node.serve([task], httpPorts: [4569])
+      try await node.publish([published]) { $0.applicationProtocol = .http }
+      try await nodes[1].serve([], httpPorts: [4569])
       let (direct, slow, socket) = (
         try await node.connect(4569), try await node.connect(4569), try await node.connect(4569)
       )
