@@ -63,6 +63,14 @@ extension OperatorRoutes {
     else {
       throw APIFailure(.notFound, .notFound, "node \(view.node) has no such one-off container; run it again")
     }
+    // A database's lock file does not stop a second server that has its own process namespace.
+    if order.command.isEmpty, order.entrypoint == nil, !launch.template.localVolumes.isEmpty,
+      view.state.tasks(of: task.service).contains(where: { $0.node == task.node && !$0.isDone })
+    {
+      throw APIFailure(
+        .badRequest, .badRequest,
+        "name a command, or scale the service to 0: its own would write to the volume of a running task")
+    }
     return try execStream { frames in await engine.run(order, as: launch) { await frames.send($0) } }
   }
 }

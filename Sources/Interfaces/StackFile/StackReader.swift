@@ -67,6 +67,7 @@ struct StackReader {
     stack.services.removeAll { replaced.contains($0.name) }
     for service in services where reading.surroundings.isWholeStack {
       JobReader.checkEvents(of: service.field, in: stack)
+      ServiceReader.checkFailover(of: service.field, in: stack)
     }
     return stack
   }

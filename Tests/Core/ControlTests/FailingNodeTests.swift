@@ -47,6 +47,23 @@ struct FailingNodeTests {
     #expect(scene.rollout == .paused(reason: "the disk is full"))
   }
 
+  @Test("an update is paused at the third failing node of many")
+  func manyFail() {
+    var scene = Scene(nodes: (1...6).flatMap { ["a\($0)", "b\($0)"] })
+    scene.accept(.raise(.current), .deploy())
+    scene.settle()
+    scene.accept(.deploy(image: "web:2"))
+    for node in scene.state.nodes.keys { scene.images[node] = [ImageReport(image: "web:2", failure: nil)] }
+    for _ in 0..<30 where scene.rollout != .paused(reason: "the disk is full") {
+      for task in scene.tasks where task.revision == scene.revision {
+        (scene.phases[task.id], scene.refusedImages[task.node]) = (Self.full, ["web:2"])
+      }
+      scene.act(after: .milliseconds(500))
+    }
+    #expect(scene.rollout == .paused(reason: "the disk is full"))
+    #expect(scene.refusedImages.keys.count == 3)
+  }
+
   @Test(
     "a fault with another image keeps a service away only if there are several",
     arguments: [(["other:1"], ["a1", "b1"]), (["other:1", "other:2"], ["b1", "b1"])])

@@ -260,6 +260,17 @@ struct ServiceTests {
     #expect(try self.service("deploy: {mode: global}").mode == .global)
   }
 
+  @Test(
+    "a server that is never restarted gets a warning",
+    arguments: [
+      ("restart: 'no'\nports: ['80:80']", true), ("restart: 'no'\nhealthcheck: {test: 'true'}", true),
+      ("restart: 'no'\nhealthcheck: {disable: true}", false), ("restart: 'no'", false),
+      ("ports: ['80:80']", false),
+    ])
+  func serverWithoutRestart(keys: String, warns: Bool) {
+    #expect("\(diagnostics(file(keys)))".contains("never restarted") == warns)
+  }
+
   @Test("compose's restart is honoured, and deploy.restart_policy wins over it")
   func restart() throws {
     #expect(try service("restart: 'no'").restart.condition == RestartPolicy.Condition.none)

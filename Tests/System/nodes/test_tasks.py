@@ -200,12 +200,12 @@ def test_one_off_containers():
     services = {
         "web": service(SERVER, networks=["inner"], ports=["8080:80"]),
         "tool": service("true", deploy={"replicas": 0}, networks=["inner"], secrets=["key"], environment={"A": "1"}),
-        "apart": service(SERVER),
+        "apart": service(SERVER, volumes=["data:/data"]),
         "db": {"image": "postgres", "networks": ["inner"]},
     }
     database = {"zones": ["a", "b"], "service": "db", "password": "lab"}
     sections = {"networks": {"inner": {"attachable": True}}, "secrets": {"key": {"file": str(WORK / "key")}}}
-    deploy("shop", services, **sections, **{"x-databases": {"shop": database}})
+    deploy("shop", services, **sections, volumes={"data": {}}, **{"x-databases": {"shop": database}})
     probe = f"wget -qO- http://web/; {ASK_DATABASE}; echo; wget -T 2 -qO- http://apart/ || echo isolated"
 
     step("tercet run")
@@ -216,6 +216,7 @@ def test_one_off_containers():
     check("run a one-off container of shop/tool" in lab.tercet("log"), "it is in the history")
     check("no service" in cluster.tercet("run", "shop/none", "true", exit_codes=(1,)).stderr, "a typo is refused")
     check("missing" in cluster.tercet("run", "shop/tool", "missing", exit_codes=(1,)).stderr, "so is a bad command")
+    check("name a command" in cluster.tercet("run", "shop/apart", exit_codes=(1,)).stderr, "and a second writer")
     run = [lab.SCRIPT, "exec", "c", "tercet", "run"]
     data = secrets.token_bytes(2 << 20)
     piped = subprocess.run([*run, "-i", "shop/tool", "cat"], input=data, capture_output=True, timeout=60, check=True)

@@ -58,6 +58,11 @@ struct Scheduler {
     return refused.count > 1 || input.state.services[service, \.specification.template.imageKey] == first
   }
 
+  /// Whether so many nodes are failing that the cause is probably a common one, such as the registry.
+  func isFailingWidely(_ service: ServiceName) -> Bool {
+    input.reports.keys.filter { isFailing($0, for: service) }.count >= 3
+  }
+
   mutating func avoid(_ node: String, for service: ServiceName, until end: Instant) {
     setbacks.add(node, for: service, until: end)
   }

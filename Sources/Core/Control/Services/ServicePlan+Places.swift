@@ -215,7 +215,9 @@ extension ServicePlan {
     remove.append(task.id)
     // A node's fault counts against neither the rollout nor the restart limit while another node takes the task.
     let last = add.count - 1
-    if scheduler.isFailing(task.node, for: name), !scheduler.isFailing(add[last].node, for: name) {
+    if scheduler.isFailing(task.node, for: name), !scheduler.isFailing(add[last].node, for: name),
+      !scheduler.isFailingWidely(name)
+    {
       add[last].attempt = min(attempt, task.attempt)
     } else {
       countFailure(of: task, message)
