@@ -18,7 +18,7 @@ private struct OneLineGateway: SwarmGateway {
     var task = EndedTask(
       id: "z", service: "shop/web", slot: 7, node: node, revision: 1, image: "web", state: .failed,
       endedMilliseconds: 1_005)
-    (task.exitCode, task.outOfMemory, task.healthCheck) = (137, true, "password")
+    (task.exitCode, task.outOfMemory, task.healthCheck) = (137, true, "probe output")
     return [task]
   }
 
@@ -68,7 +68,7 @@ private struct OneLineGateway: SwarmGateway {
     try await Sockets.with(gateway: OneLineGateway()) { sockets in
       let query = filters.utf8.map { "%" + String($0, radix: 16) }.joined()
       let response = try await sockets.client("GET /tasks?filters=\(query) HTTP/1.0\r\n\r\n").read()
-      #expect(response.hasPrefix("HTTP/1.1 200") && !response.contains("password"))
+      #expect(response.hasPrefix("HTTP/1.1 200") && !response.contains("probe output"))
       #expect(response.contains(#""Err":"exit code 137, out of memory""#) == isListed)
     }
   }
