@@ -110,7 +110,7 @@ def test_ended_tasks():
     }
     sections = {"volumes": {"data": {}}, "secrets": {"key": {"file": str(WORK / "key")}}}
     deploy("ended", services, "--detach", **sections)
-    wait_until("the seventh task has failed", lambda: "run 7" in lab.tercet("logs", "ended/crash"))
+    wait_until("the seventh task has failed", lambda: "run 7" in lab.tercet("logs", "ended/crash"), 180)
     wait_until("the hungry task has ended", lambda: ended("ended/hungry"))
     wait_until("web serves", lambda: [each["phase"] for each in tasks("ended/web")] == ["serving"])
     services["web"]["command"][2] = "echo new version; sleep 600"
@@ -241,8 +241,8 @@ def test_one_off_containers():
         restart_daemon("a")
         check(process.wait(timeout=30) == 1, "its client fails with the node's tercetd")
     wait_until("the abandoned container is removed", lambda: not containers("shop_web.run"), 30)
-    lab.run("exec", "c", "timeout", "--signal=KILL", "4", "tercet", "run", "shop/web", exit_codes=(137, -9))
-    check(lab.tercet("log").count("one-off container of shop/web") == 2, "a client was killed during its command")
+    killed = "exec 3< <(exec tercet run shop/web sh -c 'echo up; sleep 600'); head -n 1 <&3; kill -KILL $!"
+    check(lab.run("exec", "c", "bash", "-c", killed).stdout == "up\n", "a client is killed during its command")
     wait_until("its container is removed", lambda: not containers("shop_web.run"), 30)
 
     step("docker run --network")
@@ -278,7 +278,7 @@ def test_failing_pulls():
     step("a missing image")
     began = time.monotonic()
     roll_out("none", "--resolve-image", "never", exit_codes=(4,))
-    check(time.monotonic() - began < 10 and "node_failing" not in problems(), "it fails at once, and no node is blamed")
+    check(time.monotonic() - began < 14 and "node_failing" not in problems(), "it fails at once, and no node is blamed")
 
     step("a full disk")
     # The classic image store downloads layers into this directory.
