@@ -32,6 +32,16 @@ struct StateOneOffTests {
     #expect(WorkerProjection(state).state(for: "b").launch(of: task, cluster: "c1") == launch)
   }
 
+  @Test("a container's revision outlasts later deploys")
+  mutating func revision() throws {
+    replica.accept(.deploy(shop(template(published: 8080), replicas: 0)))
+    let task = try add(.run(shopWeb, node: "b"))
+    replica.accept(.deploy(shop(template(published: 8081), replicas: 0)))
+    replica.accept(.deploy(shop(template(published: 8082), replicas: 0)))
+    replica.accept(.deploy(shop(template(published: 8083), replicas: 0)))
+    #expect(replica.state.launch(of: task, cluster: "c1") != nil)
+  }
+
   @Test("an attached container sees the network's names, and keeps its address until it has ended")
   mutating func attach() throws {
     replica.accept(.deploy(shop()))

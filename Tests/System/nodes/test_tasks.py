@@ -242,7 +242,7 @@ def test_one_off_containers():
         check(process.wait(timeout=30) == 1, "its client fails with the node's tercetd")
     wait_until("the abandoned container is removed", lambda: not containers("shop_web.run"), 30)
     killed = "exec 3< <(exec tercet run shop/web sh -c 'echo up; sleep 600'); head -n 1 <&3; kill -KILL $!"
-    check(lab.run("exec", "c", "bash", "-c", killed).stdout == "up\n", "a client is killed during its command")
+    check(lab.run("exec", "c", "bash", "-c", killed) == "up\n", "a client is killed during its command")
     wait_until("its container is removed", lambda: not containers("shop_web.run"), 30)
 
     step("docker run --network")

@@ -288,7 +288,7 @@ extension State {
 
   private mutating func forgetUnusedRevisions() {
     for name in services.keys where services[name].map({ $0.revisions.count > 2 }) == true {
-      let used = Set(tasks.values.filter { $0.service == name }.map(\.revision))
+      let used = Set((tasks.values + oneOffs.values).filter { $0.service == name }.map(\.revision))
       services.update(name) { service in
         service.revisions.removeAll {
           ![service.revision, service.previousRevision, service.rollbackRevision].contains($0.number)
