@@ -39,6 +39,7 @@ struct StateOneOffTests {
     replica.accept(.deploy(shop(template(published: 8081), replicas: 0)))
     replica.accept(.deploy(shop(template(published: 8082), replicas: 0)))
     replica.accept(.deploy(shop(template(published: 8083), replicas: 0)))
+    replica.accept(.assign(remove: [], add: []))
     #expect(replica.state.launch(of: task, cluster: "c1") != nil)
   }
 
