@@ -125,7 +125,7 @@ struct JobEventTests {
     pass(1)
     #expect(runs.isEmpty)
     scene.leaderlessUntil = scene.now
-    pass(0)
+    pass(1)
     end()
     pass(10)
     #expect(phases == [.succeeded])
