@@ -63,7 +63,11 @@ public final class RequestHolder: Sendable {
           if !hasFailed { logger.warning("requests cannot be held", metadata: ["reason": "\(error)"]) }
           hasFailed = true
         }
-        if self.plan == plan { await pause(milliseconds: 20) }
+        // A new plan ends the pause.
+        let next = ContinuousClock.now + .milliseconds(plan.isDraining ? 50 : 250)
+        while self.plan == plan, ContinuousClock.now < next, !_Concurrency.Task.isCancelled {
+          await pause(milliseconds: 10)
+        }
       }
       // If this fails, the hold expires.
       _ = try? await apply(HoldSettings())

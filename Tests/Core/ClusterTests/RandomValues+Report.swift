@@ -14,9 +14,9 @@ extension RandomValues {
     report.ingresses = list { $0.ingressReport() }
     report.lacksEngine = bool()
     let stop = PlannedStop.ID(database: "db", epoch: uint(), request: uint(), isPrimary: bool())
-    report.holds.stops = list { PlannedStop(id: stop, phase: $0.bool() ? .preparing : .draining) }
+    report.holds.stops = list { PlannedStop(id: stop, phase: $0.bool() ? .stopping : .draining) }
     report.holds.holds = list {
-      .init(stop: stop, services: [ServiceName(stack: "a", service: "b")], running: $0.bool() ? nil : 0)
+      .init(stop: stop, services: [ServiceName(stack: "a", service: "b")], running: $0.optional { $0.int() })
     }
     report.isShuttingDown = bool()
     report.network = optional { $0.networkReport() }

@@ -30,7 +30,11 @@ class Ledger(Flavour):
 
     def create(self, resources):
         os.environ["TERCET_LAB_IN_MEMORY"] = "yes"
-        os.environ["TERCET_LAB_TIMINGS"] = "databaseFlapHoldSeconds: 0"
+        os.environ["TERCET_LAB_TIMINGS"] = (
+            # The clients can starve the managers of a small machine, and this is no test of elections.
+            "databaseFlapHoldSeconds: 0, electionMinimumMilliseconds: 1500, electionMaximumMilliseconds: 3000, "
+            "databaseFailoverMilliseconds: 2000, nodeLostMilliseconds: 4000"
+        )
         lab.run("up")
         lab.join_network("c")
         # The containers get Python from the machine's /usr.
