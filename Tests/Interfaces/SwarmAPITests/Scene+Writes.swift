@@ -49,7 +49,12 @@ extension Scene {
 
   /// As `tercet deploy` does.
   mutating func deploy(file: String, as stack: String) throws {
-    apply(.deploy(try StackFile.parse(text: file, fileName: "stack.yml", stackName: stack).0))
+    let surroundings = StackFile.Surroundings(readFile: { path in
+      FileManager.default.contents(atPath: path).map { Array($0) }
+    })
+    let read = try StackFile.parse(
+      text: file, fileName: "stack.yml", stackName: stack, surroundings: surroundings)
+    apply(.deploy(read.0))
   }
 
   func service(_ name: String) throws -> Service {

@@ -226,6 +226,16 @@ import Testing
     #expect(try scene.get("/services").values("Spec/Name") == ["ops_agent", "shop_web"])
   }
 
+  @Test("a cron job's schedule may name a time zone")
+  mutating func timeZone() throws {
+    let body = """
+      {"Name":"pack","Labels":{"swarm.cronjob.enable":"true","swarm.cronjob.schedule":"CRON_TZ=Europe/Berlin @daily"},
+      "TaskTemplate":{"ContainerSpec":{"Image":"a"}},"Mode":{"Replicated":{"Replicas":0}}}
+      """
+    try scene.send("POST", "/services/create", body)
+    #expect(try scene.service("docker-services/pack").job?.schedule != nil)
+  }
+
   @Test("one file can declare a certificate for `tercet`, and its secrets for Docker's client")
   func certificate() throws {
     let file = """

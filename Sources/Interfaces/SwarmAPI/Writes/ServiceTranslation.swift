@@ -70,7 +70,11 @@ struct ServiceTranslation {
   private mutating func parse(_ service: JSON) throws(APIError) -> Service? {
     var file: [String: JSON] = definitions.mapValues { JSON.object($0) }
     file["services"] = .object([name.service: service])
-    var surroundings = StackFile.Surroundings()
+    // A schedule's time zone is the only file that a request can name.
+    var surroundings = StackFile.Surroundings(readFile: { path in
+      guard path.hasPrefix("/usr/share/zoneinfo/") else { return nil }
+      return FileManager.default.contents(atPath: path).map { Array($0) }
+    })
     surroundings.isWholeStack = false
     let prefix = "services.\(name.service)"
     func text(_ diagnostic: Diagnostic) -> String {
