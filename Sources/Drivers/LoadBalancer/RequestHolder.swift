@@ -63,7 +63,11 @@ public final class RequestHolder: Sendable {
           if !hasFailed { logger.warning("requests cannot be held", metadata: ["reason": "\(error)"]) }
           hasFailed = true
         }
-        if self.plan == plan { await pause(milliseconds: 20) }
+        // A new plan ends the pause.
+        let next = ContinuousClock.now + .milliseconds(plan.isDraining ? 50 : 250)
+        while self.plan == plan, ContinuousClock.now < next, !_Concurrency.Task.isCancelled {
+          await pause(milliseconds: 10)
+        }
       }
       // If this fails, the hold expires.
       _ = try? await apply(HoldSettings())
@@ -97,8 +101,14 @@ public final class RequestHolder: Sendable {
     var seen = HoldObservation(plan: plan, clients: [], running: SortedMap())
     try await worker.addTraffic(to: &seen)
     for old in try await master.oldWorkers() {
-      // It may have exited meanwhile.
-      try? await old.worker.addTraffic(to: &seen)
+      do throws(LoadBalancerError) {
+        try await old.worker.addTraffic(to: &seen)
+      } catch {
+        // It may have exited meanwhile. Otherwise its requests must not count as finished.
+        if try await master.oldWorkers().contains(where: { $0.worker.process == old.worker.process }) {
+          throw error
+        }
+      }
     }
     return seen
   }
