@@ -119,6 +119,12 @@ import Testing
       Self.recorded.replacing("@" + Self.digest, with: "")
     }
     #expect(again == .unchanged && unresolved == .unchanged)
+
+    let version = try scene.get("/services/t_web").values("Version/Index")[0]
+    let forced = Self.recorded.replacing("@" + Self.digest, with: "")
+      .replacing(#""ForceUpdate":0"#, with: #""ForceUpdate":1"#)
+    let reply = try scene.write("POST", "/services/t_web/update?version=\(version)", forced).reply
+    #expect(reply?.values("Warnings").first?.contains("pinned build sha256:aaaa") == true)
   }
 
   @Test("a service that is read and written back stays as it is", arguments: ["app", "pack", "migrate"])
@@ -218,6 +224,16 @@ import Testing
     #expect(write.edit == nil)
     #expect(try scene.get("/services/\(id)").values("UpdateStatus/State") == ["completed"])
     #expect(try scene.get("/services").values("Spec/Name") == ["ops_agent", "shop_web"])
+  }
+
+  @Test("a cron job's schedule may name a time zone")
+  mutating func timeZone() throws {
+    let body = """
+      {"Name":"pack","Labels":{"swarm.cronjob.enable":"true","swarm.cronjob.schedule":"CRON_TZ=Europe/Berlin @daily"},
+      "TaskTemplate":{"ContainerSpec":{"Image":"a"}},"Mode":{"Replicated":{"Replicas":0}}}
+      """
+    try scene.send("POST", "/services/create", body)
+    #expect(try scene.service("docker-services/pack").job?.schedule != nil)
   }
 
   @Test("one file can declare a certificate for `tercet`, and its secrets for Docker's client")

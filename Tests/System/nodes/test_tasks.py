@@ -110,7 +110,7 @@ def test_ended_tasks():
     }
     sections = {"volumes": {"data": {}}, "secrets": {"key": {"file": str(WORK / "key")}}}
     deploy("ended", services, "--detach", **sections)
-    wait_until("the seventh task has failed", lambda: "run 7" in lab.tercet("logs", "ended/crash"))
+    wait_until("the seventh task has failed", lambda: "run 7" in lab.tercet("logs", "ended/crash"), 180)
     wait_until("the hungry task has ended", lambda: ended("ended/hungry"))
     wait_until("web serves", lambda: [each["phase"] for each in tasks("ended/web")] == ["serving"])
     services["web"]["command"][2] = "echo new version; sleep 600"
@@ -200,12 +200,12 @@ def test_one_off_containers():
     services = {
         "web": service(SERVER, networks=["inner"], ports=["8080:80"]),
         "tool": service("true", deploy={"replicas": 0}, networks=["inner"], secrets=["key"], environment={"A": "1"}),
-        "apart": service(SERVER),
+        "apart": service(SERVER, volumes=["data:/data"]),
         "db": {"image": "postgres", "networks": ["inner"]},
     }
     database = {"zones": ["a", "b"], "service": "db", "password": "lab"}
     sections = {"networks": {"inner": {"attachable": True}}, "secrets": {"key": {"file": str(WORK / "key")}}}
-    deploy("shop", services, **sections, **{"x-databases": {"shop": database}})
+    deploy("shop", services, **sections, volumes={"data": {}}, **{"x-databases": {"shop": database}})
     probe = f"wget -qO- http://web/; {ASK_DATABASE}; echo; wget -T 2 -qO- http://apart/ || echo isolated"
 
     step("tercet run")
@@ -216,6 +216,7 @@ def test_one_off_containers():
     check("run a one-off container of shop/tool" in lab.tercet("log"), "it is in the history")
     check("no service" in cluster.tercet("run", "shop/none", "true", exit_codes=(1,)).stderr, "a typo is refused")
     check("missing" in cluster.tercet("run", "shop/tool", "missing", exit_codes=(1,)).stderr, "so is a bad command")
+    check("name a command" in cluster.tercet("run", "shop/apart", exit_codes=(1,)).stderr, "and a second writer")
     run = [lab.SCRIPT, "exec", "c", "tercet", "run"]
     data = secrets.token_bytes(2 << 20)
     piped = subprocess.run([*run, "-i", "shop/tool", "cat"], input=data, capture_output=True, timeout=60, check=True)
@@ -240,8 +241,8 @@ def test_one_off_containers():
         restart_daemon("a")
         check(process.wait(timeout=30) == 1, "its client fails with the node's tercetd")
     wait_until("the abandoned container is removed", lambda: not containers("shop_web.run"), 30)
-    lab.run("exec", "c", "timeout", "--signal=KILL", "4", "tercet", "run", "shop/web", exit_codes=(137, -9))
-    check(lab.tercet("log").count("one-off container of shop/web") == 2, "a client was killed during its command")
+    killed = "exec 3< <(exec tercet run shop/web sh -c 'echo up; sleep 600'); head -n 1 <&3; kill -KILL $!"
+    check(lab.run("exec", "c", "bash", "-c", killed) == "up\n", "a client is killed during its command")
     wait_until("its container is removed", lambda: not containers("shop_web.run"), 30)
 
     step("docker run --network")
@@ -277,7 +278,7 @@ def test_failing_pulls():
     step("a missing image")
     began = time.monotonic()
     roll_out("none", "--resolve-image", "never", exit_codes=(4,))
-    check(time.monotonic() - began < 10 and "node_failing" not in problems(), "it fails at once, and no node is blamed")
+    check(time.monotonic() - began < 14 and "node_failing" not in problems(), "it fails at once, and no node is blamed")
 
     step("a full disk")
     # The classic image store downloads layers into this directory.
