@@ -267,7 +267,7 @@ secrets:
     before, export = certificate()["serial"], str(new_path("export"))
     lab.tercet("cluster", "export", export)
     lab.run("issuer", "block")
-    lab.tercet("remove", "shop")
+    lab.tercet("remove", "shop", "-y")
     lab.tercet("cluster", "import", export, "--authority", str(lab.DIRECTORY / "cluster/authority"))
     wait_until_current()
     check(certificate()["serial"] == before, "it is the exported certificate")

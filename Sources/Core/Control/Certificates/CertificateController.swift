@@ -2,8 +2,8 @@ import Cluster
 import Raft
 
 extension Controllers {
-  /// Load balancers get this long to learn of a new domain.
-  static let challengeReadyAfter = Duration.seconds(3)
+  /// Load balancers get this long to learn of a new domain: on a busy machine, two reloads take seconds.
+  static let challengeReadyAfter = Duration.seconds(10)
   /// A rollout of a new certificate that has failed is repeated after this time.
   static let certificateRolloutRetry = Duration.seconds(300)
   /// A little more than the manager gives lego.
@@ -38,7 +38,9 @@ extension Controllers {
       return nil
     }
     let isNew = !certificate.isAsSpecified && certificate.specification.usesHTTPChallenge
-    if isNew, !timers.hasHeld(.certificateDue(certificate.name), for: Self.challengeReadyAfter, &pass) {
+    if isNew, certificate.failures == 0,
+      !timers.hasHeld(.certificateDue(certificate.name), for: Self.challengeReadyAfter, &pass)
+    {
       return nil
     }
     return orderingNode(for: certificate, input).map { .begin(node: $0) }
