@@ -20,8 +20,9 @@ extension Controllers {
       let job = input.state.services[name, \.specification.job] ?? nil
       for service in job?.runsAfterOutageOf ?? [] {
         let observed = ServiceName(stack: name.stack, service: service)
-        let found: [String]? = wasUnobserved ? [] : servers(of: observed, input, &pass)
-        guard let found, found != state.servers(of: service) ?? [] else { continue }
+        let known = state.servers(of: service) ?? []
+        let found: [String]? = wasUnobserved ? [] : servers(of: observed, known: known, input, &pass)
+        guard let found, found != known else { continue }
         pass.propose(.job(name, .observe(service: service, servers: found)))
       }
     }
@@ -30,9 +31,9 @@ extension Controllers {
   }
 
   /// A service's serving tasks, or a database's primary. Nil while a node's first report is on its way.
-  private mutating func servers(of name: ServiceName, _ input: ControllerInput, _ pass: inout ControllerPass)
-    -> [String]?
-  {
+  private mutating func servers(
+    of name: ServiceName, known: [String], _ input: ControllerInput, _ pass: inout ControllerPass
+  ) -> [String]? {
     var candidates: [(server: String, node: String, serves: Bool)] = input.index.tasks(of: name).map {
       ($0.id.description, $0.node, input.phase(of: $0) == .serving)
     }
@@ -48,6 +49,8 @@ extension Controllers {
       input.state.nodes[candidate.node, \.health] != .ready || input.engineless.contains(candidate.node)
         || input.silenceAsLeader(of: candidate.node) >= limit
     }
+    // A new leader gives known servers time to speak, but a return needs a node that it has really heard.
+    candidates.removeAll { !known.contains($0.server) && input.age(of: $0.node) >= limit }
     guard candidates.allSatisfy({ input.reports.has($0.node) }) else { return nil }
     let serving = candidates.filter { $0.serves }
     for candidate in serving {
