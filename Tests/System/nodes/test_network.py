@@ -132,7 +132,8 @@ def test_names():
     lab.run("exec", "a", "mount", "--bind", stack_file(text), "/etc/resolv.conf")
     try:
         server = {"dns": [lab.address("c")]}
-        deploy("dns", plain=service("a", **server), options=service("a", dns_opt=["ndots:3"], **server))
+        options = ["ndots:3", "timeout:1", "attempts:1"]
+        deploy("dns", plain=service("a", **server), options=service("a", dns_opt=options, **server))
         for task in ("dns_plain", "dns_options"):
             found = inside("resolve", "plain", "options.dns_default", task=task)
             check(all(found), f"{task} resolves services: {found}")
