@@ -3,6 +3,7 @@
 import http.client
 import json
 import os
+import re
 import signal
 import tarfile
 import threading
@@ -22,6 +23,8 @@ from labs import Flavour
 from timing import within
 
 APP, FRONT = 8081, 8082
+# d is a worker.
+NODES = ("a", "b", "d")
 
 
 @dataclass
@@ -36,6 +39,7 @@ class Ledger(Flavour):
             "databaseFailoverMilliseconds: 2000, nodeLostMilliseconds: 4000"
         )
         lab.run("up")
+        lab.run("worker", "d", "a")
         lab.join_network("c")
         # The containers get Python from the machine's /usr.
         image = lab.DIRECTORY / "ledger.tar"
@@ -45,7 +49,7 @@ class Ledger(Flavour):
                 link = tarfile.TarInfo(name)
                 link.type, link.linkname = tarfile.SYMTYPE, f"usr/{name}"
                 archive.addfile(link)
-        for zone in lab.DATA_ZONES:
+        for zone in NODES:
             lab.docker(zone, "import", str(image), "example/ledger:1")
         stack = {
             "services": {"app": service(APP), "front": service(FRONT)},
@@ -132,7 +136,7 @@ class Client(threading.Thread):
 @contextmanager
 def clients():
     paths = [(APP, "/read/0.1"), (APP, "/write"), (APP, "/nested"), (FRONT, "/forward"), (FRONT, "/ok")]
-    started = [Client(zone, port, path) for zone in lab.DATA_ZONES for port, path in paths]
+    started = [Client(zone, port, path) for zone in NODES for port, path in paths]
     try:
         within(20, "each client has made requests", lambda: all(len(each.seconds) > 2 for each in started))
         yield started
@@ -175,6 +179,7 @@ def test_no_request_fails(running_lab):
     check(any(other < held / 2 for held, other in rounds), "the other service did not wait")
     check("holding requests to ledger/app" in output and "ledger/front" not in holds(output), "only app was held")
     logs = "".join(servers.manager_log(zone) for zone in lab.DATA_ZONES)
+    say("running requests finished within (ms): " + ", ".join(re.findall(r"finished within (\d+) ms", logs)))
     check(logs.count("requests to ledger/app are held") == 5, "each stop is logged, and none ran into the limit")
 
 
@@ -188,7 +193,7 @@ def long_hold(*command):
     with ThreadPoolExecutor() as pool:
         zone = database()["primary"]
         before = count_sessions(zone)
-        slow = pool.submit(request, zone, APP, "/read/12")
+        slow = pool.submit(request, zone, APP, "/read/20")
         within(10, "the slow request runs", lambda: count_sessions(zone) > before)
         result = pool.submit(cluster.tercet, *command, exit_codes=(0, 1))
         within(10, "requests are held", lambda: "holding requests" in database()["summary"])
