@@ -22,6 +22,7 @@ extension DockerEngine {
       let record = record(of: details, condition, beforeStop: nil)
     else { return }
     await archive.add(record)
+    await archive.markEnded(record, container: details.id)
     // The task's replacement does not wait for the copy.
     _Concurrency.Task { await self.archiveLog(of: details, task: record.task) }
   }

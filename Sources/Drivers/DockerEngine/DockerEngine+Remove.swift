@@ -19,6 +19,8 @@ extension DockerEngine {
         let before = try await stop(container, named: containerName, grace: stopGracePeriod)
         await archiveEnd(of: container.id, beforeStop: before)
         try await remove(container, named: containerName)
+        // The watch may have seen the exit meanwhile.
+        await archive?.forgetStart(of: task)
       }
       secrets.remove(task)
       try await removeOrphanedSecrets()

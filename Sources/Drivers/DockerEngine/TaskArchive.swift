@@ -73,6 +73,15 @@ actor TaskArchive {
     started[task.id] = text
   }
 
+  /// A task of any kind stays ended when its container is pruned, or it would get past its restart limit.
+  func markEnded(_ record: TaskRecord, container: String) {
+    guard !hasStarted(record.task) else { return }
+    let task = Task(
+      id: record.task, service: record.name, slot: record.slot, node: "", revision: record.revision,
+      attempt: 0)
+    attempt { try markStarted(task, container: container) }
+  }
+
   func forgetStart(of task: TaskID) {
     if started.removeValue(forKey: task) != nil { unlink(path(task, "started")) }
   }

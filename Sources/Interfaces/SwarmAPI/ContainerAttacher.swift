@@ -80,15 +80,34 @@ struct ContainerRequest {
   func body(on interface: TaskInterface, labels: [String: String]) -> JSON {
     let (host, bridge) = (body["HostConfig"] ?? .null, DockerEngine.clusterNetwork)
     let servers: [JSON] = [.string("\(interface.subnet.gateway)")] + Self.list(host["Dns"])
-    // With the node's own `ndots`, a short name would be looked up in its search domains first.
-    let own = Self.list(host["DnsOptions"])
-    let options: [JSON] = own.isEmpty ? [.string("ndots:0")] : own
+    // With any `ndots` option, Docker's resolver forwards no name without a dot. Other options replace the node's.
+    let own = Self.list(host["DnsOptions"]).filter {
+      if case .string(let option) = $0 { !option.hasPrefix("ndots:") } else { true }
+    }
+    let options: [JSON] = own.isEmpty ? [.string("attempts:2")] : own
+    let mounts: [JSON] = Self.list(host["Mounts"]) + resolverMount
+    let settings: JSON = ["NetworkMode": bridge, "Dns": servers, "DnsOptions": options, "Mounts": mounts]
     let endpoint = JSON(["IPAMConfig": JSON(["IPv4Address": "\(interface.address)"])])
     return body.merging([
       "Labels": (body["Labels"] ?? .null).merging(labels.json),
-      "HostConfig": host.merging(["NetworkMode": bridge, "Dns": servers, "DnsOptions": options]),
+      "HostConfig": host.merging(settings),
       "NetworkingConfig": JSON(["EndpointsConfig": JSON.object([bridge: endpoint])]),
     ])
+  }
+
+  /// Leaves out Docker's resolver, which answers first with any `hostname` on the bridge, also another stack's.
+  /// Empty for a container with resolver settings of its own.
+  private var resolverMount: [JSON] {
+    let (host, file) = (body["HostConfig"] ?? .null, "/etc/resolv.conf")
+    let bound = Self.list(host["Binds"]).compactMap { bind -> JSON? in
+      guard case .string(let text) = bind else { return nil }
+      return text.split(separator: ":").dropFirst().first.map { JSON.string(String($0)) }
+    }
+    let targets: [JSON] = bound + Self.list(host["Mounts"]).compactMap { $0["Target"] }
+    guard ["Dns", "DnsSearch", "DnsOptions"].allSatisfy({ Self.list(host[$0]).isEmpty }),
+      !targets.contains(JSON.string(file)), !targets.contains(JSON.string("/etc"))
+    else { return [] }
+    return [JSON(["Type": "bind", "Source": ClusterNetwork.resolverFile, "Target": file, "ReadOnly": true])]
   }
 
   private static func list(_ value: JSON?) -> [JSON] {

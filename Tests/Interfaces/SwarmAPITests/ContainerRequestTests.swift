@@ -21,6 +21,7 @@ import Testing
     #expect(body["Image"] == JSON.string("i") && body["HostConfig"]?["AutoRemove"] == JSON.bool(true))
     #expect(body["Labels"] == JSON.object(["a": .string("1"), "b": .string("2")]))
     #expect(body["HostConfig"]?["Dns"] == JSON.array([.string("172.16.4.1")]))
+    #expect(body["HostConfig"]?["DnsOptions"] == JSON.array([.string("attempts:2")]))
     let endpoint = body["NetworkingConfig"]?["EndpointsConfig"]?["0-tercet"]
     #expect(endpoint?["IPAMConfig"]?["IPv4Address"] == JSON.string("172.16.4.9"))
   }

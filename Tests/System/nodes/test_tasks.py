@@ -246,8 +246,10 @@ def test_one_off_containers():
     wait_until("its container is removed", lambda: not containers("shop_web.run"), 30)
 
     step("docker run --network")
-    answer = lab.docker("b", *SWARM, "run", "--rm", "--network", "shop_inner", IMAGE, "sh", "-c", probe)
-    check(answer.split() == ["box", "S", "isolated"], f"it reaches its network, and no other: {answer}")
+    # With resolver settings of its own, a container's queries pass through Docker's resolver.
+    for options in [], ["--dns-option", "timeout:3"]:
+        answer = lab.docker("b", *SWARM, "run", "--rm", *options, "--network", "shop_inner", IMAGE, "sh", "-c", probe)
+        check(answer.split() == ["box", "S", "isolated"], f"it reaches its network, and no other: {answer}")
     check(lab.docker("b", *SWARM, "run", "--rm", IMAGE, "echo", "plain") == "plain\n", "other containers run as before")
     wait_until("all addresses are released", lambda: sum(n["tasks"] for n in lab.status()["network"]["nodes"]) == 2, 50)
     lab.tercet("db", "remove", "shop", "--confirm", "shop")
