@@ -62,7 +62,9 @@ def fetch(zone, path="/"):
 
 
 def create(docker, name, *options, command="echo hello from $HOSTNAME; exec httpd -f"):
-    quick = ["--no-resolve-image", "--stop-signal", "SIGKILL", "--update-monitor", "200ms"]
+    quick = ["--no-resolve-image", "--stop-signal", "SIGKILL"]
+    if "replicated-job" not in options:
+        quick += ["--update-monitor", "200ms"]
     return docker("service", "create", "--name", name, *quick, *options, "pipeline/web", "sh", "-c", command)
 
 
@@ -115,7 +117,8 @@ def test_service_commands():
     followed = new.attempt("service", "logs", "--follow", "solo", seconds=3)
     check(followed.returncode == 124 and followed.stdout.count("hello") == 4, "--follow stays open")
 
-    check("complete" in create(new, "once", "--mode", "replicated-job", command="echo ran"), "a job is awaited")
+    create(new, "once", "--mode", "replicated-job", command="echo ran")
+    check("Complete" in new("service", "ps", "once"), "the client has waited for the job")
     with pytest.raises(Failure, match="paused: run 1: failed"):
         create(old, "broken", "--mode", "replicated-job", "--restart-condition", "none", command="exit 3")
     with pytest.raises(Failure, match="GenericResources: Tercet does not support"):
@@ -177,12 +180,10 @@ def test_python_sdk():
 
 # Public stack files
 
-# By file, service and key; deploy/docs/swarm-api.md explains each.
-DIFFERENCES = set()
 UNORDERED = {"networks", "ports", "mounts", "aliases", "addedCapabilities", "droppedCapabilities", "extraHosts"}
 
 
-def deployed(stack):
+def deployed(stack, file):
     """The stack's stored services, as values by service and key."""
     home = lab.DIRECTORY / "cluster/operator"
     login = ["--cacert", home / "authority.pem", "--cert", home / "operator.pem", "--key", home / "operator.key"]
@@ -192,6 +193,10 @@ def deployed(stack):
         raise Failure(answer)
     values = {}
     for service in answer.get("services", []):
+        # The cluster assigns these numbers in the order in which the services arrive.
+        for port in service["template"]["ports"]:
+            if port["published"] >= 30000 and str(port["published"]) not in file.read_text():
+                port["published"] = "assigned"
         for key, value in {**service.pop("template"), **service.pop("endpoint", {}), **service}.items():
             values[service["name"], key] = sorted(map(json.dumps, value)) if key in UNORDERED else value
     return values
@@ -236,16 +241,15 @@ def test_same_services(public_stacks):
         variables = dict(line.split("=", 1) for line in lines if "=" in line)
         if not deploy_with_docker(file, stack, variables):
             continue
-        by_docker = deployed(stack)
+        by_docker = deployed(stack, file)
         Client("29")("stack", "rm", stack)
         command = ["env", *map("=".join, variables.items()), "tercet", "deploy", "-d", "--resolve-image=never"]
         lab.run("exec", "c", *command, "-c", str(file), stack)
-        by_tercet = deployed(stack)
+        by_tercet = deployed(stack, file)
         for key in sorted(by_docker.keys() | by_tercet.keys()):
             if by_docker.get(key) != by_tercet.get(key):
                 differences.add((file.name, *key))
                 say(f"{file.name} {key}: {by_docker.get(key)} by Docker, {by_tercet.get(key)} by tercet")
         lab.tercet("remove", "--yes", stack)
         compared += 1
-    expected = {each for each in DIFFERENCES if (public_stacks / each[0]).exists()}
-    check(compared and differences == expected, f"{compared} files give the same services: {differences ^ expected}")
+    check(compared and not differences, f"{compared} files give the same services {differences or ''}")
