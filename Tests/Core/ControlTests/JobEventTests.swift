@@ -109,6 +109,17 @@ struct JobEventTests {
     #expect(phases == [.succeeded, .running])
   }
 
+  @Test("a run starts five seconds after the return")
+  mutating func settles() {
+    scene.stampsProposals = true
+    deploy()
+    cut("a1")
+    pass(4)
+    #expect(phases == [.waiting])
+    pass(1)
+    #expect(phases == [.running])
+  }
+
   @Test("a replaced task shows an outage that no leader saw")
   mutating func unseenRestart() {
     deploy()

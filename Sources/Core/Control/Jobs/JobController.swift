@@ -19,7 +19,7 @@ extension Controllers {
         name: name, service: service, job: job, state: state, input: input, settings: settings)
       for run in state.runs where run.phase == .running { plan.follow(run, &scheduler, &timers, &pass) }
       if plan.followSchedule(&pass) { continue }
-      if let run = state.runs.last(where: { $0.phase == .waiting }) {
+      if let run = state.runs.last(where: { $0.phase == .waiting }), !plan.isSettling(run) {
         plan.begin(run, heldBecause: hold(run, of: plan, &pass), &scheduler, &pass)
       }
       plan.coverNewNodes(&pass)

@@ -5,6 +5,12 @@ import Raft
 
 extension JobPlan {
   private static let longestRetryDelay = Duration.seconds(60)
+  private static let settlingSeconds: Int64 = 5
+
+  /// In the first seconds after an outage, the clients that have waited need the CPU.
+  func isSettling(_ run: JobRun) -> Bool {
+    run.trigger == .outage && now >= run.due && now - run.due < Self.settlingSeconds
+  }
 
   /// Why a run for an event may neither start nor retry; nil if it may.
   func outageHold(of run: JobRun) -> String? {
