@@ -37,7 +37,7 @@ class User(threading.Thread):
             except (Failure, ValueError, KeyError) as failure:  # The last two: a malformed response.
                 error = str(failure)
             self.attempts.append(Attempt(began, time.monotonic(), error))
-            self.stopping.wait(self.pause)
+            self.stopping.wait(0.1 if error and self.client.is_impatient else self.pause)
         self.client.close()
 
     def successes(self, since: float = 0) -> list[Attempt]:

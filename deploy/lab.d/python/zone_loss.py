@@ -3,7 +3,6 @@
 import time
 from collections.abc import Callable
 from dataclasses import dataclass
-from itertools import pairwise
 
 import lab
 import stack
@@ -29,10 +28,10 @@ class Outage:
 
 def outage_seconds(user: User, lost_at: float) -> float:
     """From the loss to the good answer after the last error, or the longest wait for an answer if that is longer."""
-    answers = [lost_at, *(each.ended for each in user.successes() if each.ended > lost_at)]
+    answers = [each for each in user.successes() if each.ended > lost_at]
     failed_at = max([lost_at, *(each.ended for each in user.attempts if each.error is not None)])
-    recovery = min((each - lost_at for each in answers if each > failed_at), default=float("inf"))
-    seconds = max([recovery, *(later - earlier for earlier, later in pairwise(answers))])
+    recovery = min((each.ended - lost_at for each in answers if each.ended > failed_at), default=float("inf"))
+    seconds = max([recovery, *(each.ended - max(each.began, lost_at) for each in answers)])
     say(f"{user.name}: {seconds:.2f} s")
     for each in user.attempts:
         if each.error or each.ended - each.began > 1:
@@ -64,8 +63,9 @@ class ZoneLoss:
         # Its first requests after a start are slow.
         load.add_page(Editor(survivor))
         with load:
-            users = [load.read_cached(), load.read_uncached(), load.edit(), load.search()]
-            load.wait_for_requests(3)
+            # With shorter pauses they would saturate one Plone, and measure their own queue.
+            users = [load.read_cached(), load.read_uncached(pause=0.7), load.edit(pause=0.5), load.search(pause=1)]
+            load.wait_for_requests(2)
             lost_at = self.fault(zone)
             say(f"zone {zone} is lost")
             if self.fault is lab.cut_internet:
@@ -84,7 +84,7 @@ class ZoneLoss:
         load, editor = self.load, Editor(self.zone)
         origin = "net" if self.fault is lab.crash else self.zone
         stranded = load.add("stranded edit", editor, lambda: load.add_page(editor), pause=1, origin=origin)
-        load.wait_for_requests(10, users)
+        load.wait_for_requests(5, users)
         stranded.stopping.set()
         editor.interrupt()
 
