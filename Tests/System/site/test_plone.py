@@ -113,8 +113,8 @@ def upload_slowly(load, editor):
     load.acknowledged.add(f"{load.folder}/{name}")
 
 
-def fails_no_request(change, uploads=True):
-    """The clients know only the site's name, and never repeat a request."""
+def fails_no_request(change, uploads=False):
+    """The clients know only the site's name, and never repeat a request. An upload outlasts a switchover's hold."""
     with Load() as load:
         load.read_cached()
         for _ in range(2):
@@ -152,7 +152,7 @@ def update_backends():
 
 @pytest.mark.full
 def test_rolling_update():
-    fails_no_request(update_backends)
+    fails_no_request(update_backends, uploads=True)
 
 
 def switch_ten_times():
@@ -163,7 +163,7 @@ def switch_ten_times():
 @pytest.mark.full
 def test_switchovers():
     """Ten switchovers fail no read and no save."""
-    fails_no_request(switch_ten_times, uploads=False)
+    fails_no_request(switch_ten_times)
 
 
 def drain(zone):
@@ -207,7 +207,7 @@ def reboot_all_zones():
 @pytest.mark.full
 def test_maintain():
     """`tercet maintain` reboots all three zones, and fails no read and no save."""
-    fails_no_request(reboot_all_zones, uploads=False)
+    fails_no_request(reboot_all_zones)
 
 
 def resolve_names(zone):
