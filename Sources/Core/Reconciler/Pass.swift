@@ -7,10 +7,9 @@ package typealias ActionID = UInt64
 /// The inputs of one reconcile pass, besides the state. `Reconciler.reconcile` describes them.
 struct Pass {
   let others: [Report]
-  var facts: LocalFacts
+  let facts: LocalFacts
   let wasAway: Bool
   let isCatchingUp: Bool
-  let mayBeStale: Bool
   let now: Instant
 }
 
@@ -29,8 +28,6 @@ struct LocalFacts {
   var isBalancerDown = false
   /// The node's database servers.
   var databases: [DatabaseObservation] = []
-  var holds = HoldReport()
-  var outside: OutsideReport?
 }
 
 /// The actions that one pass starts, numbered across all resources.

@@ -129,9 +129,6 @@ func eventually(
 
 extension ActionResult {
   var failure: String? {
-    switch self {
-    case .failed(let message), .refused(let message): message
-    default: nil
-    }
+    if case .failed(let message) = self { message } else { nil }
   }
 }

@@ -80,7 +80,6 @@ struct Scene {
     switch try answer("GET", target) {
     case .document(let document): document
     case .engine(let addition): try #require(addition)
-    case .write, .logs: preconditionFailure("\(target) is not a document")
     }
   }
 }

@@ -11,10 +11,7 @@ extension State {
   /// The files of a task. This is all that a node needs of the secrets to run it.
   public func secretFiles(of template: TaskTemplate) -> [SecretFileContent] {
     (template.secrets ?? []).compactMap { mount in
-      let secret = secrets[mount.id]
-      return secret?.content(of: mount.version ?? secret?.current).map {
-        SecretFileContent(mount: mount, content: $0)
-      }
+      secrets[mount.id]?.content(of: mount.version).map { SecretFileContent(mount: mount, content: $0) }
     }
   }
 
@@ -49,14 +46,13 @@ extension State {
       secrets = before
       return outcome
     }
-    releaseSecrets(of: stack.name, keeping: (stack.secrets ?? []).map(\.id) + stack.certificateFiles)
+    releaseSecrets(of: stack.name, keeping: (stack.secrets ?? []).map(\.id))
     return secrets == before ? outcome : .accepted
   }
 
   private mutating func define(_ secret: SecretDefinition, by stack: String, time: Int64)
     throws(SecretRefusal)
   {
-    try checkNoCertificateProvides(secret.id)
     if let known = secrets[secret.id], known.current != nil, known.stack != stack {
       // Docker lets several stacks declare the same secret, as long as they agree on its content.
       if known.current == secret.version { return }
@@ -68,24 +64,13 @@ extension State {
     try makeCurrent(secret, stack: stack, time: time)
   }
 
-  private func checkNoCertificateProvides(_ id: SecretID) throws(SecretRefusal) {
-    guard let certificate = certificate(providing: id) else { return }
-    throw SecretRefusal("\(id) belongs to certificate \(certificate.name); see `tercet certificate --help`")
-  }
-
   /// With the version of each mount, and with the databases' values.
-  func resolved(_ stack: Stack) throws(SecretRefusal) -> Stack {
+  private func resolved(_ stack: Stack) throws(SecretRefusal) -> Stack {
     var stack = stack.resolvingSecretVersions { secrets[$0]?.current }
-    let provided = certificates.values.flatMap(\.files)
-    for id in provided {
-      for place in stack.services.indices { stack.services[place].template.setVersion(nil, of: id) }
-    }
     for service in stack.services {
       let mounts = service.template.secrets ?? []
       for mount in mounts {
-        guard provided.contains(mount.id) || secrets[mount.id]?.content(of: mount.version) != nil else {
-          throw .missing(mount.id)
-        }
+        guard secrets[mount.id]?.content(of: mount.version) != nil else { throw .missing(mount.id) }
         guard mount.target.hasPrefix("/"), mounts.count(where: { $0.target == mount.target }) == 1,
           (0...0o777).contains(mount.mode),
           [mount.user, mount.group].allSatisfy((0...SecretMount.maximumID).contains)
@@ -123,9 +108,7 @@ extension State {
   }
 
   private func users(of id: SecretID) -> [String] {
-    let ordering = certificates.values.filter { $0.specification.usedSecrets.contains(id) }
-    return services(using: id).map(\.description) + databases(using: id).map { "database \($0)" }
-      + ordering.map { "certificate \($0.name)" }
+    services(using: id).map(\.description) + databases(using: id).map { "database \($0)" }
   }
 
   // MARK: Operators' changes
@@ -148,7 +131,6 @@ extension State {
   private mutating func create(_ secret: SecretDefinition, replaces: Bool, at index: Index, time: Int64)
     throws(SecretRefusal)
   {
-    try checkNoCertificateProvides(secret.id)
     if let known = secrets[secret.id], known.current != nil {
       // Replacing by the same content retries a rollout that was rolled back.
       if known.current == secret.version, !replaces || known.stack != nil { return }
@@ -186,7 +168,6 @@ extension State {
   }
 
   private mutating func removeSecret(_ id: SecretID) throws(SecretRefusal) {
-    try checkNoCertificateProvides(id)
     guard let secret = secrets[id], secret.current != nil else { throw SecretRefusal("there is no \(id)") }
     let users = users(of: id)
     guard users.isEmpty else { throw SecretRefusal("\(id) is used by \(users.joined(separator: ", "))") }
@@ -262,7 +243,7 @@ extension ServiceState {
   }
 }
 
-struct SecretRefusal: Error {
+private struct SecretRefusal: Error {
   let reason: String
 
   init(_ reason: String) { self.reason = reason }

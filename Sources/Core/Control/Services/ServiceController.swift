@@ -21,7 +21,6 @@ extension Controllers {
       scheduler = plan.scheduler
     }
     decideJobs(input, &scheduler, &pass)
-    decideOneOffs(input, &pass)
     setbacks = scheduler.setbacks
   }
 }
@@ -79,9 +78,7 @@ struct ServicePlan {
     slot: Int, on fixed: String?, revision: UInt64, attempt: Int = 0, _ pass: inout ControllerPass
   ) -> Bool {
     if let fixed {
-      if let shortage = scheduler.addressShortage(on: fixed)
-        ?? scheduler.takenPort(of: name, service, on: fixed)
-      {
+      if let shortage = scheduler.addressShortage(on: fixed) {
         pass.note(
           .taskUnplaceable, Unplaceable(service: name, reasons: ["\(fixed) \(shortage)"]).description,
           subject: "\(name)")

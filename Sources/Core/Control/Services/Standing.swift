@@ -64,9 +64,7 @@ extension ControllerInput {
       }
       if !isOver { return .failed(message: message) }
     case .unhealthy?:
-      let message = "its health check fails"
-      if !service.specification.isOver(succeeded: false) { return .failed(message: message) }
-      if task.revision == service.revision { return .abandoned(message: message) }
+      return .failed(message: "its health check fails")
     case .serving?, .healthy?, .starting?, .preparing?, nil:
       break
     }

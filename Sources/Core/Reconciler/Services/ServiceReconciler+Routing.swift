@@ -41,11 +41,9 @@ extension ServiceReconciler {
       }
       return Balancing.Server(name: Balancing.serverName(container.task), address: address, port: 0)
     }
-    var result = ServiceRouting.ServiceRoute(
+    return .init(
       name: route.name, address: route.address, httpPorts: protocols.filter { $1 == .http }.map(\.0),
       tcpPorts: protocols.filter { $1 == .tcp }.map(\.0), servers: servers)
-    result.isProxy = state.isProxy(name)
-    return result
   }
 
   private func route(

@@ -26,7 +26,6 @@ struct Rendering {
   let token: Int
   /// Initial values of process-wide variables.
   var variables: [String: Int] = [:]
-  var hold = HoldSettings()
 
   static let layoutVariable = "proc.layout"
   static let tokenVariable = "proc.token"
@@ -40,7 +39,6 @@ struct Rendering {
   var layout: Int {
     var bare = self
     bare.balancing = balancing.withoutTasks
-    bare.hold = HoldSettings()
     return fingerprint(bare.text(variables: [:]))
   }
 
@@ -54,9 +52,7 @@ struct Rendering {
       sections += balancing.databases.flatMap(backends)
       if let probe = routing.probe { sections += backends(of: probe) }
     }
-    if !balancing.isEmpty {
-      sections += relays + [router, holdBackend, unavailable, loadTable] + routes.flatMap(backends)
-    }
+    if !balancing.isEmpty { sections += relays + [router, unavailable] + routes.flatMap(backends) }
     return sections.joined(separator: "\n\n") + "\n"
   }
 
@@ -74,7 +70,6 @@ struct Rendering {
       "tune.http.maxhdr 1024"
       // After a reload every server counts as up until its first check.
       "max-spread-checks 50ms"
-      holdVariables
       for (name, value) in variables.sorted(by: <) { "set-var \(name) int(\(value))" }
     }
   }
@@ -106,7 +101,6 @@ struct Rendering {
       "mode \(mode)"
       // Otherwise each hop holds back a part of a streamed response for 200 ms.
       if mode == .http { "option http-no-delay" }
-      if mode == .http { acceptInvalid("response") }
       "timeout tunnel \(mode == .http ? timeouts.webSocketSeconds : timeouts.tcpIdleSeconds)s"
       body()
     }

@@ -27,8 +27,8 @@ extension SwarmView {
         "Reachability": manager.isReachable ? "reachable" : "unreachable",
       ]
     }
-    let availability = node.swarmAvailability
-    return metadata(id: node.name, version: state.version(ofNode: node.name)).merging([
+    let availability = node.availability == .active && description.runsContainers ? "active" : "drain"
+    return metadata(id: node.name).merging([
       "Spec": JSON(["Labels": node.labels.dictionary, "Role": node.role, "Availability": availability]),
       "Description": JSON([
         "Hostname": node.name,
@@ -64,7 +64,6 @@ extension SwarmView {
 }
 
 extension Node {
-  var role: String { description.isManager ? "manager" : "worker" }
-  var swarmAvailability: String { availability == .active && description.runsContainers ? "active" : "drain" }
+  fileprivate var role: String { description.isManager ? "manager" : "worker" }
   fileprivate var engineLabels: [String: String] { ["tercet.zone": zone] }
 }

@@ -17,8 +17,7 @@ extension Checkup {
       problems.append(
         (
           .warning, "the version of \(program.title) on \(node) is unknown: \(error)",
-          program.name == "lego"
-            ? "install Debian's lego on every manager" : "check that it runs, and its section in tercetd.yaml"
+          "check that it runs, and its section in tercetd.yaml"
         ))
     }
     if let warning = program.warning(on: node) {

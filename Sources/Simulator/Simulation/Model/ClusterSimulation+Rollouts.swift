@@ -29,8 +29,7 @@ extension ClusterSimulation {
       case .balance(let desired): !machine.balancer.isFailing && !desired.has(container.task)
       case .removeTask(let task, _, _): task == container.task
       case .backups: false
-      case .runTask, .drainTask, .fetchImage, .database, .validateParameters, .cache, .network, .ingress:
-        false
+      case .runTask, .drainTask, .fetchImage, .database, .validateParameters, .cache, .network: false
       }
     }
     guard !taken.isEmpty else { return }
@@ -68,7 +67,7 @@ extension Action {
     switch self {
     case .backups: false
     case .balance, .removeTask: true
-    case .runTask, .drainTask, .fetchImage, .database, .validateParameters, .cache, .network, .ingress: false
+    case .runTask, .drainTask, .fetchImage, .database, .validateParameters, .cache, .network: false
     }
   }
 }

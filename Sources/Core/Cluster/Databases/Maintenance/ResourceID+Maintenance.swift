@@ -1,7 +1,4 @@
 extension ResourceID.Kind {
-  public static var databaseCheckpoint: Self {
-    Self("databaseCheckpoint", label: "checkpoint of database", failure: .databaseStepFailed)
-  }
   public static var databaseUpgrade: Self {
     Self("databaseUpgrade", label: "upgrade of database", failure: .databaseStepFailed)
   }
