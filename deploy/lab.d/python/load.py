@@ -59,8 +59,10 @@ class Load:
         wait_until_served()
         editor = Editor("a")
         self.folder = editor.create("", "Folder", title="Edits", exclude_from_nav=True)
-        self.page = editor.create("", "Document", title=self.page_word, exclude_from_nav=True)
+        self.page = editor.create("", "Document", title="Page", exclude_from_nav=True)
         editor.publish(self.page)
+        # Only now, so that a Solr follower that has the word also has the page as published.
+        editor.edit(self.page, title=self.page_word)
         wait_until_cached(self.page, self.page_word)
         wait_until_replicated(self.page_word)
 
