@@ -44,7 +44,7 @@ let layers = [
     "SwarmAPI", "StackFile", "YAMLReader", "Monitoring", "MonitoringLabels", "Dashboard",
   ],
   "Runtime": ["ManagerRuntime", "Peers", "LogStore", "ClusterAuthority"],
-  "Drivers": ["DockerEngine", "PostgresServer", "VarnishCache", "LoadBalancer", "NodeNetwork"],
+  "Drivers": ["DockerEngine", "PostgresServer", "VarnishCache", "LoadBalancer", "NodeNetwork", "LegoClient"],
   "Core": [
     "Manager", "Reconciler", "Control", "Cluster", "StackSpecification", "Cron", "TextTemplates",
     "BanExpressions", "Spelling", "Raft", "WireFormat",
@@ -185,7 +185,8 @@ let package = Package(
     module(
       "DockerEngine",
       [
-        "Cluster", "Raft", "Support", "ImageFingerprint", "CMount", httpClient, nio, nioPosix, nioHTTP1,
+        "Cluster", "Raft", "Support", "ImageFingerprint", "CMount", crypto, httpClient, nio, nioPosix,
+        nioHTTP1,
         nioFoundation, logging,
       ]),
     module(
@@ -200,6 +201,7 @@ let package = Package(
         "Cluster", "Raft", "Support", "CMount", httpClient, nio, nioHTTP1, nioPosix, subprocess, system,
         logging,
       ]),
+    module("LegoClient", ["Cluster", "Support", x509, crypto, asn1, subprocess, system]),
     // The shell.
     module("LogStore", ["Raft", "WireFormat", "CSQLite"]),
     module("ClusterAuthority", ["Support", x509, crypto, asn1]),
@@ -242,8 +244,8 @@ let package = Package(
     module(
       "SwarmAPI",
       [
-        "Manager", "Cluster", "Raft", "DockerEngine", nio, nioHTTP1, nioPosix, crypto, collections, logging,
-        lifecycle,
+        "APIDocuments", "StackFile", "Manager", "Cluster", "Raft", "DockerEngine", nio, nioHTTP1, nioPosix,
+        crypto, collections, logging, lifecycle,
       ]),
     module(
       "Monitoring",
@@ -269,6 +271,7 @@ let package = Package(
         "Control", "Cluster", "Raft", "Peers",
         "LogStore", "DockerEngine", "SwarmAPI", "Monitoring", "MonitoringLabels", "APIClient",
         "PostgresServer", "VarnishCache", "LoadBalancer", "NodeNetwork", "StandardStreams", "CMalloc",
+        "LegoClient",
         "YAMLReader", "Spelling", "APIDocuments", "Support", nio, nioPosix, nioSSL, arguments, logging,
         lifecycle,
         unixSignals,
@@ -319,10 +322,16 @@ let package = Package(
     tests("ClusterAuthority", [x509, asn1, subprocess, system]),
     tests("Peers", ["Eventually", "ClusterAuthority", "Raft", nio, nioPosix, nioSSL, logging]),
     tests("DockerEngine", ["Eventually", "Cluster", "Raft", logging]),
-    tests("SwarmAPI", ["Mutation", "Eventually", "Manager", "Cluster", "Raft", nio, nioHTTP1, logging]),
+    tests(
+      "SwarmAPI",
+      [
+        "Mutation", "Eventually", "APIDocuments", "StackFile", "Manager", "Cluster", "Raft", nio, nioHTTP1,
+        logging,
+      ]),
     tests("PostgresServer", ["Eventually", "FreePorts", "Cluster", "Raft", logging]),
     tests("VarnishCache", ["Eventually", "FreePorts", "Cluster", "Raft", nio, nioPosix, nioHTTP1, logging]),
     tests("LoadBalancer", ["Eventually", "FreePorts", "Cluster", "Raft", nio, nioPosix, nioHTTP1, logging]),
+    tests("LegoClient", ["Cluster", x509, crypto, asn1]),
     tests("NodeNetwork", ["Eventually", "Cluster", "Raft", nioPosix, subprocess, system, logging]),
     tests(
       "ManagerRuntime",

@@ -128,6 +128,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The certificate of {{ $labels.check }} of {{ $labels.service }} expires within 14 days."
+      - alert: TercetCertificateOrderFailing
+        expr: max by (certificate) (tercet_stack_certificate_order_failures) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Orders of the certificate {{ $labels.certificate }} fail; see tercet certificate ls."
       - alert: TercetExportDropping
         expr: sum by (destination) (increase(tercet_export_dropped_total[10m])) > 0
         labels: {severity: warning}

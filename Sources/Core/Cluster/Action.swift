@@ -19,6 +19,7 @@ public enum Action: Hashable, Sendable {
   case balance(Balancing)
   /// Sets up the node's part of the cluster network; nil removes it.
   case network(NetworkPlan?)
+  case ingress(IngressPlan)
 }
 
 /// How an action ended.

@@ -11,6 +11,10 @@ public struct ClusterEvent: Hashable, Sendable, CustomStringConvertible {
   public enum Kind: String, Hashable, CaseIterable, Sendable {
     /// A local action failed, and for another reason than the last time.
     case actionFailed
+    /// A database server stops for a switchover or a restart, and its clients' requests are held.
+    case requestsHeld
+    /// It stops although requests may still run.
+    case holdTimedOut
     /// The term or the known leader changed. The resource is the leader, or the cluster if it has none.
     case leadershipChanged
     /// The cluster has accepted this manager's disk.
@@ -41,6 +45,8 @@ public struct ClusterEvent: Hashable, Sendable, CustomStringConvertible {
 
   public var severity: Severity {
     switch kind {
+    case .requestsHeld: .info
+    case .holdTimedOut: .warning
     case .actionFailed: .warning
     case .managerQuarantined, .diskReplaced: .error
     case .leadershipChanged, .managerAdmitted, .managerIntroduced, .unknownManagerIgnored, .frameIgnored,

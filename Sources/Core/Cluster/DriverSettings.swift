@@ -4,6 +4,8 @@ public struct DriverSettings: Hashable, Sendable {
   public var databases: [String] = []
   /// A database is changing roles, so its observations are awaited.
   public var pollsDatabasesFast = false
+  /// Nil while no request is held.
+  public var hold: HoldPlan?
   /// The caches that run in this node's containers. Nil while the containers cannot be seen: the driver keeps the
   /// endpoints that it has.
   public var caches: [CacheEndpoint]?

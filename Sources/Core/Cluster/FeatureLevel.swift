@@ -79,12 +79,19 @@ extension Intent {
   /// new intent does not compile without a level.
   public var requiredLevel: FeatureLevel {
     switch self {
+    case .ingress: .verifiedEffects
+    case .deploy(let stack) where stack.ingress != nil: .verifiedEffects
+    case .certificate: .verifiedEffects
+    case .deploy(let stack) where stack.certificates != nil: .verifiedEffects
     case .forget: .forgetsNodes
+    case .deploy(let stack) where stack.hasJobEventsOrLimits: .verifiedEffects
+    case .job(_, .observe), .job(_, .repeatElsewhere): .verifiedEffects
     case .release: .pinsVolumes
     case .backup: .backsUpDatabases
     case .deploy(let stack) where stack.databases.contains { $0.backup != nil }: .backsUpDatabases
     case .rollBack, .restart, .label: .operatesServices
     case .deploy(let stack) where stack.hasImageFields: .pinsImages
+    case .oneOff: .verifiedEffects
     case .done: .remembersWork
     case .failed: .remembersFailures
     case .takeOver: .takesOverIncomplete
@@ -105,6 +112,7 @@ extension Intent {
     case .deploy(let stack) where stack.needsFullFormat: .fullStackFormat
     case .deploy(let stack): stack.hasNetworkFields ? .clusterNetwork : .first
     case .managerStep(.disk), .managerStep(.completed): .first
+    case .edit: .verifiedEffects
     case .remove, .scale, .promote, .purge, .drain, .activate, .managers, .recovery, .register, .health,
       .assign,
       .rollout, .cachePositions, .raise:

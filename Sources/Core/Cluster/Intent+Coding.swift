@@ -57,7 +57,9 @@ extension Intent: WireCodable {
     case .promote(let database): writer.present(4, database)
     case .rollBack(let service): writer.field(40, service)
     case .restart(let service): writer.field(41, service)
+    case .oneOff(let change): writer.field(120, change)
     case .label(let change): writer.field(42, change)
+    case .edit(let edit): writer.field(130, edit)
     case .purge(let purges): writer.field(5, PurgeList(purges))
     case .drain(let node): writer.present(6, node)
     case .activate(let node): writer.present(7, node)
@@ -88,7 +90,14 @@ extension Intent: WireCodable {
     case .done(let tasks): writer.record(19) { $0.packed(1, tasks.lazy.map(\.rawValue)) }
     case .failed(let tasks): writer.record(20) { $0.packed(1, tasks.lazy.map(\.rawValue)) }
     case .network(let change): writer.field(22, change)
+    case .ingress(let stack, let change):
+      writer.record(105) { Self.encode(ingress: stack, change, into: &$0) }
     case .secret(let change): writer.field(30, change)
+    case .certificate(let name, let change):
+      writer.record(110) {
+        $0.field(1, name)
+        $0.field(2, change)
+      }
     case .access(let change): writer.field(64, change)
     case .shutdown(let node, let isShuttingDown): writer.present(isShuttingDown ? 65 : 66, node)
     case .job(let name, let change): writer.record(34) { Self.encode(job: name, change, into: &$0) }
@@ -123,7 +132,9 @@ extension Intent: WireCodable {
     case 4: self = .promote(database: try reader.string())
     case 40: self = .rollBack(try reader.record())
     case 41: self = .restart(try reader.record())
+    case 120: self = .oneOff(try reader.record())
     case 42: self = .label(try reader.record())
+    case 130: self = .edit(try reader.record())
     case 5: self = .purge(try reader.record(PurgeList.self).purges)
     case 6: self = .drain(node: try reader.string())
     case 7: self = .activate(node: try reader.string())
@@ -142,7 +153,9 @@ extension Intent: WireCodable {
     case 20: self = .failed(try Self.tasks(reader.nested()))
     case 21: self = try Self.takeOver(reader.nested())
     case 22: self = .network(try reader.record())
+    case 105: self = try Self.ingress(reading: reader.nested())
     case 30: self = .secret(try reader.record())
+    case 110: self = try Self.certificateChange(reader.nested())
     case 64: self = .access(try reader.record())
     case 65: self = .shutdown(node: try reader.string(), isShuttingDown: true)
     case 66: self = .shutdown(node: try reader.string(), isShuttingDown: false)

@@ -16,7 +16,9 @@ extension Intent {
     case .scale(let service, let replicas): "scale \(service) to \(replicas)"
     case .rollBack(let service): "roll back \(service)"
     case .restart(let service): "restart \(service)"
+    case .oneOff(let change): change.summary
     case .label(let change): change.summary
+    case .edit(let edit): edit.summary
     case .promote(let database): "promote database \(database)"
     case .takeOver(let database, let node): "database \(database): \(node) takes over with what it holds"
     case .databaseChange(let database, let change): "database \(database): \(change.summary)"
@@ -37,7 +39,9 @@ extension Intent {
     case .database(let step): "database \(step.database): \(step.mode.summary)"
     case .managers(let change): change.summary
     case .network(let change): change.summary
+    case .ingress(let stack, let change): "ingress \(stack): \(change.summary)"
     case .secret(let change): change.summary
+    case .certificate(let name, let change): "certificate \(name): \(change.summary)"
     case .access(let change): change.summary
     case .shutdown(let node, true): "node \(node) is shutting down"
     case .shutdown(let node, false): "node \(node) has started again"

@@ -7,7 +7,10 @@ public enum Intent: Hashable, Sendable {
   case scale(ServiceName, replicas: Int)
   case rollBack(ServiceName)
   case restart(ServiceName)
+  case oneOff(OneOffChange)
   case label(LabelChange)
+  /// From the Swarm API.
+  case edit(Edit)
   case promote(database: String)
   /// Makes the node's possibly incomplete copy the primary, because the complete copy is permanently lost.
   case takeOver(database: String, on: String)
@@ -23,9 +26,13 @@ public enum Intent: Hashable, Sendable {
   case managers(ManagerChange)
   case network(NetworkChange)
   case secret(SecretChange)
+  /// An operator's request, or a step of an order. The name is `stack/name`.
+  case certificate(String, CertificateChange)
   case access(AccessChange)
   /// An operator's request, or a step of the leader.
   case job(ServiceName, JobChange)
+  /// By stack: an operator's request, or a decision of the leader.
+  case ingress(String, IngressChange)
   /// Never proposed: it is written into the log of a stopped manager.
   case recovery(Recovery)
   // MARK: Decisions of the leader's controllers

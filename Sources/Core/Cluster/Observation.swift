@@ -2,11 +2,15 @@
 public enum Observation: Hashable, Sendable {
   /// All containers of this cluster on the node, in any condition.
   case containers([ContainerObservation])
+  /// The one-off containers that exist on the node or are being created; sorted.
+  case oneOffs([TaskID])
   case database(DatabaseObservation)
   case cache(CacheObservation)
   case balancer(BalancerObservation)
+  case hold(HoldObservation)
   case network(NetworkObservation)
   case outside(OutsideReport)
+  case ingress(IngressObservation)
   /// The machine shuts down.
   case shutdown
   /// The local service does not answer, so its last observation may be out of date.

@@ -15,11 +15,15 @@ extension Report: WireCodable {
     writer.repeated(7, problems.map(\.message))
     writer.field(8, process)
     writer.repeated(9, images)
+    writer.repeated(120, refusedImages)
+    writer.packed(121, oneOffs.map(\.rawValue))
     writer.field(10, lacksEngine)
     writer.field(11, network)
     writer.field(58, outside)
+    writer.repeated(105, ingresses)
     writer.field(64, isShuttingDown)
     writer.repeated(74, problems.tags)
+    if !holds.isEmpty { writer.field(100, holds) }
   }
 
   public init(from reader: inout WireReader) throws(WireError) {
@@ -33,9 +37,13 @@ extension Report: WireCodable {
     var problemTags: [ProblemTag] = []
     var process: UInt64 = 0
     var images: [ImageReport] = []
+    var refusedImages: [String] = []
+    var oneOffs: [TaskID] = []
     var lacksEngine = false
     var network: NetworkReport?
     var outside: OutsideReport?
+    var ingresses: [IngressReport] = []
+    var holds = HoldReport()
     var isShuttingDown = false
     while let field = try reader.next() {
       switch field {
@@ -49,10 +57,14 @@ extension Report: WireCodable {
       case 74: problemTags.append(try reader.record())
       case 8: process = try reader.uint()
       case 9: images.append(try reader.record())
+      case 120: refusedImages.append(try reader.string())
+      case 121: oneOffs = try reader.packed().map { TaskID($0) }
       case 10: lacksEngine = try reader.bool()
       case 11: network = try reader.record()
+      case 100: holds = try reader.record()
       case 64: isShuttingDown = try reader.bool()
       case 58: outside = try reader.record()
+      case 105: ingresses.append(try reader.record())
       default: try reader.skip()
       }
     }
@@ -65,9 +77,12 @@ extension Report: WireCodable {
     self.caches = caches
     self.problems = [Problem](messages: problems, tags: problemTags)
     self.images = images
+    (self.refusedImages, self.oneOffs) = (refusedImages, oneOffs)
     self.lacksEngine = lacksEngine
+    self.holds = holds
     self.network = network
     self.outside = outside
+    self.ingresses = ingresses
     self.isShuttingDown = isShuttingDown
   }
 }

@@ -17,12 +17,18 @@ public struct Report: Hashable, Sendable {
   public var problems: [Problem]
   /// The results of pulling the images that stop-first updates wait for; sorted.
   public var images: [ImageReport]
+  /// The keys of the images whose pull or launch failed recently through a fault of the node; sorted.
+  public var refusedImages: [String] = []
+  /// As in `Observation.oneOffs`.
+  public var oneOffs: [TaskID] = []
   /// The container engine does not answer, so `tasks` may be out of date.
   public var lacksEngine: Bool
   /// Nil if the node has no part in the cluster network.
   public var network: NetworkReport?
   /// Nil if the node does not probe the outside, or has no result yet.
   public var outside: OutsideReport?
+  public var ingresses: [IngressReport] = []
+  public var holds = HoldReport()
   /// The machine shuts down, and asks to be drained.
   public var isShuttingDown = false
 

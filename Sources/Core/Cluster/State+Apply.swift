@@ -46,15 +46,19 @@ extension State {
 
   mutating func perform(_ proposal: Proposal, at index: Index) -> Outcome {
     switch proposal.intent {
-    case .deploy(let stack): deployWithSecrets(stack, at: index, time: proposal.wallClockMilliseconds)
+    case .deploy(let stack): deployWithCertificates(stack, at: index, time: proposal.wallClockMilliseconds)
     case .secret(let change): self.change(change, at: index, time: proposal.wallClockMilliseconds)
+    case .certificate(let name, let change):
+      self.change(certificate: name, change, at: index, time: proposal.wallClockMilliseconds)
     case .access(let change): self.change(change, at: index, time: proposal.wallClockMilliseconds)
     case .shutdown(let node, let isShuttingDown): setShutdown(node, isShuttingDown)
     case .remove(let stack): remove(stack: stack)
     case .scale(let service, let replicas): scale(service, to: replicas)
     case .rollBack(let service): rollBack(service)
     case .restart(let service): restart(service, at: index)
+    case .oneOff(let change): self.change(change, at: index)
     case .label(let change): self.change(change)
+    case .edit(let edit): perform(edit: edit, at: index, time: proposal.wallClockMilliseconds)
     case .promote(let database): promote(database)
     case .takeOver(let database, let node): takeOver(database, on: node)
     case .databaseChange(let database, let change): self.change(database: database, change, at: index)
@@ -75,6 +79,7 @@ extension State {
     case .cachePositions(let positions): acknowledge(positions)
     case .managers(let change): self.change(change, at: index)
     case .network(let change): self.change(change, at: index)
+    case .ingress(let stack, let change): self.change(ingress: stack, change, at: index)
     case .job(let name, let change):
       self.change(job: name, change, proposedAt: proposal.wallClockMilliseconds, at: index)
     case .managerStep(let step): take(step)
@@ -87,6 +92,7 @@ extension State {
   private mutating func record(_ proposal: Proposal, _ outcome: Outcome, at index: Index) {
     if case .cachePositions = proposal.intent { return }
     if case .network(.release) = proposal.intent { return }
+    if case .oneOff(.end) = proposal.intent { return }
     if case .job(_, let change) = proposal.intent, !change.isRequest { return }
     history.append(
       HistoryRecord(
@@ -100,7 +106,7 @@ extension Intent {
   /// Whether it may change tasks or the labels of their services.
   fileprivate var movesTasks: Bool {
     switch self {
-    case .deploy, .remove, .assign, .done, .failed, .job, .release: true
+    case .deploy, .edit, .remove, .assign, .done, .failed, .job, .release: true
     default: false
     }
   }

@@ -18,6 +18,7 @@ extension State: WireCodable {
       }
     }
     writer.repeated(7, tasks.values)
+    writer.repeated(120, oneOffs.values)
     writer.repeated(8, databases.values)
     writer.repeated(9, caches.values)
     writer.field(10, purges)
@@ -35,10 +36,13 @@ extension State: WireCodable {
     if recoveries > 0 { writer.field(16, recoveries) }
     writer.field(17, network)
     writer.entries(18, purgers) { $0.present(1, $1) }
+    writer.entries(105, ingresses) { $0.present(1, $1) }
     writer.repeated(19, volumeRecords.values)
     writer.entries(34, jobs) { $0.field(1, $1) }
     writer.entries(20, removedDatabases) { $0.present(1, $1) }
     writer.repeated(30, secrets.values)
+    writer.entries(130, objectLabels) { $0.present(1, $1) }
+    writer.repeated(110, certificates.values)
     writer.entries(40, registryLogins) { $0.present(1, $1) }
     if access != Access() { writer.field(64, access) }
     writer.entries(84, stackRecords) { $0.present(1, $1) }
@@ -61,6 +65,9 @@ extension State: WireCodable {
       case 7:
         let task = try reader.record(Task.self)
         tasks[task.id] = task
+      case 120:
+        let task = try reader.record(Task.self)
+        oneOffs[task.id] = task
       case 8:
         let database = try reader.record(Database.self)
         databases[database.specification.name] = database
@@ -76,14 +83,19 @@ extension State: WireCodable {
       case 16: recoveries = try reader.uint()
       case 64: access = try reader.record()
       case 84: try reader.entry(into: &stackRecords) { key throws(WireError) in try key.string() }
+      case 130: try reader.entry(into: &objectLabels) { key throws(WireError) in try key.string() }
       case 17: network = try reader.record()
       case 18: try reader.entry(into: &purgers) { key throws(WireError) in try key.string() }
+      case 105: try reader.entry(into: &ingresses) { key throws(WireError) in try key.string() }
       case 34: try reader.entry(into: &jobs) { key throws(WireError) in try key.record() }
       case 40: try reader.entry(into: &registryLogins) { key throws(WireError) in try key.string() }
       case 19:
         let record = try reader.record(VolumeRecord.self)
         volumeRecords[record.service] = record
       case 20: try reader.entry(into: &removedDatabases) { key throws(WireError) in try key.string() }
+      case 110:
+        let certificate = try reader.record(CertificateState.self)
+        certificates[certificate.name] = certificate
       case 30:
         let secret = try reader.record(StoredSecret.self)
         secrets[secret.id] = secret

@@ -19,6 +19,8 @@ public struct State: Hashable, Sendable {
   public internal(set) var stacks: [String] = []
   public internal(set) var services = SortedMap<ServiceName, ServiceState>()
   public internal(set) var tasks = SortedMap<TaskID, Task>()
+  /// See `OneOffChange`.
+  public internal(set) var oneOffs = SortedMap<TaskID, Task>()
   /// One for each service that is a job.
   public internal(set) var jobs = SortedMap<ServiceName, JobState>()
   var volumeRecords = SortedMap<ServiceName, VolumeRecord>()
@@ -29,10 +31,16 @@ public struct State: Hashable, Sendable {
   public internal(set) var databases = SortedMap<String, Database>()
   public internal(set) var removedDatabases = SortedMap<String, RemovedDatabase>()
   public internal(set) var secrets = SortedMap<SecretID, StoredSecret>()
+  /// By kind and name, such as `network public`.
+  var objectLabels = SortedMap<String, ObjectLabels>()
+  /// By `stack/name`.
+  public internal(set) var certificates = SortedMap<String, CertificateState>()
   public internal(set) var caches = SortedMap<String, Cache>()
   public internal(set) var purges = PurgeQueue()
   /// By stack.
   public internal(set) var purgers = SortedMap<String, Purger>()
+  /// By stack.
+  public internal(set) var ingresses = SortedMap<String, IngressState>()
   /// Nil until an operator enables it.
   public internal(set) var network: ClusterNetwork?
   public internal(set) var access = Access()

@@ -18,6 +18,8 @@ public struct ControllerInput: Sendable {
   public var now: Instant
   /// The leader's wall clock at `now`, in milliseconds since 1970; 0 if it is unknown. Only schedules depend on it.
   public var wallClockMilliseconds: Int64 = 0
+  /// When this manager last found a leader after it had known none for `nodeLostAfter`, or after its start.
+  public var leaderlessUntil: Instant?
   /// The leader's own node.
   public var leader = ""
   /// Whether the pass evaluates its assertions: see `Controllers.failedAssertion`.

@@ -18,6 +18,8 @@ public struct Controllers: Hashable, Sendable {
   /// Each cache's position when the wait for its second pass began.
   var cacheMarks = SortedMap<String, CacheMark>()
   var setbacks = Setbacks()
+  /// The `ControllerInput.leaderlessUntil` for which the log has an outage of every service that a job observes.
+  var recordedLeaderless: Instant?
   /// By database.
   var flapDampers = SortedMap<String, FlapDamper>()
   var outsideMoves = SortedMap<String, OutsideMoves>()
@@ -43,9 +45,11 @@ public struct Controllers: Hashable, Sendable {
     if pass.intents.isEmpty {
       decideDatabases(input, &pass)
       decideBackups(input, &pass)
+      decideIngresses(input, &pass)
       decideNetwork(input, &pass)
       decideServices(input, &pass)
       decideCaches(input, &pass)
+      decideCertificates(input, &pass)
       // Only a full pass has checked every condition. A node that joins or leaves must not reset other
       // timers.
       timers.forgetUnused()

@@ -12,6 +12,9 @@ enum Condition: Hashable, Comparable, Sendable {
   case notServing(TaskID)
   case failed(TaskID)
   case done(TaskID)
+  case jobTaskRunning(TaskID)
+  /// A node does not reach any task of a service that a job observes.
+  case unreached(ServiceName, from: String)
 
   /// The rollout is stalled at this number of updated places.
   case rolloutStalled(ServiceName, to: UInt64, updated: Int)
@@ -33,6 +36,15 @@ enum Condition: Hashable, Comparable, Sendable {
   case databaseSteady(database: String, epoch: UInt64)
   /// A restore has created a new database, which does not serve yet.
   case restoredCopyOpening(run: Index)
+
+  /// Another node is fitter than the holder.
+  case ingressMayMove(stack: String, generation: UInt64)
+  case ingressRequested(stack: String)
+  case ingressHandover(stack: String, generation: UInt64)
+  /// The former holder has no connections left.
+  case ingressIdle(stack: String)
+  case certificateDue(String)
+  case certificateOutdated(ServiceName)
 
   case cachesMoved
 }

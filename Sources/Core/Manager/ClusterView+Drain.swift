@@ -27,6 +27,7 @@ extension ClusterView {
       .init(name: name, stage: database.drainStage, hasSecondZone: database.specification.zones.count > 1)
     }
     input.orphans = orphans(on: node)
+    input.ingresses = ingressPlacements
     return input
   }
 

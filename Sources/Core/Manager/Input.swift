@@ -78,6 +78,8 @@ extension Manager {
     case managers(joined: [ManagerMember], removed: [NodeID])
     /// The committed state, just confirmed, lets this node serve the database: see `PrimaryFence`.
     case renewLease(database: String)
+    /// The node's state was just confirmed, so its part in the ingresses is current: see `IngressFence`.
+    case renewIngressLease
     /// The view has changed.
     case changed
     /// For the log of the process, and for monitoring.

@@ -28,6 +28,7 @@ extension Manager {
       controllerInput.wallClockMilliseconds =
         wallClockMilliseconds + Int64((now - wallClockReadAt).milliseconds)
     }
+    controllerInput.leaderlessUntil = contact.leaderlessUntil
     controllerInput.leader = configuration.node.name
     controllerInput.checksAssertions = configuration.checksAssertions
     let intents = leading?.controllers.decide(controllerInput) ?? []

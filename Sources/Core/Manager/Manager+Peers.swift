@@ -92,6 +92,7 @@ extension Manager {
         return
       }
       changes.isViewNew = true
+      if known.holds != report.holds { changes.needsPass = true }
       // Cache positions need no extra pass: the controllers commit them periodically.
       if !known.saysTheSame(as: report, butForCaches: true) { changes.hasChanges = true }
     } else {

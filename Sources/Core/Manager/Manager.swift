@@ -218,7 +218,11 @@ public struct Manager: Sendable {
     guard raft.isCurrent else { return }
     if raft.leader != nil {
       if isAway(at: now) || !contact.hasBeenCurrent { contact.returnedAt = now }
+      if !contact.hasBeenCurrent || now - contact.confirmedAt >= configuration.control.nodeLostAfter {
+        contact.leaderlessUntil = now
+      }
       contact.confirmedAt = now
+      contact.lapse.confirm(at: now)
     }
     // The entry that made the state current may have changed nothing, and earlier observations are still
     // unprocessed.
@@ -230,6 +234,7 @@ public struct Manager: Sendable {
   private mutating func renewLeases(at now: Instant, into effects: inout [Effect]) {
     guard now >= contact.nextLeaseRenewal, raft.isCurrent, raft.leader != nil else { return }
     contact.nextLeaseRenewal = now + PrimaryFence.renewalInterval
+    if !state.ingresses.isEmpty { effects.append(.renewIngressLease) }
     for (name, database) in state.databases where database.mayServe(on: configuration.node.name) {
       effects.append(.renewLease(database: name))
     }
@@ -250,7 +255,12 @@ public struct Manager: Sendable {
     let wasAway = isAway(at: now) || hasJustReturned
     let isCatchingUp = wasAway || !raft.isCurrent
     let actions = reconciler.reconcile(
-      state, others: others, wasAway: wasAway, isCatchingUp: isCatchingUp, at: now)
+      state, others: others, wasAway: wasAway, isCatchingUp: isCatchingUp,
+      mayBeStale: contact.lapse.isRecent(at: now), at: now)
     for (id, action) in actions { effects.append(.perform(id, action)) }
+    if let events = reconciler.takeHoldNews() {
+      changes.needsPass = true
+      for event in events { effects.append(.event(event)) }
+    }
   }
 }

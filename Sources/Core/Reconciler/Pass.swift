@@ -7,9 +7,10 @@ package typealias ActionID = UInt64
 /// The inputs of one reconcile pass, besides the state. `Reconciler.reconcile` describes them.
 struct Pass {
   let others: [Report]
-  let facts: LocalFacts
+  var facts: LocalFacts
   let wasAway: Bool
   let isCatchingUp: Bool
+  let mayBeStale: Bool
   let now: Instant
 }
 
@@ -28,6 +29,8 @@ struct LocalFacts {
   var isBalancerDown = false
   /// The node's database servers.
   var databases: [DatabaseObservation] = []
+  var holds = HoldReport()
+  var outside: OutsideReport?
 }
 
 /// The actions that one pass starts, numbered across all resources.

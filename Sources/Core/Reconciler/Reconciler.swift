@@ -8,8 +8,12 @@ package import Raft
 /// Each resource is a `ResourceReconciler` in its own directory. This type holds them and forwards.
 package struct Reconciler: Sendable {
   private var network: NetworkReconciler
+  private var ingress: IngressReconciler
   private var services: ServiceReconciler
   private var databases: DatabaseReconciler
+  /// It starts no actions: the load balancer gets its plan with the driver settings.
+  private var holds: RequestHolds
+  private var hasHoldNews = false
   /// The manager reaches it directly on the purge path, which must not wake the other resources.
   package var caches: CacheReconciler
   /// Only reported: the leader acts on it.
@@ -24,8 +28,10 @@ package struct Reconciler: Sendable {
 
   package init(node: String, cluster: String) {
     network = NetworkReconciler(node: node)
+    ingress = IngressReconciler(node: node)
     services = ServiceReconciler(node: node, cluster: cluster)
     databases = DatabaseReconciler(node: node)
+    holds = RequestHolds(node: node)
     caches = CacheReconciler(node: node)
   }
 
@@ -42,17 +48,44 @@ package struct Reconciler: Sendable {
   /// - Parameters: - others: the reports of other nodes that were heard recently. - wasAway: whether this
   ///   node had lost touch with the leader before it learned of this state. - isCatchingUp: whether it is not
   ///   in touch, or again for a moment only, and may not know all that it has missed.
+  ///   - mayBeStale: see `LeaseLapse`.
   package mutating func reconcile(
-    _ state: State, others: [Report], wasAway: Bool, isCatchingUp: Bool, at now: Instant
+    _ state: State, others: [Report], wasAway: Bool, isCatchingUp: Bool, mayBeStale: Bool = false,
+    at now: Instant
   ) -> [(ActionID, Action)] {
-    let pass = Pass(others: others, facts: facts, wasAway: wasAway, isCatchingUp: isCatchingUp, now: now)
+    let pass = Pass(
+      others: others, facts: facts, wasAway: wasAway, isCatchingUp: isCatchingUp, mayBeStale: mayBeStale,
+      now: now)
     var batch = ActionBatch(nextID: nextID, nextPass: now + .seconds(1))
+    ingress.run(pass, state, into: &batch)
+    batch.nextPass = min(batch.nextPass, ingress.nextPass)
     network.run(pass, state, into: &batch)
     services.run(pass, state, into: &batch)
-    databases.run(pass, state, into: &batch)
+    runDatabases(pass, state, into: &batch)
     caches.run(pass, state, into: &batch)
     (nextID, nextPass) = (batch.nextID, batch.nextPass)
     return batch.actions
+  }
+
+  /// A planned stop waits for this node's own hold, and that follows the stop.
+  private mutating func runDatabases(_ pass: Pass, _ state: State, into batch: inout ActionBatch) {
+    let (plan, report) = (holds.plan, holds.report)
+    let balancing = pass.facts.isBalancerDown ? nil : services.balancing
+    var pass = pass
+    holds.update(pass, state, stops: report.stops, balancing: balancing)
+    (pass.facts.holds, pass.facts.outside) = (holds.report, outside)
+    databases.run(pass, state, into: &batch)
+    holds.update(pass, state, stops: databases.plannedStops.values.map(\.stop), balancing: balancing)
+    if holds.plan != plan || holds.report != report { hasHoldNews = true }
+    if !holds.report.isEmpty { batch.nextPass = min(batch.nextPass, pass.now + .milliseconds(100)) }
+  }
+
+  /// The events of planned stops; nil unless a stop or a hold has changed since the last call. After a change
+  /// the report and the driver settings are due at once.
+  package mutating func takeHoldNews() -> [ClusterEvent]? {
+    guard hasHoldNews else { return nil }
+    defer { (hasHoldNews, databases.events) = (false, []) }
+    return databases.events
   }
 
   /// The next actions on the caches alone.
@@ -80,6 +113,7 @@ package struct Reconciler: Sendable {
       return Ending()
     }
     if let ending = network.finish(id, result, at: now) { return ending }
+    if let ending = ingress.finish(id, result, at: now) { return ending }
     if let ending = services.finish(id, result, at: now) { return ending }
     if let ending = databases.finish(id, result, at: now) { return ending }
     return Ending()
@@ -91,6 +125,7 @@ package struct Reconciler: Sendable {
       defer { outside = result }
       return outside != result
     }
+    if case .hold(let seen) = observation { return holds.take(seen) }
     if case .shutdown = observation {
       defer { isShuttingDown = true }
       return !isShuttingDown
@@ -98,6 +133,7 @@ package struct Reconciler: Sendable {
     // Each observation belongs to one resource; the others answer false.
     return caches.take(observation, at: now)
       || network.take(observation, at: now)
+      || ingress.take(observation, at: now)
       || services.take(observation, at: now)
       || databases.take(observation, at: now)
   }
@@ -109,7 +145,9 @@ package struct Reconciler: Sendable {
     databases.contribute(to: &report, &problems, state, facts)
     services.contribute(to: &report, &problems, state, facts)
     network.contribute(to: &report, &problems, state, facts)
+    ingress.contribute(to: &report, &problems, state, facts)
     if state.featureLevel >= .passesOverUnknownFields { report.outside = outside }
+    report.holds = holds.report
     report.isShuttingDown = isShuttingDown && state.featureLevel >= .drainsAtShutdown
     report.problems = problems.all(on: report.description.name)
   }
@@ -124,6 +162,7 @@ package struct Reconciler: Sendable {
   package mutating func changedDriverSettings(_ state: State) -> DriverSettings? {
     var settings = DriverSettings()
     databases.configure(&settings, state)
+    settings.hold = holds.plan
     settings.dataPath = network.network.dataPathTargets
     settings.caches = caches.serviceCaches(state, containers: services.containers)
     guard settings != driverSettings else { return nil }
@@ -146,6 +185,7 @@ extension Action {
     case .backups: RetryKey(target: .backups, word: "plan")
     case .cache(let action): Self.retryKey(ofCache: action.cache)
     case .network(let plan): Self.retryKey(ofNetwork: plan)
+    case .ingress: RetryKey(target: .ingress, word: "plan")
     }
   }
 }

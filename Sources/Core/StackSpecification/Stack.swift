@@ -11,8 +11,11 @@ public struct Stack: Hashable, Codable, Sendable {
   public var databases: [DatabaseSpecification]
   public var images: StackImages?
   public var purger: Purger?
+  public var ingress: Ingress?
   /// The secrets and configs that the file defines, sorted; nil if there are none.
   public var secrets: [SecretDefinition]?
+  /// Sorted by name; nil if there are none.
+  public var certificates: [CertificateSpecification]?
 }
 
 extension Stack {

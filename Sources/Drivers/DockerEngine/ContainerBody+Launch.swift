@@ -27,7 +27,7 @@ extension TaskLaunch {
   /// The names that resolve to the task on its networks: those of Swarm, and the task's own hostname.
   var aliases: [String] {
     // Aliases would hide the service address from the node's other tasks.
-    guard network?.isTransitional != false else { return [] }
+    guard network?.isTransitional != false, !task.isOneOff else { return [] }
     let service = task.service
     let names = [service.service, "\(service.stack)_\(service.service)", "tasks.\(service.service)"]
     return names + (template.hostname.map { names.contains($0) ? [] : [$0] } ?? [])

@@ -1,25 +1,31 @@
-internal import Cluster
+package import Cluster
 
 extension DockerEngine {
   /// Docker gives a container the default route of the network whose name sorts first.
-  static let clusterNetwork = "0-tercet"
+  package static let clusterNetwork = "0-tercet"
   private static let settingsLabel = "tercet.network"
 
   /// Makes the node's bridge if the task is on the cluster network, and returns the launch with only those
   /// node-local networks that the container joins besides.
   func preparingNetworks(of launch: TaskLaunch) async throws -> TaskLaunch {
     guard let interface = launch.network else { return launch }
-    try await flights.run("cluster network") { [self] in try await ensureBridge(interface) }
+    try await prepareBridge(for: interface)
     guard !interface.isTransitional else { return launch }
     var prepared = launch
     prepared.networks = []
     for name in launch.networks {
-      guard let local = try await network(named: name), local.name == name, local.isJoinedByTasks else {
-        continue
-      }
-      prepared.networks.append(name)
+      if try await isOperatorsNetwork(name) { prepared.networks.append(name) }
     }
     return prepared
+  }
+
+  package func prepareBridge(for interface: TaskInterface) async throws {
+    try await flights.run("cluster network") { [self] in try await ensureBridge(interface) }
+  }
+
+  /// Whether the engine has a network of this name that `NetworkSummary.isJoinedByTasks`.
+  package func isOperatorsNetwork(_ name: String) async throws -> Bool {
+    try await network(named: name).map { $0.name == name && $0.isJoinedByTasks } ?? false
   }
 
   private func network(named name: String) async throws -> NetworkSummary? {
@@ -72,8 +78,21 @@ extension ContainerBody {
     guard launch.networks.isEmpty, launch.template.nameServers.isEmpty,
       (hostConfig.searchDomains ?? []).isEmpty, (hostConfig.resolverOptions ?? []).isEmpty,
       !hostConfig.mounts.contains(where: { [file, "/etc"].contains($0.target) })
-    else { return }
+    else { return keepNdotsFromDocker() }
     hostConfig.mounts.append(
       MountBody(type: "bind", source: ClusterNetwork.resolverFile, target: file, isReadOnly: true))
+  }
+
+  /// With any `ndots` option, the node's included, Docker's resolver forwards no name without a dot. Options of
+  /// the container's own replace the node's. The GNU C library also reads `ndots` from the environment.
+  private mutating func keepNdotsFromDocker() {
+    let options = hostConfig.resolverOptions ?? []
+    let others = options.filter { !$0.hasPrefix("ndots:") }
+    // Two attempts are the default.
+    hostConfig.resolverOptions = others.isEmpty ? ["attempts:2"] : others
+    guard let ndots = options.last(where: { $0.hasPrefix("ndots:") }),
+      !environment.contains(where: { $0.hasPrefix("RES_OPTIONS=") })
+    else { return }
+    environment.append("RES_OPTIONS=\(ndots)")
   }
 }

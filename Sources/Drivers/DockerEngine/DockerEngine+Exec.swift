@@ -32,7 +32,10 @@ package struct ExecCommand: Encodable, Sendable {
 
 /// The input side of a running command.
 package struct ExecProcess: Sendable {
-  package let id: String
+  package typealias Stream = LogLine.Stream
+
+  /// `/exec/ID` or `/containers/ID`.
+  fileprivate let path: String
   fileprivate let channel: any Channel
   fileprivate let client: EngineClient
 
@@ -43,7 +46,7 @@ package struct ExecProcess: Sendable {
 
   package func resize(rows: Int, columns: Int) async throws {
     let request = EngineRequest(
-      .post, "/exec/\(id)/resize", query: ["h": "\(rows)", "w": "\(columns)"], what: "resize the terminal")
+      .post, "\(path)/resize", query: ["h": "\(rows)", "w": "\(columns)"], what: "resize the terminal")
     try await client.send(request).accept()
   }
 }
@@ -64,30 +67,41 @@ extension DockerEngine {
     else { throw DockerError.refused(what: what, status: 404, reason: "the container does not exist") }
     let create = try EngineRequest(.post, "/containers/\(container.id)/exec", what: what).body(command)
     let id = try await client.send(create).decode(ExecCreated.self).id
+    let body = #"{"Detach":false,"Tty":\#(command.hasTerminal)}"#
+    try await relay(
+      "/exec/\(percentEncoded(id))", "start", body: body, hasTerminal: command.hasTerminal, what: what,
+      started: started, output: output)
+    while true {
+      let state = try await client.send(EngineRequest(.get, "/exec/\(id)/json", what: what)).decode(
+        ExecState.self)
+      if state.isRunning != true, let code = state.exitCode { return code }
+      try await sleep(.milliseconds(50))
+    }
+  }
+
+  /// Connects to the streams of a command or a container, and passes its output on until it ends.
+  func relay(
+    _ path: String, _ operation: String, body: String = "", hasTerminal: Bool, what: String,
+    started: (ExecProcess) async throws -> Void, output: (LogLine.Stream, ByteBuffer) async throws -> Void
+  ) async throws {
     let connection = try await connect()
     try await connection.executeThenClose { inbound, outbound in
-      try await outbound.write(Self.startRequest(id, hasTerminal: command.hasTerminal))
+      try await outbound.write(Self.upgradeRequest("\(path)/\(operation)", body: body))
       var chunks = inbound.makeAsyncIterator()
       var next: ByteBuffer? = try await Self.bytesAfterHead(&chunks, what: what)
-      try await started(ExecProcess(id: id, channel: connection.channel, client: client))
+      try await started(ExecProcess(path: path, channel: connection.channel, client: client))
       var frames = LogFrames()
       while let chunk = next {
-        if command.hasTerminal {
+        if hasTerminal {
           if chunk.readableBytes > 0 { try await output(.output, chunk) }
         } else {
           for frame in try frames.frames(in: chunk.readableBytesView) {
             try await output(frame.stream, ByteBuffer(bytes: frame.bytes))
           }
         }
-        // A command that ends with unread input resets the connection. The engine tells below how it ended.
+        // A command that ends with unread input resets the connection. The caller asks how it ended.
         do { next = try await chunks.next() } catch is IOError { next = nil }
       }
-    }
-    while true {
-      let state = try await client.send(EngineRequest(.get, "/exec/\(id)/json", what: what)).decode(
-        ExecState.self)
-      if state.isRunning != true, let code = state.exitCode { return code }
-      try await sleep(.milliseconds(50))
     }
   }
 
@@ -101,10 +115,9 @@ extension DockerEngine {
     }
   }
 
-  private static func startRequest(_ id: String, hasTerminal: Bool) -> ByteBuffer {
-    let body = #"{"Detach":false,"Tty":\#(hasTerminal)}"#
+  private static func upgradeRequest(_ target: String, body: String) -> ByteBuffer {
     let head = [
-      "POST /exec/\(percentEncoded(id))/start HTTP/1.1", "Host: docker", "Connection: Upgrade",
+      "POST \(target) HTTP/1.1", "Host: docker", "Connection: Upgrade",
       "Upgrade: tcp",
       "Content-Type: application/json", "Content-Length: \(body.utf8.count)",
     ]

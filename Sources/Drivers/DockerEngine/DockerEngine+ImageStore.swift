@@ -4,6 +4,7 @@ internal import Logging
 package import NIOCore
 package import Raft
 internal import Support
+internal import Synchronization
 
 /// An image that Tercet fetched or that a service uses.
 package struct StoredImage: Sendable {
@@ -67,6 +68,7 @@ extension DockerEngine {
       }
     }
     try answer.accept()
+    hasNewImages.withLock { $0 = true }
     guard let loaded = try await image(name) else {
       throw DockerError.refused(what: what, status: 404, reason: "the archive holds no image of that name")
     }
@@ -101,6 +103,8 @@ extension DockerEngine {
   ) async throws -> [StoredImage] {
     let entries = await ledger.entries
     guard !entries.isEmpty else { return [] }
+    // Releases the others. Pruning goes on if a full disk keeps an image from being protected.
+    try? await retainImages(retained.map(\.image))
     let stored = try await storedImages(retained: retained)
     await ledger.update(
       used: stored.filter(\.isUsed).map(\.details.id),
@@ -122,7 +126,7 @@ extension DockerEngine {
   private func remove(_ image: ImageDetails) async throws -> Bool {
     // The engine removes an image by its ID only if it has one name at most. In the containerd store one digest
     // stands for all pulls of it, under any tag.
-    let names = image.tags + image.digests
+    let names = image.retentionTags + image.tags + image.digests
     for reference in (names.count > 1 || image.hasManifestID ? names : []) + [image.id] {
       // A push may have moved the tag to another image.
       guard try await self.image(reference)?.id == image.id else { continue }

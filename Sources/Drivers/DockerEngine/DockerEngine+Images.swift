@@ -3,6 +3,7 @@ internal import Foundation
 internal import Logging
 internal import NIOCore
 package import Raft
+internal import Synchronization
 
 // MARK: Getting the image of a task
 
@@ -13,7 +14,7 @@ extension DockerEngine {
       _ = try await ensureImage(image)
       return .done
     } catch {
-      return .failed("\(error)")
+      return (error as? DockerError)?.isFaultOfNode == true ? .refused("\(error)") : .failed("\(error)")
     }
   }
 
@@ -34,10 +35,28 @@ extension DockerEngine {
     }
     let reference = request.reference
     if try await image(reference) == nil {
-      try await flights.run("image \(reference)") { [self] in try await pull(reference, login: request.login)
+      try await flights.run("image \(reference)") { [self] in
+        try await retrying(after: pullPauses, while: { $0.isTransient }) {
+          try await self.pull(reference, login: request.login)
+        }
       }
     }
     return reference
+  }
+
+  /// Repeats a request to a registry once after each pause.
+  private func retrying<Value>(
+    after pauses: [Duration], while mayPass: (DockerError) -> Bool, _ attempt: () async throws -> Value
+  ) async throws -> Value {
+    for pause in pauses {
+      do {
+        return try await attempt()
+      } catch let error as DockerError where mayPass(error) {
+        logger.info("a registry has failed; retrying", metadata: ["reason": "\(error)"])
+        try await sleep(pause)
+      }
+    }
+    return try await attempt()
   }
 
   /// Nil if the node goes by the name alone: it was not asked at the deployment, and each node has its own build.
@@ -74,6 +93,7 @@ extension DockerEngine {
       }
       guard answer.isSuccess else { throw Self.refusal(image, answer.reason, login) }
     }
+    hasNewImages.withLock { $0 = true }
     if let pulled = try await self.image(image) {
       await ledger.record(pulled.id, name: image, isNew: !before.contains(pulled.id), isPushed: false)
     }
@@ -85,17 +105,27 @@ extension DockerEngine {
   package func registryDigest(of image: String, login: RegistryLogin?, within limit: Duration) async throws
     -> String
   {
-    try await withDeadline(limit, what: "ask the registry for \(image)") { [self] in
-      try await authenticated(for: image, login: login) { header in
-        var request = EngineRequest(
-          .get, "/distribution/\(percentEncoded(Self.withTag(image)))/json",
-          what: "ask the registry for \(image)"
-        ).timeout(limit + .seconds(1))
-        request.headers = header
-        let answer = try await client.send(request)
-        guard answer.isSuccess else { throw Self.refusal(image, answer.reason, login) }
-        return try answer.decode(DistributionAnswer.self).descriptor.digest
+    // Without an answer, a deploy would keep the earlier build of the tag.
+    let pauses = pullPauses.map { _ in Duration.milliseconds(1_250) }
+    return try await withDeadline(limit, what: "ask the registry for \(image)") { [self] in
+      try await retrying(after: pauses, while: { $0.isRegistryBusy }) {
+        try await self.askRegistry(for: image, login: login, within: limit)
       }
+    }
+  }
+
+  private func askRegistry(for image: String, login: RegistryLogin?, within limit: Duration) async throws
+    -> String
+  {
+    try await authenticated(for: image, login: login) { header in
+      var request = EngineRequest(
+        .get, "/distribution/\(percentEncoded(Self.withTag(image)))/json",
+        what: "ask the registry for \(image)"
+      ).timeout(limit + .seconds(1))
+      request.headers = header
+      let answer = try await client.send(request)
+      guard answer.isSuccess else { throw Self.refusal(image, answer.reason, login) }
+      return try answer.decode(DistributionAnswer.self).descriptor.digest
     }
   }
 

@@ -67,18 +67,35 @@ extension DockerEngine {
     let labels = query.scope.labels
     try await withThrowingTaskGroup(of: Void.self) { group in
       var known: Set<String> = []
+      var knownTasks: Set<TaskID> = []
       while true {
         // A container has no log while it is being created or removed.
         for container in try await containers(labels: labels)
         where !["created", "removing", "dead"].contains(container.state)
           && known.insert(container.id).inserted
         {
+          guard let task = Labels.taskID(container.labels[Labels.task]) else { continue }
+          knownTasks.insert(task)
           group.addTask { [self] in
-            guard let details = try await details(of: container.id) else { return }
-            try await read(details, query.span) { line in
-              if let line = LogLine(line, container.labels) { try await deliver(line) }
+            do {
+              guard let details = try await details(of: container.id) else {
+                return try await replay(task, query, deliver)
+              }
+              try await read(details, query.span) { line in
+                if let line = LogLine(line, container.labels) { try await deliver(line) }
+              }
+            } catch DockerError.refused(_, let status, _) where status == 404 || status == 409 {
+              // It was removed since the listing.
+              try await replay(task, query, deliver)
             }
           }
+        }
+        for record in await endedTasks()
+        where query.scope.contains(record) && !record.container.isEmpty
+          && knownTasks.insert(record.task).inserted
+        {
+          known.insert(record.container)
+          try await replay(record.task, query, deliver)
         }
         if case .task = query.scope { break }
         guard query.follows else { break }
@@ -88,7 +105,21 @@ extension DockerEngine {
     }
   }
 
-  private func read(
+  /// Delivers the archived lines of a task whose container is gone.
+  private func replay(_ task: TaskID, _ query: LogQuery, _ deliver: (LogLine) async throws -> Void)
+    async throws
+  {
+    guard let archive, let record = await archive.records[task] else { return }
+    for line in await archive.lines(of: task).suffix(query.tail ?? .max)
+    where line.nanoseconds >= query.sinceNanoseconds ?? .min {
+      try await deliver(
+        LogLine(
+          task: task, service: record.name, slot: record.slot, stream: line.stream,
+          nanoseconds: line.nanoseconds, text: line.text))
+    }
+  }
+
+  func read(
     _ container: ContainerDetails, _ span: LogSpan, _ deliver: (LogLines.Line) async throws -> Void
   ) async throws {
     let body = try await client.stream(request(container, span))
@@ -132,7 +163,7 @@ extension DockerEngine {
 }
 
 /// The range of a container's log to read.
-private struct LogSpan {
+struct LogSpan {
   var tail: Int?
   var sinceNanoseconds: Int64?
   var follows = false
@@ -143,6 +174,14 @@ extension LogQuery {
 }
 
 extension LogQuery.Scope {
+  fileprivate func contains(_ record: TaskRecord) -> Bool {
+    switch self {
+    case .task(let task): record.task == task
+    case .service(let name): record.name == name
+    case .stack(let stack): record.name.stack == stack
+    }
+  }
+
   fileprivate var labels: [String: String] {
     switch self {
     case .task(let task): [Labels.task: task.description]

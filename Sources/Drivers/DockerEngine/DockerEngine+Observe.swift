@@ -18,13 +18,14 @@ extension DockerEngine {
       task: task, name: String(details.name.drop { $0 == "/" }), container: details.id,
       condition: try await condition(details), health: details.health)
     observation.startedMilliseconds = Timestamp.milliseconds(details.state.startedAt) ?? 0
+    if observation.hasExited { await archiveExit(of: details, observation.condition) }
     if observation.condition == .running {
       observation.address = details.networkSettings?.address(in: details.hostConfig?.networkMode)
     }
     return observation
   }
 
-  private func condition(_ details: ContainerDetails) async throws -> ContainerObservation.Condition {
+  func condition(_ details: ContainerDetails) async throws -> ContainerObservation.Condition {
     let state = details.state
     switch state.status {
     case "created": return .created
@@ -42,22 +43,23 @@ extension DockerEngine {
   /// Why a container ended: its exit code, what killed it, and its last lines of output.
   private func message(_ details: ContainerDetails) async -> String {
     let state = details.state
-    let environment = (details.config.environment ?? []).compactMap { line in
-      line.firstIndex(of: "=").map { Setting(String(line[..<$0]), String(line[line.index(after: $0)...])) }
-    }
-    let redaction = Redaction(environment)
-    let causes = [state.isOutOfMemory ? "out of memory" : "", redaction.apply(to: state.error)]
+    let causes = [state.isOutOfMemory ? "out of memory" : "", details.redaction.apply(to: state.error)]
     var output = ""
     // Output that cannot be read or masked is omitted; the exit code is still reported.
-    if state.exitCode != 0 || state.isOutOfMemory, let files = secrets.contents(mountedBy: details),
-      let lines = try? await lastLines(of: details, count: 2)
-    {
-      let text = redaction.apply(to: lines.joined(separator: " | "))
-      output = Redaction.mask(String(text.prefix(4 * Self.maximumMessage)), contents: files)
+    if state.exitCode != 0 || state.isOutOfMemory, let lines = try? await lastLines(of: details, count: 2) {
+      output = masked(lines.joined(separator: " | "), of: details) ?? ""
     }
     let message = ContainerObservation.exitMessage(
       code: state.exitCode, causes: causes.filter { !$0.isEmpty }, output: output)
     return String(message.prefix(Self.maximumMessage))
+  }
+
+  /// The start of a container's output without its secrets; nil if its secret files are gone.
+  func masked(_ output: String, of details: ContainerDetails) -> String? {
+    secrets.contents(mountedBy: details).map { files in
+      let text = details.redaction.apply(to: output).prefix(4 * Self.maximumMessage)
+      return Redaction.mask(String(text), contents: files)
+    }
   }
 }
 
@@ -90,6 +92,13 @@ extension DockerEngine {
 }
 
 extension ContainerDetails {
+  fileprivate var redaction: Redaction {
+    let environment: [Setting] = (config.environment ?? []).compactMap { line in
+      line.firstIndex(of: "=").map { Setting(String(line[..<$0]), String(line[line.index(after: $0)...])) }
+    }
+    return Redaction(environment)
+  }
+
   fileprivate var health: ContainerObservation.Health {
     switch state.health?.status {
     case "starting": .starting

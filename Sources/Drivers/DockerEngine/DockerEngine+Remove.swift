@@ -13,9 +13,14 @@ extension DockerEngine {
     -> ActionResult
   {
     do {
+      await archive?.forgetStart(of: task)
       for container in try await containers(labels: [Labels.task: task.description]) {
-        try await stop(container, named: containerName, grace: stopGracePeriod)
+        await archive?.beginStop(of: container.id)
+        let before = try await stop(container, named: containerName, grace: stopGracePeriod)
+        await archiveEnd(of: container.id, beforeStop: before)
         try await remove(container, named: containerName)
+        // The watch may have seen the exit meanwhile.
+        await archive?.forgetStart(of: task)
       }
       secrets.remove(task)
       try await removeOrphanedSecrets()
@@ -25,18 +30,21 @@ extension DockerEngine {
     }
   }
 
-  private func stop(_ container: ContainerSummary, named name: String, grace: Duration) async throws {
-    guard ["running", "restarting"].contains(container.state) else { return }
-    let own = try await details(of: container.id)?.config.stopTimeoutSeconds ?? 0
-    let grace = max(grace, .seconds(own))
+  /// - Returns: the container as it was before; nil if it did not run.
+  func stop(_ container: ContainerSummary, named name: String, grace: Duration) async throws
+    -> ContainerDetails?
+  {
+    guard ["running", "restarting"].contains(container.state) else { return nil }
+    let before = try await details(of: container.id)
+    let grace = max(grace, .seconds(before?.config.stopTimeoutSeconds ?? 0))
     let request = EngineRequest(
       .post, "/containers/\(container.id)/stop", query: ["t": String(grace.wholeSeconds)],
       what: "stop the container \(name)"
     ).timeout(grace + .seconds(10))
-    try await client.send(request).accept(304, 404)
+    return try await client.send(request).accept(304, 404).isSuccess ? before : nil
   }
 
-  private func remove(_ container: ContainerSummary, named name: String) async throws {
+  func remove(_ container: ContainerSummary, named name: String) async throws {
     let request = EngineRequest(
       .delete, "/containers/\(container.id)", query: ["v": "true", "force": "true"],
       what: "remove the container \(name)")

@@ -4,19 +4,21 @@ internal import Raft
 extension DockerEngine {
   /// Creating a container fills new volumes from the image, and a busy disk after a reboot delays a start.
   /// Disconnecting too early would leave a volume half filled.
-  private static let launchLimit = Duration.seconds(300)
+  static let launchLimit = Duration.seconds(300)
 
   /// Creates and starts a task's container with its image, networks and volumes, reusing any that exist. A
   /// container of the task that has exited is left alone, because a task runs only once.
   ///
   /// - Returns: on failure, a message with the task's environment redacted. Nothing is rolled back; the next
-  ///   attempt resumes from there.
+  ///   attempt resumes from there. It is `refused` if another node may succeed.
   public func perform(runTask launch: TaskLaunch) async -> ActionResult {
     do {
       try await runThroughRestart(launch)
       return .done
     } catch {
-      return .failed(Redaction(launch.template.environment).apply(to: "\(error)"))
+      let message = Redaction(launch.template.environment).apply(to: "\(error)")
+      if !(error is CancellationError) { await archiveFailure(of: launch, message) }
+      return (error as? DockerError)?.isFaultOfNode == true ? .refused(message) : .failed(message)
     }
   }
 
@@ -46,6 +48,8 @@ extension DockerEngine {
       // The container is being removed by hand; the task gets a new one.
       try await waitUntilGone(container.id, named: name)
     }
+    // The watch reports such a task as ended.
+    guard await archive?.hasStarted(launch.task.id) != true else { return }
     var launch = launch
     launch.template.image = try await ensureImage(launch.imageRequest)
     try await keepingNetworks(of: launch.task.service.stack) { [launch] in
@@ -77,6 +81,11 @@ extension DockerEngine {
       Labels.taskID(container.label(Labels.task)) == launch.task.id
     else { throw DockerError.nameTaken(container: name) }
     guard container.state.status == "created" else { return }
+    if launch.startsOnce { try await archive?.markStarted(launch.task, container: container.id) }
+    try await connectAndStart(container, named: name, launch)
+  }
+
+  func connectAndStart(_ container: ContainerDetails, named name: String, _ launch: TaskLaunch) async throws {
     let connected = container.networkSettings?.networks ?? [:]
     for network in launch.networks where !connected.keys.contains(network) {
       try await ensureNetwork(network, launch)
@@ -99,7 +108,7 @@ extension DockerEngine {
 
   // MARK: Networks
 
-  private func ensureNetwork(_ network: String, _ launch: TaskLaunch) async throws {
+  func ensureNetwork(_ network: String, _ launch: TaskLaunch) async throws {
     try await flights.run("network \(network)") { [client] in
       let inspect = EngineRequest(
         .get, "/networks/\(percentEncoded(network))", what: "inspect the network \(network)")

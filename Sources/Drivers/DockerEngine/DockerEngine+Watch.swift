@@ -65,18 +65,19 @@ extension DockerEngine {
           await inventory.invalidate(nil)
           wake.yield()
           do {
+            try await removeAbandonedOneOffs()
             try await sweepNetworks()
           } catch {
             // Nothing depends on it, and the next sweep retries.
-            logger.debug("unused networks stay for now", metadata: ["reason": "\(error)"])
+            logger.debug("unused networks and containers stay for now", metadata: ["reason": "\(error)"])
           }
         }
       }
       group.addTask {
-        if let first = try await inventory.refreshed() { report(first) }
+        for first in try await inventory.refreshed() { report(first) }
         for await _ in wakes {
           try await sleep(Self.debounce)
-          if let changed = try await inventory.refreshed() { report(changed) }
+          for changed in try await inventory.refreshed() { report(changed) }
         }
       }
       defer { group.cancelAll() }
@@ -109,6 +110,7 @@ actor Inventory {
   private let engine: DockerEngine
   private var seen: [String: Seen] = [:]
   private var reported: [ContainerObservation]?
+  private var reportedOneOffs: [TaskID] = []
   private var staleContainers: Set<String> = []
   private var isAllStale = false
 
@@ -121,13 +123,17 @@ actor Inventory {
     if let container { staleContainers.insert(container) } else { isAllStale = true }
   }
 
-  /// Nil when nothing changed since the last time.
-  func refreshed() async throws -> Observation? {
+  /// Empty when nothing changed since the last time.
+  func refreshed() async throws -> [Observation] {
     let (stale, all) = (staleContainers, isAllStale)
     (staleContainers, isAllStale) = ([], false)
     var next: [String: Seen] = [:]
     var unknown: [(ContainerSummary, TaskID)] = []
-    for summary in try await engine.containers() {
+    // Read before the listing: a task is marked after its container was created, so one that the listing lacks
+    // was removed.
+    let started = await engine.archive?.lastObservations ?? []
+    let listed = try await engine.containers(matching: ["\(Labels.cluster)=\(engine.cluster)"])
+    for summary in listed where summary.isOfTask {
       guard let task = Labels.taskID(summary.labels[Labels.task]) else { continue }
       if let known = seen[summary.id], known.condition == summary.condition, !stale.contains(summary.id),
         !all || summary.state == "exited" && !known.isGuessed
@@ -145,12 +151,15 @@ actor Inventory {
       for try await (id, seen) in group { next[id] = seen }
     }
     seen = next
-    let observations = next.values.map(\.observation).sorted {
-      ($0.task, $0.container) < ($1.task, $1.container)
-    }
-    guard observations != reported else { return nil }
-    reported = observations
-    return .containers(observations)
+    let present = next.values.map(\.observation)
+    let removed = started.filter { last in !present.contains { $0.task == last.task } }
+    let observations = (present + removed).sorted { ($0.task, $0.container) < ($1.task, $1.container) }
+    let oneOffs = engine.oneOffs(among: listed)
+    var changes: [Observation] = []
+    if oneOffs != reportedOneOffs { changes.append(.oneOffs(oneOffs)) }
+    if observations != reported { changes.append(.containers(observations)) }
+    (reported, reportedOneOffs) = (observations, oneOffs)
+    return changes
   }
 
   /// Nil when the container is gone.

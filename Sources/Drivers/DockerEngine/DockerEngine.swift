@@ -18,6 +18,12 @@ public final class DockerEngine: Sendable {
   let credentials: RegistryCredentials
   let secrets: SecretDirectory
   let ledger: ImageLedger
+  let archive: TaskArchive?
+  let pullPauses: [Duration]
+  /// The one-off containers that this process runs for a client.
+  let oneOffSessions = Mutex<Set<TaskID>>([])
+  /// An image has arrived since `retainImages` last began.
+  let hasNewImages = Mutex(false)
   /// The path of the Swarm API's socket, once this process serves it.
   let swarmSocket = Mutex<String?>(nil)
 
@@ -27,9 +33,13 @@ public final class DockerEngine: Sendable {
   ///   - node: this node's name.
   ///   - credentialsFile: Docker's own `config.json`, read anew for each pull; it need not exist.
   ///   - imagesFile: where the images that this driver fetches are listed, so that they can be pruned after a restart.
+  ///   - tasks: where ended tasks and single starts are recorded, and a lasting secret of the node that
+  ///     encrypts them; nil records none.
+  ///   - retriesPulls: whether a pull waits up to 15 s for a registry that fails.
   public init(
     socket: String, cluster: String, node: String, logger: Logger,
-    credentialsFile: String = "/root/.docker/config.json", imagesFile: String? = nil
+    credentialsFile: String = "/root/.docker/config.json", imagesFile: String? = nil,
+    tasks: (directory: String, secret: String)? = nil, retriesPulls: Bool = false
   ) {
     client = EngineClient(socket: socket)
     self.cluster = cluster
@@ -38,6 +48,8 @@ public final class DockerEngine: Sendable {
     secrets = SecretDirectory(root: "/run/tercet/secrets-\(cluster)-\(node)")
     credentials = RegistryCredentials(file: credentialsFile)
     ledger = ImageLedger(file: imagesFile, logger: logger)
+    archive = tasks.map { TaskArchive(directory: $0.directory, secret: $0.secret, logger: logger) }
+    pullPauses = retriesPulls ? [.seconds(1), .seconds(2), .seconds(4), .seconds(8)] : []
   }
 
   /// Closes all connections. Must be called once, after everything else has ended.
@@ -56,13 +68,17 @@ public final class DockerEngine: Sendable {
     return answer.status == 404 ? nil : try answer.decode(ContainerDetails.self)
   }
 
-  /// All containers of the cluster with the given labels, running or not. Manual copies are excluded.
+  /// The containers of the cluster's tasks with the given labels, running or not. Manual copies are excluded.
   package func containers(labels: [String: String] = [:]) async throws -> [ContainerSummary] {
     let desired = labels.merging([Labels.cluster: cluster]) { own, _ in own }
-    let filter = filters(["label": desired.map { "\($0.key)=\($0.value)" }.sorted()])
+    return try await containers(matching: desired.map { "\($0.key)=\($0.value)" }).filter(\.isOfTask)
+  }
+
+  /// - Parameter labels: each `NAME` or `NAME=value`.
+  func containers(matching labels: [String]) async throws -> [ContainerSummary] {
+    let filter = filters(["label": labels.sorted()])
     let request = EngineRequest(
       .get, "/containers/json", query: ["all": "true", "filters": filter], what: "list containers")
     return try await client.send(request).decode([ContainerSummary].self)
-      .filter { $0.names.contains("/" + Labels.containerName($0.labels)) }
   }
 }

@@ -20,6 +20,7 @@ public enum DockerError: Error, Hashable, Sendable, CustomStringConvertible {
   case nameTaken(container: String)
   case swarmSocketMissing
   case secrets(String)
+  case startNotRecorded(directory: String, reason: String)
   case staleSwarmSocket(container: String, reason: String)
   /// Any other unsuccessful response, with the engine's message.
   case refused(what: String, status: Int, reason: String)
@@ -57,6 +58,8 @@ public enum DockerError: Error, Hashable, Sendable, CustomStringConvertible {
       "the task mounts the Docker socket, but this node does not serve the Swarm API: see tercetd's log"
     case .secrets(let reason):
       "cannot provide the task's secrets and configs: \(reason)"
+    case .startNotRecorded(let directory, let reason):
+      "the task must not start twice, and its start cannot be recorded in \(directory): \(reason)"
     case .staleSwarmSocket(let container, let reason):
       "the container \(container) has a stale Docker socket (\(reason)): stop it, and it will be replaced"
     case .refused(let what, let status, let reason):
@@ -71,6 +74,47 @@ public enum DockerError: Error, Hashable, Sendable, CustomStringConvertible {
     switch self {
     case .socketMissing, .unavailable: true
     default: false
+    }
+  }
+
+  /// Whether a pull may succeed when it is repeated.
+  var isTransient: Bool {
+    guard case .pullFailed(_, let reason) = self else { return false }
+    let lowered = reason.lowercased()
+    // A failed look-up quotes the error of its socket, such as "connection refused".
+    let isLookup = lowered.contains("lookup ")
+    let signs =
+      isLookup
+      ? ["timeout", "server misbehaving", "temporary failure"]
+      : [
+        "timeout", "deadline exceeded", "connection refused", "connection reset", "no route to host", " eof",
+      ]
+    return isRegistryBusy || signs.contains { lowered.contains($0) }
+  }
+
+  /// Whether the registry answered with a server error or a rate limit.
+  var isRegistryBusy: Bool {
+    guard case .pullFailed(_, let reason) = self else { return false }
+    let lowered = reason.lowercased()
+    return [
+      "http status: 5", "status 5", "status code 5", "internal server error", "bad gateway", "unavailable",
+      "gateway time", "too many requests", "toomanyrequests",
+    ].contains { lowered.contains($0) }
+  }
+
+  /// Whether another node may succeed with the same task.
+  package var isFaultOfNode: Bool {
+    switch self {
+    case .noSpace, .startNotRecorded: return true
+    case .pullFailed(_, let reason), .refused(_, _, let reason):
+      let lowered = reason.lowercased()
+      // The runtime also says so when a task mounts something into its own read-only file system.
+      let isReadOnly = lowered.contains("read-only file system") && !lowered.contains("oci runtime")
+      let signs = [
+        "input/output error", "disk quota exceeded", "too many open files", "cannot allocate memory",
+      ]
+      return isTransient || isReadOnly || signs.contains { lowered.contains($0) }
+    default: return false
     }
   }
 

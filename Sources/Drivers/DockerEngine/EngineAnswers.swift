@@ -54,6 +54,9 @@ package struct ContainerSummary: Decodable, Hashable, Sendable {
     case mounts = "Mounts"
   }
 
+  /// A manual copy has the labels, but not the name.
+  var isOfTask: Bool { names.contains("/" + Labels.containerName(labels)) }
+
   /// The state and health from the container list, used to detect changes.
   var condition: String {
     let health = status.lastIndex(of: "(").map { String(status[$0...]) } ?? ""
@@ -125,6 +128,7 @@ package struct ContainerDetails: Decodable, Sendable {
     @DefaultEmpty var error: String
     /// RFC 3339 with nanoseconds.
     @DefaultEmpty package var startedAt: String
+    let finishedAt: String?
     let health: Health?
 
     /// An end without a code is not taken for success.
@@ -132,7 +136,23 @@ package struct ContainerDetails: Decodable, Sendable {
 
     struct Health: Decodable, Sendable {
       let status: String?
-      enum CodingKeys: String, CodingKey { case status = "Status" }
+      /// The last few, the newest last.
+      let checks: [Check]?
+
+      enum CodingKeys: String, CodingKey {
+        case status = "Status"
+        case checks = "Log"
+      }
+    }
+
+    struct Check: Decodable, Sendable {
+      let exitCode: Int?
+      let output: String?
+
+      enum CodingKeys: String, CodingKey {
+        case exitCode = "ExitCode"
+        case output = "Output"
+      }
     }
 
     enum CodingKeys: String, CodingKey {
@@ -142,18 +162,21 @@ package struct ContainerDetails: Decodable, Sendable {
       case isOutOfMemory = "OOMKilled"
       case error = "Error"
       case startedAt = "StartedAt"
+      case finishedAt = "FinishedAt"
       case health = "Health"
     }
   }
 
   package struct Config: Decodable, Sendable {
     package let labels: [String: String]?
+    let image: String?
     let environment: [String]?
     @DefaultEmpty var hasTerminal: Bool
     let stopTimeoutSeconds: Int?
 
     enum CodingKeys: String, CodingKey {
       case labels = "Labels"
+      case image = "Image"
       case environment = "Env"
       case hasTerminal = "Tty"
       case stopTimeoutSeconds = "StopTimeout"

@@ -19,6 +19,8 @@ package struct ContainerBody: Encodable {
   var networking: NetworkingBody
   var hasTerminal: Bool?
   var keepsInputOpen: Bool?
+  /// The input ends when the attached client closes it.
+  var closesInput: Bool?
 
   struct Empty: Encodable {}
 
@@ -39,6 +41,7 @@ package struct ContainerBody: Encodable {
     case networking = "NetworkingConfig"
     case hasTerminal = "Tty"
     case keepsInputOpen = "OpenStdin"
+    case closesInput = "StdinOnce"
   }
 }
 

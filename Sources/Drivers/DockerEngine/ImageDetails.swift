@@ -10,6 +10,8 @@ package struct ImageDetails: Decodable, Sendable {
   let digests: [String]
   /// Those of `digests` that show that the image came from or went to a registry.
   package let registryDigests: [String]
+  /// Tercet's tags, which the other lists omit: see `DockerEngine.retainImages`.
+  let retentionTags: [String]
   package let bytes: Int64
   /// Nil in the engine's list.
   package let fingerprint: String?
@@ -24,8 +26,8 @@ package struct ImageDetails: Decodable, Sendable {
   package init(from decoder: any Decoder) throws {
     let container = try decoder.container(keyedBy: CodingKeys.self)
     func names(_ key: CodingKeys) throws -> [ImageName] {
-      (try container.decodeIfPresent([String].self, forKey: key) ?? []).filter { !$0.hasPrefix("<none>") }
-        .map { ImageName($0) }
+      (try container.decodeIfPresent([String].self, forKey: key) ?? [])
+        .filter { !$0.hasPrefix("<none>") && !$0.hasPrefix(Self.retentionRepository) }.map { ImageName($0) }
     }
     let id = try container.decode(String.self, forKey: .id)
     // The containerd store lists a pull by digest among the tags, as `repository:tag@digest`.
@@ -36,12 +38,23 @@ package struct ImageDetails: Decodable, Sendable {
       name.digest != id || !tagged.contains { $0.repository == name.repository }
     }
     self.id = id
+    retentionTags = (try container.decodeIfPresent([String].self, forKey: .tags) ?? []).filter {
+      $0.hasPrefix(Self.retentionRepository + ":")
+    }
     tags = tagged.map(\.canonical)
     digests = Set((digested + pulled).map(\.canonical)).sorted()
     registryDigests = Set((proven + pulled).map(\.canonical)).sorted()
     bytes = try container.decodeIfPresent(Int64.self, forKey: .bytes) ?? 0
     fingerprint = try ImageFingerprint(from: decoder).value
   }
+
+  /// `docker image prune --all` removes all names but the last in sort order, even of an image that is in use.
+  /// This one sorts first, so that the operator's name stays. No registry has such a host.
+  static let retentionRepository = "0.tercet.invalid/retained"
+
+  /// Twelve digits of the ID.
+  var shortID: String { String(id.drop { $0 != ":" }.dropFirst().prefix(12)) }
+  var retentionTag: String { "\(Self.retentionRepository):\(shortID)" }
 
   /// Whether the ID is the digest of a manifest, as in the containerd store.
   package var hasManifestID: Bool { digests.contains { $0.hasSuffix("@\(id)") } }

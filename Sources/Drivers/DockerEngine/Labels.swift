@@ -9,6 +9,10 @@ package enum Labels {
   static let slot = "tercet.slot"
   static let node = "tercet.node"
   static let revision = "tercet.revision"
+  /// The ID of a one-off container, which has no `task` label.
+  static let oneOff = "tercet.one-off"
+  /// The ID of the image that a container only exists to hold.
+  static let holds = "tercet.holds"
   /// The numbers of the files in the task's secret directory that are configs, separated by commas.
   static let configs = "tercet.configs"
 
@@ -25,6 +29,11 @@ package enum Labels {
     let numbers = launch.secrets.indices.filter { launch.secrets[$0].mount.id.kind == .config }
     labels[configs] = numbers.isEmpty ? nil : numbers.map(String.init).joined(separator: ",")
     return labels
+  }
+
+  /// The labels by which the node knows a one-off container.
+  package static func ofOneOff(_ id: TaskID, cluster name: String) -> [String: String] {
+    [cluster: name, oneOff: id.description]
   }
 
   /// The name that Tercet gave a container with these labels (`Task.containerName`). A manual copy, as from

@@ -32,7 +32,7 @@ public struct LogLine: Hashable, Sendable {
 public struct LogQuery: Hashable, Sendable {
   public enum Scope: Hashable, Sendable {
     case task(TaskID)
-    /// All tasks of the service on this node, ended ones too as long as their containers exist.
+    /// All tasks of the service on this node, with the ended ones that the node remembers.
     case service(ServiceName)
     case stack(String)
   }

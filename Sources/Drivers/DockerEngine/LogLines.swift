@@ -1,7 +1,7 @@
 /// Joins messages of one container to lines. Each message begins with its time; a line of more than 16 KiB comes in
 /// several messages, of which only the last ends in a newline.
 package struct LogLines {
-  package struct Line: Equatable {
+  package struct Line: Equatable, Sendable {
     package let stream: LogLine.Stream
     package let nanoseconds: Int64
     package let text: String

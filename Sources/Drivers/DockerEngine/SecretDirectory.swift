@@ -3,6 +3,7 @@ internal import Cluster
 internal import FoundationEssentials
 internal import Glibc
 internal import Support
+internal import Synchronization
 
 /// The files behind containers' secrets and configs: one directory per task, on a tmpfs that only root can enter.
 /// Each file is bind-mounted read-only. A reboot empties the tmpfs, and each start of a container writes its files.
@@ -80,6 +81,7 @@ extension DockerEngine {
     let settled = secrets.settledTasks()
     guard !settled.isEmpty else { return }
     let present = try await containers().compactMap { Labels.taskID($0.labels[Labels.task]) }
-    for task in settled where !present.contains(task) { secrets.remove(task) }
+    let attended = oneOffSessions.withLock { $0 }
+    for task in settled where !present.contains(task) && !attended.contains(task) { secrets.remove(task) }
   }
 }

@@ -13,8 +13,12 @@ extension Balancing {
       guard ports.insert(frontend.port).inserted else {
         throw .invalid("port \(frontend.port) is published twice, by '\(frontend.name)' and another service")
       }
+      for challenge in frontend.challenges {
+        for name in challenge.domains + [challenge.thumbprint] { try checkName(name) }
+      }
       try check(frontend.servers)
       try check(frontend.elsewhere)
+      for address in frontend.ingressAddresses { try checkAddress(address) }
     }
     if let routing { try check(routing) }
   }

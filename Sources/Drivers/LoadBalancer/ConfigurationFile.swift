@@ -25,15 +25,15 @@ struct ConfigurationFile: Sendable {
   /// The backup path of a foreign file that Tercet replaces.
   var keptPath: String { path + ".before-tercet" }
 
-  /// Writes a draft, has HAProxy check it, and renames it into place.
+  /// Writes a draft, has HAProxy check it unless `program` is nil, and renames it into place.
   ///
   /// - Returns: whether this replaced a foreign file and saved it at `keptPath`.
   @discardableResult
-  func write(_ text: String, checkedBy program: String) async throws(LoadBalancerError) -> Bool {
+  func write(_ text: String, checkedBy program: String?) async throws(LoadBalancerError) -> Bool {
     let file = AtomicFile(path)
     do {
       try await onDisk { try file.writeDraft(Array(text.utf8), mode: nil) }
-      try await check(file.draftPath, with: program)
+      if let program { try await check(file.draftPath, with: program) }
       return try await onDisk {
         let isKept = try keepForeign()
         try file.publish()

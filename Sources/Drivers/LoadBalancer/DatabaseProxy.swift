@@ -62,6 +62,16 @@ struct DatabaseProxy {
 }
 
 extension Balancing {
+  var withoutRoles: Balancing {
+    var result = self
+    for index in (routing?.databases ?? []).indices {
+      result.routing?.databases[index].epoch = 0
+      result.routing?.databases[index].primary = nil
+      result.routing?.databases[index].secondary = nil
+    }
+    return result
+  }
+
   var databases: [DatabaseProxy] {
     guard let routing else { return [] }
     return routing.databases.map { DatabaseProxy(route: $0, peers: routing.peers) }

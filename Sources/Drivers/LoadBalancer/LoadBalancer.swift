@@ -14,6 +14,7 @@ public actor LoadBalancer {
   /// The current worker.
   let worker: Worker
   let master: Master
+  public nonisolated let holder: RequestHolder
   /// Used unless the running HAProxy has a token.
   private let newToken = Int.random(in: 1 << 60 ... .max)
   /// The configuration that this process last applied.
@@ -23,14 +24,17 @@ public actor LoadBalancer {
   public init(configuration: Configuration, group: any EventLoopGroup, logger: Logger) {
     self.configuration = configuration
     self.logger = logger
-    worker = Worker(
+    let worker = Worker(
       socket: RuntimeSocket(
         path: configuration.adminSocket, timeoutMilliseconds: configuration.timeoutMilliseconds, group: group)
     )
-    master = Master(
+    let master = Master(
       socket: RuntimeSocket(
         path: configuration.masterSocket, timeoutMilliseconds: configuration.timeoutMilliseconds, group: group
       ))
+    self.worker = worker
+    self.master = master
+    holder = RequestHolder(worker: worker, master: master, logger: logger)
   }
 
   /// Makes HAProxy balance exactly this.
@@ -69,9 +73,9 @@ public actor LoadBalancer {
     return await ConfigurationFile(path: configuration.file).isForeign()
   }
 
-  private func replaceFile(with text: String) async throws(LoadBalancerError) {
+  private func replaceFile(with text: String, isChecked: Bool = true) async throws(LoadBalancerError) {
     let file = ConfigurationFile(path: configuration.file)
-    guard try await file.write(text, checkedBy: configuration.program) else { return }
+    guard try await file.write(text, checkedBy: isChecked ? configuration.program : nil) else { return }
     logger.warning(
       "replaced an HAProxy configuration that was not Tercet's and saved a copy; publish its ports in stacks",
       metadata: ["file": "\(file.path)", "kept": "\(file.keptPath)"])
@@ -113,6 +117,9 @@ public actor LoadBalancer {
 
 extension LoadBalancer {
   private func bring(_ balancing: Balancing) async throws(LoadBalancerError) {
+    // Roles are only numbers in the file, and held requests would wait for a check at each step of a
+    // switchover.
+    let changesOnlyRoles = applied?.withoutRoles == balancing.withoutRoles
     applied = nil
     let rendering = await rendering(balancing)
     // A failover does not wait for the disk. The second call reports errors.
@@ -120,7 +127,7 @@ extension LoadBalancer {
     let file = ConfigurationFile(path: configuration.file)
     let previous = await file.read()
     let text = rendering.text
-    if text != previous { try await replaceFile(with: text) }
+    if text != previous { try await replaceFile(with: text, isChecked: !changesOnlyRoles) }
     do throws(LoadBalancerError) {
       try await apply(rendering)
     } catch {
@@ -143,6 +150,7 @@ extension LoadBalancer {
       rendering.variables[database.effectiveVariable] =
         database.effective(given: rendering.variables).rawValue
     }
+    rendering.hold = holder.settings
     return rendering
   }
 

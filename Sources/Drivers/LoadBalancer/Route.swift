@@ -27,6 +27,9 @@ struct Route {
   private(set) var elsewhere: [Balancing.Server] = []
   /// Further lines of the local backends.
   private(set) var rules: [Mode: [String]] = [:]
+  /// Whether requests go to peers while the node's own servers are busy.
+  private(set) var spills = true
+  private(set) var isProxy = false
 
   /// Idle connections are dropped early, before most servers close them. A server that is added at run time has
   /// no pool by default.
@@ -44,12 +47,14 @@ struct Route {
         name: $0.name, endpoint: endpoint($0.address, $0.port), options: "\(Self.check) \(Self.pool)\(proxy)")
     }
     elsewhere = frontend.elsewhere
+    isProxy = frontend.isProxy
   }
 
   /// A server without a port gets the port that the client asked for.
   init(_ service: ServiceRouting.ServiceRoute) {
     id = "\(Kind.service):\(service.name)"
     servers = service.servers.map { Server(name: $0.name, endpoint: $0.address, options: Self.pool) }
+    isProxy = service.isProxy
   }
 
   init(_ purger: ServiceRouting.PurgerRoute, socket: String) {
@@ -60,6 +65,7 @@ struct Route {
     servers = [Server(name: "tercetd", endpoint: "unix@\(socket)", options: options)]
     let check = ["option httpchk", "http-check send meth GET uri /healthz", "http-check expect status 200"]
     rules = [.tcp: check, .http: check + ["http-request set-header x-tercet-purger \(purger.stack)"]]
+    spills = false
   }
 
   func backend(_ tier: Tier, _ mode: Mode) -> String { "\(id):\(tier):\(mode)" }

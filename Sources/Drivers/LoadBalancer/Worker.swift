@@ -21,7 +21,9 @@ struct Worker: Sendable {
   }
 
   func setVariable(_ name: String, to value: Int) async throws(LoadBalancerError) {
-    try await command("experimental-mode on; set var \(name) int(\(value))")
+    // The mode must be set on the master's own session: it passes each command on separately.
+    let target = process.map { "@!\($0) " } ?? ""
+    try await Worker(socket: socket).command("experimental-mode on; \(target)set var \(name) int(\(value))")
   }
 
   /// Closes the sessions to servers, given as `backend/server`, one by one: a replaced worker refuses

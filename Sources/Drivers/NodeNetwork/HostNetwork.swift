@@ -23,6 +23,12 @@ struct HostNetwork {
     var ifalias: String?
   }
 
+  struct BridgePort: Decodable {
+    var ifname: String?
+    var master: String?
+    var hairpin: Bool?
+  }
+
   struct Route: Decodable {
     @DefaultEmpty var dst: String
     var dev: String?

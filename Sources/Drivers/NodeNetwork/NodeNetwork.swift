@@ -37,6 +37,9 @@ public actor NodeNetwork {
     }
   }
 
+  /// Whether the packet filter and the resolver know the task's address.
+  public func isAttached(_ task: TaskID) -> Bool { applied?.tasks.contains(task) == true }
+
   private func apply(_ plan: NetworkPlan, after old: NetworkPlan?) async throws(NetworkError) {
     let isNewTopology = plan.topology != old?.topology
     if isNewTopology {
@@ -52,6 +55,9 @@ public actor NodeNetwork {
       try await PacketFilter.openDockerChain()
     } else if PacketFilter(plan).text != old.map(PacketFilter.init)?.text {
       try await PacketFilter(plan).load()
+    }
+    if isNewTopology || old?.datagramPorts.isEmpty != false {
+      try await PacketFilter(plan).openDockerChainForDatagrams()
     }
     try await resolver.serve(plan)
     if let old { await PacketFilter(plan).forgetDatagramFlows(since: old) }
@@ -86,6 +92,7 @@ public actor NodeNetwork {
         if isIntact, ContinuousClock.now >= nextInspection {
           nextInspection = .now + .seconds(5)
           isIntact = Tunnel.exists ? await PacketFilter.isLoaded() : false
+          if isIntact { isIntact = await PacketFilter(plan).forwardsDatagrams() }
         }
         if !isIntact, !isChanging, plan == applied {
           applied = nil

@@ -11,8 +11,14 @@ extension PacketFilter {
   private static let rawRule = ["PREROUTING", "-i", ClusterNetwork.tunnelDevice, "-j", "ACCEPT"]
   private static let rawTable = ["-w", "5", "-t", "raw"]
 
+  /// Published UDP ports are forwarded between interfaces that Docker does not know.
+  private static let datagramRule = [
+    "DOCKER-USER", "-p", "udp", "-m", "connmark", "--mark", "\(mark)", "-j", "ACCEPT",
+  ]
+
   func load() async throws(NetworkError) {
     try plan.topology.checkAddresses()
+    if !plan.tasks.isEmpty { await Self.enableHairpin() }
     do {
       try await Tool.nft.run(["-f", "-"], input: text)
     } catch {
@@ -29,6 +35,17 @@ extension PacketFilter {
     // It exists already unless Docker starts later.
     _ = await Tool.iptables.succeeds(["-w", "5", "-N", "DOCKER-USER"])
     try await Tool.iptables.run(["-w", "5", "-I"] + dockerRule)
+  }
+
+  func openDockerChainForDatagrams() async throws(NetworkError) {
+    guard await !forwardsDatagrams() else { return }
+    try await Tool.iptables.run(["-w", "5", "-I"] + Self.datagramRule)
+  }
+
+  /// True also if the plan has no published UDP port.
+  func forwardsDatagrams() async -> Bool {
+    if plan.datagramPorts.isEmpty { return true }
+    return await Tool.iptables.succeeds(["-w", "5", "-C"] + Self.datagramRule)
   }
 
   /// Whether the tunnel's rule precedes Docker's. A kernel without the raw table has neither.
@@ -48,7 +65,7 @@ extension PacketFilter {
   /// Any part may never have been set up.
   static func remove() async {
     for family in ["inet", "bridge"] { _ = await Tool.nft.succeeds(["delete", "table", family, "tercet"]) }
-    _ = await Tool.iptables.succeeds(["-w", "5", "-D"] + dockerRule)
+    for rule in [dockerRule, datagramRule] { _ = await Tool.iptables.succeeds(["-w", "5", "-D"] + rule) }
     _ = await Tool.iptables.succeeds(rawTable + ["-D"] + rawRule)
   }
 
@@ -63,6 +80,23 @@ extension PacketFilter {
         ])
       }
     }
+    for port in old.datagramPorts {
+      let targets = plan.datagramPorts.first { $0.published == port.published }?.targets ?? []
+      for gone in port.targets where !targets.contains(gone) {
+        await forgetFlows(to: port.published, answeredBy: "\(gone.address)")
+      }
+    }
+    // Flows that began without a task end at the node itself.
+    for port in plan.datagramPorts where !port.targets.isEmpty {
+      let before = old.datagramPorts.first { $0.published == port.published }?.targets ?? []
+      if before.isEmpty { await forgetFlows(to: port.published, answeredBy: topology.local.address) }
+    }
+  }
+
+  private func forgetFlows(to port: Int, answeredBy address: String) async {
+    _ = await Tool.conntrack.succeeds([
+      "-D", "-p", "udp", "--orig-port-dst", "\(port)", "--reply-src", address,
+    ])
   }
 }
 
@@ -74,6 +108,7 @@ extension NetworkError {
     else { return self }
     return .kernelLacks(
       "a part of nftables",
-      modules: "nf_tables nft_chain_nat nft_nat nft_masq nft_ct nft_numgen nft_reject_inet", output: output)
+      modules: "nf_tables nft_chain_nat nft_nat nft_masq nft_ct nft_numgen nft_reject_inet nft_fib_inet",
+      output: output)
   }
 }

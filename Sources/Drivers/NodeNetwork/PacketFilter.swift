@@ -3,13 +3,16 @@ import Cluster
 /// The nftables tables `inet tercet` and `bridge tercet`: isolation, service addresses and masquerading.
 struct PacketFilter {
   let plan: NetworkPlan
-  private let bridge = "\"\(ClusterNetwork.bridgeDevice)\""
+  let bridge = "\"\(ClusterNetwork.bridgeDevice)\""
   private let tunnel = "\"\(ClusterNetwork.tunnelDevice)\""
+
+  /// The conntrack mark of a published UDP port's flows, and of a port check that has its answer.
+  static let mark = ClusterNetwork.proxyPort
 
   init(_ plan: NetworkPlan) { self.plan = plan }
 
-  private var topology: NetworkPlan.Topology { plan.topology }
-  private var gateway: IPv4 { topology.local.subnet.gateway }
+  var topology: NetworkPlan.Topology { plan.topology }
+  var gateway: IPv4 { topology.local.subnet.gateway }
   private var gateways: String { list([gateway] + topology.peers.map(\.subnet.gateway)) }
   private var probe: IPv4 { topology.local.subnet.probeAddress }
   private var probes: String { list([probe] + topology.peers.map(\.subnet.probeAddress)) }
@@ -19,14 +22,17 @@ struct PacketFilter {
   /// One transaction: no packet sees half of it.
   var text: String {
     table(
-      "inet",
-      [
+      "inet", sets: Self.portCheckSets + Self.earlyAnswerSet,
+      portCheckChains + earlyAnswerChains + [
         chain("sources", "filter hook prerouting priority raw", sources),
         chain("input", "filter hook input priority filter - 1", input),
         chain("forward", "filter hook forward priority filter - 1", forward),
-        chain("services", nil, services),
-        chain("prerouting", "nat hook prerouting priority -101", prerouting),
-        chain("output", "nat hook output priority -101", ["ip daddr \(topology.serviceRange) goto services"]),
+        chain("services", nil, portCheckTranslation + services),
+        chain("published", nil, published),
+        chain("prerouting", "nat hook prerouting priority -101", toPublished + prerouting),
+        chain(
+          "output", "nat hook output priority -101",
+          toPublished + ["ip daddr \(topology.serviceRange) goto services"]),
         chain("postrouting", "nat hook postrouting priority 99", postrouting),
       ])
       + table(
@@ -68,6 +74,8 @@ struct PacketFilter {
     return (plan.isEncrypted ? [clamp] : []) + [
       // Masqueraded, a container's packet would pass for one of this node's tunnel.
       "\(underlay) daddr \(nodes) udp dport \(topology.settings.port) drop",
+      // Or for one of its guard's.
+      "\(underlay) daddr \(nodes) udp dport \(IngressPlan.guardPort) drop",
       "oifname != { \(bridge), \(tunnel) } accept",
       "ct state established,related accept",
       "ct status dnat accept",
@@ -106,10 +114,23 @@ struct PacketFilter {
       "icmp type echo-request dnat ip to \(gateway)",
     ]
       + plan.services.filter { !$0.datagramTargets.isEmpty }.map { service in
-        let targets = service.datagramTargets.enumerated().map { "\($0) : \($1)" }
-        return
-          "ip daddr \(service.address) meta l4proto udp dnat ip to numgen inc mod \(targets.count) map \(list(targets))"
+        "ip daddr \(service.address) meta l4proto udp dnat ip to \(roundRobin(service.datagramTargets))"
       }
+  }
+
+  /// No rule without such ports: it needs the module nft_fib_inet.
+  private var toPublished: [String] {
+    guard !plan.datagramPorts.isEmpty else { return [] }
+    return [
+      "ip daddr != { \(topology.range), 127.0.0.0/8 } meta l4proto udp fib daddr type local jump published"
+    ]
+  }
+
+  private var published: [String] {
+    plan.datagramPorts.filter { !$0.targets.isEmpty }.map { port in
+      let targets = roundRobin(port.targets.map { "\($0.address) . \($0.port)" })
+      return "udp dport \(port.published) ct mark set \(Self.mark) dnat ip to \(targets)"
+    }
   }
 
   private var postrouting: [String] {
@@ -117,19 +138,32 @@ struct PacketFilter {
       "ip saddr \(topology.local.subnet) ip daddr != \(topology.range) oifname != { \(bridge), \"lo\" } masquerade",
       // The answer has to come back through this node to be translated, also from the same bridge.
       "meta l4proto udp ct original ip daddr \(topology.serviceRange) snat ip to \(gateway)",
+      "meta l4proto udp ct mark \(Self.mark) snat ip to \(gateway)",
+      portCheckSource,
     ]
   }
 
-  private func list(_ elements: [some CustomStringConvertible]) -> String {
+  func roundRobin(_ targets: [some CustomStringConvertible]) -> String {
+    "numgen inc mod \(targets.count) map " + list(targets.enumerated().map { "\($0) : \($1)" })
+  }
+
+  /// The commands for an empty set of the `inet` table that rules fill.
+  static func dynamicSet(_ name: String, of type: String) -> String {
+    "add set inet tercet \(name) { type \(type); flags dynamic, timeout; size 65535; }\n"
+      + "flush set inet tercet \(name)\n"
+  }
+
+  func list(_ elements: [some CustomStringConvertible]) -> String {
     "{ " + elements.map(\.description).joined(separator: ", ") + " }"
   }
 
-  private func chain(_ name: String, _ type: String?, _ rules: [String]) -> String {
+  func chain(_ name: String, _ type: String?, _ rules: [String]) -> String {
     let lines = (type.map { ["type \($0)"] } ?? []) + rules
     return "  chain \(name) {\n" + lines.map { "    \($0)\n" }.joined() + "  }\n"
   }
 
-  private func table(_ family: String, _ chains: [String]) -> String {
-    "add table \(family) tercet\nflush table \(family) tercet\ntable \(family) tercet {\n\(chains.joined())}\n"
+  private func table(_ family: String, sets: String = "", _ chains: [String]) -> String {
+    "add table \(family) tercet\nflush table \(family) tercet\n\(sets)"
+      + "table \(family) tercet {\n\(chains.joined())}\n"
   }
 }

@@ -63,9 +63,10 @@ struct ResolverConfiguration: Equatable {
   }
 
   private static func views(_ plan: NetworkPlan) -> [String] {
-    plan.views.enumerated().flatMap { number, view in
-      ["view:", "  name: view\(number)", "  view-first: yes"]
-        + view.records.flatMap { name, addresses in
+    plan.views.enumerated().flatMap { number, view -> [String] in
+      let pointers: [String] = view.pointers.map { "  local-data-ptr: \"\($0.0) 1 \($0.1).\"" }
+      return ["view:", "  name: view\(number)", "  view-first: yes"] + pointers
+        + view.records.flatMap { name, addresses -> [String] in
           // A transparent zone answers for the name alone: a service `app` does not hide `example.app`. Any record
           // keeps a name without addresses from being asked for outside.
           let records = addresses.isEmpty ? ["TXT none"] : addresses.map { "A \($0)" }

@@ -1,6 +1,7 @@
 internal import Glibc
 internal import Logging
 internal import Subprocess
+internal import Support
 internal import Synchronization
 internal import SystemPackage
 
@@ -32,12 +33,12 @@ actor GuardLink {
   }
 
   private func renew() async {
-    if let pid = GuardLock.holder(in: directory) { kill(pid, SIGUSR1) } else { await start() }
+    if !GuardProcess.renewLease(in: directory) { await start() }
   }
 
   /// Starts the guard unless it runs.
   func start() async {
-    guard let program, Directory.exists(directory), GuardLock.holder(in: directory) == nil,
+    guard let program, Directory.exists(directory), GuardProcess.running(in: directory) == nil,
       startedAt.map({ .now - $0 > .seconds(2) }) ?? true
     else { return }
     startedAt = .now

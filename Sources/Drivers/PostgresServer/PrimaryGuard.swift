@@ -2,10 +2,7 @@ internal import Cluster
 internal import Dispatch
 internal import Glibc
 internal import Raft
-internal import Synchronization
-
-/// Set by the signal handler, which may do nothing else.
-private let isLeaseRenewed = Atomic(false)
+internal import Support
 
 /// The process that carries out `PrimaryFence` beside one primary. It outlives the manager, which renews the lease with
 /// SIGUSR1. It ends when no primary has run for a while.
@@ -18,24 +15,15 @@ public struct PrimaryGuard {
   private var fence = PrimaryFence(at: Self.now)
   private var connection: Connection?
 
-  private static var now: Instant {
-    var time = timespec()
-    clock_gettime(CLOCK_BOOTTIME, &time)
-    return Instant(nanoseconds: Int64(time.tv_sec) * 1_000_000_000 + Int64(time.tv_nsec))
-  }
+  private static var now: Instant { Instant(nanoseconds: GuardProcess.nanosecondsSinceBoot) }
 
   /// Returns at once if the directory has a guard already.
   public static func run(directory: String) {
-    signal(SIGUSR1) { _ in isLeaseRenewed.store(true, ordering: .relaxed) }
-    // `killall tercetd` must not end it.
-    let name = open("/proc/self/comm", O_WRONLY | O_CLOEXEC)
-    _ = write(name, "tercet-guard", 12)
-    close(name)
-    guard GuardLock.acquire(in: directory) else { return }
+    guard GuardProcess.become(in: directory) else { return }
     var own = PrimaryGuard(data: directory + "/data")
     var busyAt = ContinuousClock.now
     // The directory of a removed database is renamed, and a new one needs a guard with its own lock.
-    while .now - busyAt < idleLimit, GuardLock.isOwn(in: directory) {
+    while .now - busyAt < idleLimit, GuardProcess.isOwn(directory) {
       if own.step() { busyAt = .now }
       usleep(100_000)
     }
@@ -43,7 +31,7 @@ public struct PrimaryGuard {
 
   /// Returns whether there is anything to guard.
   private mutating func step() -> Bool {
-    let isRenewed = isLeaseRenewed.exchange(false, ordering: .relaxed)
+    let isRenewed = GuardProcess.takeRenewal()
     if isRenewed { fence.renew(at: Self.now) }
     // An older release writes rules without the fence, and renews no lease.
     guard let server = ServerProcess.running(in: data), server.status != "converting",
@@ -102,37 +90,5 @@ public struct PrimaryGuard {
     let title = ServerProcess.title(of: pid)
     return title.hasPrefix("postgres: ") && !title.hasPrefix(ServerProcess.senderTitle)
       && title.split(separator: " ").dropFirst(3).contains { $0.hasSuffix(")") && $0.contains("(") }
-  }
-}
-
-/// The lock that a running guard holds. The kernel names its holder, so a reused process number is never signalled.
-enum GuardLock {
-  private static func path(in directory: String) -> String { directory + "/guard" }
-
-  /// The inode of the locked file, in the guard's process.
-  private static let held = Mutex<UInt64?>(nil)
-
-  /// The descriptor stays open for the life of the process.
-  static func acquire(in directory: String) -> Bool {
-    let file = open(path(in: directory), O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
-    var lock = flock()
-    lock.l_type = Int16(F_WRLCK)
-    guard file >= 0, fcntl(file, F_SETLK, &lock) == 0 else { return false }
-    held.withLock { $0 = FileState(path(in: directory))?.inode }
-    return true
-  }
-
-  static func isOwn(in directory: String) -> Bool {
-    held.withLock { $0 == FileState(path(in: directory))?.inode }
-  }
-
-  static func holder(in directory: String) -> pid_t? {
-    let file = open(path(in: directory), O_RDONLY | O_CLOEXEC)
-    guard file >= 0 else { return nil }
-    defer { close(file) }
-    var lock = flock()
-    lock.l_type = Int16(F_WRLCK)
-    guard fcntl(file, F_GETLK, &lock) == 0, lock.l_type != Int16(F_UNLCK), lock.l_pid > 1 else { return nil }
-    return lock.l_pid
   }
 }

@@ -65,11 +65,26 @@ extension OperatorClient {
     return try await image
   }
 
-  /// Runs a command in a task's container; `take` gets each frame until the last.
-  public func exec(_ order: ExecRequest, at manager: Manager, take: (ExecFrame) async throws -> Void)
-    async throws
+  /// None on a node without Docker, or of a release that keeps none.
+  public func endedTasks(ofStack stack: String?, at manager: Manager, withinSeconds limit: Int64 = 10)
+    async throws -> [EndedTask]
   {
-    let body = try await send("/v1/exec", Self.json(order), at: manager, within: .seconds(10))
+    do {
+      let list: EndedTaskList = try await document(
+        "/v1/ended-tasks" + Self.query([("stack", stack)]), nil, at: manager, within: .seconds(limit))
+      return list.tasks
+    } catch let failure as NodeFailure where failure.code == .notFound {
+      return []
+    }
+  }
+
+  /// Runs a command in a task's container, or in a one-off container from `addOneOff`; `take` gets each frame until
+  /// the last.
+  public func exec(
+    _ order: ExecRequest, isOneOff: Bool = false, at manager: Manager, take: (ExecFrame) async throws -> Void
+  ) async throws {
+    let path = isOneOff ? "/v1/run/start" : "/v1/exec"
+    let body = try await send(path, Self.json(order), at: manager, within: .seconds(10))
     var buffer = ByteBuffer()
     var silentBeats = 0
     for try await part in body.withBeats(every: .nanoseconds(silence.nanoseconds / 10)) {

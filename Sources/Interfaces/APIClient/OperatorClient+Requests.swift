@@ -19,6 +19,15 @@ extension OperatorClient {
     return reply
   }
 
+  /// Records a one-off container of a service, for `exec(_:isOneOff:at:take:)`.
+  ///
+  /// - Throws: `ClientError.rejected` with `notFound` if the manager is too old.
+  public func addOneOff(of service: ServiceName, on node: String?) async throws(ClientError) -> RunReply {
+    let order = RunRequest(
+      requestID: RequestID.random().hexadecimal, service: service.description, node: node)
+    return try await document(RunReply.self, Question("/v1/run", body: ByteBuffer(string: JSON.text(order))))
+  }
+
   /// The status from a manager with a quorum if there is one, otherwise from the most up-to-date one.
   ///
   /// - Parameter isCurrent: whether it must show all that was done before; then it needs a quorum.

@@ -39,6 +39,10 @@ public struct ClusterStatus: Hashable, Codable, Sendable {
   public var network: NetworkStatus?
   /// Sorted by name. Older managers omit it.
   public var jobs: [JobStatus]?
+  /// Sorted by stack. Older managers omit it.
+  public var ingresses: [IngressStatus]?
+  /// Sorted by name. Older managers omit it.
+  public var certificates: [CertificateStatus]?
   /// Sentences for people, the worst first; empty if the cluster is healthy.
   public var problems: [String]
   /// The same problems with their codes, each cause before its effects. Older managers omit it.

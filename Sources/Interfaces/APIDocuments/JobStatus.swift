@@ -3,17 +3,18 @@ public import Cluster
 /// One job, in `GET /v1/status` and with its service. Property names are the JSON keys.
 public struct JobStatus: Hashable, Codable, Sendable {
   public enum Kind: OpenEnum {
-    case cron, replicatedJob, globalJob, disabled
+    case cron, replicatedJob, globalJob, disabled, event
     case unrecognized(String)
 
     public static let names: KeyValuePairs<Self, String> = [
       .cron: "cron", .replicatedJob: "replicated-job", .globalJob: "global-job", .disabled: "disabled",
+      .event: "event",
     ]
   }
 
   /// `stack/service`.
   public var name: String
-  /// A disabled job is a cron job that runs only on request.
+  /// A disabled job is a cron job that runs only on request. An event job has events and no schedule.
   public var kind: Kind
   /// Without the time zone.
   public var schedule: String?
@@ -23,9 +24,11 @@ public struct JobStatus: Hashable, Codable, Sendable {
   public var replicas: Int?
   /// Milliseconds since 1970, as all times here.
   public var nextDueMilliseconds: Int64?
+  /// The services that are in an outage: a run is due when they return. Missing if there are none.
+  public var awaitedServices: [String]?
   /// The runs that are waiting or running, oldest first.
   public var active: [JobRunStatus] = []
-  /// The latest record that has ended and was not skipped.
+  /// The latest record that has ended, and was neither skipped nor replaced for an event.
   public var last: JobRunStatus?
   /// The latest run that an operator or a deploy asked for.
   public var lastRequested: JobRunStatus?
@@ -44,11 +47,12 @@ public struct JobStatus: Hashable, Codable, Sendable {
 /// One record of a job's history: a run, or consecutive due times that were skipped or missed.
 public struct JobRunStatus: Hashable, Codable, Sendable {
   public enum Trigger: OpenEnum {
-    case schedule, manual, deploy, newNode
+    case schedule, manual, deploy, newNode, ingress, outage
     case unrecognized(String)
 
     public static let names: KeyValuePairs<Self, String> = [
       .schedule: "schedule", .manual: "manual", .deploy: "deploy", .newNode: "newNode",
+      .ingress: "ingress", .outage: "outage",
     ]
   }
 
@@ -65,6 +69,8 @@ public struct JobRunStatus: Hashable, Codable, Sendable {
 
   public var run: Int
   public var trigger: Trigger
+  /// Describes the event of the triggers `ingress` and `outage`, for people.
+  public var cause: String?
   /// The log entry that asked for it; missing for a scheduled run.
   public var index: UInt64?
   public var state: State

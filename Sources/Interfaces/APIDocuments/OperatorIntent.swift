@@ -26,6 +26,7 @@ internal import Raft
 ///     {"activate": {"node": "a"}}
 ///     {"forget": {"node": "d"}}
 ///     {"release": {"service": "shop/search", "node": "a"}}
+///     {"moveIngress": {"stack": "shop", "node": "b"}}
 ///     {"addManager": {"id": 4, "name": "d", "zone": "c", "address": "10.0.3.11",
 ///                     "peersPort": 7444, "operatorsPort": 7443}}
 ///     {"replaceManager": {"id": 1, "by": {…as in addManager, with an id that nobody had…}}}
@@ -39,6 +40,7 @@ internal import Raft
 ///     {"replaceSecret": {…as in createSecret…}}
 ///     {"stageSecret": {…as in createSecret; for a deploy that names this version without its content…}}
 ///     {"removeSecret": {"kind": "config", "name": "site_vcl"}}
+///     {"renewCertificate": {"name": "shop/site"}}
 ///     {"encryptNetwork": {"enabled": true}}
 ///     {"grantOperator": {"name": "ci", "grant": {"role": "deployer", "stacks": ["shop"], "isPrivileged": false}}}
 ///     {"revokeOperator": {"name": "ci"}}
@@ -69,6 +71,7 @@ public enum OperatorIntent: Hashable, Sendable {
   case activate(node: String)
   case forget(node: String)
   case release(ServiceName, node: String)
+  case moveIngress(stack: String, node: String)
   case addManager(ManagerMember)
   case replaceManager(id: UInt64, by: ManagerMember)
   case removeManager(id: UInt64)
@@ -80,6 +83,7 @@ public enum OperatorIntent: Hashable, Sendable {
   case createSecret(SecretDefinition, replaces: Bool)
   case stageSecret(SecretDefinition)
   case removeSecret(SecretID)
+  case renewCertificate(String)
   case encryptNetwork(Bool)
   case grantOperator(GrantOrder)
   case revokeOperator(String)
@@ -137,7 +141,9 @@ public enum OperatorIntent: Hashable, Sendable {
     case .createSecret(let secret, let replaces): .secret(.create(secret, replaces: replaces))
     case .stageSecret(let secret): .secret(.stage(secret))
     case .removeSecret(let id): .secret(.remove(id))
+    case .renewCertificate(let name): .certificate(name, .renew)
     case .release(let service, let node): .release(service, from: node)
+    case .moveIngress(let stack, let node): .ingress(stack, .move(to: node))
     case .addManager(let member): .managers(ManagerChange(adding: member))
     case .replaceManager(let id, let member): .managers(ManagerChange(adding: member, removing: NodeID(id)))
     case .removeManager(let id): .managers(ManagerChange(removing: NodeID(id)))
@@ -151,9 +157,11 @@ extension OperatorIntent: Codable {
     case backup
     case addManager, replaceManager, removeManager
     case runJob, stopJob
+    case moveIngress
     case rollBack, restart, label
     case enableNetwork, joinNetwork, disableNetwork
     case createSecret, replaceSecret, stageSecret, removeSecret
+    case renewCertificate
     case upgradeDatabase, cancelReinit
     case restartDatabase, reinitDatabase, pauseDatabase, resumeDatabase, removeDatabase
     case encryptNetwork, grantOperator, revokeOperator, removeToken, removeWorker, storeAuthority
@@ -185,6 +193,10 @@ extension OperatorIntent: Codable {
   }
   private struct Releasing: Codable {
     var service: String
+    var node: String
+  }
+  private struct IngressMove: Codable {
+    var stack: String
     var node: String
   }
   private struct Scaling: Codable {
@@ -253,10 +265,14 @@ extension OperatorIntent: Codable {
       self = .createSecret(
         try container.decode(SecretDefinition.self, forKey: kind), replaces: kind == .replaceSecret)
     case .stageSecret: self = .stageSecret(try container.decode(SecretDefinition.self, forKey: kind))
+    case .renewCertificate: self = .renewCertificate(try container.decode(Named.self, forKey: kind).name)
     case .removeSecret: self = .removeSecret(try container.decode(SecretID.self, forKey: kind))
     case .release:
       let order = try container.decode(Releasing.self, forKey: kind)
       self = .release(try Self.service(order.service, of: kind, in: container), node: order.node)
+    case .moveIngress:
+      let order = try container.decode(IngressMove.self, forKey: kind)
+      self = .moveIngress(stack: order.stack, node: order.node)
     case .addManager: self = .addManager(try container.decode(ManagerMember.self, forKey: kind))
     case .replaceManager:
       let replacement = try container.decode(Replacement.self, forKey: kind)
@@ -330,9 +346,12 @@ extension OperatorIntent: Codable {
     case .createSecret(let secret, let replaces):
       try container.encode(secret, forKey: replaces ? .replaceSecret : .createSecret)
     case .stageSecret(let secret): try container.encode(secret, forKey: .stageSecret)
+    case .renewCertificate(let name): try container.encode(Named(name: name), forKey: .renewCertificate)
     case .removeSecret(let id): try container.encode(id, forKey: .removeSecret)
     case .release(let service, let node):
       try container.encode(Releasing(service: service.description, node: node), forKey: .release)
+    case .moveIngress(let stack, let node):
+      try container.encode(IngressMove(stack: stack, node: node), forKey: .moveIngress)
     case .addManager(let member): try container.encode(member, forKey: .addManager)
     case .replaceManager(let id, let member):
       try container.encode(Replacement(id: id, by: member), forKey: .replaceManager)

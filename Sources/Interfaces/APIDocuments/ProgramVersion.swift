@@ -2,7 +2,7 @@
 public struct ProgramVersion: Hashable, Codable, Sendable {
   /// The programs, and the only definition of their tested versions.
   package enum Program: String {
-    case docker, haproxy, varnish, postgres, pgbackrest
+    case docker, haproxy, varnish, postgres, pgbackrest, lego
 
     /// A version is compared by as many of its numbers as the bounds have.
     fileprivate var tested: (oldest: [Int], newest: [Int]) {
@@ -12,6 +12,7 @@ public struct ProgramVersion: Hashable, Codable, Sendable {
       case .varnish: ([7, 1], [7, 7])
       case .postgres: ([15], [18])
       case .pgbackrest: ([2, 45], [2, 55])
+      case .lego: ([4, 9], [4, 9])
       }
     }
 
@@ -22,11 +23,12 @@ public struct ProgramVersion: Hashable, Codable, Sendable {
       case .varnish: "Varnish"
       case .postgres: "Postgres"
       case .pgbackrest: "pgBackRest"
+      case .lego: "lego"
       }
     }
   }
 
-  /// `docker`, `haproxy`, `varnish`, `postgres` or `pgbackrest`.
+  /// `docker`, `haproxy`, `varnish`, `postgres`, `pgbackrest` or `lego`.
   public var name: String
   /// Its numbers, such as `20.10.24`; missing if there is an `error`.
   public var version: String?

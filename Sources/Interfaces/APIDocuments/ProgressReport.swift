@@ -23,6 +23,10 @@ public struct ProgressReport: Hashable, Codable, Sendable {
   /// By drained node, the containers that still run although their tasks were removed. Missing if there are
   /// none; older managers omit it.
   public var orphans: [String: [String]]?
+  /// Sorted by stack; missing if there are none.
+  public var ingresses: [IngressStatus]?
+  /// Sorted by name, without the times of their next orders. Missing if there are none.
+  public var certificates: [CertificateStatus]?
 
   package init(
     appliedIndex: UInt64, answeredBy: String, isCurrent: Bool, leader: String? = nil,

@@ -32,6 +32,8 @@ public struct SecretList: Hashable, Codable, Sendable {
       updatedMilliseconds = secret.updatedMilliseconds
       services = state.services(using: secret.id).map(\.description)
       databases = state.databases(using: secret.id)
+      // Mounts of a certificate name no version, so a stack file has none to compare.
+      if state.certificate(providing: secret.id) != nil { version = nil }
     }
   }
 

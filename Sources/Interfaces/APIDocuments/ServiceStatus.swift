@@ -11,6 +11,8 @@ public struct ServiceList: Hashable, Codable, Sendable {
   public var unconfirmedMilliseconds: Int
   /// Sorted by name.
   public var services: [ServiceStatus]
+  /// Only in `tercet ps --all --json`, which asks each node.
+  public var ended: [EndedTask]?
 
   package init(
     appliedIndex: UInt64, answeredBy: String, isCurrent: Bool, unconfirmedMilliseconds: Int,

@@ -12,17 +12,20 @@ enum Audience {
   case anyone
   /// Managers and workers.
   case node
-  /// Operators of any role, and managers. Managers get no more, because other users of the machine may be
+  /// Operators of any role, and managers. Managers get no more but logs, because other users of the machine may be
   /// able to read a manager's key.
   case observer
   case viewer
   /// The route checks the stack.
   case deployer
+  /// Deployers, and managers, which collect the answer for their Swarm API.
+  case logReader
   case admin
 
   func admits(_ caller: Caller?) -> Bool {
     switch (self, caller?.identity, caller?.grant?.role) {
     case (.anyone, _, _), (.node, .worker?, _), (.node, .manager?, _), (.observer, .manager?, _): true
+    case (.logReader, .manager?, _), (.logReader, _, .deployer?): true
     case (.node, _, _): false
     case (_, _, .admin?), (.deployer, _, .deployer?): true
     case (.observer, _, _?), (.viewer, _, _?): true

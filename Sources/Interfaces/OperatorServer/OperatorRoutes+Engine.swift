@@ -20,6 +20,8 @@ extension OperatorRoutes {
     route(router, .post, "/v1/images/resolve", for: .deployer, resolveImage)
     route(router, .post, "/v1/images/load", for: .deployer, loadImage)
     route(router, .post, "/v1/images/prune", for: .admin, pruneImages)
+    route(router, .get, "/v1/ended-tasks", for: .observer, getEndedTasks)
+    route(router, .post, "/v1/run/start", for: .admin, needsQuorum: true, startOneOff)
     route(router, .post, "/v1/exec", for: .admin, exec)
     route(router, .post, "/v1/exec/{session}/input", for: .admin, execInput)
     route(router, .post, "/v1/exec/{session}/resize", for: .admin, execResize)
@@ -98,10 +100,17 @@ extension OperatorRoutes {
     context.logger.info(
       "an operator runs a command in a container",
       metadata: ["origin": "\(origin)", "container": "\(task.containerName)"])
-    return try stream(contentType: "application/octet-stream") { writer in
+    return try execStream { frames in await engine.exec(order, in: task) { await frames.send($0) } }
+  }
+
+  /// Streams the frames that `produce` sends. It is cancelled when the client is gone.
+  func execStream(
+    _ produce: @escaping @Sendable (AsyncThrowingChannel<ExecFrame, any Error>) async -> Void
+  ) throws -> Response {
+    try stream(contentType: "application/octet-stream") { writer in
       let frames = AsyncThrowingChannel<ExecFrame, any Error>()
       async let _: Void = {
-        await engine.exec(order, in: task) { await frames.send($0) }
+        await produce(frames)
         frames.finish()
       }()
       for try await part in frames.withBeats(every: configuration.keepAlive).cancelOnGracefulShutdown() {
@@ -134,7 +143,7 @@ extension OperatorRoutes {
 
   // MARK: Helpers
 
-  private func requireEngine() throws -> any EngineGateway {
+  func requireEngine() throws -> any EngineGateway {
     guard let engine else { throw APIFailure(.notFound, .notFound, "this node has no Docker engine") }
     return engine
   }

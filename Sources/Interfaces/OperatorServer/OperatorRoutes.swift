@@ -20,11 +20,12 @@ struct OperatorRoutes {
   var monitoring: (any MonitoringGateway)?
 
   func add(to router: Router<OperatorContext>) {
-    route(router, .get, "/v1/logs/{stack}/{service}", for: .deployer, getLogs)
+    route(router, .get, "/v1/logs/{stack}/{service}", for: .logReader, getLogs)
     addEngineRoutes(to: router)
     addMonitoringRoutes(to: router)
     guard !configuration.isWorker else { return }
     route(router, .post, "/v1/intents", for: .deployer, needsQuorum: true, postIntent)
+    route(router, .post, "/v1/run", for: .admin, needsQuorum: true, postOneOff)
     route(router, .get, "/v1/status", for: .observer, getStatus)
     route(router, .get, "/v1/services", for: .observer, getServices)
     route(router, .get, "/v1/nodes", for: .observer, getNodes)

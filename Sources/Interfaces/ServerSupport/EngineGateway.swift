@@ -15,8 +15,13 @@ public protocol EngineGateway: Sendable {
   /// Removes the unused images that Tercet fetched, however recently.
   func pruneImages(in state: State) async throws -> ImageList
 
+  /// The ended tasks of the state's services, with their containers' output.
+  func endedTasks(in state: State) async -> [EndedTask]
+
   /// Runs a command to its end. The next frame is read when `send` has returned.
   func exec(_ request: ExecRequest, in task: Task, send: (ExecFrame) async -> Void) async
+  /// Likewise, in a one-off container. Cancelling stops and removes it.
+  func run(_ request: ExecRequest, as launch: TaskLaunch, send: (ExecFrame) async -> Void) async
   /// - Returns: false if the session has ended.
   func write(_ input: ByteBuffer, closing: Bool, toSession session: String) async -> Bool
   /// - Returns: false if the session has ended.

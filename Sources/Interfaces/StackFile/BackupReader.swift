@@ -55,7 +55,7 @@ enum BackupReader {
       field.keyElement.error("\(label) has no effect here", remedy: "put it in a job's `deploy.labels`")
     } else if let database = stack.databases.first(where: { $0.name == name }) {
       if database.backup == nil { field.keyElement.error("\(label) names a database without `backup`") }
-    } else {
+    } else if field.value.reading.surroundings.isWholeStack {
       field.keyElement.warning(
         "\(label) names no database of this stack", remedy: "the job waits unless another stack has `\(name)`"
       )

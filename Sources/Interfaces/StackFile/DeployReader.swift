@@ -25,8 +25,11 @@ enum DeployReader {
       element.error(
         "`\(label.value)` is not a list of ports", remedy: "write container ports, such as `80,8080`")
     }
-    if label.name == "tercet.movable", !["true", "false"].contains(label.value) {
+    if ["tercet.movable", "tercet.hold"].contains(label.name), !["true", "false"].contains(label.value) {
       element.error("`\(label.value)` is neither `true` nor `false`")
+    }
+    if label.name == ServiceLabel.swarmAPI.rawValue, !["read", "write"].contains(label.value) {
+      element.error("`\(label.value)` is neither `read` nor `write`")
     }
     guard label.name == Service.cacheLabel, Service.cachePort(of: label.value) == nil else { return }
     element.error(

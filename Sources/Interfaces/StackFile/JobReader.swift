@@ -2,14 +2,18 @@ public import Cluster
 internal import Raft
 import Spelling
 
-/// Turns services into jobs: those with swarm-cronjob's labels, and those in the modes `replicated-job` and
-/// `global-job`. It runs after all services are read, because a swarm-cronjob service gives the default time zone.
+/// Turns services into jobs: those with swarm-cronjob's labels or an event's, and those in the modes
+/// `replicated-job` and `global-job`. It runs after all services are read, because a swarm-cronjob service gives the default time zone.
 struct JobReader {
   private static let prefix = "swarm.cronjob."
   private static let labels = [
     "enable", "schedule", "skip-running", "replicas", "registry-auth", "query-registry", "scaledown",
   ].map { prefix + $0 }
-  private static let deadlineLabel = "tercet.job.start-deadline"
+  private static let ownPrefix = "tercet.job."
+  private static let deadlineLabel = ServiceLabel.jobStartDeadline.rawValue
+  private static let limitLabel = ServiceLabel.jobTimeLimit.rawValue
+  private static let ingressLabel = ServiceLabel.jobAfterIngressMove.rawValue
+  private static let outageLabel = ServiceLabel.jobAfterOutage.rawValue
 
   /// The `TZ` of the stack's swarm-cronjob service.
   private let zoneName: String?
@@ -34,6 +38,23 @@ struct JobReader {
     }
   }
 
+  /// Checks that a job's events exist in the finished stack.
+  static func checkEvents(of field: Field, in stack: Stack) {
+    guard let job = stack.services.first(where: { $0.name == field.key })?.job, job.hasEvents else { return }
+    var places: [String: Element] = [:]
+    _ = field.value.child("deploy")?.child("labels")?.settings(check: { places[$1.name] = $0 })
+    if job.runsAfterIngressMove == true, stack.ingress == nil {
+      places[ingressLabel]?.error("the stack has no ingress", remedy: "add `x-ingress`")
+    }
+    let known = stack.observableServices
+    for name in job.runsAfterOutageOf ?? [] where !known.contains(name) {
+      places[outageLabel]?.error(
+        "`\(name)` is not a service of this stack that keeps running",
+        remedy: Suggestion.nearest(to: name, among: known).map { "did you mean `\($0)`?" }
+          ?? "name a service that is not a job, or the `service` of a database")
+    }
+  }
+
   /// Whether a service is the image `swarm-cronjob`, from any registry and with any tag or digest.
   static func isScheduler(image: String) -> Bool {
     image.prefix { $0 != "@" }.split(separator: "/").last?.prefix { $0 != ":" } == "swarm-cronjob"
@@ -47,8 +68,13 @@ struct JobReader {
       element.child("labels")?.warning(
         "swarm-cronjob's labels have no effect on a container", remedy: "move them to `deploy.labels`")
     }
+    if service.template.labels.contains(where: { $0.name.hasPrefix(Self.ownPrefix) }) {
+      element.child("labels")?.warning(
+        "`tercet.job.` labels have no effect on a container", remedy: "move them to `deploy.labels`")
+    }
     var labels: [String: (place: Element, value: String)] = [:]
-    if service.labels.contains(where: { $0.name.hasPrefix(Self.prefix) || $0.name == Self.deadlineLabel }) {
+    if service.labels.contains(where: { $0.name.hasPrefix(Self.prefix) || $0.name.hasPrefix(Self.ownPrefix) })
+    {
       _ = deploy?.child("labels")?.settings(check: { labels[$1.name] = ($0, $1.value) })
     }
     for (name, label) in labels where name.hasPrefix(Self.prefix) && !Self.labels.contains(name) {
@@ -62,14 +88,23 @@ struct JobReader {
       labels[Self.prefix + "schedule"]?.place.warning(
         "the schedule has no effect", remedy: "add the label `swarm.cronjob.enable=true`")
     }
+    var job = Job(runsOnDeploy: runsOnDeploy)
+    job.runsAfterIngressMove = labels[Self.ingressLabel].flatMap(Self.bool) == true ? true : nil
+    job.runsAfterOutageOf = labels[Self.outageLabel].flatMap(Self.services)
+    if job.hasEvents, runsOnDeploy || service.mode == .global {
+      deploy?.child("mode")?.error("a job that runs after events cannot have this mode", remedy: "remove it")
+    }
     // With tasks of its own, a service whose schedule is disabled is an ordinary one.
-    guard isEnabled == true || runsOnDeploy || isEnabled == false && service.mode == .replicated(0) else {
+    let isDisabled = isEnabled == false && service.mode == .replicated(0)
+    guard isEnabled == true || runsOnDeploy || job.hasEvents || isDisabled else {
+      labels[Self.limitLabel]?.place.warning(
+        "the time limit has no effect: the service is not a job", remedy: "remove the label")
       return service
     }
-    var job = Job(runsOnDeploy: runsOnDeploy)
+    job.timeLimit = labels[Self.limitLabel].flatMap(Self.duration)
     job.skipsRunning = labels[Self.prefix + "skip-running"].flatMap(Self.bool) ?? false
     for name in ["registry-auth", "query-registry"] { _ = labels[Self.prefix + name].flatMap(Self.bool) }
-    if let deadline = labels[Self.deadlineLabel].flatMap(Self.deadline) { job.startDeadline = deadline }
+    if let deadline = labels[Self.deadlineLabel].flatMap(Self.duration) { job.startDeadline = deadline }
     if let enable, isEnabled == true {
       if let label = labels[Self.prefix + "schedule"] {
         job.schedule = schedule(label)
@@ -92,7 +127,7 @@ struct JobReader {
     if case .replicated(let count) = service.mode {
       if count > 0 {
         deploy?.child("replicas")?.warning(
-          "a cron job starts on its schedule only, not when it is deployed",
+          "the job starts on its schedule only or after its events, not when it is deployed",
           remedy: "write `replicas: 0`; the label `swarm.cronjob.replicas` sets the tasks of a run")
       }
       service.mode = .replicated(replicas.flatMap(Self.replicas) ?? 1)
@@ -123,13 +158,21 @@ struct JobReader {
     return nil
   }
 
+  private static func services(_ label: (place: Element, value: String)) -> [String]? {
+    let names = label.value.split { $0 == "," || $0 == " " }.map { String($0) }
+    if !names.isEmpty, names.allSatisfy({ isValidName($0) }) { return Set(names).sorted() }
+    label.place.error(
+      "`\(label.value)` is not a list of services", remedy: "write names of this stack, such as `solr,db`")
+    return nil
+  }
+
   private static func replicas(_ label: (place: Element, value: String)) -> Int? {
     if let count = Int(label.value), (1...Service.maximumReplicas).contains(count) { return count }
     label.place.error("`\(label.value)` is not a number of tasks from 1 to \(Service.maximumReplicas)")
     return nil
   }
 
-  private static func deadline(_ label: (place: Element, value: String)) -> Duration? {
+  private static func duration(_ label: (place: Element, value: String)) -> Duration? {
     if let time = try? Quantity.duration(label.value), time >= .seconds(1), time <= Service.maximumDuration {
       return time
     }

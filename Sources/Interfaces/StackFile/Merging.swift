@@ -28,6 +28,7 @@ enum Merging {
   private static func rule(at path: [String]) -> Rule {
     switch (path.first, path.count) {
     case (nil, _), ("services", 1...2), ("x-databases", 1...3): .keys
+    case ("x-certificates", 1...2): .keys
     case ("services", _): serviceRule(Array(path.dropFirst(2)))
     // A definition is replaced whole.
     case ("networks", 1), ("volumes", 1), ("secrets", 1), ("configs", 1): .keys

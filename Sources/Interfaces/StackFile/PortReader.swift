@@ -54,9 +54,9 @@ enum PortReader {
   private static func checked(_ mode: Port.Mode, _ transport: Port.Transport, at element: Element)
     -> Port.Mode
   {
-    guard mode == .balanced, transport != .tcp else { return mode }
+    guard mode == .balanced, transport == .sctp else { return mode }
     element.warning(
-      "the load balancer carries TCP only: this port is published by the nodes that run a task (`mode: host`)",
+      "SCTP is not balanced: this port is published by the nodes that run a task (`mode: host`)",
       remedy: "write the long form with `mode: host`")
     return .host
   }

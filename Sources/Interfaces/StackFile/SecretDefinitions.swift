@@ -45,6 +45,15 @@ struct SecretDefinitions {
     return all.isEmpty ? nil : all
   }
 
+  /// Adds a secret that the cluster makes. Returns false if the file defines its key or its name.
+  mutating func provide(_ id: SecretID, as key: String) -> Bool {
+    let earlier = entries.updateValue(Entry(id: id, definition: nil), forKey: SecretID(id.kind, key))
+    // Docker's client needs it declared, as `external` under its full name.
+    return (earlier?.id ?? id) == id && defined[id] == nil
+  }
+
+  func id(of key: String, kind: SecretID.Kind) -> SecretID? { entries[SecretID(kind, key)]?.id }
+
   /// The cluster's name for the key at an element.
   func resolve(_ element: Element, kind: SecretID.Kind) -> (key: String, id: SecretID)? {
     guard let key = element.nonEmptyText() else { return nil }

@@ -30,6 +30,18 @@ struct ServiceReader {
     return service
   }
 
+  /// Swarm ignores Compose's `restart: "no"`, so a server may have that line without its author noticing.
+  static func checkFailover(of field: Field, in stack: Stack) {
+    guard let service = stack.services.first(where: { $0.name == field.key }) else { return }
+    let isChecked = service.template.healthcheck.map { $0.test != ["NONE"] } ?? false
+    guard service.restart.condition == .none, service.job == nil,
+      isChecked || !service.template.ports.isEmpty
+    else { return }
+    field.keyElement.warning(
+      "the service is never restarted, so it is not replaced when it is unhealthy or its node is lost",
+      remedy: "for a server, set deploy.restart_policy.condition to `any`")
+  }
+
   /// The full names of its networks, and its ranges of ports at about their size in a request.
   private static func expandedBytes(of service: Service) -> Int {
     let networks = service.template.networks + (service.endpoint?.aliases.map(\.network) ?? [])

@@ -16,6 +16,8 @@ public enum StackFile {
     public var readFile: (String) -> [UInt8]?
     /// The absolute path of the directory that relative bind mounts start from; nil refuses them.
     public var directory: String?
+    /// False for a part of a stack, whose references to other parts cannot be checked.
+    public var isWholeStack = true
 
     public init(
       variables: @escaping (String) -> String? = { _ in nil },

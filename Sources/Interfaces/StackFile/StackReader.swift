@@ -9,6 +9,8 @@ struct StackReader {
   private static let keys = Keys(
     known: [
       "version", "name", "services", "networks", "volumes", "secrets", "configs", "x-databases", "x-purger",
+      "x-ingress",
+      "x-certificates",
     ],
     unsupported: [
       "include": "merge the files before deploying, as `docker stack config` does"
@@ -28,10 +30,13 @@ struct StackReader {
     if let name = record["name"]?.text(), name != stackName {
       record.keyElement("name")?.warning("the key has no effect: the stack is deployed as `\(stackName)`")
     }
+    let certificates = CertificateReader(record, stackName: stackName)
+    var secrets = SecretDefinitions(record, stackName: stackName)
+    certificates.provide(to: &secrets)
     let surroundings = Definitions(
       networks: NetworkDefinitions(record["networks"], stackName: stackName),
       volumes: VolumeDefinitions(record["volumes"], stackName: stackName),
-      secrets: SecretDefinitions(record, stackName: stackName))
+      secrets: secrets)
     let services = read(record["services"], Self.readService(surroundings))
     let databases = read(record["x-databases"]) {
       DatabaseReader.read($0, services: services.map(\.value), secrets: surroundings.secrets)
@@ -50,13 +55,20 @@ struct StackReader {
     var stack = Stack(
       name: stackName, services: JobReader.resolve(services.map { ($0.field, $0.value) }),
       databases: databases.map(\.value), purger: purger)
+    stack.ingress = IngressReader.read(record, services: stack.services)
     for service in services {
       BackupReader.checkLabel(of: service.field, in: stack)
       MonitoringLabelCheck.check(service.value, at: service.field)
+      TraefikACMECheck.check(service.value, at: service.field)
     }
     stack.secrets = surroundings.secrets.definitions
+    stack.certificates = certificates.read(secrets, services: stack.services)
     let replaced = stack.providedServices.map(\.name)
     stack.services.removeAll { replaced.contains($0.name) }
+    for service in services where reading.surroundings.isWholeStack {
+      JobReader.checkEvents(of: service.field, in: stack)
+      ServiceReader.checkFailover(of: service.field, in: stack)
+    }
     return stack
   }
 
@@ -90,18 +102,19 @@ struct StackReader {
     }
   }
 
-  /// A published port belongs to one service in the cluster, so that its owner on a node does not depend on
-  /// task placement.
+  /// A published port belongs to one service in the cluster, unless all have it as a host port.
   private func checkPorts(_ services: [Placed<Service>]) {
-    var owners: [PublishedPort: String] = [:]
+    var owners: [PublishedPort: (name: String, mode: Port.Mode)] = [:]
     for service in services {
       for port in service.value.template.ports where port.published != 0 {
         let published = PublishedPort(number: port.published, transport: port.transport)
-        if let owner = owners[published], owner != service.field.key {
+        if let owner = owners[published], owner.name != service.field.key,
+          owner.mode != .host || port.mode != .host
+        {
           service.field.keyElement.error(
-            "port \(port.published) is published by `\(owner)` already", remedy: "publish another one")
+            "port \(port.published) is published by `\(owner.name)` already", remedy: "publish another one")
         }
-        owners[published] = service.field.key
+        owners[published] = (service.field.key, port.mode)
       }
     }
   }

@@ -18,5 +18,10 @@ struct APIError: Error {
     APIError(.notImplemented, "this cluster is managed by Tercet, not by Swarm: \(remedy)")
   }
 
+  static let readOnly = APIError(
+    .forbidden,
+    "this client may only read: connect as root on a manager, or, for a container on a manager, have an admin "
+      + "add the label `tercet.swarm-api=write` to its service's `deploy.labels`")
+
   var document: JSON { ["message": message] }
 }

@@ -9,6 +9,8 @@ struct APIRequest: Sendable {
   let path: [String]
   let query: [String: String]
   let userAgent: String?
+  /// The header `X-Registry-Auth`.
+  var registryAuthentication: String?
 
   init(method: String, target: String, userAgent: String?) {
     func decoded(_ text: Substring) -> String { String(text).removingPercentEncoding ?? String(text) }

@@ -11,9 +11,12 @@ enum Route: Equatable {
   case swarm
   case list(Collection)
   case inspect(Collection, String)
-  case createNetwork
-  /// Remove, connect or disconnect.
-  case changeNetwork(String)
+  case logs(Collection, String)
+  case create(Collection)
+  case update(Collection, String)
+  case remove(Collection, String)
+  /// Connect or disconnect.
+  case connectNetwork(String)
   case unsupported(remedy: String)
 
   /// Nil for a request that is the engine's alone.
@@ -23,7 +26,6 @@ enum Route: Equatable {
     case (true, ["_ping"]): self = .ping
     case (true, ["info"]): self = .info
     case (true, ["swarm"]): self = .swarm
-    case (false, ["networks", "create"]): self = .createNetwork
     case (false, ["networks"]), (false, ["networks", "prune"]): return nil
     case _ where path.first == "swarm":
       self = .unsupported(remedy: "change its members with `tercet manager`")
@@ -35,24 +37,41 @@ enum Route: Equatable {
 
   private init(_ request: APIRequest, in collection: Collection) {
     let path = request.path
+    let action: String? = path.count == 3 ? path[2] : nil
+    let (isPost, isDelete) = (request.method == "POST", request.method == "DELETE")
     self =
       switch collection {
       case _ where request.isRead && path.count == 1: .list(collection)
       case _ where request.isRead && path.count == 2: .inspect(collection, path[1])
-      case .networks: .changeNetwork(path[1])
-      case _ where request.isRead && path.last == "logs": .unsupported(remedy: "use `tercet logs`")
-      case .services where request.method == "DELETE":
-        .unsupported(
-          remedy: "use `tercet remove` for a stack, or `tercet deploy --prune` for one of its services")
-      case .services, .tasks: .unsupported(remedy: "use `tercet deploy` or `tercet scale`")
-      case .nodes where request.method == "DELETE": .unsupported(remedy: "use `tercet forget`")
-      case .nodes:
-        .unsupported(remedy: "use `tercet drain` or `tercet activate`; set labels with `tercet node label`")
-      case .secrets, .configs:
-        .unsupported(
-          remedy:
-            "declare \(collection) in the stack file and use `tercet deploy`, or use `tercet \(collection.singular)`"
-        )
+      case _ where request.isRead && action == "logs": .logs(collection, path[1])
+      case _ where isPost && path.count == 2 && path[1] == "create": .create(collection)
+      case _ where isDelete && path.count == 2: .remove(collection, path[1])
+      case .networks: .connectNetwork(path[1])
+      case _ where isPost && action == "update": .update(collection, path[1])
+      default: .unsupported(remedy: "it has no such request for \(collection)")
       }
+  }
+
+  var isWrite: Bool {
+    switch self {
+    case .create, .update, .remove: true
+    default: false
+    }
+  }
+
+  /// Whether the response depends on who asks.
+  var dependsOnClient: Bool {
+    switch self {
+    case .logs, .list(.configs), .inspect(.configs, _): true
+    default: isWrite
+    }
+  }
+
+  /// A secret or config of 1 MiB grows by a third in Base64.
+  var maximumBodyBytes: Int {
+    switch self {
+    case .create(.secrets), .create(.configs), .update(.secrets, _), .update(.configs, _): 2 << 20
+    default: 1 << 20
+    }
   }
 }

@@ -1,5 +1,5 @@
-/// SwarmAPI: a Docker socket that answers the read side of the Swarm API from cluster state, and passes other
-/// requests to the node's engine.
+/// SwarmAPI: a Docker socket that answers the Swarm API from cluster state, turns its writes into intents,
+/// and passes other requests to the node's engine.
 
 public import Logging
 public import Manager
@@ -19,24 +19,30 @@ public final class SwarmServer: Service {
   private let logger: Logger
   private let view: @Sendable () async -> ClusterView
   private let provide: @Sendable (String) async throws -> Bool
+  private let gateway: (any SwarmGateway)?
+  private let loggedTasks = LoggedTasks()
+  private let attacher: ContainerAttacher?
   private let connections = Atomic(0)
   /// The last failure of each step: a repeated one is logged once.
   private let failures = Mutex<[String: String]>([:])
 
   /// - Parameters:
   ///   - checkInterval: between retries, and between checks of the socket file and its permissions.
+  ///   - gateway: nil on a worker, which only answers from its view.
   ///   - provide: gives a new socket to containers; called with its path until it returns true.
   public init(
     path: String = "/run/tercet/swarm.sock", engineSocket: String, checkInterval: Duration = .seconds(1),
-    logger: Logger, view: @escaping @Sendable () async -> ClusterView,
-    provide: @escaping @Sendable (String) async throws -> Bool
+    logger: Logger, view: @escaping @Sendable () async -> ClusterView, gateway: (any SwarmGateway)? = nil,
+    provide: @escaping @Sendable (String) async throws -> Bool, attacher: ContainerAttacher? = nil
   ) {
     self.path = path
     self.engineSocket = engineSocket
     self.checkInterval = checkInterval
     self.logger = logger
     self.view = view
+    self.gateway = gateway
     self.provide = provide
+    self.attacher = attacher
   }
 
   public func run() async {
@@ -88,7 +94,11 @@ public final class SwarmServer: Service {
   }
 
   private func serve(_ client: Connection) async {
-    let session = ClientSession(client: client, engineSocket: engineSocket, view: view)
+    // Examined at once, before the process can end and another gets its ID.
+    let peer = await client.peer()
+    let session = ClientSession(
+      client: client, peer: peer, engineSocket: engineSocket, view: view, gateway: gateway,
+      loggedTasks: loggedTasks, logger: logger, attacher: attacher)
     defer { connections.subtract(1, ordering: .relaxed) }
     guard connections.add(1, ordering: .relaxed).newValue <= Self.maximumConnections else {
       return await session.refuse(

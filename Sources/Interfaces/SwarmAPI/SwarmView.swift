@@ -11,13 +11,20 @@ enum Answer: Equatable {
   case document(JSON)
   /// The engine's response, with the cluster's part merged in.
   case engine(adding: JSON?)
+  case write(Write)
+  case logs(LogRequest)
 }
 
 /// A manager's view as Swarm objects. Pure.
 struct SwarmView {
   static let stackLabel = "com.docker.stack.namespace"
+  static let imageLabel = "com.docker.stack.image"
 
   let view: ClusterView
+  /// The client's name in the history, or the reason why it may only read.
+  var author: Result<String, APIError> = .failure(.readOnly)
+  /// The document of the inspected task, in case it is no longer in the state.
+  var endedTask: JSON?
   var state: State { view.state }
 
   init(_ view: ClusterView) { self.view = view }
@@ -27,11 +34,9 @@ struct SwarmView {
     case .ping: return .engine(adding: nil)
     case .info: return .engine(adding: ["Swarm": info])
     case .unsupported(let remedy): throw .unsupported(remedy)
-    case .createNetwork where body?["Driver"] != .string("overlay") && body?["Scope"] != .string("swarm"):
-      return .engine(adding: nil)
-    case .changeNetwork(let name) where network(name) == nil: return .engine(adding: nil)
-    case .createNetwork, .changeNetwork:
-      throw .unsupported("declare networks in the stack file and use `tercet deploy`")
+    case _ where isLocal(route, body: body): return .engine(adding: nil)
+    case .connectNetwork:
+      throw .unsupported("attach a service with `docker service update --network-add`")
     // Clients keep their routes after an error, but would drop them for an empty or outdated list.
     case _ where !view.isCurrent:
       throw APIError(
@@ -41,6 +46,23 @@ struct SwarmView {
     case .swarm: return .document(cluster)
     case .list(let collection): return try list(collection, request)
     case .inspect(let collection, let name): return try inspect(name, in: collection, request)
+    case .logs(let collection, let name):
+      _ = try author.get()
+      return .logs(try logRequest(name, in: collection, request))
+    case .create, .update, .remove:
+      _ = try author.get()
+      return .write(try write(route, request, body: body))
+    }
+  }
+
+  /// Whether it changes a network of the node's engine.
+  func isLocal(_ route: Route, body: JSON?) -> Bool {
+    switch route {
+    case .create(.networks):
+      let fields = try? Fields(body, known: nil)
+      return fields?["Driver"] != .string("overlay") && fields?["Scope"] != .string("swarm")
+    case .remove(.networks, let name), .connectNetwork(let name): return network(name) == nil
+    default: return false
     }
   }
 
@@ -50,7 +72,8 @@ struct SwarmView {
     case .tasks: .document(.array(try tasks(request)))
     case .nodes: .document(.array(try nodes(request)))
     case .networks: try networks(request)
-    case .secrets, .configs: .document(.array([]))
+    case .secrets: .document(.array(try secrets(.secret, request)))
+    case .configs: .document(.array(try secrets(.config, request)))
     }
   }
 
@@ -58,15 +81,22 @@ struct SwarmView {
     throws(APIError) -> Answer
   {
     switch collection {
-    case .services: return .document(document(try service(name), request))
-    case .tasks: return .document(document(try task(name)))
+    case .services:
+      if let undeployed = undeployedService(name) { return .document(undeployed) }
+      return .document(document(try service(name), request))
+    case .tasks:
+      if let endedTask, !state.tasks.keys.contains(where: { $0.description == name }) {
+        return .document(endedTask)
+      }
+      return .document(document(try task(name)))
     case .nodes: return .document(document(try node(name)))
     case .networks:
       guard request.query["scope"] != "local", let network = network(name) else {
         return .engine(adding: nil)
       }
       return .document(document(network: network))
-    case .secrets, .configs: throw APIError(.notFound, "\(collection.singular) \(name) not found")
+    case .secrets: return .document(document(secret: try secret(name, .secret)))
+    case .configs: return .document(document(secret: try secret(name, .config)))
     }
   }
 
@@ -89,22 +119,38 @@ struct SwarmView {
 
   /// An ID in Swarm's format, the same on every node.
   func id(_ collection: Route.Collection, _ name: String) -> String {
-    SHA256.hash(data: Array("\(state.cluster)/\(collection.rawValue)/\(name)".utf8)).prefix(25)
+    Self.id(collection, name, cluster: state.cluster)
+  }
+
+  static func id(_ collection: Route.Collection, _ name: String, cluster: String) -> String {
+    SHA256.hash(data: Array("\(cluster)/\(collection.rawValue)/\(name)".utf8)).prefix(25)
       .map { String($0 % 36, radix: 36) }.joined()
   }
 
-  /// The members that all Swarm objects have. The version rises with any change to the cluster except purges.
-  func metadata(id: String, created: Index = 0, updated: Index = 0) -> JSON {
-    [
-      "ID": id, "Version": JSON(["Index": Int64(clamping: state.history.intents.last?.index ?? 0)]),
+  static func isID(_ text: String) -> Bool {
+    text.utf8.count == 25 && text.allSatisfy { $0.isASCII && ($0.isNumber || $0.isLowercase) }
+  }
+
+  /// The members that all Swarm objects have.
+  ///
+  /// - Parameter version: nil for an object that cannot be updated. Its version rises with any change to the
+  ///   cluster except purges.
+  func metadata(id: String, version: UInt64? = nil, created: Index = 0, updated: Index = 0) -> JSON {
+    let index: UInt64 = version ?? state.history.intents.last?.index ?? 0
+    return [
+      "ID": id, "Version": JSON(["Index": Int64(clamping: index)]),
       "CreatedAt": timestamp(created), "UpdatedAt": timestamp(max(created, updated)),
     ]
   }
 
   /// The time of a log entry; for one older than the history, the time of the oldest record.
   func timestamp(_ index: Index) -> String {
-    let milliseconds = state.history.intents.first { $0.index >= index }?.wallClockMilliseconds ?? 0
-    return Date(timeIntervalSince1970: Double(milliseconds / 1_000)).formatted(.iso8601)
+    Self.timestamp(
+      milliseconds: state.history.intents.first { $0.index >= index }?.wallClockMilliseconds ?? 0)
+  }
+
+  static func timestamp(milliseconds: Int64) -> String {
+    Date(timeIntervalSince1970: Double(milliseconds / 1_000)).formatted(.iso8601)
   }
 }
 

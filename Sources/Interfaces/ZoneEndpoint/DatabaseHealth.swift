@@ -92,7 +92,7 @@ struct DatabaseHealth {
     case .busy where own?.isTooOverloadedToTell == true:
       report.state = .running
       if own?.runsAsPrimary == true {
-        if database.primary == node { report.role = .primary }
+        if reader.servingPrimary(of: database) == node { report.role = .primary }
       } else if parts.secondary == node {
         report.role = .replica
       }
@@ -101,7 +101,7 @@ struct DatabaseHealth {
       report.state = .running
       report.position = position.description
       report.synchronousStandby = standby?.isEmpty == true ? nil : standby
-      if database.primary == node { report.role = .primary }
+      if reader.servingPrimary(of: database) == node { report.role = .primary }
     case .standby(_, let replayed, let streaming, _, _):
       report.state = .running
       report.position = replayed.description

@@ -29,19 +29,23 @@ struct Tercet: AsyncParsableCommand {
         name: "Stack",
         subcommands: [
           PlanCommand.self, Deploy.self, Remove.self, ImageCommand.self, SecretCommand.self,
-          ConfigCommand.self,
+          ConfigCommand.self, StackCertificateCommand.self,
         ]),
       CommandGroup(
         name: "Service",
         subcommands: [
-          Scale.self, Restart.self, Rollback.self, Exec.self, JobCommand.self, ReleaseCommand.self,
+          Scale.self, Restart.self, Rollback.self, Exec.self, RunCommand.self, JobCommand.self,
+          ReleaseCommand.self,
         ]),
       CommandGroup(name: "Database", subcommands: [DatabaseCommand.self, Promote.self, BackupCommand.self]),
       CommandGroup(name: "Cache", subcommands: [PurgeCommand.self, CacheCommand.self]),
       CommandGroup(
         name: "Node", subcommands: [NodeCommand.self, Drain.self, Activate.self, Maintain.self, Forget.self]),
       CommandGroup(
-        name: "Cluster", subcommands: [ManagerCommand.self, NetworkCommand.self, ClusterStateCommand.self]),
+        name: "Cluster",
+        subcommands: [
+          ManagerCommand.self, NetworkCommand.self, IngressCommand.self, ClusterStateCommand.self,
+        ]),
       CommandGroup(
         name: "Access", subcommands: [OperatorCommand.self, TokenCommand.self, AuthorityCommand.self]),
     ])
@@ -49,7 +53,7 @@ struct Tercet: AsyncParsableCommand {
   @concurrent
   static func start() async {
     do {
-      var command = try parseAsRoot()
+      var command = try parseAsRoot(WaitOptions.rewritingDetach(in: Array(CommandLine.arguments.dropFirst())))
       if var asynchronous = command as? any AsyncParsableCommand {
         try await asynchronous.run()
       } else {

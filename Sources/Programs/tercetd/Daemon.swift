@@ -118,7 +118,7 @@ struct Daemon: AsyncParsableCommand {
       logger.warning("the manager's key is inside its data directory, so encryption does not protect the log")
     }
     var drivers = configuration.drivers(group: group, logger: logger)
-    drivers.localize = telemetry.addingVariables
+    drivers.localize = { ContainerLabels.adding(to: telemetry.addingVariables(to: $0)) }
     let runtime: ManagerRuntime
     do {
       if configuration.isWorker {
@@ -144,18 +144,26 @@ struct Daemon: AsyncParsableCommand {
       RuntimeService(runtime: runtime, monitor: monitor), monitor,
       OperatorServer(
         configuration: configuration.operatorServer(inspector), gateway: runtime, registry: registry,
-        logger: logger, engine: drivers.containers.map { NodeEngine($0, node: configuration.name) },
+        logger: logger,
+        engine: drivers.containers.map { NodeEngine($0, node: configuration.name, network: drivers.network) },
         monitoring: monitor, onListening: { _ in systemd.notify("READY=1") }),
       ZoneEndpointServer(
         configuration: configuration.zoneEndpointServer(), gateway: runtime, registry: registry,
         logger: logger,
         group: group),
     ]
-    if let swarm = configuration.swarmServer(runtime: runtime, drivers: drivers, logger: logger) {
+    if let swarm = configuration.swarmServer(runtime: runtime, drivers: drivers, store: store, logger: logger)
+    {
       services.append(swarm)
     }
     if let pruner = configuration.imagePruner(runtime: runtime, drivers: drivers, logger: logger) {
       services.append(pruner)
+    }
+    if let engine = drivers.containers {
+      services.append(EngineUpkeep(engine: engine, runtime: runtime, logger: logger))
+    }
+    if !configuration.isWorker {
+      services.append(CertificateOrdering(configuration: configuration, runtime: runtime, logger: logger))
     }
     services += configuration.purgerServices(gateway: runtime, registry: registry, logger: logger)
     services +=

@@ -77,10 +77,17 @@ extension DaemonConfiguration {
   }
 
   /// Nil on a node without Docker.
-  func swarmServer(runtime: ManagerRuntime, drivers: Drivers, logger: Logger) -> SwarmServer? {
+  func swarmServer(runtime: ManagerRuntime, drivers: Drivers, store: CredentialStore, logger: Logger)
+    -> SwarmServer?
+  {
     guard let docker, let engine = drivers.containers else { return nil }
+    let gateway = SwarmCluster(
+      runtime: runtime, node: name, cluster: cluster, members: members, store: store,
+      engine: NodeEngine(engine, node: name, network: drivers.network))
     return SwarmServer(
-      engineSocket: docker.socket, logger: logger, view: runtime.view, provide: engine.provideSwarmSocket)
+      engineSocket: docker.socket, logger: logger, view: runtime.view, gateway: isWorker ? nil : gateway,
+      provide: engine.provideSwarmSocket,
+      attacher: ContainerAttacher(engine: engine) { try await runtime.attachOneOff($0) })
   }
 
   /// Nil on a node without Docker, or one that keeps all images.
@@ -96,7 +103,9 @@ extension DaemonConfiguration {
       containers: docker.map {
         DockerEngine(
           socket: $0.socket, cluster: cluster, node: name, logger: logger,
-          imagesFile: "\(dataDirectory)/images.json")
+          imagesFile: "\(dataDirectory)/images.json",
+          tasks: (directory: "\(dataDirectory)/tasks-\(cluster)", secret: credentials.keyPEM),
+          retriesPulls: true)
       },
       databases: postgres.map { PostgresServer(configuration: databases($0), logger: logger) },
       caches: caches(group: group, logger: logger),
@@ -106,6 +115,7 @@ extension DaemonConfiguration {
       network: docker != nil || haproxy != nil
         ? NodeNetwork(group: group, keyFile: "\(dataDirectory)/wireguard.key") : nil)
     drivers.outside = outside.map { OutsideProbe(configuration: $0, group: group, logger: logger) }
+    drivers.ingress = IngressDriver(guardProgram: Self.guardProgram, logger: logger)
     return drivers
   }
 
@@ -121,8 +131,7 @@ extension DaemonConfiguration {
       node: name, tls: tls)
     configuration.otherBinaries = postgres.otherBinaries
     configuration.upstreamPatience = .milliseconds(control.databaseFailoverAfter.milliseconds / 2)
-    // Resolved at the start: once an upgrade has replaced the file, the link names a deleted one.
-    configuration.guardProgram = try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")
+    configuration.guardProgram = Self.guardProgram
     return configuration
   }
 
@@ -139,6 +148,10 @@ extension DaemonConfiguration {
     }
     return VarnishCaches(own: own, secretFile: cacheSecret ?? varnish?.secret, group: group, logger: logger)
   }
+
+  /// Resolved at the start: once an upgrade has replaced the file, the link names a deleted one.
+  private static let guardProgram = try? FileManager.default.destinationOfSymbolicLink(
+    atPath: "/proc/self/exe")
 
   private static var architecture: String {
     #if arch(x86_64)

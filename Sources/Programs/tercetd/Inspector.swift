@@ -35,7 +35,7 @@ struct Inspector: Sendable {
     if view.isWorker || view.state.access.authorityKey != nil {
       result.renewalSeconds = view.state.access.certificateSeconds
     }
-    if programs { result.programs = await drivers.programVersions() }
+    if programs { result.programs = await drivers.programVersions() + ProgramVersion.lego(in: view) }
     if probes {
       result.disks = await monitor.monitoring().disks
       let directories =

@@ -1,5 +1,6 @@
 import ArgumentParser
 import Glibc
+import NodeNetwork
 import PostgresServer
 import StandardStreams
 
@@ -10,6 +11,9 @@ struct Main {
   static func main() async {
     if CommandLine.arguments.count == 3, CommandLine.arguments[1] == PrimaryGuard.command {
       return PrimaryGuard.run(directory: CommandLine.arguments[2])
+    }
+    if CommandLine.arguments.count == 3, CommandLine.arguments[1] == IngressGuard.command {
+      return await IngressGuard.run(directory: CommandLine.arguments[2])
     }
     Memory.configure()
     StandardStream.fillGaps()

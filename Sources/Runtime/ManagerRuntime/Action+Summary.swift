@@ -18,6 +18,8 @@ extension Action {
     case .cache(let action): action.summary
     case .network(let plan?): "configure the cluster network for \(plan.tasks.count) tasks"
     case .network(nil): "remove the cluster network"
+    case .ingress(let plan):
+      "ingresses held here: \(plan.entries.filter { $0.role == .holder }.map(\.stack))"
     case .balance(let balancing):
       "balance \(balancing.frontends.reduce(0) { $0 + $1.servers.count }) servers of \(balancing.frontends.count) ports"
     }

@@ -14,6 +14,7 @@ public struct Drivers: Sendable {
   public var balancer: LoadBalancer?
   public var network: NodeNetwork?
   public var outside: OutsideProbe?
+  public var ingress: IngressDriver?
   /// Adds the settings of this node to a task, such as its telemetry endpoint.
   public var localize: @Sendable (TaskLaunch) -> TaskLaunch = { $0 }
   /// The pause between two polls of HAProxy. A new configuration ends it early, because a rollout waits for
@@ -67,6 +68,8 @@ public struct Drivers: Sendable {
       }
     case .network(let plan):
       return await network?.perform(plan) ?? .notManaged("the cluster network")
+    case .ingress(let plan):
+      return await ingress?.perform(plan) ?? .notManaged("an ingress")
     case .balance(let balancing):
       guard let balancer else { return .notManaged("a load balancer") }
       defer { balancerPause.end() }
@@ -85,6 +88,7 @@ public struct Drivers: Sendable {
   func configure(_ settings: DriverSettings) {
     databases?.watch(settings.databases)
     databases?.hurry(settings.pollsDatabasesFast)
+    balancer?.holder.hold(settings.hold)
     if let endpoints = settings.caches { caches?.set(endpoints) }
     network?.dataPath.configure(settings.dataPath)
   }
@@ -98,7 +102,9 @@ public struct Drivers: Sendable {
       if let network { group.addTask { await network.run(report) } }
       if let network { group.addTask { await network.dataPath.run(report) } }
       if let outside { group.addTask { await outside.run(report) } }
+      if let ingress { group.addTask { await ingress.run(report) } }
       if let balancer { group.addTask { await watch(balancer, report) } }
+      if let balancer { group.addTask { await balancer.holder.run { report(.hold($0)) } } }
     }
   }
 

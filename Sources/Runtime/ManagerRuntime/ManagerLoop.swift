@@ -3,6 +3,7 @@ internal import LogStore
 internal import Logging
 internal import Manager
 internal import NIOCore
+internal import NodeNetwork
 internal import Peers
 internal import PostgresServer
 internal import Raft
@@ -122,6 +123,8 @@ final class ManagerLoop<Core: NodeCore> {
         perform(id, action)
       case .renewLease(let database):
         handlers.drivers.databases?.renewLease(of: database)
+      case .renewIngressLease:
+        handlers.drivers.ingress?.renewLease()
       case .configureDrivers(let latest):
         settings = latest
       case .changed:

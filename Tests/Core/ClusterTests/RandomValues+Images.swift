@@ -19,7 +19,10 @@ extension RandomValues {
   mutating func labelChange() -> LabelChange { LabelChange(node: text(), set: settings(), remove: texts()) }
 
   mutating func serviceOperation() -> Intent {
-    switch below(3) {
+    switch below(6) {
+    case 3: .oneOff(.run(serviceName(), node: text()))
+    case 4: .oneOff(.attach(node: text(), networks: texts()))
+    case 5: .oneOff(.end(list { $0.taskID() }))
     case 0: .rollBack(serviceName())
     case 1: .restart(serviceName())
     default: .label(labelChange())

@@ -3,9 +3,13 @@ import Raft
 
 extension RandomValues {
   mutating func job() -> Job {
-    Job(
+    var job = Job(
       schedule: optional { $0.schedule() }, runsOnDeploy: bool(), skipsRunning: bool(),
       startDeadline: duration())
+    job.timeLimit = optional { $0.duration() }
+    job.runsAfterIngressMove = optional { $0.bool() }
+    job.runsAfterOutageOf = optional { [$0.text(), $0.text()] }
+    return job
   }
 
   mutating func schedule() -> Schedule {
@@ -15,7 +19,7 @@ extension RandomValues {
   }
 
   mutating func jobChange() -> JobChange {
-    switch below(8) {
+    switch below(10) {
     case 0: .run
     case 1: .stop
     case 2: .advance(to: int64())
@@ -23,6 +27,8 @@ extension RandomValues {
     case 4: .wait(run: int(), reason: text(), isHeld: bool())
     case 5: .start(run: int(), list { $0.assignment() })
     case 6: .endTask(taskID(), raw(5), message: text())
+    case 7: .observe(service: text(), servers: list { $0.text() })
+    case 8: .repeatElsewhere(run: int())
     default: .finish(run: int(), raw(8), reason: text())
     }
   }

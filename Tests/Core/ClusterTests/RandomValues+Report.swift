@@ -10,7 +10,14 @@ extension RandomValues {
     report.caches = list { $0.cacheReport() }
     report.problems = list { $0.problem() }
     report.images = list { $0.imageReport() }
+    (report.refusedImages, report.oneOffs) = (texts(), list { $0.taskID() })
+    report.ingresses = list { $0.ingressReport() }
     report.lacksEngine = bool()
+    let stop = PlannedStop.ID(database: "db", epoch: uint(), request: uint(), isPrimary: bool())
+    report.holds.stops = list { PlannedStop(id: stop, phase: $0.bool() ? .stopping : .draining) }
+    report.holds.holds = list {
+      .init(stop: stop, services: [ServiceName(stack: "a", service: "b")], running: $0.optional { $0.int() })
+    }
     report.isShuttingDown = bool()
     report.network = optional { $0.networkReport() }
     report.outside = optional { OutsideReport(isReachable: $0.bool(), detectionTime: $0.duration()) }

@@ -7,8 +7,10 @@ extension RandomValues {
       name: text(), services: list { $0.service() },
       databases: list { $0.databaseSpecification() })
     stack.purger = optional { $0.purger() }
+    stack.ingress = optional { $0.ingress() }
     stack.secrets = optional { [$0.secretDefinition()] }
     stack.images = optional { $0.stackImages() }
+    stack.certificates = optional { [$0.certificateSpecification()] }
     return stack
   }
 

@@ -84,6 +84,47 @@ struct StateJobTests {
     #expect(try State(decoding: replica.state.encoded()) == replica.state)
   }
 
+  @Test("a snapshot holds a job's events, its run's cause and its task's start")
+  mutating func snapshotWithEvents() throws {
+    var stack = try Self.stack()
+    stack.services[0].job?.runsAfterOutageOf = ["zope"]
+    stack.services[0].job?.timeLimit = .seconds(5)
+    stack.services.append(Service(name: "zope", template: TaskTemplate(image: "zope:1")))
+    replica.accept(.raise(.verifiedEffects), .deploy(stack))
+    for servers in [["1"], ["2"]] {
+      replica.accept(.job(shopWeb, .observe(service: "zope", servers: servers)))
+    }
+    #expect(start(1) == .accepted)
+    #expect(runs.map(\.trigger) == [.outage])
+    #expect(try State(decoding: replica.state.encoded()) == replica.state)
+  }
+
+  @Test("each holder of the ingress gets a run, the newest wins, and the task learns the holder")
+  mutating func ingress() throws {
+    var stack = try Self.stack()
+    stack.services[0].template.ports = []
+    stack.services[0].job?.runsAfterIngressMove = true
+    var proxy = TaskTemplate(image: "proxy:1")
+    proxy.ports = [Port(target: 80, published: 8_099)]
+    stack.services.append(Service(name: "www", template: proxy))
+    stack.ingress = Ingress()
+    replica.accept(.raise(.verifiedEffects), .register(described("b")), .deploy(stack))
+    replica.accept(.label(LabelChange(node: "b", set: [Setting("public-ip", "192.0.2.2")])))
+    #expect(runs.isEmpty)
+    for node in ["a", "b"] {
+      let generation = replica.state.ingresses["shop"]?.generation ?? 0
+      replica.accept(.ingress("shop", .assign(node, after: generation, reason: "", handover: nil)))
+    }
+    #expect(runs.map(\.phase) == [.skipped, .waiting])
+    #expect(runs.map(\.cause) == ["a holds the ingress", "b holds the ingress"])
+    #expect(start(2) == .accepted)
+    let task = try #require(replica.state.tasks.values.first)
+    let environment = replica.state.environment([Setting("TERCET_INGRESS_NODE", "x")], of: task)
+    #expect(environment["TERCET_INGRESS_NODE"] == "b" && environment["TERCET_JOB_TRIGGER"] == "ingress")
+    #expect(environment["TERCET_INGRESS_LABEL_PUBLIC_IP"] == "192.0.2.2")
+    #expect(try State(decoding: replica.state.encoded()) == replica.state)
+  }
+
   @Test("a job cannot be scaled or run twice at once, and goes with its service")
   mutating func requests() {
     #expect(replica.apply(.scale(shopWeb, replicas: 2)).isRefused)

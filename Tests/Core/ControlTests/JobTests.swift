@@ -151,6 +151,36 @@ struct JobTests {
     #expect(phases == [.failed, .succeeded])
   }
 
+  @Test("a task is stopped at its time limit, which a new leader does not extend; the schedule goes on")
+  mutating func timeLimit() {
+    scene.accept(.raise(.verifiedEffects))
+    scene.stampsProposals = true
+    deploy(skips: true) { $0.job?.timeLimit = .seconds(12) }
+    pass(12)
+    scene.controllers = Controllers()
+    pass(4)
+    #expect(phases == [.running, .skipped])
+    pass(1)
+    #expect(phases == [.failed, .skipped] && runs[0].reason.hasSuffix("its time limit of 12 s"))
+    #expect(scene.tasks.isEmpty)
+    pass(3)
+    #expect(phases == [.failed, .skipped, .running])
+  }
+
+  @Test("the time limit holds when the clock goes back, and waits for a lost node")
+  mutating func timeLimitOnLostNode() {
+    scene.accept(.raise(.verifiedEffects))
+    scene.stampsProposals = true
+    deploy(schedule: nil) { $0.job?.timeLimit = .seconds(5) }
+    scene.wallClockOrigin -= 3_600_000
+    scene.silence("a1")
+    pass(10)
+    #expect(phases == [.running])
+    scene.speak("a1")
+    pass(0)
+    #expect(phases == [.failed])
+  }
+
   @Test("tasks that do not fit at once run one after the other")
   mutating func inTurn() {
     deploy(.replicated(3), schedule: nil) { $0.placement.maximumPerNode = 1 }

@@ -107,6 +107,25 @@ struct PlacementTests {
     }
   }
 
+  @Test("services with the same host port go to different nodes, and a global one waits for its port")
+  func sharedHostPort() {
+    var template = TaskTemplate(image: "web:1")
+    template.ports = [Port(target: 80, published: 80, mode: .host)]
+    var scene = Scene(nodes: ["a1", "b1"])
+    let modes: [(String, Service.Mode)] = [
+      ("one", .replicated(1)), ("two", .global), ("web", .replicated(1)),
+    ]
+    let services = modes.map { Service(name: $0.0, template: template, mode: $0.1) }
+    scene.accept(.raise(.current), .deploy(Stack(name: "shop", services: services)))
+    #expect(scene.reconcile().added.map { "\($0.service) \($0.node)" } == ["shop/one a1", "shop/two b1"])
+    let one = "a1 has its port 80 in use by shop/one"
+    #expect(
+      scene.controllers.problems.map(\.message) == [
+        "no node for a task of shop/two: \(one)",
+        "no node for a task of shop/web: \(one), b1 has its port 80 in use by shop/two",
+      ])
+  }
+
   @Test("reservations of tasks that are there count")
   func reservations() {
     var scene = Scene(nodes: ["a1"])

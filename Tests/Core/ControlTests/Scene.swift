@@ -17,12 +17,19 @@ struct Scene {
   var caches = SortedMap<String, CacheReport>()
   /// The images that each node has said something of.
   var images = SortedMap<String, [ImageReport]>()
+  var refusedImages = SortedMap<String, [String]>()
+  /// The one-off containers that exist, on whichever node.
+  var oneOffs: [TaskID] = []
   /// Nodes whose container engine does not answer. Looked up only.
   var engineless: Set<String> = []
   /// The wall clock at `Instant.origin`, in milliseconds.
   var wallClockOrigin: Int64 = 1_800_000_000_000
   /// Whether each node with a probe reaches the outside.
   var outside = SortedMap<String, Bool>()
+  var ingresses = SortedMap<String, IngressReport>()
+  /// Whether proposals carry the wall clock's time.
+  var stampsProposals = false
+  var leaderlessUntil: Instant?
   var leadingSince = Instant.origin
   var listeningSince = Instant.origin
   /// When the nodes that keep silent spoke last.
@@ -59,7 +66,8 @@ struct Scene {
 
   @discardableResult
   mutating func apply(_ intent: Intent) -> Outcome {
-    let proposal = Proposal(request: nil, origin: "test", wallClockMilliseconds: 0, intent: intent)
+    let time = stampsProposals ? wallClockOrigin + now.nanoseconds / 1_000_000 : 0
+    let proposal = Proposal(request: nil, origin: "test", wallClockMilliseconds: time, intent: intent)
     return state.apply(proposal, at: state.appliedIndex + 1).outcome
   }
 
@@ -83,6 +91,7 @@ struct Scene {
       state: state, reports: reports, heard: heard, listeningSince: listeningSince,
       leadingSince: leadingSince, now: now)
     input.wallClockMilliseconds = wallClockOrigin + now.nanoseconds / 1_000_000
+    input.leaderlessUntil = leaderlessUntil
     input.checksAssertions = true
     let intents = controllers.decide(input)
     #expect(controllers.failedAssertion == nil)
@@ -120,6 +129,8 @@ struct Scene {
       description: node.description, process: processes[node.name] ?? 1,
       sequence: lastSequence[node.name] ?? 1, appliedIndex: state.appliedIndex)
     report.images = images[node.name] ?? []
+    (report.refusedImages, report.oneOffs) = (refusedImages[node.name] ?? [], oneOffs)
+    report.ingresses = ingresses[node.name].map { [$0] } ?? []
     report.lacksEngine = engineless.contains(node.name)
     report.outside = outside[node.name].map { OutsideReport(isReachable: $0, detectionTime: .seconds(3)) }
     for task in state.tasks(on: node.name) {

@@ -129,6 +129,9 @@ func eventually(
 
 extension ActionResult {
   var failure: String? {
-    if case .failed(let message) = self { message } else { nil }
+    switch self {
+    case .failed(let message), .refused(let message): message
+    default: nil
+    }
   }
 }

@@ -194,6 +194,23 @@ struct PartsTests {
         == .refused(what: "w", status: 400, reason: "r"))
   }
 
+  @Test(
+    "a pull's failure is the node's only if another node or a later attempt may succeed",
+    arguments: [
+      ("received unexpected HTTP status: 503 Service Unavailable", true),
+      ("unexpected status from HEAD request to http://r/v2/web/manifests/1: 502 Bad Gateway", true),
+      ("toomanyrequests: You have reached your pull rate limit", true),
+      ("dial tcp 10.0.0.1:5000: connect: connection refused", true), ("unexpected EOF", true),
+      ("mkdir /var/lib/docker/tmp/x: read-only file system", true),
+      ("dial tcp: lookup registry.example on [::1]:53: read: connection refused", false),
+      ("dial tcp: lookup registry.example: no such host", false),
+      ("no matching manifest for linux/amd64 in the manifest list entries", false),
+      ("x509: certificate signed by unknown authority", false),
+    ])
+  func pullFaults(reason: String, isFault: Bool) {
+    #expect(DockerError.pullFailed(image: "web", reason: reason).isFaultOfNode == isFault)
+  }
+
   @Test("lines are found however the stream is cut")
   func splitter() {
     var splitter = LineSplitter()

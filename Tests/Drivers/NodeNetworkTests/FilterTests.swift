@@ -28,6 +28,10 @@ struct FilterTests {
       try await site.apply()
       let (web, blog) = (try await site.start("shop", "web"), try await site.start("blog", "web"))
       let (gateway, api) = (try site.plan.topology.local.subnet.gateway, try site.address(of: "shop", "api"))
+      let listeners = [("8080", try await site.start("shop", "api")), ("80", blog)]
+      for (port, task) in listeners {
+        try await shell("\(task.enter) busybox httpd -p \(port) -h /run/work </dev/null &>/dev/null")
+      }
       try await servePage(at: "0.0.0.0:\(ClusterNetwork.proxyPort)")
       #expect(try await web.fetches(from: api, port: 8080))
       #expect(try await blog.fetches(from: try site.address(of: "blog", "web"), port: 80))

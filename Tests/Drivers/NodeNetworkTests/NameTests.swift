@@ -38,10 +38,16 @@ struct NameTests {
         (shop, "db", "\(try site.address(of: "shop", "db"))"), (shop, "www.example.app", "192.0.2.1"),
         (blog, "app", "\(blogApp)"), (blog, "shop_app", "NXDOMAIN"), (blog, "db", "192.0.2.2"),
         (own, "app", "\(blogApp)"), (own, "www.example.app", "REFUSED"),
+        (shop, "app.shop_default", "\(shopApp)"), (shop, "tasks.shop_app.shop_default", "\(shop.address)"),
+        (blog, "app.shop_default", "NXDOMAIN"), (own, "blog_app.blog_default", "\(blogApp)"),
       ]
       for (container, name, answer) in expected {
         #expect(try await container.lookUp(name) == answer, "\(name) from \(container.address)")
       }
+      let reverse = "busybox nslookup \(shop.address) 172.16.4.1"
+      let name = try #require(site.state.tasks.values.first).containerName
+      #expect(try await shell("\(shop.enter) \(reverse)").contains("\(name).shop_default"))
+      #expect(try await !attempt("\(blog.enter) \(reverse)").output.contains(name))
     }
   }
 

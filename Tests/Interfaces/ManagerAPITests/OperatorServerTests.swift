@@ -118,16 +118,15 @@ struct OperatorServerTests {
     }
   }
 
-  @Test("managers may read; only operators may submit intents or read documents that may hold passwords")
+  @Test("managers may read the status and logs; only operators may submit intents or read stacks")
   func managers() async throws {
     let cluster = try TestCluster()
     let credentials = try cluster.authority.issueManager(name: "b", id: 2, addresses: ["127.0.0.1"])
     let manager = FakeManager()
     try await Self.withServer(manager, cluster: cluster, credentials: credentials) { client async throws in
       #expect(try await client.ask("/v1/status").status == 200)
-      for path in ["/v1/stacks/shop", "/v1/logs/shop/web"] {
-        #expect(try await client.ask(path).status == 403, "\(path)")
-      }
+      #expect(try await client.ask("/v1/logs/shop/web").status == 200)
+      #expect(try await client.ask("/v1/stacks/shop").status == 403)
       let answer = try await client.ask(
         "/v1/intents", post: #"{"requestID": "\#(Self.id)", "intent": {"drain": {"node": "a"}}}"#)
       #expect(answer.status == 403)

@@ -169,6 +169,14 @@ struct AlertRulesTests {
     #expect(findings.map(\.summary) == (failing > 1 ? ["https://example.org is \(summary): status 503"] : []))
   }
 
+  @Test("a job that hangs or keeps failing", arguments: [ProblemCode.jobOverrunning, .jobKeepsFailing])
+  mutating func stuckJob(code: ProblemCode) {
+    status.jobs = [JobStatus(name: "shop/pack", kind: .cron, skipRunning: true)]
+    let problem = Problem(code, "job shop/pack: stuck", subject: "shop/pack")
+    status.problemDetails = [ProblemDetail(problem, cause: nil, nextStep: "")]
+    #expect(findings.map(\.summary) == [problem.message])
+  }
+
   @Test("failed jobs and backups, full disks and expiring certificates")
   mutating func others() {
     status.jobs = [JobStatus(name: "shop/pack", kind: .cron, skipRunning: true)]

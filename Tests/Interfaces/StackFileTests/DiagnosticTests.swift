@@ -146,6 +146,12 @@ struct DiagnosticTests {
     #expect(found.map { "\($0.line) \($0.message)" } == ["3 port 80 is published by `a` already"])
   }
 
+  @Test("two services can have the same host port")
+  func sameHostPort() {
+    let service = "{image: i, ports: [{target: 80, published: 80, mode: host}]}"
+    #expect(diagnostics("services:\n  a: \(service)\n  b: \(service)").isEmpty)
+  }
+
   @Test("a diagnostic about the environment never shows its values")
   func secrets() {
     let found = diagnostics(file("environment: ['=s3cret', 'A=${X:?}s3cret']\nstop_grace_period: x"))

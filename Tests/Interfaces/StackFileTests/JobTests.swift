@@ -39,6 +39,22 @@ struct JobTests {
     #expect(global.job?.runsOnDeploy == true && global.mode == .global && global.restart.condition == .none)
   }
 
+  @Test("an event's label makes a job, which may have a time limit")
+  func events() throws {
+    let keys =
+      "deploy: {replicas: 0, labels: ['tercet.job.after-outage=solr, db', tercet.job.time-limit=90s]}"
+    let rest = """
+        solr: {image: i}
+        db: {image: i}
+      x-databases:
+        shop: {zones: [a, b], service: db, password: long-enough-password}
+
+      """
+    let job = try parse(file(keys, rest: rest)).0.services.compactMap(\.job).first
+    #expect(job?.runsAfterOutageOf == ["db", "solr"] && job?.timeLimit == Duration.seconds(90))
+    #expect(job?.schedule == nil && job?.runsOnDeploy == false)
+  }
+
   @Test("a disabled schedule leaves a job for manual runs, or an ordinary service")
   func disabled() throws {
     #expect(try service("deploy: {replicas: 0, labels: [swarm.cronjob.enable=false]}").job == Job())
@@ -52,6 +68,10 @@ struct JobTests {
       ("swarm.cronjob.schedule=CRON_TZ=../etc/passwd @daily", 8, "unknown time zone"),
       ("swarm.cronjob.skip-running=yes", 8, "neither `true` nor `false`"),
       ("swarm.cronjob.replicas=0", 8, "from 1 to 1000"), ("tercet.job.start-deadline=5", 8, "not a duration"),
+      ("tercet.job.time-limit=0s", 8, "not a duration"), ("tercet.job.after-outage=", 8, "not a list"),
+      ("tercet.job.after-outage=solr", 8, "not a service of this stack"),
+      ("tercet.job.after-outage=web", 8, "not a service of this stack"),
+      ("tercet.job.after-ingress-move=true", 8, "has no ingress"),
       ("other=label", 7, "has no schedule"),
     ])
   func errors(label: String, line: Int, message: String) {
@@ -64,6 +84,8 @@ struct JobTests {
     "labels without their usual effect are warned of",
     arguments: [
       ("labels: [swarm.cronjob.enable=true]", "move them to `deploy.labels`"),
+      ("labels: [tercet.job.after-outage=db]", "move them to `deploy.labels`"),
+      ("deploy: {labels: [tercet.job.time-limit=1m]}", "not a job"),
       ("deploy: {labels: [swarm.cronjob.schedule=@daily]}", "swarm.cronjob.enable=true"),
       ("deploy: {labels: [swarm.cronjob.skip_running=true]}", "did you mean `swarm.cronjob.skip-running`"),
       (cron("swarm.cronjob.schedule=@daily", deploy: "replicas: 1"), "on its schedule only"),

@@ -87,7 +87,7 @@ struct ServiceTests {
       ("'8080:80'", [Port(target: 80, published: 8080)]),
       ("22:22", [Port(target: 22, published: 22)]),
       ("'8080-8081:80-81'", [Port(target: 80, published: 8080), Port(target: 81, published: 8081)]),
-      ("'53:53/udp'", [Port(target: 53, published: 53, transport: .udp, mode: .host)]),
+      ("'53:53/udp'", [Port(target: 53, published: 53, transport: .udp)]),
       ("'127.0.0.1:8080:80'", [Port(target: 80, published: 8080)]),
       ("'[::1]:8080:80/tcp'", [Port(target: 80, published: 8080)]),
     ])
@@ -258,6 +258,17 @@ struct ServiceTests {
           limitNanoCPUs: 500_000_000, limitMemoryBytes: 1_610_612_736, limitProcesses: 100,
           reservedNanoCPUs: 250_000_000, reservedMemoryBytes: 536_870_912))
     #expect(try self.service("deploy: {mode: global}").mode == .global)
+  }
+
+  @Test(
+    "a server that is never restarted gets a warning",
+    arguments: [
+      ("restart: 'no'\nports: ['80:80']", true), ("restart: 'no'\nhealthcheck: {test: 'true'}", true),
+      ("restart: 'no'\nhealthcheck: {disable: true}", false), ("restart: 'no'", false),
+      ("ports: ['80:80']", false),
+    ])
+  func serverWithoutRestart(keys: String, warns: Bool) {
+    #expect("\(diagnostics(file(keys)))".contains("never restarted") == warns)
   }
 
   @Test("compose's restart is honoured, and deploy.restart_policy wins over it")

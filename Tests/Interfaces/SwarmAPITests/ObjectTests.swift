@@ -108,15 +108,14 @@ import Testing
   }
 
   @Test(
-    "writes and bad requests are refused with a remedy",
+    "a reader's writes, and bad requests, are refused with a remedy",
     arguments: [
-      ("POST", "/v1.41/services/create", 501, "tercet deploy"),
-      ("POST", "/services/x/update", 501, "tercet scale"),
-      ("DELETE", "/services/x", 501, "tercet remove"), ("POST", "/nodes/a/update", 501, "tercet drain"),
-      ("DELETE", "/nodes/a", 501, "tercet forget"), ("POST", "/swarm/init", 501, "tercet manager"),
-      ("GET", "/services/x/logs", 501, "tercet logs"), ("POST", "/secrets/create", 501, "tercet deploy"),
-      ("DELETE", "/networks/public", 501, "tercet deploy"),
-      ("POST", "/networks/create", 501, "tercet deploy"),
+      ("POST", "/v1.41/services/create", 403, "tercet.swarm-api=write"),
+      ("POST", "/services/x/update", 403, "as root"), ("DELETE", "/services/x", 403, "as root"),
+      ("POST", "/nodes/a/update", 403, "as root"), ("POST", "/swarm/init", 501, "tercet manager"),
+      ("GET", "/services/x/logs", 403, "as root"), ("POST", "/secrets/create", 403, "as root"),
+      ("DELETE", "/networks/public", 403, "as root"), ("POST", "/networks/create", 403, "as root"),
+      ("POST", "/networks/public/connect", 501, "--network-add"),
       ("GET", "/services/no_such", 404, "service no_such not found"),
       ("GET", "/tasks?filters=[", 400, "expected JSON"),
       ("GET", #"/nodes?filters={"colour":["red"]}"#, 400, "'colour': use one of id"),

@@ -80,6 +80,7 @@ struct Scene {
     switch try answer("GET", target) {
     case .document(let document): document
     case .engine(let addition): try #require(addition)
+    case .write, .logs: preconditionFailure("\(target) is not a document")
     }
   }
 }

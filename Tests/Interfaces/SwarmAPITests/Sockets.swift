@@ -14,9 +14,10 @@ struct Sockets: Sendable {
   var path: String { "\(directory)/run/swarm.sock" }
   var enginePath: String { "\(directory)/engine.sock" }
 
-  static func with(before: (Sockets) throws -> Void = { _ in }, _ body: (Sockets) async throws -> Void)
-    async throws
-  {
+  static func with(
+    gateway: (any SwarmGateway)? = nil, before: (Sockets) throws -> Void = { _ in },
+    _ body: (Sockets) async throws -> Void
+  ) async throws {
     let sockets = Sockets()
     try FileManager.default.createDirectory(
       atPath: sockets.directory, withIntermediateDirectories: false, attributes: [.posixPermissions: 0o755])
@@ -26,7 +27,7 @@ struct Sockets: Sendable {
     let server = SwarmServer(
       path: sockets.path, engineSocket: sockets.enginePath, checkInterval: .milliseconds(10),
       logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }, view: { Scene().view },
-      provide: { _ in true })
+      gateway: gateway, provide: { _ in true })
     async let _: Void = server.run()
     try await body(sockets)
   }

@@ -63,7 +63,7 @@ struct ProgramTests {
         on: LocalPrograms(processes: processes, environment: [:], root: root),
         programs: isWitness ? [] : [.init(program: "Docker", section: "docker: {}", remark: "")])?.rules
     }
-    let ports = ["ufw allow 7443/tcp", "ufw allow 7444/tcp", "ufw allow 7480/tcp"]
+    let ports = ["ufw allow 7443/tcp", "ufw allow 7444/tcp", "ufw allow 7444/udp", "ufw allow 7480/tcp"]
     #expect(try rules(ufw: "no") == nil)
     #expect(try rules(ufw: "yes", isWitness: true) == ports)
     #expect(
@@ -72,7 +72,8 @@ struct ProgramTests {
       ])
     #expect(
       try rules(ufw: "no", processes: [["/usr/bin/python3", "-s", "/usr/sbin/firewalld", "--nofork"]]) == [
-        "firewall-cmd --permanent --add-port=7443/tcp --add-port=7444/tcp --add-port=7480/tcp --add-port=7445/udp",
+        "firewall-cmd --permanent --add-port=7443/tcp --add-port=7444/tcp --add-port=7444/udp "
+          + "--add-port=7480/tcp --add-port=7445/udp",
         "firewall-cmd --permanent --zone=docker --add-interface=tercet0",
         "firewall-cmd --permanent --zone=trusted --add-interface=tercet-tunnel", "firewall-cmd --reload",
       ])

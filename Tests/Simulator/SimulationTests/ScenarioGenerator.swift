@@ -133,7 +133,7 @@ struct ScenarioGenerator {
   }
 
   private mutating func engineFault() -> EngineFault {
-    pick([.down, .up, .slow(duration()), .failing, .halfDone, .answersTwice, .healthy])
+    pick([.down, .up, .slow(duration()), .failing, .halfDone, .answersTwice, .full, .prune, .healthy])
   }
 
   private mutating func operation() -> Operation {

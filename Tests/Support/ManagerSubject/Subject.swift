@@ -113,7 +113,7 @@ package struct Subject {
       case .configureDrivers(let settings):
         precondition(settings != drivers, "the drivers are told the same settings twice")
         drivers = settings
-      case .changed: break
+      case .changed, .renewIngressLease: break
       case .managers(let joined, let removed): rosters.append((joined, removed))
       }
     }

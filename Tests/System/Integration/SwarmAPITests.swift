@@ -53,7 +53,8 @@ extension ThreeZones {
         ("stack services swarm", "swarm_traefik2 global 1/1"),
         ("network ls", "swarm_inner overlay swarm"),
         ("info", "Swarm: active"),
-        ("service scale swarm_plain=2 2>&1 || true", "`tercet scale`"),
+        ("service scale --detach swarm_plain=1", "swarm_plain scaled to 1"),
+        ("service logs swarm_plain >/dev/null 2>&1 && echo read", "read"),
         ("exec --interactive \(container) wc --bytes < <(head --bytes 3000000 /dev/zero)", "3000000"),
       ] {
         let output = try await Lab.bash(in: .a, "\(program) \(host) \(command)").output
@@ -84,7 +85,7 @@ extension ThreeZones {
     private func taskAddress(_ service: String) async throws -> String {
       try await address(
         "inspect --type task --format '{{index (index .NetworksAttachments 0).Addresses 0}}' "
-          + "$(docker \(host) service ps --quiet swarm_\(service))")
+          + "$(docker \(host) service ps --quiet --filter desired-state=running swarm_\(service))")
     }
 
     private func address(_ command: String) async throws -> String {

@@ -9,12 +9,11 @@ from functools import partial
 
 import garbage
 import lab
-import maintenance
 import pytest
 import stack
 import walkthrough
 import zone_loss
-from checks import check, wait_until
+from checks import check, say, wait_until
 from client import Editor, text_file, unique_word
 from load import Load
 from sites import Plone
@@ -40,23 +39,27 @@ def test_walk_through():
 
 def lose_zone(fault, zone, role):
     stack.move_primary(zone if role == "primary" else lab.other(zone))
-    load = Load()
-    outage = zone_loss.lose(load, zone, fault)
-    zone_loss.bring_back(load, zone)
+    loss = zone_loss.ZoneLoss(zone, fault)
+    outage = loss.begin()
+    loss.end()
     for kind, seconds in vars(outage).items():
         check(seconds < OUTAGE_LIMIT_SECONDS, f"{kind} within {OUTAGE_LIMIT_SECONDS} s of the loss ({seconds:.2f} s)")
 
 
-# In this order each failover leaves the primary where the next test needs it.
-LOSSES = [(fault, zone, role) for fault in ("cut", "crash") for zone in "ab" for role in ("primary", "secondary")]
+# In this order each loss leaves the primary and the ingress where the next test needs them.
+LOSSES = [
+    *((fault, zone, "primary") for fault in zone_loss.FAULTS for zone in "ab"),
+    ("crash", "b", "secondary"),
+    ("cut", "a", "secondary"),
+]
 
 
 @pytest.mark.parametrize(
     ("fault", "zone", "role"), [LOSSES[0], *(pytest.param(*each, marks=pytest.mark.full) for each in LOSSES[1:])]
 )
 def test_zone_loss(fault, zone, role):
-    """Pages, edits and searches work again within 5 s, and no acknowledged edit is lost."""
-    lose_zone(getattr(lab, fault), zone, role)
+    """Clients that know only the name are served again within 5 s, no edit is lost, and the search repairs itself."""
+    lose_zone(zone_loss.FAULTS[fault], zone, role)
 
 
 @pytest.mark.full
@@ -84,6 +87,7 @@ def test_cut_during_commit():
 
 
 def use_both_zones(load):
+    load.read_cached()
     for zone in lab.DATA_ZONES:
         load.read_cached(zone)
         load.read_uncached(zone, pause=0.4)
@@ -109,17 +113,24 @@ def upload_slowly(load, editor):
     load.acknowledged.add(f"{load.folder}/{name}")
 
 
-def fails_no_request(change):
+def fails_no_request(change, uploads=False):
+    """The clients know only the site's name, and never repeat a request. An upload outlasts a switchover's hold."""
     with Load() as load:
-        use_both_zones(load)
-        # Two uploads overlap in each zone, so whenever a task is drained, one has about half its time to go or more.
+        load.read_cached()
         for _ in range(2):
-            for zone in lab.DATA_ZONES:
-                editor = Editor(zone)
-                load.add("slow upload", editor, partial(upload_slowly, load, editor), pause=0.1)
+            load.read_uncached(pause=0.4)
+            load.edit(pause=2)
+        load.search(pause=1)
+        load.wait_for_requests(1)
+        # Two uploads overlap, so whenever a task is drained, one has about half its time to go or more.
+        for _ in range(2 if uploads else 0):
+            editor = Editor()
+            load.add("slow upload", editor, partial(upload_slowly, load, editor), pause=0.1)
             time.sleep(UPLOAD_SECONDS / 2)
         change()
         load.wait_for_requests(1)
+    for user in load.users:
+        say(f"{user.name}: the slowest took {max(each.ended - each.began for each in user.attempts):.2f} s")
     load.check_no_errors()
     for zone in lab.DATA_ZONES:
         load.check_edits_kept(zone)
@@ -134,18 +145,28 @@ def update_backends():
     os.environ["PLONE_VERSION"] = version = unique_word()
     for zone in lab.DATA_ZONES:
         lab.docker(zone, "tag", "example/plone-backend:1", f"example/plone-backend:{version}")
-    lab.show("exec", "c", "tercet", "deploy", "--stack", "plone", stack.FILE)
+    stack.deploy()
     stack.wait_until_healthy()
     check(not old & backends(), "both backends have been replaced")
 
 
 @pytest.mark.full
 def test_rolling_update():
-    fails_no_request(update_backends)
+    fails_no_request(update_backends, uploads=True)
 
 
-def drain_secondary():
-    zone = stack.database()["secondary"]
+def switch_ten_times():
+    for _ in range(10):
+        stack.move_primary(stack.database()["secondary"])
+
+
+@pytest.mark.full
+def test_switchovers():
+    """Ten switchovers fail no read and no save."""
+    fails_no_request(switch_ten_times)
+
+
+def drain(zone):
     try:
         # 4: the zone's Solr cannot run anywhere else.
         print(lab.tercet("drain", zone, exit_codes=(0, 4)))
@@ -154,19 +175,39 @@ def drain_secondary():
             lambda: not any(stack.containers(zone, service) for service in ("traefik", "varnish", "backend")),
             seconds=240,
         )
+        moved = (stack.database().get("primary"), stack.ingress()["holder"])
+        check(set(moved) == {lab.other(zone)}, "the primary and the address have moved")
     finally:
         lab.tercet("activate", zone)
     stack.wait_until_healthy()
 
 
 @pytest.mark.full
-def test_drain():
-    fails_no_request(drain_secondary)
+def test_drains():
+    """A drain of each zone, while it has the primary and the address, fails no read and no save."""
+    first = stack.database()["primary"]
+    stack.move_ingress(first)
+    fails_no_request(lambda: [drain(zone) for zone in (first, lab.other(first))])
+
+
+def reboot_all_zones():
+    boots = {lab.init_of(zone) for zone in "abc"}
+    reboot = f"{lab.SCRIPT} crash $TERCET_NODE && {lab.SCRIPT} boot $TERCET_NODE"
+    # The command must not live in a zone that it reboots.
+    lab.join_network("net")
+    try:
+        # Each Solr has its data in one zone.
+        print(lab.tercet_outside("maintain", "--reboot", "--allow-downtime", "--settle", "1s", "--run", reboot))
+    finally:
+        lab.join_network("c")
+    check(not boots & {lab.init_of(zone) for zone in "abc"}, "all three zones have rebooted")
+    stack.wait_until_healthy()
 
 
 @pytest.mark.full
 def test_maintain():
-    maintenance.reboot_all_zones()
+    """`tercet maintain` reboots all three zones, and fails no read and no save."""
+    fails_no_request(reboot_all_zones)
 
 
 def resolve_names(zone):

@@ -47,13 +47,14 @@ def outage(loss: str) -> list[str]:
     title = f"{fault} {zone} (Postgres {'primary' if stack.database()['primary'] == zone else 'secondary'}"
     title += f", Solr {'leader' if zone == stack.SOLR_LEADER_ZONE else 'follower'})"
     step(title)
-    load = Load()
-    seconds = zone_loss.lose(load, zone, lab.cut if fault == "cut" else lab.crash)
-    zone_loss.bring_back(load, zone)
+    lost = zone_loss.ZoneLoss(zone, zone_loss.FAULTS[fault])
+    seconds = lost.begin()
     return [
-        row(f"{title}: first uncached page", seconds.page, "s", 2),
-        row(f"{title}: first saved edit", seconds.edit, "s", 2),
+        row(f"{title}: first cached page", seconds.cached, "s", 1),
+        row(f"{title}: first uncached page", seconds.uncached, "s", 2),
+        row(f"{title}: first saved edit", seconds.edit, "s", 5),
         row(f"{title}: first search", seconds.search, "s"),
+        row(f"{title}: search repaired", lost.end(), "s", zone_loss.REPAIR_SECONDS),
     ]
 
 
@@ -61,13 +62,14 @@ def main() -> None:
     parser = argparse.ArgumentParser(
         prog="deploy/bench/site",
         description="Measures the Plone example on the lab: the managers' memory, the cost of a service address, and "
-        "the outage after the loss of a zone. Starts the lab and the site unless they run, and leaves them running. "
+        "the outage after the loss of the zone that holds the address, for clients that know only the name. "
+        "Starts the lab and the site unless they run, and leaves them running. "
         "Progress goes to standard error, figures to standard output.",
     )
     parser.add_argument(
         "--lose",
         nargs="*",
-        choices=["cut-a", "cut-b", "crash-a", "crash-b"],
+        choices=[f"{fault}-{zone}" for fault in zone_loss.FAULTS for zone in lab.DATA_ZONES],
         default=["cut-b", "cut-a", "crash-b"],
         help="the losses, in order; the primary starts in zone a (default: cut-b cut-a crash-b)",
     )

@@ -1,8 +1,8 @@
 # Plone in two zones. deploy/docs/plone.md explains it; deploy/quickstart --plone runs it on the lab.
 #
-#   visitor → Traefik (HTTPS) → Varnish → Traefik → Plone → Postgres, Solr
+#   visitor → ingress address → Traefik (HTTPS) → Varnish → Traefik → Plone → Postgres, Solr
 #
-# Specific to Tercet: the two x- keys at the end, the tercet.* labels, the node.zone constraints, and secrets that
+# Specific to Tercet: the x- keys at the end, the tercet.* labels, the node.zone constraints, and secrets that
 # come from variables.
 
 services:
@@ -20,7 +20,7 @@ services:
       - --entrypoints.https.proxyprotocol.trustedips=${CLUSTER_RANGE:-172.16.0.0/16}
       # HAProxy cannot see where a request ends inside TLS, so Traefik has to close busy and idle connections itself
       # within stop_grace_period. Otherwise they are cut when this task is drained.
-      - --entrypoints.https.transport.keepalivemaxtime=20s
+      - --entrypoints.https.transport.keepalivemaxtime=10s
       - --entrypoints.https.transport.respondingtimeouts.idletimeout=30s
       # Not published: requests from Varnish to Plone, and from Plone to Solr.
       - --entrypoints.internal.address=:8000
@@ -32,7 +32,8 @@ services:
       - "443:443"
     volumes:
       - /var/run/docker.sock:/var/run/docker.sock:ro
-      - ${PLONE_CERTIFICATES:?a directory with site.pem and site.key, on every node}:/certificates:ro
+    # From x-certificates. Each renewal replaces the tasks.
+    secrets: [site.crt, site.key]
     networks:
       web:
       search:
@@ -96,6 +97,7 @@ services:
     secrets:
       # libpq ignores a password file that others can read.
       - &pgpass {source: pgpass, uid: "65534", mode: 0400}
+      - &repair-password {source: repair-password, uid: "65534", mode: 0400}
     volumes:
       - backend-cache:/data
     networks: [web, search, database]
@@ -104,7 +106,8 @@ services:
       <<: *checks
     stop_grace_period: 60s
     deploy:
-      replicas: 2
+      # A replacement for a lost zone's Plone would take the other zone's CPU just when all visitors arrive there.
+      mode: global
       update_config: *rolling
       labels:
         - traefik.enable=true
@@ -133,6 +136,22 @@ services:
         - swarm.cronjob.skip-running=true
         # An interrupted pack can destroy blobs.
         - tercet.backup-first=plone
+
+  # collective.solr drops the updates that it cannot deliver, and keeps those of a save that fails in a failover.
+  search-repair:
+    image: example/plone-backend:${PLONE_VERSION:-1}
+    command: [python3, /app/repair_search.py]
+    secrets: [*repair-password]
+    networks: [search]
+    deploy:
+      replicas: 0
+      restart_policy: {condition: on-failure, delay: 2s, max_attempts: 3}
+      labels:
+        - tercet.job.after-outage=solr-leader,db
+        - tercet.job.time-limit=30m
+        # For interruptions that were too short to count as an outage.
+        - swarm.cronjob.enable=true
+        - swarm.cronjob.schedule=30 3 * * *
 
   # Replaced by the managed database (x-databases), which keeps its networks.
   db:
@@ -181,9 +200,19 @@ secrets:
   # The same password in the format of libpq's password file.
   pgpass: {content: "db:5432:plone:plone:${PLONE_DB_PASSWORD:?}"}
   backup-passphrase: {environment: PLONE_BACKUP_PASSPHRASE}
+  repair-password: {environment: PLONE_REPAIR_PASSWORD}
 
 configs:
   zodbpack: {file: ./zodbpack.conf}
+
+x-ingress:
+  address: ${PLONE_ADDRESS:?the address of the site with its prefix length, such as 203.0.113.10/24}
+
+x-certificates:
+  site:
+    domains: ["${PLONE_HOST:-plone.example}"]
+    email: ${PLONE_EMAIL:?a contact for the issuer of the certificate}
+    directory: ${ACME_DIRECTORY:?the URL of the ACME directory of the issuer}
 
 x-purger: purger
 

@@ -1,4 +1,4 @@
-"""A visitor or an editor of the site: one keep-alive HTTPS connection to one zone, and no retries."""
+"""A visitor or an editor of the site: one keep-alive HTTPS connection, and no retries."""
 
 import base64
 import http.client
@@ -15,6 +15,7 @@ from typing import Any
 import lab
 import stack
 from checks import Failure
+from resolver import resolve
 
 
 def unique_word() -> str:
@@ -34,14 +35,27 @@ class Response:
 
 
 class Visitor(http.client.HTTPConnection):
-    def __init__(self, zone: str) -> None:
+    """Without a zone it knows only the site's name. It trusts only the issuer.
+
+    An impatient one gives a connection up when the other machine stops acknowledging, but waits for a slow page.
+    """
+
+    def __init__(self, zone: str | None = None, is_impatient: bool = False) -> None:
         super().__init__(stack.HOST)
-        self.zone = zone
+        self.zone, self.is_impatient = zone, is_impatient
+        self.place = f"in zone {zone}" if zone else "by name"
         self.headers: dict[str, str] = {}
 
     def connect(self) -> None:
-        connection = socket.create_connection((lab.address(self.zone), 443), timeout=5)
+        address = lab.address(self.zone) if self.zone else resolve(stack.HOST)
+        connection = socket.create_connection((address, 443), timeout=0.5 if self.is_impatient else 5)
+        connection.settimeout(5)
         connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        if self.is_impatient:
+            connection.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
+            connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPIDLE, 1)
+            connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPINTVL, 1)
+            connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_USER_TIMEOUT, 1000)
         tls = ssl.create_default_context(cafile=stack.CERTIFICATE)
         self.sock = tls.wrap_socket(connection, server_hostname=stack.HOST)
         self.sock.settimeout(60)
@@ -59,9 +73,9 @@ class Visitor(http.client.HTTPConnection):
             text = response.read().decode(errors="replace")
         except (OSError, http.client.HTTPException) as error:
             self.close()
-            raise Failure(f"{method} {path} in zone {self.zone}: {error!r}") from error
+            raise Failure(f"{method} {path} {self.place}: {error!r}") from error
         if response.status != status:
-            raise Failure(f"{method} {path} in zone {self.zone}: {response.status} {' '.join(text.split())[:200]}")
+            raise Failure(f"{method} {path} {self.place}: {response.status} {' '.join(text.split())[:200]}")
         return Response(response.headers, text)
 
     def get(self, path: str) -> Response:
@@ -83,8 +97,8 @@ class Visitor(http.client.HTTPConnection):
 
 
 class Editor(Visitor):
-    def __init__(self, zone: str) -> None:
-        super().__init__(zone)
+    def __init__(self, zone: str | None = None, is_impatient: bool = False) -> None:
+        super().__init__(zone, is_impatient)
         credentials = base64.b64encode(f"admin:{os.environ['PLONE_ADMIN_PASSWORD']}".encode()).decode()
         self.headers = {
             "Accept": "application/json",
@@ -100,6 +114,12 @@ class Editor(Visitor):
 
     def publish(self, path: str) -> None:
         self.call("POST", f"/++api++{path}/@workflow/publish", b"{}")
+
+    def retract(self, path: str) -> None:
+        self.call("POST", f"/++api++{path}/@workflow/retract", b"{}")
+
+    def delete(self, path: str) -> None:
+        self.call("DELETE", f"/++api++{path}", status=204)
 
     def edit(self, path: str, **fields: Any) -> None:
         self.call("PATCH", f"/++api++{path}", json.dumps(fields).encode(), status=204)

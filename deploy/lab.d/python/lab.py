@@ -22,8 +22,12 @@ DATA_ZONES = ("a", "b")
 CLONE_NEWNET = 0x40000000
 
 
+def host(number: int) -> str:
+    return f"{os.environ.get('TERCET_LAB_NET', '10.201')}.0.{number}"
+
+
 def address(zone: str) -> str:
-    return f"{os.environ.get('TERCET_LAB_NET', '10.201')}.0.{11 + 'abcdef'.index(zone)}"
+    return host(11 + "abcdef".index(zone))
 
 
 def other(zone: str) -> str:
@@ -112,6 +116,12 @@ def restoring_network() -> Iterator[None]:
 def cut(zone: str) -> float:
     """Cuts the zone off, and returns when that happened."""
     run("cut", zone)
+    return time.monotonic()
+
+
+def cut_internet(zone: str) -> float:
+    """Separates the zone from its visitors and the outside, and returns when that happened."""
+    run("outside", "cut", zone)
     return time.monotonic()
 
 

@@ -23,7 +23,7 @@ class User(threading.Thread):
     """Repeats one request and records every attempt."""
 
     def __init__(self, role: str, client: Visitor, action: Callable[[], object], pause: float, origin: str) -> None:
-        super().__init__(name=f"{role} in zone {client.zone}", daemon=True)
+        super().__init__(name=f"{role} {client.place}", daemon=True)
         self.client, self.action, self.pause, self.origin = client, action, pause, origin
         self.attempts: list[Attempt] = []
         self.stopping = threading.Event()
@@ -37,7 +37,7 @@ class User(threading.Thread):
             except (Failure, ValueError, KeyError) as failure:  # The last two: a malformed response.
                 error = str(failure)
             self.attempts.append(Attempt(began, time.monotonic(), error))
-            self.stopping.wait(self.pause)
+            self.stopping.wait(0.1 if error and self.client.is_impatient else self.pause)
         self.client.close()
 
     def successes(self, since: float = 0) -> list[Attempt]:
@@ -50,7 +50,8 @@ class User(threading.Thread):
 class Load:
     """Creates a page to read and a folder to write to. Leaving the `with` block stops all users."""
 
-    def __init__(self) -> None:
+    def __init__(self, is_impatient: bool = False) -> None:
+        self.is_impatient = is_impatient
         self.users: list[User] = []
         self.page_word, self.edit_word = unique_word(), unique_word()
         self.acknowledged: set[str] = set()
@@ -75,26 +76,27 @@ class Load:
         for user in self.users:
             user.join()
 
-    def add(self, role: str, client: Visitor, action: Callable[[], object], pause: float, origin: str = "c") -> User:
+    def add(self, role: str, client: Visitor, action: Callable[[], object], pause: float, origin: str = "net") -> User:
+        """By default the user is outside all zones."""
         user = User(role, client, action, pause, origin)
         self.users.append(user)
         user.start()
         return user
 
-    def read_cached(self, zone: str) -> User:
-        visitor = Visitor(zone)
+    def read_cached(self, zone: str | None = None) -> User:
+        visitor = Visitor(zone, self.is_impatient)
         return self.add("cached page", visitor, lambda: visitor.get(self.page), pause=0.05)
 
-    def read_uncached(self, zone: str, pause: float = 0.2) -> User:
-        visitor = Visitor(zone)
+    def read_uncached(self, zone: str | None = None, pause: float = 0.2) -> User:
+        visitor = Visitor(zone, self.is_impatient)
         return self.add("uncached page", visitor, lambda: visitor.get_uncached(self.page), pause)
 
-    def search(self, zone: str, pause: float = 0.3) -> User:
-        visitor = Visitor(zone)
+    def search(self, zone: str | None = None, pause: float = 0.3) -> User:
+        visitor = Visitor(zone, self.is_impatient)
 
         def find_page() -> None:
             if visitor.search(self.page_word) != {self.page}:
-                raise Failure(f"the search in zone {zone} did not find {self.page}")
+                raise Failure(f"the search {visitor.place} did not find {self.page}")
 
         return self.add("search", visitor, find_page, pause)
 
@@ -102,8 +104,8 @@ class Load:
         """Every edit is a new page, so that a later edit cannot hide a lost one."""
         self.acknowledged.add(editor.create(self.folder, "Document", title=self.edit_word))
 
-    def edit(self, zone: str, pause: float) -> User:
-        editor = Editor(zone)
+    def edit(self, zone: str | None = None, pause: float = 0.2) -> User:
+        editor = Editor(zone, self.is_impatient)
 
         def take_turn() -> None:
             with self.turn:

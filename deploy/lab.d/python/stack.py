@@ -3,7 +3,7 @@
 import json
 import os
 import secrets
-import shlex
+import shutil
 import sys
 from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
@@ -13,12 +13,19 @@ import lab
 from checks import Failure, step, wait_until
 
 EXAMPLE = lab.EXAMPLES / "plone"
-HOST = "plone.example"
-FILE = os.path.relpath(EXAMPLE / "stack.yml")
+HOST = "www.plone.test"
 SETTINGS = lab.DIRECTORY / "plone/settings"
-CERTIFICATE = lab.DIRECTORY / "plone/certificates/site.pem"
+# The issuer's root, which is all that visitors trust.
+CERTIFICATE = lab.DIRECTORY / "plone/root.pem"
 IMAGES = ("backend", "solr", "traefik", "varnish")
 SOLR_LEADER_ZONE = "a"
+REPAIR = "plone/search-repair"
+# As deploy/docs/plone.md recommends.
+PROBE = "intervalMilliseconds: 500, timeoutMilliseconds: 1000"
+
+
+def ingress_address() -> str:
+    return lab.host(80)
 
 
 def start(overrides: Sequence[str] = ()) -> None:
@@ -27,33 +34,45 @@ def start(overrides: Sequence[str] = ()) -> None:
     lab.show("up")
     lab.run("heal")
     lab.join_network("c")
-    load_settings()
-    step("Images for both Docker engines")
+    step("Images for both Docker engines; a stand-in for the internet, with an ACME issuer and a name server")
     with ThreadPoolExecutor() as pool:
-        list(pool.map(build_images, lab.DATA_ZONES))
+        builds = pool.map(build_images, lab.DATA_ZONES)
+        os.environ.setdefault("TERCET_LAB_PROBE", PROBE)
+        lab.run("outside", "up")
+        lab.run("outside", "heal")
+        if not SETTINGS.exists():
+            create_settings()
+        list(builds)
+    load_settings()
     step("The stack (the first backend to start creates the site)")
-    files = [FILE, *(os.path.relpath(EXAMPLE / name) for name in overrides)]
-    lab.show("exec", "c", "tercet", "deploy", *(word for file in files for word in ("-c", file)), "plone")
+    deploy(overrides)
     wait_until_healthy()
 
 
+def deploy(overrides: Sequence[str] = ()) -> None:
+    files = [os.path.relpath(EXAMPLE / name) for name in ("stack.yml", "lab.yml", *overrides)]
+    lab.show("exec", "c", "tercet", "deploy", *(word for file in files for word in ("-c", file)), "plone")
+
+
+def create_settings() -> None:
+    """A lab gets its issuer and its passwords once."""
+    lab.run("issuer", "up", "--point", ingress_address())
+    issuer = dict(line.split("=", 1) for line in lab.run("issuer", "env").splitlines())
+    SETTINGS.parent.mkdir(mode=0o700, exist_ok=True)
+    shutil.copyfile(issuer["ACME_ROOT"], CERTIFICATE)
+    passwords = ("DB_PASSWORD", "BACKUP_PASSPHRASE", "REPAIR_PASSWORD", "ADMIN_PASSWORD")
+    settings = {
+        "PLONE_HOST": HOST,
+        "PLONE_ADDRESS": f"{ingress_address()}/24",
+        "PLONE_EMAIL": "admin@plone.test",
+        **{name: issuer[name] for name in ("ACME_DIRECTORY", "ACME_AUTHORITY")},
+        **{f"PLONE_{name}": secrets.token_hex(16) for name in passwords},
+    }
+    SETTINGS.write_text("".join(f"export {name}={value}\n" for name, value in settings.items()))
+
+
 def load_settings() -> None:
-    """Sets the stack file's variables. A lab gets its passwords and a self-signed certificate once."""
-    if not SETTINGS.exists():
-        SETTINGS.parent.mkdir(mode=0o700, exist_ok=True)
-        CERTIFICATE.parent.mkdir(exist_ok=True)
-        openssl = (
-            f"openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 365 -subj /CN={HOST}"
-            f" -addext subjectAltName=DNS:{HOST} -out {CERTIFICATE} -keyout {CERTIFICATE.with_suffix('.key')}"
-        )
-        lab.run("exec", "c", *shlex.split(openssl))
-        SETTINGS.write_text(
-            f"export PLONE_HOST={HOST}\n"
-            f"export PLONE_CERTIFICATES={CERTIFICATE.parent}\n"
-            f"export PLONE_DB_PASSWORD={secrets.token_hex(16)}\n"
-            f"export PLONE_BACKUP_PASSPHRASE={secrets.token_hex(16)}\n"
-            f"export PLONE_ADMIN_PASSWORD={secrets.token_hex(16)}\n"
-        )
+    """Sets the stack file's variables."""
     for line in SETTINGS.read_text().splitlines():
         name, _, value = line.removeprefix("export ").partition("=")
         os.environ[name] = value
@@ -82,6 +101,14 @@ def database() -> Any:
     return next(each for each in lab.status()["databases"] if each["name"] == "plone")
 
 
+def ingress() -> Any:
+    return next(each for each in lab.status()["ingresses"] if each["stack"] == "plone")
+
+
+def repair() -> Any:
+    return next(each for each in lab.status()["jobs"] if each["name"] == REPAIR)
+
+
 def is_healthy() -> bool:
     status = lab.status()
     problems = [
@@ -90,6 +117,12 @@ def is_healthy() -> bool:
         *(f"{each['name']} has not converged" for each in status["services"] if not each["converged"]),
         *(f"database: {each['summary']}" for each in status["databases"] if not each["replicated"]),
         *(f"cache {each['name']} lags" for each in status["caches"] if each.get("lag") != 0),
+        *("the ingress is not held" for each in status["ingresses"] if not each["held"]),
+        *(
+            f"certificate {each['name']} is {each['state']}"
+            for each in json.loads(lab.tercet("certificate", "ls", "--json"))["certificates"]
+            if each["state"] != "issued"
+        ),
     ]
     if problems:
         raise Failure("; ".join(problems))
@@ -103,13 +136,19 @@ def wait_until_healthy() -> None:
 
 
 def move_primary(zone: str) -> None:
-    if database()["primary"] != zone:
+    if database().get("primary") != zone:
         lab.tercet("promote", "plone")
+        wait_until_healthy()
+
+
+def move_ingress(zone: str) -> None:
+    if ingress().get("holder") != zone:
+        lab.tercet("ingress", "move", "plone", zone)
         wait_until_healthy()
 
 
 if __name__ == "__main__":
     try:
-        start()
+        start(overrides=["replicas.yml"])
     except Failure as failure:
         sys.exit(str(failure))

@@ -1,5 +1,6 @@
 """The walk-through of deploy/quickstart --plone."""
 
+import json
 import sys
 from functools import partial
 
@@ -14,13 +15,16 @@ def wait_until_cached(path: str, word: str) -> None:
         wait_until(f"zone {zone}: {path} is a HIT and says '{word}'", partial(Visitor(zone).has_cached, path, word), 30)
 
 
-def wait_until_replicated(word: str) -> None:
+def public_on_follower(word: str) -> set[str]:
+    """The paths that visitors would find in the Solr follower's copy."""
     zone = lab.other(stack.SOLR_LEADER_ZONE)
-    query = f"http://127.0.0.1:8983/solr/plone/select?q={word}&fl=Title&omitHeader=true"
-    wait_until(
-        f"the Solr follower has '{word}'",
-        lambda: word in lab.docker(zone, "exec", stack.containers(zone, "solr-follower")[0], "wget", "-qO-", query),
-    )
+    query = f"http://127.0.0.1:8983/solr/plone/select?q={word}&fq=allowedRolesAndUsers:Anonymous&fl=path_string&wt=json"
+    found = lab.docker(zone, "exec", *stack.containers(zone, "solr-follower")[:1], "wget", "-qO-", query)
+    return {each["path_string"].removeprefix("/Plone") for each in json.loads(found)["response"]["docs"]}
+
+
+def wait_until_replicated(word: str) -> None:
+    wait_until(f"the Solr follower has '{word}'", lambda: public_on_follower(word))
 
 
 def wait_until_served() -> None:
@@ -32,8 +36,9 @@ def walk() -> str:
     old, new = unique_word(), unique_word()
     wait_until_served()
 
-    step("An editor creates a page and uploads a file: Plone's REST API, over HTTPS, in zone a")
-    editor = Editor("a")
+    step(f"An editor creates a page and uploads a file: Plone's REST API, at https://{stack.HOST}")
+    say(f"its address {stack.ingress_address()} is in zone {stack.ingress()['holder']}; Pebble issued the certificate")
+    editor = Editor()
     page = editor.create("", "Document", title=f"Page {old}")
     editor.publish(page)
     file = editor.create("", "File", title="Notes", file=text_file(f"Notes on {old}"))
@@ -72,10 +77,10 @@ def main() -> None:
     step("Done. The site is running; look around:")
     print(f"""\
            deploy/lab exec c curl --cacert {stack.CERTIFICATE} \\
-             --resolve {stack.HOST}:443:{lab.address("a")} https://{stack.HOST}{page}
+             --resolve {stack.HOST}:443:{stack.ingress_address()} https://{stack.HOST}{page}
            deploy/lab exec c tercet ps
            . {stack.SETTINGS}   # the stack file's variables, with the password of 'admin'
-           deploy/lab cut a    # the other zone goes on serving; 'deploy/lab heal' undoes it
+           deploy/lab cut a    # zone b takes the address and serves; 'deploy/lab heal' undoes it
            deploy/lab down     # stops everything and removes its files""")
 
 

@@ -1,81 +1,126 @@
-"""The loss of a data zone under readers and editors, and its return."""
+"""The loss of a data zone under readers and editors who know only the site's name, and its return."""
 
+import time
 from collections.abc import Callable
 from dataclasses import dataclass
 
 import lab
 import stack
-from checks import check, say, wait_until
-from client import Editor, unique_word
+from checks import Failure, check, say, wait_until
+from client import Editor, Visitor, unique_word
 from load import Load, User
-from walkthrough import wait_until_cached, wait_until_served
+from timing import within
+from walkthrough import public_on_follower, wait_until_cached, wait_until_served
+
+FAULTS = {"cut": lab.cut, "crash": lab.crash, "internet": lab.cut_internet}
+REPAIR_SECONDS = 90
 
 
 @dataclass
 class Outage:
-    """Seconds from the loss until the surviving zone answers each kind of request again."""
+    """Seconds for which each kind of request got no good answer."""
 
-    page: float
+    cached: float
+    uncached: float
     edit: float
     search: float
 
 
-def recovery_seconds(user: User, lost_at: float) -> float:
-    """Until the first good answer to a request that began after the loss and after the last failed request."""
-    since = max([lost_at, *(each.ended for each in user.attempts if each.error is not None)])
-    seconds = min((each.ended - lost_at for each in user.successes(since)), default=float("inf"))
-    errors = user.errors()
-    say(f"{user.name}: {seconds:.2f} s" + (f", after {len(errors)} errors; the last: {errors[-1]}" if errors else ""))
+def outage_seconds(user: User, lost_at: float) -> float:
+    """From the loss to the good answer after the last error, or the longest wait for an answer if that is longer."""
+    answers = [each for each in user.successes() if each.ended > lost_at]
+    failed_at = max([lost_at, *(each.ended for each in user.attempts if each.error is not None)])
+    recovery = min((each.ended - lost_at for each in answers if each.ended > failed_at), default=float("inf"))
+    seconds = max([recovery, *(each.ended - max(each.began, lost_at) for each in answers)])
+    say(f"{user.name}: {seconds:.2f} s")
+    for each in user.attempts:
+        if each.error or each.ended - each.began > 1:
+            say(f"  from {each.began - lost_at:.2f} to {each.ended - lost_at:.2f} s: {each.error or 'answered'}")
     return seconds
 
 
-def lose(load: Load, zone: str, fault: Callable[[str], float]) -> Outage:
-    survivor = lab.other(zone)
-    (backend,) = stack.containers(survivor, "backend")
-    process = ("inspect", "--format", "{{.State.Pid}} {{.State.StartedAt}}", backend)
-    before = lab.docker(survivor, *process)
-    with load:
-        users = [load.read_uncached(survivor), load.edit(survivor, pause=0.2), load.search(survivor)]
-        cached = load.read_cached(survivor)
-        load.wait_for_requests(3)
+class ZoneLoss:
+    """The zone holds the ingress when it is lost."""
+
+    def __init__(self, zone: str, fault: Callable[[str], float]) -> None:
+        self.zone, self.survivor, self.fault = zone, lab.other(zone), fault
+        stack.move_ingress(zone)
+        self.word = unique_word()
         editor = Editor(zone)
-        with load.turn:
-            load.add_page(editor)
-        editor.close()
-        lost_at = fault(zone)
-        say(f"zone {zone} is lost")
-        # An editor inside a zone that is cut off still reaches its Plone, which must not acknowledge an edit now.
-        origin = "c" if fault is lab.crash else zone
+        self.retracted, self.deleted = self.publish(editor), self.publish(editor)
+        self.load = Load(is_impatient=True)
+
+    def publish(self, editor: Editor) -> str:
+        page = editor.create("", "Document", title=self.word, exclude_from_nav=True)
+        editor.publish(page)
+        return page
+
+    def begin(self) -> Outage:
+        load, zone, survivor = self.load, self.zone, self.survivor
+        (backend,) = stack.containers(survivor, "backend")
+        process = ("inspect", "--format", "{{.State.Pid}} {{.State.StartedAt}}", backend)
+        before = lab.docker(survivor, *process)
+        # Its first requests after a start are slow.
+        load.add_page(Editor(survivor))
+        with load:
+            # With shorter pauses they would saturate one Plone, and measure their own queue.
+            users = [load.read_cached(), load.read_uncached(pause=0.7), load.edit(pause=0.5), load.search(pause=1)]
+            load.wait_for_requests(2)
+            lost_at = self.fault(zone)
+            say(f"zone {zone} is lost")
+            if self.fault is lab.cut_internet:
+                wait_until("the primary has left the zone", lambda: stack.database().get("primary") == survivor)
+                load.wait_for_requests(3)
+            else:
+                self.wait_with_stranded_editor(users)
+        outage = Outage(*(outage_seconds(user, lost_at) for user in users))
+        check(stack.ingress()["holder"] == survivor, f"zone {survivor} holds the address")
+        check(lab.docker(survivor, *process) == before, f"the backend in zone {survivor} was not restarted")
+        load.check_edits_kept(survivor)
+        return outage
+
+    def wait_with_stranded_editor(self, users: list[User]) -> None:
+        """An editor inside a zone that is cut off still reaches its Plone, which must not acknowledge an edit now."""
+        load, editor = self.load, Editor(self.zone)
+        origin = "net" if self.fault is lab.crash else self.zone
         stranded = load.add("stranded edit", editor, lambda: load.add_page(editor), pause=1, origin=origin)
-        load.wait_for_requests(10, [*users, cached])
+        load.wait_for_requests(5, users)
         stranded.stopping.set()
-        stranded.client.interrupt()
-    outage = Outage(*(recovery_seconds(user, lost_at) for user in users))
-    check(lab.docker(survivor, *process) == before, f"the backend in zone {survivor} was not restarted")
-    load.check_edits_kept(survivor)
-    return outage
+        editor.interrupt()
 
+    def end(self) -> float:
+        """Returns the seconds from the return until the search was right."""
+        editor, title = Editor(self.survivor), unique_word()
+        editor.edit(self.load.page, title=title)
+        added = self.publish(editor)
+        editor.retract(self.retracted)
+        editor.delete(self.deleted)
+        if self.zone == stack.SOLR_LEADER_ZONE and self.fault is not lab.cut_internet:
+            check(stack.repair().get("awaitedServices") == ["solr-leader"], "the status shows that a repair is due")
+            check(added not in Visitor(self.survivor).search(self.word), "the search misses a new page")
+        returned_at = time.monotonic()
+        lab.run("heal")
+        lab.run("outside", "heal")
+        lab.run("start", self.zone)
+        seconds = within(REPAIR_SECONDS, "the search is right", lambda: self.is_search_right(added), returned_at, 1)
+        stack.wait_until_healthy()
+        wait_until_served()
+        self.load.check_edits_kept(self.zone)
+        wait_until_cached(self.load.page, title)
+        wait_until("the repair has succeeded", lambda: not stack.repair()["active"])
+        return seconds
 
-def bring_back(load: Load, zone: str) -> None:
-    word = unique_word()
-    Editor(lab.other(zone)).edit(load.page, title=word)
-    lab.run("heal")
-    lab.run("start", zone)
-    stack.wait_until_healthy()
-    wait_until_served()
-    load.check_edits_kept(zone)
-    wait_until_cached(load.page, word)
-    repair_index(load, zone)
-
-
-def repair_index(load: Load, zone: str) -> None:
-    editor = Editor(zone)
-    if zone == stack.SOLR_LEADER_ZONE:
-        # collective.solr has dropped the updates that it could not deliver.
-        editor.get(f"{load.folder}/@@solr-maintenance/reindex")
-    # Solr is updated before the database commits, so a failed save may have left an entry.
-    editor.get("/@@solr-maintenance/cleanup")
-    wait_until(
-        "a search finds every acknowledged edit, and only pages that exist",
-        lambda: load.acknowledged <= editor.search(load.edit_word) <= editor.children(load.folder),
-    )
+    def is_search_right(self, added: str) -> bool:
+        load, visitor, editor = self.load, Visitor(), Editor()
+        if (found := visitor.search(self.word)) != {added}:
+            raise Failure(f"visitors find {sorted(found)}, not only {added}")
+        # Plone's own page fails on an entry without an item, and must not come from a cache.
+        page = visitor.get(f"/@@search?SearchableText={self.word}")
+        if added not in page.text or self.retracted in page.text or page.headers["X-Cache"] != "MISS":
+            raise Failure("the search page is wrong")
+        if editor.search(self.word) != {added, self.retracted}:
+            raise Failure("editors do not find just the added and the retracted page")
+        # A save that failed may have left an entry, or an item.
+        if wrong := editor.search(load.edit_word) ^ editor.children(load.folder):
+            raise Failure(f"the index and the folder differ in {sorted(wrong)}")
+        return public_on_follower(self.word) == {added}

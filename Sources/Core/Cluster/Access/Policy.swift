@@ -50,6 +50,9 @@ public struct Policy {
 
   private func verdict(on intent: Intent, changing stack: String) -> Verdict {
     let ownership = Ownership(grant, in: before)
+    if case .ingress = intent, !grant.isPrivileged {
+      return forbid("moving an ingress needs a privileged deployer")
+    }
     var isDeploy = false
     if case .deploy(let request) = intent {
       isDeploy = true
@@ -77,7 +80,13 @@ public struct Policy {
       $0.0.stack != stack && before.services[$0.0, \.revision] != $0.1.revision
     }
     let databases = after.databases.filter { before.databases[$0.0, \.specification] != $0.1.specification }
-    return Set(services.map(\.0.stack) + databases.map(\.1.stack)).subtracting([stack]).sorted()
+    let certificates = after.certificates.values.filter { certificate in
+      certificate.specification.usedSecrets.contains {
+        before.secrets[$0]?.current != after.secrets[$0]?.current
+      }
+    }
+    let stacks = services.map(\.0.stack) + databases.map(\.1.stack)
+    return Set(stacks + certificates.map(\.stack)).subtracting([stack]).sorted()
   }
 
   /// A stack may keep what an admin has deployed, and gain only what is its own. A deploy keeps no host privilege: it
@@ -87,7 +96,7 @@ public struct Policy {
   {
     let (old, new) = (Reach(of: stack, in: before), Reach(of: stack, in: after))
     let held = Set(old.desired.map(\.key))
-    let kept = isDeployed ? held.filter { $0.container == nil } : held
+    let kept = isDeployed ? held.filter { $0.container == nil && $0.effect != .writesSwarmAPI } : held
     func refusal(of items: [Reach.Item], besides known: Set<Reach.Key>) -> String? {
       for item in items where !known.contains(item.key) {
         if let reason = self.refusal(of: item.effect, in: stack, ownership, after: after) {
@@ -142,8 +151,13 @@ public struct Policy {
     case .backup(let database, let backup):
       return privilege(
         "changing its backup, or a secret of it,", unless: backup == nil && !before.databases.has(database))
+    case .certificate: return privilege("adding or changing it, or a secret of it,")
+    case .importsCertificate: return "an admin has to import a certificate's keys"
     case .cache: return privilege("a new cache, whose health decides that of its zone,")
     case .purger: return privilege("a new purger")
+    case .writesSwarmAPI:
+      return "write access to the Swarm API is an admin's, so only an admin deploys this stack"
+    case .ingress: return privilege("a new or changed ingress")
     case .unknownLabel(let label): return privilege("the unknown label \(label.name)")
     }
   }
@@ -161,8 +175,13 @@ extension Intent {
     switch self {
     case .deploy(let stack): .stack(stack.name)
     case .remove(let stack): .stack(stack)
+    case .oneOff: .cluster
     case .scale(let service, _), .rollBack(let service), .restart(let service): .stack(service.stack)
     case .job(let service, let change): change.isRequest ? .stack(service.stack) : .cluster
+    case .edit: .cluster
+    case .ingress(let stack, let change): change.isRequest ? .stack(stack) : .cluster
+    case .certificate(let name, let change):
+      change == .renew ? .stack(String(name.prefix { $0 != "/" })) : .cluster
     case .secret(.stage(let secret)): .secret(secret.id)
     case .secret, .label, .promote, .takeOver, .databaseChange, .backup, .purge, .drain, .activate, .forget,
       .release, .managers, .network, .access, .recovery, .register, .health, .shutdown, .assign, .done,

@@ -42,7 +42,12 @@ struct Reach {
       }
       desired += Self.items(effects, of: "database \(name)")
     }
+    for certificate in state.certificateSpecifications(ofStack: stack) ?? [] {
+      let effects = certificate.effects { state.secrets[$0]?.current }
+      desired += Self.items(effects, of: "certificate \(certificate.name)")
+    }
     desired += Self.items(state.purgers[stack]?.effects ?? [], of: "the purger")
+    desired += Self.items(state.ingresses[stack]?.specification.effects ?? [], of: "x-ingress")
   }
 
   private mutating func add(_ state: ServiceState, running: Set<UInt64>) {

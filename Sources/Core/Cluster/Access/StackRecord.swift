@@ -72,6 +72,8 @@ extension State {
     guard featureLevel >= .verifiedEffects else { return }
     switch intent {
     case .deploy(let stack): add(mountedVolumes(of: stack.name), toRecordOf: stack.name)
+    case .edit(let edit):
+      if let stack = edit.deployedStack { add(mountedVolumes(of: stack), toRecordOf: stack) }
     case .raise:
       for stack in knownStacks {
         add(pinnedVolumes(of: stack) + mountedVolumes(of: stack), toRecordOf: stack)

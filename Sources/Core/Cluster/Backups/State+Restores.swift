@@ -97,6 +97,7 @@ extension State {
   private mutating func stopTasks(ofStack stack: String, time: Int64, at index: Index) {
     for name in jobs.keys where name.stack == stack {
       _ = change(job: name, .stop, proposedAt: time, at: index)
+      jobs.update(name) { $0.forgetEvents() }
     }
     tasks.removeAll { $1.service.stack == stack && !$1.isDone }
     setServiceCaches(at: index)

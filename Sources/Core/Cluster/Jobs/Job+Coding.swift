@@ -31,6 +31,13 @@ extension Intent {
       writer.field(4, run)
       writer.field(5, reason)
       writer.field(10, phase)
+    case .observe(let service, let servers):
+      writer.field(2, 9)
+      writer.field(5, service)
+      writer.repeated(115, servers)
+    case .repeatElsewhere(let run):
+      writer.field(2, 10)
+      writer.field(4, run)
     }
   }
 
@@ -38,6 +45,7 @@ extension Intent {
     var name: ServiceName?
     var (kind, time, run, text, isHeld, task) = (0, Int64(0), 0, "", false, UInt64(0))
     var (assignments, taskPhase, runPhase) = ([Assignment](), JobTask.Phase.running, JobRun.Phase.waiting)
+    var servers: [String] = []
     while let field = try reader.next() {
       switch field {
       case 1: name = try reader.record()
@@ -50,6 +58,7 @@ extension Intent {
       case 8: task = try reader.uint()
       case 9: taskPhase = try reader.enumeration()
       case 10: runPhase = try reader.enumeration()
+      case 115: servers.append(try reader.string())
       default: throw reader.unknown(field)
       }
     }
@@ -63,6 +72,8 @@ extension Intent {
     case 6: change = .start(run: run, assignments)
     case 7: change = .endTask(try TaskID(reading: task), taskPhase, message: text)
     case 8: change = .finish(run: run, runPhase, reason: text)
+    case 9: change = .observe(service: text, servers: servers)
+    case 10: change = .repeatElsewhere(run: run)
     default: throw .unknownKind(UInt64(kind.magnitude))
     }
     return .job(try name.required("a job's name"), change)
@@ -80,6 +91,8 @@ extension JobState: WireCodable {
     writer.field(7, cursor)
     writer.repeated(8, gaps)
     writer.field(9, isAfterRecovery)
+    writer.field(115, ingressGeneration)
+    writer.repeated(116, observed)
   }
 
   public init(from reader: inout WireReader) throws(WireError) {
@@ -94,6 +107,26 @@ extension JobState: WireCodable {
       case 7: cursor = try reader.int64()
       case 8: gaps.append(try reader.record())
       case 9: isAfterRecovery = try reader.bool()
+      case 115: ingressGeneration = try reader.uint()
+      case 116: observed.append(try reader.record())
+      default: throw reader.unknown(field)
+      }
+    }
+  }
+}
+
+extension JobState.ObservedService: WireCodable {
+  func encode(into writer: inout WireWriter) {
+    writer.field(1, name)
+    writer.repeated(2, servers)
+  }
+
+  init(from reader: inout WireReader) throws(WireError) {
+    self.init(name: "", servers: [])
+    while let field = try reader.next() {
+      switch field {
+      case 1: name = try reader.string()
+      case 2: servers.append(try reader.string())
       default: throw reader.unknown(field)
       }
     }
@@ -136,6 +169,7 @@ extension JobRun: WireCodable {
     writer.field(12, endedMilliseconds)
     writer.repeated(13, tasks)
     writer.field(14, index)
+    writer.field(115, cause)
   }
 
   public init(from reader: inout WireReader) throws(WireError) {
@@ -157,6 +191,7 @@ extension JobRun: WireCodable {
       case 12: endedMilliseconds = try reader.int64()
       case 13: tasks.append(try reader.record())
       case 14: index = try reader.uint()
+      case 115: cause = try reader.string()
       default: throw reader.unknown(field)
       }
     }
@@ -171,6 +206,7 @@ extension JobTask: WireCodable {
     writer.field(4, attempt)
     writer.field(5, phase)
     writer.field(6, message)
+    writer.field(115, startedMilliseconds)
   }
 
   public init(from reader: inout WireReader) throws(WireError) {
@@ -183,6 +219,7 @@ extension JobTask: WireCodable {
       case 4: attempt = try reader.int()
       case 5: phase = try reader.enumeration()
       case 6: message = try reader.string()
+      case 115: startedMilliseconds = try reader.int64()
       default: throw reader.unknown(field)
       }
     }

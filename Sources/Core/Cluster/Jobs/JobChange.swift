@@ -18,6 +18,10 @@ public enum JobChange: Hashable, Sendable {
   case endTask(TaskID, JobTask.Phase, message: String)
   /// Ends a run, and stops the tasks that it still has.
   case finish(run: Int, JobRun.Phase, reason: String)
+  /// The tasks that serve for a service that the job observes, or a database's primary; none during an outage.
+  case observe(service: String, servers: [String])
+  /// Adds a run for the event of a run whose node is lost.
+  case repeatElsewhere(run: Int)
 
   /// The leader's changes stay out of the cluster's history: a frequent job would push everything else out.
   var isRequest: Bool { self == .run || self == .stop }
@@ -32,6 +36,8 @@ public enum JobChange: Hashable, Sendable {
     case .start(let run, let tasks): "run \(run) starts on " + tasks.map(\.node).joined(separator: ", ")
     case .endTask(let task, let phase, _): "task \(task) \(phase)"
     case .finish(let run, let phase, _): "run \(run) \(phase)"
+    case .observe(let service, let servers): "\(service) has \(servers.count) servers"
+    case .repeatElsewhere(let run): "repeat run \(run)"
     }
   }
 }

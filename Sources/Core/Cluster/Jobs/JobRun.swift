@@ -6,6 +6,13 @@ public struct JobRun: Hashable, Sendable {
     case deploy = 2
     /// A node appeared after a `global-job` had started.
     case newNode = 3
+    /// The stack's ingress has a new holder.
+    case ingress = 4
+    /// A service has returned from an outage.
+    case outage = 5
+
+    /// A run for an event is retried until it succeeds.
+    public var isEvent: Bool { self == .ingress || self == .outage }
   }
 
   public enum Phase: UInt64, Hashable, Sendable {
@@ -28,6 +35,8 @@ public struct JobRun: Hashable, Sendable {
   /// From 1, in the order of the log.
   public var number: Int
   public var trigger: Trigger
+  /// Describes the event; empty for other triggers.
+  public var cause = ""
   /// The log entry that asked for a manual run or deployed the job; 0 otherwise.
   public var index: UInt64 = 0
   /// Unix seconds: the first due time, or when the run was asked for.
@@ -52,6 +61,8 @@ public struct JobRun: Hashable, Sendable {
 
   public static let maximumCount = 1_000
   static let attemptsKept = 3
+  /// The reason of a run that made way for an event's run, which is no failure.
+  public static let replacedByEvent = "the run for a newer event replaced it"
 
   init(number: Int, trigger: Trigger, due: Int64, phase: Phase) {
     (self.number, self.trigger, self.due, lastDue, self.phase) = (number, trigger, due, due, phase)
@@ -87,4 +98,6 @@ public struct JobTask: Hashable, Sendable {
   public var attempt: Int
   public var phase = Phase.running
   public var message = ""
+  /// By the leader's clock; 0 unless the job had a time limit then.
+  public var startedMilliseconds: Int64 = 0
 }

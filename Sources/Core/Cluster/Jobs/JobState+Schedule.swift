@@ -66,8 +66,10 @@ extension JobState {
     let starts = !isAfterRecovery && !job.isPastDeadline(due: due, at: now)
     recordMissed(schedule, after: start, through: starts ? due - 1 : due)
     guard starts else { return }
-    if let blocker = runs.last(where: {
-      $0.phase == .running && job.skipsRunning || $0.phase == .waiting && $0.trigger != .schedule
+    let event = latestEventRun?.number
+    if let blocker = runs.last(where: { run in
+      run.phase == .running
+        ? job.skipsRunning || run.number == event : run.phase == .waiting && run.trigger != .schedule
     }) {
       return recordSkipped(due, schedule, reason: "run \(blocker.number) was still \(blocker.phase)")
     }

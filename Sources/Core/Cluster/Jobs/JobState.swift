@@ -20,6 +20,11 @@ public struct JobState: Hashable, Sendable {
   /// A recovery may have lost entries that started runs: the next `advance` starts nothing.
   var isAfterRecovery = false
 
+  /// The generation of the stack's ingress that has got its run.
+  var ingressGeneration: UInt64 = 0
+  /// The services of `Job.runsAfterOutageOf` that have served since the job named them; sorted.
+  var observed: [ObservedService] = []
+
   public static let runsKept = 200
   /// Large runs shorten the history, so that snapshots stay small.
   static let taskRecordsKept = 2_000

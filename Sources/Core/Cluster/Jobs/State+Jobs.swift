@@ -74,7 +74,17 @@ extension State {
       end(task, of: &state.runs[place], phase, message)
     case .finish(let run, let phase, let reason):
       guard !phase.isActive, let place = place(of: run) else { return ended }
+      let hasStarted = state.runs[place].phase == .running
       finish(&state.runs[place], phase, reason, at: time)
+      if hasStarted, job.hasEvents { state.repeatEvent(ifOvertaken: run, at: time) }
+    case .observe(let observed, let servers):
+      guard job.runsAfterOutageOf?.contains(observed) == true else { return ended }
+      state.observe(observed, servers: servers, at: time)
+    case .repeatElsewhere(let run):
+      guard let latest = state.latestEventRun, latest.number == run, latest.phase == .running else {
+        return ended
+      }
+      state.appendEvent(latest.trigger, cause: "the node of run \(run) is lost", at: time)
     }
     guard state != before else { return .unchanged }
     store(state, of: name)
@@ -97,7 +107,7 @@ extension State {
     for (ordinal, new) in assignments.enumerated() {
       let task = JobTask(
         id: TaskID(placedAt: index, recoveries: recoveries, ordinal: ordinal), slot: new.slot, node: new.node,
-        attempt: new.attempt)
+        attempt: new.attempt, startedMilliseconds: service.specification.job?.timeLimit == nil ? 0 : time)
       // The decision may come twice, from two leaders.
       let last = run.tasks.last { run.sharesPlace($0, task) }
       guard
@@ -156,6 +166,11 @@ extension State {
     for name in services.keys {
       guard let job = services[name, \.specification.job] ?? nil, let revision = services[name, \.revision]
       else { continue }
+      defer {
+        if let state = recordingEvents(of: job, name, at: proposal.wallClockMilliseconds) {
+          store(state, of: name)
+        }
+      }
       // A running task keeps its revision; the next run takes the new one.
       services.update(name) { $0.rollout = nil }
       if job.schedule == nil { jobs.update(name) { $0.schedule = nil } }
@@ -168,6 +183,7 @@ extension State {
       let isRotation =
         switch proposal.intent {
         case .secret: true
+        case .edit(let edit): edit.changesSecret
         case .deploy(let stack): stack.name != name.stack
         default: false
         }
@@ -194,6 +210,7 @@ extension State {
         finish(&state.runs[index], state.runs[index].tasks.isEmpty ? .missed : .failed, reason, at: 0)
       }
       (state.isAfterRecovery, state.gaps) = (state.schedule != nil, [])
+      state.forgetEvents()
       store(state, of: name)
     }
   }

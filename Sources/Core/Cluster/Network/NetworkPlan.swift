@@ -23,8 +23,29 @@ public struct NetworkPlan: Hashable, Sendable {
     public var address: IPv4
     /// The node's containers that may use it.
     public var clients: [IPv4]
-    /// The healthy tasks that get its UDP traffic.
+    /// The tasks that get its UDP traffic.
     public var datagramTargets: [IPv4]
+    /// Nil for a database or a purger, whose address takes clients at any time.
+    public var portCheck: PortCheck?
+  }
+
+  /// The tasks that decide whether a TCP port of a service address is open.
+  public struct PortCheck: Hashable, Sendable {
+    /// Those that the load balancer prefers, the likeliest to listen first. Without any, all ports are closed.
+    public var targets: [IPv4]
+    /// None is known to be healthy, so a port is closed unless a task answers.
+    public var refusesSilence: Bool
+  }
+
+  /// A UDP port that every node publishes.
+  public struct DatagramPort: Hashable, Sendable {
+    public struct Target: Hashable, Sendable {
+      public var address: IPv4
+      public var port: Int
+    }
+
+    public var published: Int
+    public var targets: [Target]
   }
 
   /// The names that some of the node's containers see.
@@ -32,6 +53,8 @@ public struct NetworkPlan: Hashable, Sendable {
     public var clients: [IPv4]
     /// In lower case. A name without addresses exists, and is not looked up outside.
     public var records: SortedMap<String, [IPv4]>
+    /// The names of tasks' addresses, for reverse look-ups.
+    public var pointers = SortedMap<IPv4, String>()
   }
 
   public var topology: Topology
@@ -40,6 +63,7 @@ public struct NetworkPlan: Hashable, Sendable {
   /// For each stack network with a member on this node, the addresses of all its members.
   public var segments: [[IPv4]]
   public var services: [ServiceAddress]
+  public var datagramPorts: [DatagramPort]
   public var views: [NameView]
   /// Containers with name servers of their own (`dns:`), which answer all other names.
   public var clientsWithNameServers: [IPv4]

@@ -4,6 +4,8 @@ struct NetworkPlanner {
   let network: ClusterNetwork
   let node: String
   let healthy: [NetworkAttachment]
+  /// Tasks that are not known to be healthy, but that their node's load balancer may have.
+  let uncertain: [NetworkAttachment]
 
   /// Anything with a service address.
   private struct Target {
@@ -15,6 +17,8 @@ struct NetworkPlanner {
     var resolvesToTasks = false
     /// Nil for a provided service.
     var tasks: [NetworkAttachment]?
+    /// The healthy tasks, oldest first; without any, the uncertain ones, newest first.
+    var candidates: [NetworkAttachment] = []
 
     func admits(_ client: NetworkAttachment) -> Bool {
       networks.isEmpty
@@ -48,8 +52,9 @@ struct NetworkPlanner {
       services: targets.map {
         .init(
           address: $0.address, clients: admittedClients(of: $0),
-          datagramTargets: nearest($0.tasks ?? []).map(\.address))
+          datagramTargets: nearest($0.candidates).map(\.address), portCheck: portCheck(of: $0))
       },
+      datagramPorts: targets.flatMap(datagramPorts),
       views: views(of: clients, targets),
       clientsWithNameServers: local.filter { id, _ in template(of: id)?.nameServers.isEmpty == false }
         .map(\.1.address))
@@ -57,6 +62,7 @@ struct NetworkPlanner {
 
   private var targets: [Target] {
     let healthy = Dictionary(grouping: healthy, by: \.service)
+    let uncertain = Dictionary(grouping: uncertain.reversed(), by: \.service)
     let services = state.services.compactMap { name, service -> Target? in
       guard let address = network.serviceAddresses[name] else { return nil }
       let endpoint = service.specification.endpoint
@@ -66,7 +72,8 @@ struct NetworkPlanner {
       let networks = own + tasks.flatMap(\.networks).filter { !own.contains($0) }
       return Target(
         name: name, address: address, networks: networks, aliases: endpoint?.aliases ?? [],
-        resolvesToTasks: endpoint?.resolvesToTasks ?? false, tasks: tasks)
+        resolvesToTasks: endpoint?.resolvesToTasks ?? false, tasks: tasks,
+        candidates: tasks.isEmpty ? uncertain[name] ?? [] : tasks)
     }
     return services
       + state.providedServices.compactMap { name, service in
@@ -81,6 +88,32 @@ struct NetworkPlanner {
     return inZone.isEmpty ? tasks : inZone
   }
 
+  private func portCheck(of target: Target) -> NetworkPlan.PortCheck? {
+    guard let healthy = target.tasks else { return nil }
+    let local = target.candidates.filter { $0.node == node }
+    return NetworkPlan.PortCheck(
+      targets: (local.isEmpty ? nearest(target.candidates) : local).map(\.address),
+      refusesSilence: healthy.isEmpty)
+  }
+
+  /// A task of an old revision uses its own target port.
+  private func datagramPorts(of target: Target) -> [NetworkPlan.DatagramPort] {
+    let ports = state.services[target.name, \.specification.template.ports] ?? []
+    return ports.filter(\.isForwarded).map { port in
+      var listeners: [(task: NetworkAttachment, port: Int)] = []
+      for (id, task) in network.attachments where target.candidates.contains(task) {
+        let own = (template(of: id)?.ports ?? ports).first(where: port.isSameListener)
+        if let own { listeners.append((task, own.target)) }
+      }
+      let near = nearest(listeners.map { $0.task })
+      return NetworkPlan.DatagramPort(
+        published: port.published,
+        targets: listeners.filter { near.contains($0.task) }.map {
+          NetworkPlan.DatagramPort.Target(address: $0.task.address, port: $0.port)
+        })
+    }
+  }
+
   private func segments(of clients: [NetworkAttachment]) -> [[IPv4]] {
     var members = SortedMap<String, [IPv4]>()
     for name in clients.flatMap(\.networks) { members[name] = [] }
@@ -91,8 +124,8 @@ struct NetworkPlanner {
   }
 
   private func template(of id: TaskID) -> TaskTemplate? {
-    state.tasks[id].flatMap { task in state.services[task.service, { $0.template(of: task.revision) }] ?? nil
-    }
+    guard let task = state.tasks[id] ?? state.oneOffs[id] else { return nil }
+    return state.services[task.service, { $0.template(of: task.revision) }] ?? nil
   }
 
   // MARK: Names
@@ -109,8 +142,10 @@ struct NetworkPlanner {
       if let known {
         views[known].view.clients.append(client.address)
       } else {
-        views.append(
-          (client, .init(clients: [client.address], records: records(for: client, targets, hostNames))))
+        let view = NetworkPlan.NameView(
+          clients: [client.address], records: records(for: client, targets, hostNames),
+          pointers: pointers(for: client, hostNames))
+        views.append((client, view))
       }
     }
     return views.map(\.view)
@@ -141,16 +176,41 @@ struct NetworkPlanner {
     for target in targets where target.admits(client) {
       let isOwn = target.name.stack == client.service.stack
       let tasks = target.tasks?.map(\.address) ?? [target.address]
-      let aliases = target.aliases.filter { client.networks.contains($0.network) }.map(\.name)
-      for name in [target.name.service, "\(target.name.stack)_\(target.name.service)"] + aliases {
+      let shared = client.networks.filter { target.networks.isEmpty || target.networks.contains($0) }
+      var names = qualified(target.name.service, by: shared)
+      names += qualified("\(target.name.stack)_\(target.name.service)", by: shared)
+      for alias in target.aliases where client.networks.contains(alias.network) {
+        names += qualified(alias.name, by: [alias.network])
+      }
+      for name in names {
         table.add(name, target.resolvesToTasks ? tasks : [target.address], as: isOwn ? .ownService : .service)
         table.add("tasks." + name, tasks, as: isOwn ? .ownService : .service)
       }
     }
     for (name, task) in hostNames where task.networks.contains(where: client.networks.contains) {
-      table.add(name, [task.address], as: task.service.stack == client.service.stack ? .ownHost : .host)
+      for name in qualified(name, by: task.networks.filter(client.networks.contains)) {
+        table.add(name, [task.address], as: task.service.stack == client.service.stack ? .ownHost : .host)
+      }
     }
     return table.records
+  }
+
+  /// Docker also answers each name with its network as the domain.
+  private func qualified(_ name: String, by networks: [String]) -> [String] {
+    [name] + networks.map { "\(name).\($0)" }
+  }
+
+  /// `CONTAINER.NETWORK`, as in Docker. A task's container name precedes its `hostname`.
+  private func pointers(
+    for client: NetworkAttachment, _ hostNames: [(name: String, attachment: NetworkAttachment)]
+  ) -> SortedMap<IPv4, String> {
+    var pointers = SortedMap<IPv4, String>()
+    for (name, task) in hostNames where !pointers.has(task.address) {
+      guard let shared = task.networks.first(where: client.networks.contains) else { continue }
+      let full = "\(name).\(shared)"
+      if isValidHostName(full) { pointers[task.address] = full.lowercased() }
+    }
+    return pointers
   }
 }
 
@@ -180,8 +240,24 @@ extension State {
   ///
   /// - Parameter isHealthy: whether an attached task may get traffic.
   public func networkPlan(for node: String, isHealthy: (TaskID, NetworkAttachment) -> Bool) -> NetworkPlan? {
+    networkPlan(for: node, isHealthy: isHealthy, mayServe: { _, _ in false })
+  }
+
+  /// - Parameter mayServe: whether a task that is not healthy may be in its node's load balancer nevertheless.
+  public func networkPlan(
+    for node: String, isHealthy: (TaskID, NetworkAttachment) -> Bool,
+    mayServe: (TaskID, NetworkAttachment) -> Bool
+  ) -> NetworkPlan? {
     guard let network else { return nil }
-    let healthy = network.attachments.filter(isHealthy).map(\.1)
-    return NetworkPlanner(state: self, network: network, node: node, healthy: healthy).plan
+    var (healthy, uncertain): ([NetworkAttachment], [NetworkAttachment]) = ([], [])
+    for (id, attachment) in network.attachments {
+      if isHealthy(id, attachment) {
+        healthy.append(attachment)
+      } else if mayServe(id, attachment) {
+        uncertain.append(attachment)
+      }
+    }
+    return NetworkPlanner(state: self, network: network, node: node, healthy: healthy, uncertain: uncertain)
+      .plan
   }
 }

@@ -22,6 +22,8 @@ public struct ServiceRouting: Hashable, Sendable {
     public var tcpPorts: [Int]
     /// This node's healthy tasks, named `TASK_0`, with port 0: the client chooses the port.
     public var servers: [Balancing.Server]
+    /// A cache or a router keeps more of its node's requests before they spill over.
+    public var isProxy = false
 
     public init(
       name: String, address: String, httpPorts: [Int] = [], tcpPorts: [Int] = [], servers: [Balancing.Server]

@@ -22,9 +22,10 @@ extension Stack {
 extension Intent {
   /// Older programs accept `app_protocol` and `endpoint_mode` and ignore them, and so does a cluster that still has one.
   public func adapted(to level: FeatureLevel) -> Intent {
-    guard level < .clusterNetwork, case .deploy(var stack) = self, stack.refusalWithoutNetwork == nil else {
-      return self
-    }
+    guard level < .verifiedEffects, case .deploy(var stack) = self else { return self }
+    // Older nodes would open a balanced UDP port for TCP.
+    stack = stack.withUDPOnHosts
+    guard level < .clusterNetwork, stack.refusalWithoutNetwork == nil else { return .deploy(stack) }
     for index in stack.services.indices { stack.services[index].endpoint = nil }
     return .deploy(stack.withoutFormerlyIgnoredKeys)
   }
@@ -111,6 +112,10 @@ extension ClusterNetwork {
       where reserved.contains(port.published) || (port.transport == .udp && port.published == settings.port) {
         return "the cluster network needs port \(port.published), which service \(service.name) publishes; "
           + "publish another"
+      }
+      let guards = IngressPlan.guardPort
+      if service.template.ports.contains(where: { $0.isForwarded && $0.published == guards }) {
+        return "the nodes need UDP port \(guards), which service \(service.name) publishes; publish another"
       }
     }
     return databases.first { reserved.contains($0.port) }.map {

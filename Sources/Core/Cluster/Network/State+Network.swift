@@ -8,7 +8,7 @@ extension State {
     case .enable(let settings): return enableNetwork(settings)
     case .disable:
       guard network != nil else { return .unchanged }
-      if let reason = networkUse { return .refused(reason: reason) }
+      if let reason = networkUse ?? forwardedPortUse { return .refused(reason: reason) }
       network = nil
     case .join: return joinNetwork(at: index)
     case .activate(let settings):
@@ -32,7 +32,7 @@ extension State {
       guard network?.encryption == .preparing else { return .unchanged }
       network?.encryption = .on
     case .release(let released):
-      for task in released where !tasks.has(task) { network?.attachments[task] = nil }
+      for task in released where !tasks.has(task) && !oneOffs.has(task) { network?.attachments[task] = nil }
     }
     return .accepted
   }
@@ -62,6 +62,7 @@ extension State {
       return "the range \(new.range) overlaps the address of node \(node.name), \(node.description.address); "
         + "choose another with `tercet network enable --range`"
     }
+    if let reason = ingressConflict(with: new.range) { return reason }
     guard services.count + providedServices.count <= new.servicePool.capacity else {
       return "the range \(new.range) is too small for the cluster's services; choose a larger one"
     }
@@ -138,13 +139,15 @@ extension State {
 
   /// Gives a new task its address. `addressShortage` has been checked.
   mutating func attach(_ id: TaskID) {
-    guard var network, network.isActive, let task = tasks[id], var pool = network.nodes[task.node] else {
-      return
-    }
+    if let task = tasks[id] { attach(task, to: networks(of: task)) }
+  }
+
+  mutating func attach(_ task: Task, to own: [String]) {
+    guard var network, network.isActive, var pool = network.nodes[task.node] else { return }
     guard let address = pool.next(besides: network.attachments.values.lazy.map(\.address)) else {
       preconditionFailure("a task is assigned only to a node with a free address")
     }
-    let own = networks(of: task)
+    let id = task.id
     let isTransitional = tasks.values.contains { other in
       other.id != id && !other.isDone && !network.attachments.has(other.id)
         && networks(of: other).contains(where: own.contains)

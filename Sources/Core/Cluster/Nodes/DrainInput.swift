@@ -11,6 +11,7 @@ public struct DrainInput: Hashable, Sendable {
   public var unavailableNodes: Set<String> = []
   public var services: [Service] = []
   public var databases: [Database] = []
+  public var ingresses: [IngressPlacement] = []
   /// The node's containers that still run although their tasks were removed.
   public var orphans: [String] = []
 

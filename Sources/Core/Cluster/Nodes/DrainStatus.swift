@@ -24,6 +24,8 @@ public struct DrainStatus: Hashable, Sendable {
     case stoppingContainer(String)
     case switchover(database: String)
     case leadershipTransfer
+    /// The ingress is about to move, or the node still finishes its connections.
+    case movingIngress(stack: String)
 
     /// The task has no replacement, but its service's rollout may make room for one.
     case taskInRollout(String)
@@ -31,18 +33,23 @@ public struct DrainStatus: Hashable, Sendable {
     /// The database is being created, or is changing its primary elsewhere, which needs the quorum.
     case noPrimary(database: String)
     case noOtherLeader
+    case noIngressSuccessor(stack: String)
     /// The next leader may be this node.
     case election
 
     case unplacedTask(String)
     case pinnedService(String)
     case onlyCopy(database: String)
+    case onlyIngressNode(stack: String)
 
     public var phase: Phase {
       switch self {
       case .movingTask, .runningJob, .stoppingContainer, .switchover, .leadershipTransfer: .moving
       case .taskInRollout, .noSuccessor, .noPrimary, .noOtherLeader, .election: .waiting
       case .unplacedTask, .pinnedService, .onlyCopy: .blocked
+      case .movingIngress: .moving
+      case .noIngressSuccessor: .waiting
+      case .onlyIngressNode: .blocked
       }
     }
   }
@@ -59,6 +66,7 @@ public struct DrainStatus: Hashable, Sendable {
     var found = input.services.flatMap { input.obstacles(of: $0) }
     found += input.orphans.map { .stoppingContainer($0) }
     found += input.databases.compactMap { input.obstacle(of: $0) }
+    found += input.ingressObstacles
     if let leadership = input.leadershipObstacle { found.append(leadership) }
     obstacles = found
     phase = found.map(\.phase).max() ?? .finished
@@ -121,6 +129,9 @@ extension DrainStatus.Obstacle: CustomStringConvertible {
     case .unplacedTask(let task): "no other node takes \(task)"
     case .pinnedService(let service): "the node holds the data of \(service)"
     case .onlyCopy(let database): "no other zone has a copy of \(database)"
+    case .movingIngress(let stack): "the ingress of \(stack) is moving"
+    case .noIngressSuccessor(let stack): "no other node is fit for the ingress of \(stack)"
+    case .onlyIngressNode(let stack): "no other node can hold the ingress of \(stack)"
     }
   }
 }

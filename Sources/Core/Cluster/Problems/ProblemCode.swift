@@ -18,6 +18,7 @@ public enum ProblemCode: OpenEnum {
   case nodeDrained
   case outsideUnreachable
   case dockerUnavailable
+  case nodeFailing
   case balancerFailed
   case fallbackUsed
   case other
@@ -34,6 +35,8 @@ public enum ProblemCode: OpenEnum {
   case jobFailed
   case jobWaiting
   case jobClockAhead
+  case jobOverrunning
+  case jobKeepsFailing
 
   // Databases
   case databaseNotWritable
@@ -67,6 +70,12 @@ public enum ProblemCode: OpenEnum {
   case backupFailed
   case backupDrillFailed
 
+  // Certificates
+  case certificateNotIssued
+  case certificateOrderFailed
+  case certificateExpiring
+  case certificateNotInUse
+
   // Caches
   case cacheUnreachable
   case varnishUnavailable
@@ -74,6 +83,11 @@ public enum ProblemCode: OpenEnum {
   case cacheStale
   case purgeFailed
   case cacheNameConflict
+
+  // Ingress
+  case ingressUnheld
+  case ingressFailed
+  case ingressUnguarded
 
   // Cluster network
   case networkFailed
@@ -99,6 +113,7 @@ public enum ProblemCode: OpenEnum {
     .nodeDrained: "node_drained",
     .outsideUnreachable: "outside_unreachable",
     .dockerUnavailable: "docker_unavailable",
+    .nodeFailing: "node_failing",
     .balancerFailed: "balancer_failed",
     .fallbackUsed: "fallback_used",
     .other: "other",
@@ -113,6 +128,8 @@ public enum ProblemCode: OpenEnum {
     .jobFailed: "job_failed",
     .jobWaiting: "job_waiting",
     .jobClockAhead: "job_clock_ahead",
+    .jobOverrunning: "job_overrunning",
+    .jobKeepsFailing: "job_keeps_failing",
     .databaseNotWritable: "database_not_writable",
     .databaseNotReplicated: "database_not_replicated",
     .databasePrimaryLost: "database_primary_lost",
@@ -141,12 +158,19 @@ public enum ProblemCode: OpenEnum {
     .backupBadPages: "backup_bad_pages",
     .backupFailed: "backup_failed",
     .backupDrillFailed: "backup_drill_failed",
+    .certificateNotIssued: "certificate_not_issued",
+    .certificateOrderFailed: "certificate_order_failed",
+    .certificateExpiring: "certificate_expiring",
+    .certificateNotInUse: "certificate_not_in_use",
     .cacheUnreachable: "cache_unreachable",
     .varnishUnavailable: "varnish_unavailable",
     .cacheBehind: "cache_behind",
     .cacheStale: "cache_stale",
     .purgeFailed: "purge_failed",
     .cacheNameConflict: "cache_name_conflict",
+    .ingressUnheld: "ingress_unheld",
+    .ingressFailed: "ingress_failed",
+    .ingressUnguarded: "ingress_unguarded",
     .networkFailed: "network_failed",
     .networkNotActive: "network_not_active",
     .networkNotJoined: "network_not_joined",

@@ -11,7 +11,10 @@ extension State {
   /// The files of a task. This is all that a node needs of the secrets to run it.
   public func secretFiles(of template: TaskTemplate) -> [SecretFileContent] {
     (template.secrets ?? []).compactMap { mount in
-      secrets[mount.id]?.content(of: mount.version).map { SecretFileContent(mount: mount, content: $0) }
+      let secret = secrets[mount.id]
+      return secret?.content(of: mount.version ?? secret?.current).map {
+        SecretFileContent(mount: mount, content: $0)
+      }
     }
   }
 
@@ -46,13 +49,14 @@ extension State {
       secrets = before
       return outcome
     }
-    releaseSecrets(of: stack.name, keeping: (stack.secrets ?? []).map(\.id))
+    releaseSecrets(of: stack.name, keeping: (stack.secrets ?? []).map(\.id) + stack.certificateFiles)
     return secrets == before ? outcome : .accepted
   }
 
   private mutating func define(_ secret: SecretDefinition, by stack: String, time: Int64)
     throws(SecretRefusal)
   {
+    try checkNoCertificateProvides(secret.id)
     if let known = secrets[secret.id], known.current != nil, known.stack != stack {
       // Docker lets several stacks declare the same secret, as long as they agree on its content.
       if known.current == secret.version { return }
@@ -64,13 +68,24 @@ extension State {
     try makeCurrent(secret, stack: stack, time: time)
   }
 
+  private func checkNoCertificateProvides(_ id: SecretID) throws(SecretRefusal) {
+    guard let certificate = certificate(providing: id) else { return }
+    throw SecretRefusal("\(id) belongs to certificate \(certificate.name); see `tercet certificate --help`")
+  }
+
   /// With the version of each mount, and with the databases' values.
-  private func resolved(_ stack: Stack) throws(SecretRefusal) -> Stack {
+  func resolved(_ stack: Stack) throws(SecretRefusal) -> Stack {
     var stack = stack.resolvingSecretVersions { secrets[$0]?.current }
+    let provided = certificates.values.flatMap(\.files)
+    for id in provided {
+      for place in stack.services.indices { stack.services[place].template.setVersion(nil, of: id) }
+    }
     for service in stack.services {
       let mounts = service.template.secrets ?? []
       for mount in mounts {
-        guard secrets[mount.id]?.content(of: mount.version) != nil else { throw .missing(mount.id) }
+        guard provided.contains(mount.id) || secrets[mount.id]?.content(of: mount.version) != nil else {
+          throw .missing(mount.id)
+        }
         guard mount.target.hasPrefix("/"), mounts.count(where: { $0.target == mount.target }) == 1,
           (0...0o777).contains(mount.mode),
           [mount.user, mount.group].allSatisfy((0...SecretMount.maximumID).contains)
@@ -108,7 +123,9 @@ extension State {
   }
 
   private func users(of id: SecretID) -> [String] {
-    services(using: id).map(\.description) + databases(using: id).map { "database \($0)" }
+    let ordering = certificates.values.filter { $0.specification.usedSecrets.contains(id) }
+    return services(using: id).map(\.description) + databases(using: id).map { "database \($0)" }
+      + ordering.map { "certificate \($0.name)" }
   }
 
   // MARK: Operators' changes
@@ -131,6 +148,7 @@ extension State {
   private mutating func create(_ secret: SecretDefinition, replaces: Bool, at index: Index, time: Int64)
     throws(SecretRefusal)
   {
+    try checkNoCertificateProvides(secret.id)
     if let known = secrets[secret.id], known.current != nil {
       // Replacing by the same content retries a rollout that was rolled back.
       if known.current == secret.version, !replaces || known.stack != nil { return }
@@ -168,6 +186,7 @@ extension State {
   }
 
   private mutating func removeSecret(_ id: SecretID) throws(SecretRefusal) {
+    try checkNoCertificateProvides(id)
     guard let secret = secrets[id], secret.current != nil else { throw SecretRefusal("there is no \(id)") }
     let users = users(of: id)
     guard users.isEmpty else { throw SecretRefusal("\(id) is used by \(users.joined(separator: ", "))") }
@@ -243,7 +262,7 @@ extension ServiceState {
   }
 }
 
-private struct SecretRefusal: Error {
+struct SecretRefusal: Error {
   let reason: String
 
   init(_ reason: String) { self.reason = reason }

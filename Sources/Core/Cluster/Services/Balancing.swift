@@ -28,6 +28,17 @@ public struct Balancing: Hashable, Sendable {
     public var applicationProtocol: ApplicationProtocol?
     /// The servers expect a PROXY protocol header.
     public var sendsProxyProtocol = false
+    /// The stack's ingress addresses, without prefix lengths. The node need not have them.
+    public var ingressAddresses: [String] = []
+    /// The ingress has moved away, so HTTP connections to those addresses end after their next response.
+    public var isLeavingIngress = false
+    /// A cache or a router keeps more of its node's requests before they spill over.
+    public var isProxy = false
+    /// The load balancer answers these itself.
+    public var challenges: [HTTPChallenge] = []
+
+    /// The name of a frontend that no service publishes.
+    public static let challengesOnly = "tercet.challenges"
 
     public init(name: String, port: Int, servers: [Server], elsewhere: [Server] = []) {
       self.name = name

@@ -10,8 +10,10 @@ extension State {
     guard var stack = assigningPorts(in: stack) else {
       return .refused(reason: "too few ports from 30000 to 32767 are free; name the published ports")
     }
+    if featureLevel >= .verifiedEffects, network?.isActive != true { stack = stack.withUDPOnHosts }
     if let reason = refusal(of: stack) { return .refused(reason: reason) }
     if let reason = imageRefusal(of: stack) { return .refused(reason: reason) }
+    if let reason = ingressRefusal(of: stack) { return .refused(reason: reason) }
     let logins = registryLogins
     stack = takeImages(of: stack)
     let before = (services, databases, stacks, purgers)
@@ -30,11 +32,13 @@ extension State {
     }
     purgers[stack.name] = stack.purger
     allocateAddresses()
+    if deployIngress(of: stack) { return .accepted }
     guard registryLogins == logins else { return .accepted }
     return (services, databases, stacks, purgers) == before ? .unchanged : .accepted
   }
 
-  private func refusal(of stack: Stack) -> String? {
+  /// - Parameter isWhole: false while the stack arrives service by service, and one may name a later one.
+  func refusal(of stack: Stack, isWhole: Bool = true) -> String? {
     guard isValidName(stack.name) else { return "\(stack.name) is not a valid name for a stack" }
     for (first, second) in zip(stack.services, stack.services.dropFirst()) where first.name == second.name {
       return "service \(first.name) appears twice in stack \(stack.name)"
@@ -49,16 +53,17 @@ extension State {
       if let reason = volumeNameRefusal(of: service, inStack: stack.name) { return reason }
       if let reason = portConflict(of: service, in: stack) { return reason }
     }
+    if isWhole, let reason = stack.jobRefusal { return reason }
     for specification in stack.databases {
       if let reason = refusal(of: specification, of: stack.name) { return reason }
     }
     return databaseConflict(in: stack) ?? networkRefusal(of: stack)
   }
 
-  /// A published port belongs to one service in the cluster.
+  /// A published port belongs to one service in the cluster, unless all have it as a host port.
   private func portConflict(of service: Service, in stack: Stack) -> String? {
     func conflict(_ port: Port, _ other: TaskTemplate) -> Bool {
-      other.ports.contains { $0.published == port.published && $0.transport == port.transport }
+      other.ports.contains { conflicts(port, with: $0) }
     }
     var published: [(number: Int, transport: Port.Transport)] = []
     for port in service.template.ports {
@@ -85,10 +90,7 @@ extension State {
   public func holder(ofPortsOf revision: UInt64, of name: ServiceName) -> String? {
     for port in services[name]?.template(of: revision)?.ports ?? [] {
       let service = services.first { other, service in
-        other != name
-          && service.specification.template.ports.contains {
-            $0.published == port.published && $0.transport == port.transport
-          }
+        other != name && service.specification.template.ports.contains { conflicts(port, with: $0) }
       }
       let database = databases.values.first {
         port.transport == .tcp && $0.specification.port == port.published
@@ -116,7 +118,7 @@ extension State {
     }?.0
   }
 
-  private mutating func deploy(_ service: Service, as name: ServiceName, at index: Index) {
+  mutating func deploy(_ service: Service, as name: ServiceName, at index: Index) {
     guard var state = services[name] else {
       services[name] = ServiceState(specification: service, revision: index)
       return
@@ -136,16 +138,18 @@ extension State {
           "stack \(stack) holds the database \(database.specification.name); Tercet does not delete data. "
           + "Run `tercet db remove \(database.specification.name)` first")
     }
+    if let reason = removeCertificates(of: stack) { return .refused(reason: reason) }
     for name in services.keys where name.stack == stack { removeService(name) }
     stacks.removeAll { $0 == stack }
     purgers[stack] = nil
+    ingresses[stack] = nil
     releaseSecrets(of: stack)
     registryLogins[stack] = nil
     allocateAddresses()
     return .accepted
   }
 
-  private mutating func removeService(_ name: ServiceName) {
+  mutating func removeService(_ name: ServiceName) {
     services[name] = nil
     tasks.removeAll { $1.service == name }
   }
@@ -284,7 +288,7 @@ extension State {
 
   private mutating func forgetUnusedRevisions() {
     for name in services.keys where services[name].map({ $0.revisions.count > 2 }) == true {
-      let used = Set(tasks.values.filter { $0.service == name }.map(\.revision))
+      let used = Set((tasks.values + oneOffs.values).filter { $0.service == name }.map(\.revision))
       services.update(name) { service in
         service.revisions.removeAll {
           ![service.revision, service.previousRevision, service.rollbackRevision].contains($0.number)

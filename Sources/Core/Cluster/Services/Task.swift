@@ -90,11 +90,11 @@ public struct ServiceState: Hashable, Sendable {
     revisions.indices.first { revisions[$0].number == revision }
   }
 
-  /// A revision's load-balanced ports that the service still publishes.
+  /// A revision's ports in the load balancer that the service still publishes.
   public func balancedPorts(of revision: UInt64) -> [Port] {
     let present = specification.template.ports
     return ports(of: revision).filter { port in
-      port.mode == .balanced && present.contains { $0.mode == .balanced && $0.published == port.published }
+      port.isProxied && present.contains { $0.isProxied && $0.published == port.published }
     }
   }
 

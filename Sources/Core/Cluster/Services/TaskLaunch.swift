@@ -14,6 +14,8 @@ public struct TaskLaunch: Hashable, Sendable {
   public var network: TaskInterface?
   /// The contents of the template's secrets and configs.
   public var secrets: [SecretFileContent] = []
+  /// The task must not get another container if this one is removed: see `State.startsOnce`.
+  public var startsOnce = false
 
   public init(
     task: Task, template: TaskTemplate, networks: [String], cluster: String, network: TaskInterface? = nil
@@ -28,4 +30,33 @@ public struct TaskLaunch: Hashable, Sendable {
 
 extension TaskLaunch {
   public var imageRequest: ImageRequest { ImageRequest(template.image, pin: template.imagePin, login: login) }
+}
+
+extension State {
+  /// Whether a service's tasks run to completion, so that starting one again would repeat its work.
+  public func startsOnce(_ name: ServiceName) -> Bool {
+    isJob(name) || services[name, { $0.specification.isOver(succeeded: true) }] == true
+  }
+
+  /// Nil if the task's revision or node is unknown.
+  public func launch(of task: Task, cluster: String) -> TaskLaunch? {
+    guard var template = services[task.service, { $0.template(of: task.revision) }] ?? nil,
+      let node = nodes[task.node, \.description]
+    else { return nil }
+    if task.isOneOff {
+      // Each of these could bring it the service's traffic.
+      (template.ports, template.hostname, template.labels) = ([], nil, [])
+      template.healthcheck = Healthcheck(test: ["NONE"])
+    }
+    let labels = services[task.service, \.specification.labels] ?? []
+    var launch = TaskLaunch(
+      task: task, template: template.filled(for: task, on: node, serviceLabels: labels),
+      networks: template.networks(inStack: task.service.stack), cluster: cluster,
+      network: interface(of: task.id))
+    launch.template.environment = environment(launch.template.environment, of: task)
+    launch.secrets = secretFiles(of: template)
+    launch.login = login(forImage: template.image, ofStack: task.service.stack)
+    launch.startsOnce = !task.isOneOff && startsOnce(task.service)
+    return launch
+  }
 }

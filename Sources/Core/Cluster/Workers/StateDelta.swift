@@ -34,13 +34,16 @@ public struct StateDelta: Hashable, Sendable {
     (changed.nodes, removed.nodes) = new.nodes.difference(from: old.nodes)
     (changed.services, removed.services) = new.services.difference(from: old.services)
     (changed.tasks, removed.tasks) = new.tasks.difference(from: old.tasks)
+    (changed.oneOffs, removed.oneOffs) = new.oneOffs.difference(from: old.oneOffs)
     (changed.jobs, removed.jobs) = new.jobs.difference(from: old.jobs)
     (changed.volumeRecords, removed.volumeRecords) = new.volumeRecords.difference(from: old.volumeRecords)
     (changed.registryLogins, removed.registryLogins) = new.registryLogins.difference(from: old.registryLogins)
     (changed.databases, removed.databases) = new.databases.difference(from: old.databases)
     (changed.secrets, removed.secrets) = new.secrets.difference(from: old.secrets)
+    (changed.certificates, removed.certificates) = new.certificates.difference(from: old.certificates)
     (changed.caches, removed.caches) = new.caches.difference(from: old.caches)
     (changed.purgers, removed.purgers) = new.purgers.difference(from: old.purgers)
+    (changed.ingresses, removed.ingresses) = new.ingresses.difference(from: old.ingresses)
     guard let network = new.network else { return }
     var (added, gone) = (network, network)
     (added.nodes, gone.nodes) = network.nodes.difference(from: old.network?.nodes ?? SortedMap())
@@ -85,13 +88,16 @@ public struct StateDelta: Hashable, Sendable {
     state.nodes.merge(changed.nodes, removing: removed.nodes)
     state.services.merge(changed.services, removing: removed.services)
     state.tasks.merge(changed.tasks, removing: removed.tasks)
+    state.oneOffs.merge(changed.oneOffs, removing: removed.oneOffs)
     state.jobs.merge(changed.jobs, removing: removed.jobs)
     state.volumeRecords.merge(changed.volumeRecords, removing: removed.volumeRecords)
     state.registryLogins.merge(changed.registryLogins, removing: removed.registryLogins)
     state.databases.merge(changed.databases, removing: removed.databases)
     state.secrets.merge(changed.secrets, removing: removed.secrets)
+    state.certificates.merge(changed.certificates, removing: removed.certificates)
     state.caches.merge(changed.caches, removing: removed.caches)
     state.purgers.merge(changed.purgers, removing: removed.purgers)
+    state.ingresses.merge(changed.ingresses, removing: removed.ingresses)
     guard let added = changed.network, let gone = removed.network else {
       state.network = nil
       return

@@ -19,15 +19,19 @@ public struct WorkerProjection: Sendable {
     (shared.managers, shared.access) = (state.managers, state.access.withoutSecrets)
     (shared.nodes, shared.stacks, shared.tasks) = (state.nodes, state.stacks, state.tasks)
     (shared.jobs, shared.volumeRecords) = (state.jobs, state.volumeRecords)
+    shared.oneOffs = state.oneOffs
     shared.jobs.updateAll { $0.removeMessages() }
     (shared.caches, shared.purgers, shared.network) = (state.caches, state.purgers, state.network)
+    shared.ingresses = state.ingresses
     for (name, service) in state.services {
       shared.services[name] = service.routingPart(withImage: !state.registryLogins.has(name.stack))
     }
     for (name, database) in state.databases { shared.databases[name] = database.routingPart }
+    for (name, certificate) in state.certificates { shared.certificates[name] = certificate.challengePart }
     self.shared = shared
     full = state
-    tasksByNode = Dictionary(grouping: state.tasks.values.filter { !$0.isDone }, by: \.node)
+    let running = state.tasks.values.filter { !$0.isDone } + state.oneOffs.values
+    tasksByNode = Dictionary(grouping: running, by: \.node)
     awaitingImages = state.services.keys.filter { state.awaitedImage(of: $0) != nil }
   }
 
@@ -76,7 +80,10 @@ extension State {
 
   fileprivate mutating func add(_ file: SecretFileContent) {
     var secret = secrets[file.mount.id] ?? StoredSecret(file.mount.id)
-    guard let version = file.mount.version, secret.content(of: version) == nil else { return }
+    // A certificate's mounts name no version.
+    let version = file.mount.version ?? "current"
+    if file.mount.version == nil { secret.current = version }
+    guard secret.content(of: version) == nil else { return }
     secret.versions.append(.init(version: version, content: file.content))
     secrets[file.mount.id] = secret
   }
@@ -108,8 +115,11 @@ extension ServiceState {
   fileprivate mutating func reveal(_ number: UInt64, of service: ServiceState) {
     specification.labels = service.specification.labelsForWorkers
     if number == revision { specification.template = service.specification.template }
-    for place in revisions.indices where revisions[place].number == number {
-      revisions[place] = service.revisions[place]
+    for place in revisions.indices {
+      if revisions[place].number == number { revisions[place] = service.revisions[place] }
+      // The node keeps the images of all revisions, for a rollback.
+      revisions[place].template.image = service.revisions[place].template.image
+      revisions[place].template.imagePin = service.revisions[place].template.imagePin
     }
   }
 }

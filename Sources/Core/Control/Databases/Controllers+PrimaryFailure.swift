@@ -61,9 +61,18 @@ extension Controllers {
     case (.sync(let primary, _), .switching):
       input.state.nodes[primary, \.availability] == .drained ? .drained : .outsideUnreachable
     case (.switching(let from, _), .promoting):
-      input.silence(of: from) < settings.nodeLostAfter ? .slowShutdown : .primaryLost
+      input.silence(of: from) < settings.nodeLostAfter
+        && !input.awaitsHolds(database.specification.name, on: from)
+        ? .slowShutdown : .primaryLost
     case (.switching, .sync), (.stopped, .solo): .switchoverAbandoned
     default: nil
     }
+  }
+}
+
+extension ControllerInput {
+  /// Whether, by its last report, a node delays the planned stop of its server.
+  func awaitsHolds(_ database: String, on node: String) -> Bool {
+    reports[node, \.holds.stops]?.contains { $0.id.database == database && $0.phase != .stopping } == true
   }
 }

@@ -334,13 +334,19 @@ extension Controllers {
     if input.database(name, on: to)?.allowsSwitchover == false, isPrimary(name, on: from, input) {
       return .sync(primary: from, secondary: to)
     }
-    let isLost = input.silence(of: from) >= settings.nodeLostAfter
+    // A primary that waits for its clients' requests is replaced as quickly as in `sync`.
+    let isLost =
+      input.silence(of: from) >= settings.nodeLostAfter
+      || input.awaitsHolds(name, on: from) && failure(of: from, database, to, input, &pass) == .primaryLost
     if isLost, hasDoubts(name, database, from, to, &pass) { return nil }
     if isLost, isHeard(to, input, &pass),
       case .standby? = input.database(name, on: to)?.server
     {
       // Until the primary stopped, every commit waited for the secondary, which therefore has them all.
       return .promoting(primary: to, from: from)
+    }
+    if input.awaitsHolds(name, on: from), input.silence(of: to) >= settings.nodeLostAfter, !isLost {
+      return .sync(primary: from, secondary: to)
     }
     if let seen = input.database(name, on: from), seen.server == .stopped || seen.isStopping {
       // After its shutdown checkpoint a server writes nothing more, however long its archiver runs on.

@@ -8,18 +8,22 @@ extension Controllers {
   mutating func decideJobs(
     _ input: ControllerInput, _ scheduler: inout Scheduler, _ pass: inout ControllerPass
   ) {
+    let isRecordingOutages = recordOutages(input, &pass)
     for (name, state) in input.state.jobs {
       guard let service = input.state.services[name], let job = service.specification.job else {
         continue
       }
+      // A new event may replace the runs that this pass would start.
+      if isRecordingOutages, job.runsAfterOutageOf != nil { continue }
       let plan = JobPlan(
         name: name, service: service, job: job, state: state, input: input, settings: settings)
       for run in state.runs where run.phase == .running { plan.follow(run, &scheduler, &timers, &pass) }
       if plan.followSchedule(&pass) { continue }
-      if let run = state.runs.last(where: { $0.phase == .waiting }) {
+      if let run = state.runs.last(where: { $0.phase == .waiting }), !plan.isSettling(run) {
         plan.begin(run, heldBecause: hold(run, of: plan, &pass), &scheduler, &pass)
       }
       plan.coverNewNodes(&pass)
+      plan.repeatIfLost(&pass)
     }
   }
 
@@ -29,7 +33,7 @@ extension Controllers {
   ///
   /// - Returns: why the run must wait, or nil. Each new text is committed, so it must not contain the present time.
   private mutating func hold(_ run: JobRun, of plan: JobPlan, _ pass: inout ControllerPass) -> String? {
-    backupHold(of: run, plan, &pass)
+    plan.outageHold(of: run) ?? backupHold(of: run, plan, &pass)
   }
 }
 
@@ -77,6 +81,7 @@ struct JobPlan {
       return propose(.finish(run: run.number, .skipped, reason: "its node is not available any more"), &pass)
     }
     if let reason = predecessor(of: run, &pass) { return wait(reason, &pass) }
+    preferHolder(for: run, &scheduler)
     let (assignments, obstacle) = firstTasks(of: run, &scheduler)
     guard !assignments.isEmpty else {
       return wait(obstacle ?? "no available node fits its constraints", &pass)
@@ -84,10 +89,11 @@ struct JobPlan {
     propose(.start(run: run.number, assignments), &pass)
   }
 
-  /// Why an earlier run keeps this one waiting. A scheduled run replaces the earlier ones, as under swarm-cronjob.
+  /// Why an earlier run keeps this one waiting. A scheduled run replaces the earlier ones, as under
+  /// swarm-cronjob, and so does the run for an event.
   private func predecessor(of run: JobRun, _ pass: inout ControllerPass) -> String? {
     for earlier in state.runs where earlier.phase == .running {
-      guard run.trigger == .schedule, !job.skipsRunning else {
+      guard run.trigger == .schedule || run.trigger.isEvent, !job.skipsRunning else {
         return "run \(earlier.number) is still running"
       }
       // A task on a lost node cannot be stopped. Its result is recorded when the node returns.
@@ -97,7 +103,7 @@ struct JobPlan {
       return "run \(earlier.number) is being stopped"
     }
     let replicas = if case .replicated(let count) = service.specification.mode { max(1, count) } else { 1 }
-    guard service.replacement.order == .stopFirst,
+    guard service.replacement.order == .stopFirst || run.trigger.isEvent,
       (1...replicas).contains(where: { input.hasOrphan(of: name, slot: $0) })
     else { return nil }
     return run.reason.hasSuffix("is being stopped") ? run.reason : "an earlier task is being stopped"

@@ -12,7 +12,8 @@ extension JobPlan {
   ) {
     var run = run
     for index in run.tasks.indices {
-      guard let (phase, message) = result(of: run.tasks[index]) else { continue }
+      let task = run.tasks[index]
+      guard let (phase, message) = result(of: task) ?? timeout(of: task, &timers, &pass) else { continue }
       (run.tasks[index].phase, run.tasks[index].message) = (phase, message)
       propose(.endTask(run.tasks[index].id, phase, message: message), &pass)
     }
@@ -27,7 +28,10 @@ extension JobPlan {
     let goesOn = !later.contains { $0.phase == .waiting || !$0.tasks.isEmpty }
     let retries = goesOn ? tasks.filter { mayRetry($0, of: run) } : []
     if isRunning || goesOn && !(retries.isEmpty && unstarted.isEmpty) {
-      if goesOn { start(retries, and: unstarted, of: run, &scheduler, &timers, &pass) }
+      guard goesOn, outageHold(of: run) == nil else { return }
+      start(retries, and: unstarted, of: run, &scheduler, &timers, &pass)
+    } else if run.trigger.isEvent, !goesOn, tasks.contains(where: { $0.phase != .succeeded }) {
+      propose(.finish(run: run.number, .replaced, reason: JobRun.replacedByEvent), &pass)
     } else if let failure = tasks.first(where: { $0.phase != .succeeded }) {
       propose(.finish(run: run.number, .failed, reason: "on \(failure.node): \(failure.message)"), &pass)
     } else if !unstarted.isEmpty {
@@ -41,7 +45,8 @@ extension JobPlan {
   /// Stops the tasks of a run that a later one takes the place of. Those on lost nodes wait for their node.
   func replace(_ run: JobRun, _ pass: inout ControllerPass) {
     let running = run.tasks.filter { $0.phase == .running && result(of: $0) == nil }
-    let reason = "it was still running when the next run was due"
+    let isForEvent = state.latestEventRun.map { $0.number > run.number } ?? false
+    let reason = isForEvent ? JobRun.replacedByEvent : "it was still running when the next run was due"
     let changes: [JobChange] =
       !running.isEmpty && !running.contains { isLost($0.node) }
       ? [.finish(run: run.number, .replaced, reason: reason)]
@@ -50,7 +55,7 @@ extension JobPlan {
   }
 
   /// How a task has ended that the log still calls running.
-  private func result(of record: JobTask) -> (JobTask.Phase, message: String)? {
+  func result(of record: JobTask) -> (JobTask.Phase, message: String)? {
     guard record.phase == .running else { return nil }
     guard let task = input.state.tasks[record.id] else {
       return (.lost, "its node was forgotten, or its data was released")
@@ -63,7 +68,25 @@ extension JobPlan {
     }
   }
 
+  /// Ends a task at the job's time limit. The wall clock carries the time across leaders, and the timer covers a
+  /// clock that goes back. A task on a lost node cannot be stopped.
+  private func timeout(of task: JobTask, _ timers: inout Timers, _ pass: inout ControllerPass) -> (
+    JobTask.Phase, message: String
+  )? {
+    guard task.phase == .running, let limit = job.timeLimit else { return nil }
+    let hasHeld = timers.hasHeld(.jobTaskRunning(task.id), for: limit, &pass)
+    let elapsed = task.startedMilliseconds > 0 ? input.wallClockMilliseconds - task.startedMilliseconds : 0
+    // A node that has just returned may not have reported the task's result yet.
+    guard hasHeld || elapsed >= Int64(limit.milliseconds), !isLost(task.node), input.reports.has(task.node),
+      input.age(of: task.node) < settings.nodeHeardWithin
+    else { return nil }
+    return (.stopped, "it exceeded its time limit of \(limit.milliseconds / 1_000) s")
+  }
+
   private func mayRetry(_ task: JobTask, of run: JobRun) -> Bool {
+    if run.trigger.isEvent, job.hasEvents, run.replicas > 0 {
+      return task.phase != .running && task.phase != .succeeded
+    }
     let policy = service.specification.restart
     guard task.phase == .failed || task.phase == .stopped, policy.condition != .none,
       policy.maximumAttempts == 0 || task.attempt < policy.maximumAttempts
@@ -76,10 +99,12 @@ extension JobPlan {
     _ timers: inout Timers,
     _ pass: inout ControllerPass
   ) {
-    let revision = service.template(of: run.revision) == nil ? service.revision : run.revision
+    // A run for an event goes on until it succeeds, which may take a corrected deploy.
+    let isOutdated = run.trigger.isEvent || service.template(of: run.revision) == nil
+    let revision = isOutdated ? service.revision : run.revision
     var (assignments, obstacle) = place(slots: slots, revision: revision, &scheduler)
     for task in retries
-    where timers.hasHeld(.failed(task.id), for: service.specification.restart.delay, &pass) {
+    where timers.hasHeld(.failed(task.id), for: retryDelay(after: task, of: run), &pass) {
       guard assignments.count < ServicePlan.startsAtOnce,
         !input.hasOrphan(of: name, slot: task.slot, on: task.node)
       else { continue }
@@ -87,6 +112,7 @@ extension JobPlan {
         assignments += [place(on: task.node, revision: revision, attempt: task.attempt + 1, &scheduler)]
           .compactMap(\.self)
       } else {
+        if run.trigger.isEvent { scheduler.avoid(task.node, for: name, until: input.now) }
         let placed = place(slots: [task.slot], revision: revision, attempt: task.attempt + 1, &scheduler)
         assignments += placed.0
         obstacle = obstacle ?? placed.obstacle

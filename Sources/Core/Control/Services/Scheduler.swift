@@ -48,7 +48,20 @@ struct Scheduler {
   func nodes(of service: ServiceName) -> [String] { placed.nodes(of: service) }
 
   /// Whether a service's tasks go to the node only if there is no other.
-  func avoids(_ node: String, for service: ServiceName) -> Bool { setbacks.contains(node, for: service) }
+  func avoids(_ node: String, for service: ServiceName) -> Bool {
+    setbacks.contains(node, for: service) || isFailing(node, for: service)
+  }
+
+  /// Whether a node reports a fault of its own with the service's image, or with several images.
+  func isFailing(_ node: String, for service: ServiceName) -> Bool {
+    guard let refused = input.reports[node, \.refusedImages], let first = refused.first else { return false }
+    return refused.count > 1 || input.state.services[service, \.specification.template.imageKey] == first
+  }
+
+  /// Whether so many nodes are failing that the cause is probably a common one, such as the registry.
+  func isFailingWidely(_ service: ServiceName) -> Bool {
+    input.reports.keys.filter { isFailing($0, for: service) }.count >= 3
+  }
 
   mutating func avoid(_ node: String, for service: ServiceName, until end: Instant) {
     setbacks.add(node, for: service, until: end)
@@ -133,7 +146,14 @@ struct Scheduler {
     if let port = service.specification.template.ports.first(where: { $0.mode == .host }), here > 0 {
       return "has its port \(port.published) in use"
     }
-    return shortage(for: service, on: node)
+    return takenPort(of: name, service, on: node.name) ?? shortage(for: service, on: node)
+  }
+
+  /// Names another service that has one of this service's host ports on the node; nil if none has.
+  func takenPort(of name: ServiceName, _ service: ServiceState, on node: String) -> String? {
+    input.state.rivals(of: name, for: service.specification.template.ports)
+      .first { nodes(of: $0.service).contains(node) }
+      .map { "has its port \($0.port) in use by \($0.service)" }
   }
 
   private func shortage(for service: ServiceState, on node: Node) -> String? {

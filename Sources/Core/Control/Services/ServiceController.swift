@@ -21,6 +21,7 @@ extension Controllers {
       scheduler = plan.scheduler
     }
     decideJobs(input, &scheduler, &pass)
+    decideOneOffs(input, &pass)
     setbacks = scheduler.setbacks
   }
 }
@@ -78,7 +79,9 @@ struct ServicePlan {
     slot: Int, on fixed: String?, revision: UInt64, attempt: Int = 0, _ pass: inout ControllerPass
   ) -> Bool {
     if let fixed {
-      if let shortage = scheduler.addressShortage(on: fixed) {
+      if let shortage = scheduler.addressShortage(on: fixed)
+        ?? scheduler.takenPort(of: name, service, on: fixed)
+      {
         pass.note(
           .taskUnplaceable, Unplaceable(service: name, reasons: ["\(fixed) \(shortage)"]).description,
           subject: "\(name)")

@@ -139,11 +139,16 @@ extension ServicePlan {
         if task.revision != revision(inPlaceOf: task) { drop(task) }
         return
       }
+      guard !isNeverRestarted || hasNewRevision(for: task) else { return }
       // Keep the lost task: if its node returns first, it serves until the replacement does.
       scheduler.release(task)
       guard service.rollout?.isMoving != true || hasRoomBesidesMissing else { return }
-      _ = start(slot: task.slot, on: nil, revision: revision(inPlaceOf: task), &pass)
+      let next = isNeverRestarted ? service.revision : revision(inPlaceOf: task)
+      _ = start(slot: task.slot, on: nil, revision: next, &pass)
     case .leaving:
+      // Every shutdown drains its node, and must not start the task again elsewhere.
+      let isDrained = input.state.nodes[task.node, \.availability] == .drained
+      if isNeverRestarted, isDrained, !hasNewRevision(for: task) { return }
       if place.node != nil {
         drop(task)
       } else {
@@ -154,6 +159,13 @@ extension ServicePlan {
         _ = start(slot: task.slot, on: nil, revision: revision, &pass)
       }
     }
+  }
+
+  /// A task of such a service may have begun its work, so only a new revision takes its place.
+  private var isNeverRestarted: Bool { service.specification.restart.condition == .none }
+
+  private func hasNewRevision(for task: Task) -> Bool {
+    task.revision != service.revision && service.rollout?.isPaused != true
   }
 
   private mutating func replaceFailed(
@@ -199,8 +211,15 @@ extension ServicePlan {
       return
     }
     scheduler.release(task)
-    if start(slot: task.slot, on: place.node, revision: revision, attempt: attempt, &pass) {
-      remove.append(task.id)
+    guard start(slot: task.slot, on: place.node, revision: revision, attempt: attempt, &pass) else { return }
+    remove.append(task.id)
+    // A node's fault counts against neither the rollout nor the restart limit while another node takes the task.
+    let last = add.count - 1
+    if scheduler.isFailing(task.node, for: name), !scheduler.isFailing(add[last].node, for: name),
+      !scheduler.isFailingWidely(name)
+    {
+      add[last].attempt = min(attempt, task.attempt)
+    } else {
       countFailure(of: task, message)
     }
   }

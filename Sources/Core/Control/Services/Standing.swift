@@ -64,7 +64,9 @@ extension ControllerInput {
       }
       if !isOver { return .failed(message: message) }
     case .unhealthy?:
-      return .failed(message: "its health check fails")
+      let message = "its health check fails"
+      if !service.specification.isOver(succeeded: false) { return .failed(message: message) }
+      if task.revision == service.revision { return .abandoned(message: message) }
     case .serving?, .healthy?, .starting?, .preparing?, nil:
       break
     }

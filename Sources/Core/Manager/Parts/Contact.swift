@@ -18,7 +18,10 @@ struct Contact: Sendable {
   /// When contact was last regained: after the start, after an absence long enough to count as lost, or with
   /// a new leader.
   var returnedAt: Instant
+  /// The end of the last period without a leader that was long enough to hide the loss of a node.
+  var leaderlessUntil: Instant?
   var nextLeaseRenewal = Instant.origin
+  var lapse = LeaseLapse()
   /// Only a leader adds to them, but they are still sent after its term has ended.
   var heldAppends = HeldAppends()
 

@@ -160,6 +160,11 @@ extension Report {
     }
     if description.cache != worker.name { report.description.cache = nil }
     report.tasks.removeAll { state.tasks[$0.task, { $0.node != worker.name }] == true }
+    report.holds.stops = []
+    for place in holds.holds.indices {
+      let own = state.network?.attachments.values.filter { $0.node == worker.name }.map(\.service) ?? []
+      report.holds.holds[place].services.removeAll { !own.contains($0) }
+    }
     report.caches.removeAll { state.caches[$0.cache, \.node] != worker.name }
     (report.databases, report.outside) = ([], nil)
     return report

@@ -23,6 +23,7 @@ public struct Worker: Sendable {
   /// When the last update arrived; nil before the first.
   private var confirmedAt: Instant?
   private var returnedAt: Instant
+  private var lapse = LeaseLapse()
   private var lastStep: Instant
   private var isBehindOnPurges = false
   private var isRemoved = false
@@ -149,8 +150,13 @@ public struct Worker: Sendable {
     }
     if latest.purges.last != state.purges.last { reconciler.caches.cachesNeedPass = true }
     if update.delta.changesState { needsPass = true }
+    if update.reports.contains(where: { $0.holds != others[$0.description.name]?.holds ?? HoldReport() }) {
+      needsPass = true
+    }
     (state, others, leadership, confirmedAt) = (latest, inbox.reports, sender, now)
     isBehindOnPurges = update.delta.isBehind
+    lapse.confirm(at: now)
+    if !state.ingresses.isEmpty { effects.append(.renewIngressLease) }
     adopt(state.managers, into: &effects)
   }
 
@@ -219,7 +225,9 @@ public struct Worker: Sendable {
         let isUnsure = !isRemoved && (wasAway || (now - returnedAt) * 4 < control.nodeLostAfter * 5)
         let fresh = silence(at: now) < control.nodeHeardWithin ? otherReports : []
         actions = reconciler.reconcile(
-          state, others: fresh, wasAway: isUnsure, isCatchingUp: isUnsure, at: now)
+          state, others: fresh, wasAway: isUnsure, isCatchingUp: isUnsure,
+          mayBeStale: lapse.isRecent(at: now), at: now)
+        if reconciler.takeHoldNews() != nil { needsPass = true }
       } else if reconciler.caches.cachesNeedPass || now >= reconciler.caches.nextCachePass {
         actions = reconciler.reconcileCaches(state, at: now)
       }

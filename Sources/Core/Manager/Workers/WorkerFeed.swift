@@ -115,6 +115,7 @@ extension Report {
         name: description.name, zone: description.zone, address: description.address),
       process: 0, sequence: 0, appliedIndex: hasOrphans ? appliedIndex : 0)
     summary.tasks = tasks
+    summary.holds = holds
     // A launch's error may quote its settings.
     for (place, task) in tasks.enumerated() {
       guard case .ended(let succeeded, _) = task.phase else { continue }

@@ -104,6 +104,8 @@ extension DatabaseReconciler {
     case .convert(let id, _) where isFinal && result.failure != nil:
       memory.maintenance.verdict = .init(upgrade: id, phase: .converting, failure: result.failure)
     case .exchange: (memory.configured, memory.committedTo, memory.maintenance.tunedAt) = (nil, nil, nil)
+    // A stop does not depend on it, so a failure ends the wait too.
+    case .checkpoint: plannedStops.update(action.specification.name) { $0.hasCheckpoint = true }
     case .tuneTables where result.failure == nil: memory.maintenance.tunedAt = now
     case .vacuum(let startedAt) where result.failure == nil: memory.maintenance.vacuumed = startedAt
     default: break
@@ -121,6 +123,7 @@ extension MaintenanceStep {
     case .check, .discard: .maintenance(.databaseUpgrade, of: database)
     case .tuneTables: .maintenance(.databaseTables, of: database)
     case .vacuum: .maintenance(.databaseVacuum, of: database)
+    case .checkpoint: .maintenance(.databaseCheckpoint, of: database)
     }
   }
 }

@@ -8,7 +8,11 @@ extension DatabaseReconciler: ResourceReconciler {
 
   func configure(_ settings: inout DriverSettings, _ state: State) {
     settings.databases = state.databases.keys
-    settings.pollsDatabasesFast = state.databases.values.contains(where: \.isMoving)
+    settings.pollsDatabasesFast = state.databases.values.contains { database in
+      // A switchover may wait seconds for requests. The driver polls fast by itself once it stops the server.
+      if case .switching = database.mode, state.holdsRequests { return false }
+      return database.isMoving
+    }
   }
 
   mutating func take(_ observation: Observation, at now: Instant) -> Bool {
@@ -27,6 +31,7 @@ extension DatabaseReconciler: ResourceReconciler {
   }
 
   mutating func plan(_ pass: Pass, _ state: State, _ desired: inout [Action]) {
+    planStops(pass, state, &desired)
     reconcileDatabases(state, others: pass.others, at: pass.now, &desired)
     reconcileBackups(state, &desired)
   }

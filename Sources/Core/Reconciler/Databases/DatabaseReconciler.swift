@@ -9,6 +9,11 @@ struct DatabaseReconciler: Sendable {
   var databaseMemories = SortedMap<String, DatabaseMemory>()
   /// The last plan that the backup driver received.
   var backupPlan = BackupPlan()
+  var plannedStops = SortedMap<String, StopProgress>()
+  /// About the last stop that did not wait for all requests.
+  var stopWarnings = SortedMap<String, StopWarning>()
+  /// Not yet passed on to the manager.
+  var events: [ClusterEvent] = []
   var attempts = Attempts()
   var outages = Outages()
   private let anchor = Anchor()
@@ -109,6 +114,7 @@ struct DatabaseReconciler: Sendable {
     guard let step, !database.isPaused || step.isAllowedWhilePaused || isReplaced(database, seen) else {
       return attempts.forgetFailures(of: .database(name))
     }
+    if step == .stop, awaitsHolds(name), !isReplaced(database, seen) { return }
     if case .clone = step, let failed = memory.failedCopies, now < failed.at + failed.delay { return }
     // The data here may be the only intact copy.
     if case .clone = step, source?.health == .damaged, seen.data != .absent { return }
@@ -391,6 +397,7 @@ struct DatabaseReconciler: Sendable {
     let memory = databaseMemories[seen.database]
     var reported = seen
     reported.verdict = memory?.verdict
+    if let warning = stopWarnings[seen.database] { reported.warnings.append(warning.message) }
     reported.maintenance.verdict = memory?.maintenance.verdict
     reported.maintenance.vacuumed = memory?.maintenance.vacuumed ?? 0
     guard case .primary(let position, let synchronous?, let standbys) = seen.server else { return reported }

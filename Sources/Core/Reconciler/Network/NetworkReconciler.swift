@@ -70,7 +70,9 @@ struct NetworkReconciler: Sendable {
       network.serving[report.description.name] = report.tasks.filter { $0.phase == .serving }.map(\.task)
     }
     network.serving.removeAll { name, _ in !state.nodes.has(name) }
-    let plan = state.networkPlan(for: node) { isHealthy($0, on: $1.node, state, facts) }
+    let plan = state.networkPlan(
+      for: node, isHealthy: { isHealthy($0, on: $1.node, state, facts) },
+      mayServe: { mayServe($0, on: $1.node, others: others, facts) })
     if plan != network.applied || network.needsRepair { desired.append(.network(plan)) }
     network.problem = plan.flatMap { diagnose($0.topology, state, others: others, at: now) }
   }
@@ -82,6 +84,17 @@ struct NetworkReconciler: Sendable {
       return (facts.containers ?? facts.lastContainers)?.contains { $0.task == task && $0.isHealthy } ?? true
     }
     return state.nodes[host, \.health] == .ready && network.serving[host]?.contains(task) ?? true
+  }
+
+  /// A node's tasks serve on while its `tercetd` or its engine is down, and so do its stranded ones.
+  private func mayServe(_ task: TaskID, on host: String, others: [Report], _ facts: LocalFacts) -> Bool {
+    if host == node {
+      return (facts.containers ?? facts.lastContainers)?.contains { $0.task == task && $0.isHealthy } ?? true
+    }
+    guard let report = others.first(where: { $0.description.name == host }), !report.lacksEngine else {
+      return true
+    }
+    return report.tasks.contains { $0.task == task && ($0.phase == .serving || $0.phase == .healthy) }
   }
 
   private mutating func diagnose(
@@ -116,7 +129,7 @@ struct NetworkReconciler: Sendable {
     if let containers = facts.containers {
       report.unused = cluster.attachments.filter { task, attachment in
         attachment.node == node && !state.tasks.has(task) && !facts.launching.contains(task)
-          && !containers.contains { $0.task == task }
+          && !state.oneOffs.has(task) && !containers.contains { $0.task == task }
       }.map(\.0)
     }
     return report

@@ -22,19 +22,21 @@ extension ServiceReconciler {
   private func frontends(_ state: State, _ needed: Orphans) -> [Balancing.Frontend] {
     var frontends: [Balancing.Frontend] = []
     for name in state.services.keys {
-      for port in state.services[name, \.specification.template.ports] ?? [] where port.mode == .balanced {
+      for port in state.services[name, \.specification.template.ports] ?? [] where port.isProxied {
         var frontend = Balancing.Frontend(
           name: "\(name.stack)_\(name.service)_\(port.published)", port: port.published,
           servers: servers(of: name, at: port, besides: needed[name] ?? [], state),
           elsewhere: balancersElsewhere(state, port: port.published))
         frontend.targetPort = port.target
+        frontend.isProxy = state.isProxy(name)
         frontend.applicationProtocol = state.services[name, \.specification.declaredProtocols]?[port.target]
         frontend.sendsProxyProtocol =
           state.services[name, \.specification.proxyProtocolPorts]?.contains(port.target) == true
+        state.addIngress(ofStack: name.stack, to: &frontend, on: node)
         frontends.append(frontend)
       }
     }
-    return frontends.sorted { $0.port < $1.port }
+    return frontends.answeringChallenges(of: state).sorted { $0.port < $1.port }
   }
 
   private func balancersElsewhere(_ state: State, port: Int) -> [Balancing.Server] {

@@ -29,8 +29,14 @@ extension ServiceReconciler {
       else {
         continue
       }
+      if state.awaitsCertificate(template) { continue }
       // The port is free when the container that had it is gone.
       if template.ports.contains(where: { $0.mode == .host }), hasOrphan(of: task.service, tasks) {
+        continue
+      }
+      if state.rivals(of: task.service, for: template.ports).contains(where: {
+        hasOrphan(of: $0.service, tasks)
+      }) {
         continue
       }
       if !template.localVolumes.isEmpty, awaitsPredecessor(of: task, tasks, state) { continue }
@@ -40,14 +46,7 @@ extension ServiceReconciler {
       }) {
         continue
       }
-      let labels = state.services[task.service, \.specification.labels] ?? []
-      var launch = TaskLaunch(
-        task: task, template: template.filled(for: task, on: description, serviceLabels: labels),
-        networks: template.networks(inStack: task.service.stack), cluster: cluster,
-        network: state.interface(of: task.id))
-      launch.secrets = state.secretFiles(of: template)
-      launch.login = state.login(forImage: template.image, ofStack: task.service.stack)
-      desired.append(.runTask(launch))
+      if let launch = state.launch(of: task, cluster: cluster) { desired.append(.runTask(launch)) }
     }
     for container in containers where !tasks.contains(where: { $0.id == container.task }) {
       if needed.values.contains(where: { $0.contains(container) }) {

@@ -1,7 +1,7 @@
 import Cluster
 import Raft
 
-// MARK: Tasks of jobs
+// MARK: Tasks of jobs, and others that run to completion
 
 /// The last observation of a job's container that has started.
 struct StartedJob: Hashable, Sendable {
@@ -16,13 +16,14 @@ extension ServiceReconciler {
   /// Notes a job's container, and returns whether the task must not be started.
   ///
   /// A container that is removed before the log has its result, as by `docker system prune` on a node that is cut off,
-  /// must not be created again.
+  /// must not be created again. The driver remembers across restarts the containers that it started with
+  /// `TaskLaunch.startsOnce`; this covers those that it did not.
   mutating func holdsBack(
     job task: Task, _ containers: [ContainerObservation], _ state: State, at now: Instant
   )
     -> Bool
   {
-    guard !task.isDone, state.isJob(task.service) else { return false }
+    guard !task.isDone, state.startsOnce(task.service) else { return false }
     if let container = containers.first(where: { $0.task == task.id }) {
       if container.condition != .created {
         startedJobs[task.id] = StartedJob(container: container, seen: now)

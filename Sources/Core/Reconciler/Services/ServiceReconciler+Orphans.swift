@@ -136,7 +136,7 @@ extension ServiceReconciler {
     else { return false }
     let ports = service.specification.template.ports
     guard !ports.contains(where: { $0.mode == .host }) else { return false }
-    let balanced = ports.filter { $0.mode == .balanced }
+    let balanced = ports.filter(\.isProxied)
     guard description.runsBalancer, !balanced.isEmpty else { return true }
     return balanced.contains { hasTraffic(container.task, $0) }
   }

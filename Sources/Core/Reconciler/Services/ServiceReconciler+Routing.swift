@@ -41,9 +41,11 @@ extension ServiceReconciler {
       }
       return Balancing.Server(name: Balancing.serverName(container.task), address: address, port: 0)
     }
-    return .init(
+    var result = ServiceRouting.ServiceRoute(
       name: route.name, address: route.address, httpPorts: protocols.filter { $1 == .http }.map(\.0),
       tcpPorts: protocols.filter { $1 == .tcp }.map(\.0), servers: servers)
+    result.isProxy = state.isProxy(name)
+    return result
   }
 
   private func route(

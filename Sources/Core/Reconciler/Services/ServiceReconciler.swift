@@ -9,6 +9,7 @@ struct ServiceReconciler: Sendable {
   /// The drivers' last observations; nil before the first, and during an outage.
   var containers: [ContainerObservation]?
   var balancer: BalancerObservation?
+  var oneOffs: [TaskID] = []
   var outages = Outages()
 
   // MARK: Memory of this process
@@ -30,6 +31,8 @@ struct ServiceReconciler: Sendable {
   var images = SortedMap<String, Instant>()
   /// The results of prefetching images.
   var fetched = SortedMap<String, ImageReport>()
+  /// By the image's key.
+  var faults = SortedMap<String, NodeFault>()
   /// How long a task's container may take to stop, kept beyond the task itself.
   var gracePeriods = SortedMap<TaskID, Duration>()
   /// The last configuration that the load balancer accepted.
@@ -91,12 +94,15 @@ extension ServiceReconciler: ResourceReconciler {
       let sorted = seen.map { $0.goingOn(from: before, afterAbsence: wasAway) }.sorted { $0.task < $1.task }
       defer { containers = sorted }
       return outages.sees("containers") || containers != sorted
+    case .oneOffs(let seen):
+      defer { oneOffs = seen }
+      return oneOffs != seen
     case .balancer(let seen):
       defer { balancer = seen }
       return outages.sees("balancer") || balancer != seen
     case .unavailable(.containers, let reason):
       lastContainers = containers ?? lastContainers
-      containers = nil
+      (containers, oneOffs) = (nil, [])
       outages.begin(.containers, reason: reason)
       return true
     case .unavailable(.balancer, let reason):
@@ -110,6 +116,7 @@ extension ServiceReconciler: ResourceReconciler {
 
   mutating func plan(_ pass: Pass, _ state: State, _ desired: inout [Action]) {
     let now = pass.now
+    forgetFaults(state, at: now)
     noteOrphans(state, wasAway: pass.wasAway, at: now)
     if !awaitsBalancer(state, at: now) {
       let needed = orphansNeeded(state, others: pass.others, isCatchingUp: pass.isCatchingUp, at: now)
@@ -129,6 +136,7 @@ extension ServiceReconciler: ResourceReconciler {
   }
 
   mutating func didEnd(_ action: Action, _ result: ActionResult, at now: Instant) {
+    noteFault(of: action, result, at: now)
     if let message = result.failure { didFail(action, message) } else { didFinish(action, at: now) }
   }
 
@@ -172,6 +180,9 @@ extension ServiceReconciler: ResourceReconciler {
   func fill(_ report: inout Report, _ state: State, _ facts: LocalFacts) {
     report.tasks = taskReports(state)
     report.images = fetched.values
+    if state.featureLevel >= .passesOverUnknownFields {
+      (report.refusedImages, report.oneOffs) = (faults.keys, oneOffs)
+    }
     report.lacksEngine = isUnavailable("containers")
   }
 }

@@ -2,12 +2,17 @@
 package enum ServiceLabel: String, CaseIterable, Sendable {
   case backupFirst = "tercet.backup-first"
   case cache = "tercet.cache"
+  case hold = "tercet.hold"
   case httpPorts = "tercet.http-ports"
+  case jobAfterIngressMove = "tercet.job.after-ingress-move"
+  case jobAfterOutage = "tercet.job.after-outage"
   case jobStartDeadline = "tercet.job.start-deadline"
+  case jobTimeLimit = "tercet.job.time-limit"
   case metricsPath = "tercet.metrics.path"
   case metricsPort = "tercet.metrics.port"
   case movable = "tercet.movable"
   case proxyProtocol = "tercet.proxy-protocol"
+  case swarmAPI = "tercet.swarm-api"
   case tcpPorts = "tercet.tcp-ports"
   case uptimeInterval = "tercet.uptime.*.interval"
   case uptimePush = "tercet.uptime.*.push"
@@ -26,6 +31,8 @@ package enum ServiceLabel: String, CaseIterable, Sendable {
     switch known {
     case .backupFirst: return .startsBackup(database: label.value)
     case .cache: return label.value == "false" ? nil : .cache(service: service, port: label.value)
+    case .hold, .jobAfterIngressMove, .jobAfterOutage, .jobTimeLimit: return nil
+    case .swarmAPI: return label.value == "write" ? .writesSwarmAPI : nil
     case .uptimePushSecret: return .usesSecret(SecretID(.secret, label.value))
     case .httpPorts, .jobStartDeadline, .metricsPath, .metricsPort, .movable, .proxyProtocol, .tcpPorts,
       .uptimeInterval, .uptimePush, .uptimeTimeout, .uptimeURL:

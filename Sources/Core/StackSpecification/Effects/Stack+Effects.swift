@@ -9,10 +9,19 @@ extension Stack {
   /// whether a secret's content was guessed.
   package var secretEffects: [StackEffect] {
     // `images` changes only this stack's logins and templates. The other parts have their functions below.
-    _ = Stack.init(name:services:databases:images:purger:secrets:)
+    _ = Stack.init(name:services:databases:images:purger:ingress:secrets:certificates:)
     let mounted = services.flatMap { $0.template.secrets ?? [] }
     return (secrets ?? []).map { .definesSecret($0.id) } + mounted.map { .readsSecret($0.id) }
-      + databases.flatMap(\.secretEffects)
+      + databases.flatMap(\.secretEffects) + certificateSecretEffects
+  }
+
+  private var certificateSecretEffects: [StackEffect] {
+    var effects: [StackEffect] = certificateFiles.map { .definesSecret($0) }
+    for certificate in certificates ?? [] {
+      effects += certificate.usedSecrets.map { StackEffect.usesSecret($0) }
+      if certificate.keys != nil { effects.append(.importsCertificate) }
+    }
+    return effects
   }
 }
 
@@ -102,10 +111,24 @@ extension DatabaseSpecification {
   }
 }
 
+extension CertificateSpecification {
+  /// - Parameter version: gives a secret's current version.
+  package func effects(version: (SecretID) -> String?) -> [StackEffect] {
+    _ = CertificateSpecification.init(name:domains:email:directory:authority:dns:keys:)
+    return usedSecrets.map { StackEffect.usesSecret($0) } + [
+      .certificate(self, versions: usedSecrets.map(version))
+    ]
+  }
+}
+
 extension Purger {
   package var effects: [StackEffect] {
     [.purger, .cache(service: cache, port: "purger")] + service.effects
   }
+}
+
+extension Ingress {
+  package var effects: [StackEffect] { [.ingress(self)] }
 }
 
 extension ProvidedService {

@@ -18,6 +18,15 @@ package enum StackEffect: Hashable, Sendable {
   case cache(service: String, port: String)
   /// The stack's containers may add purges to the cluster's queue.
   case purger
+  /// The stack's containers may change the whole cluster through the Swarm API.
+  case writesSwarmAPI
+  /// A node takes these addresses on its own network.
+  case ingress(Ingress)
+  /// With the versions of its secrets. Every node vouches for its domains, whichever stack serves them, and a manager
+  /// connects to the servers that it names.
+  case certificate(CertificateSpecification, versions: [String?])
+  /// The stack brings an ACME account, for which every node would answer challenges.
+  case importsCertificate
   /// A `tercet.` label that `ServiceLabel` lacks.
   case unknownLabel(Setting)
 }

@@ -12,6 +12,14 @@ public struct Job: Hashable, Codable, Sendable {
   public var skipsRunning: Bool
   /// A scheduled run that cannot start within this time is recorded as missed.
   public var startDeadline: Duration
+  /// A task that has run for this long is stopped, and has failed.
+  public var timeLimit: Duration?
+  /// True if a run starts whenever the stack's ingress gets a holder; otherwise nil.
+  public var runsAfterIngressMove: Bool?
+  /// A run starts whenever one of these services of the stack returns from an outage. Sorted; nil if there is none.
+  public var runsAfterOutageOf: [String]?
+
+  public var hasEvents: Bool { runsAfterIngressMove == true || runsAfterOutageOf?.isEmpty == false }
 
   public static let defaultStartDeadline = Duration.seconds(600)
 
@@ -33,4 +41,16 @@ public struct Job: Hashable, Codable, Sendable {
 
 extension Stack {
   public var hasJobs: Bool { services.contains { $0.job != nil } }
+
+  /// Whether a job has fields that programs below feature level 8 cannot read.
+  public var hasJobEventsOrLimits: Bool {
+    services.compactMap(\.job).contains {
+      $0.timeLimit != nil || $0.runsAfterIngressMove != nil || $0.runsAfterOutageOf != nil
+    }
+  }
+
+  /// The names that `Job.runsAfterOutageOf` may contain: services that keep running, and databases' services.
+  public var observableServices: [String] {
+    services.filter { $0.job == nil }.map(\.name) + databases.compactMap { $0.service?.name }
+  }
 }

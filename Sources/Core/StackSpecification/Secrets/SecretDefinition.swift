@@ -51,7 +51,7 @@ public struct SecretDefinition: Hashable, Codable, Sendable {
 public struct SecretMount: Hashable, Codable, Sendable {
   public var id: SecretID
   /// Nil in a submitted stack means the current version. Templates in the state always have one, so changed content
-  /// is a new revision, and a rollback restores the old content.
+  /// is a new revision, and a rollback restores the old content. Only a certificate's chain and key have none.
   public var version: String?
   /// The absolute path in the container.
   public var target: String

@@ -33,18 +33,20 @@ extension DatabaseSpecification {
 }
 
 extension Stack {
-  /// The secrets that its services and databases need, sorted.
+  /// The secrets that its services, databases and certificates need, sorted.
   public var usedSecrets: [SecretID] {
     let mounted = services.flatMap { $0.template.secrets ?? [] }.map(\.id)
-    return Set(mounted + databases.flatMap(\.secretSettings).map(\.id)).sorted()
+    let credentials = (certificates ?? []).flatMap(\.usedSecrets)
+    return Set(mounted + databases.flatMap(\.secretSettings).map(\.id) + credentials).sorted()
   }
 
   /// The secrets that it needs and does not define.
   public var externalSecrets: [SecretID] {
-    usedSecrets.filter { id in secrets?.contains { $0.id == id } != true }
+    let own = (secrets ?? []).map(\.id) + certificateFiles
+    return usedSecrets.filter { !own.contains($0) }
   }
 
-  public var hasSecrets: Bool { secrets != nil || !usedSecrets.isEmpty }
+  public var hasSecrets: Bool { secrets != nil || certificates != nil || !usedSecrets.isEmpty }
 
   /// With a version for each mount that names none: the stack's own, or else the cluster's current one.
   public func resolvingSecretVersions(current: (SecretID) -> String?) -> Stack {

@@ -37,6 +37,7 @@ extension Rendering {
       "balance first"
       "timeout connect 200ms"
       "retries 50"
+      recordClients
       "tcp-request content set-dst-port int(0)"
       for (position, server) in database.servers where address == .replica {
         "use-server \(server.name) if \(isSecondary(position, of: database))"

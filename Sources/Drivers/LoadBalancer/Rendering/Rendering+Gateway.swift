@@ -77,6 +77,7 @@ extension Rendering {
       "bind \(localSocket("status"))"
       "option idle-close-on-response"
       "http-request set-var(sess.route) path,field(3,/)"
+      storeLoadReport
       "http-request return status 200 if { path_beg /routes/ } { \(hasServers(.local)) }"
       for database in balancing.databases { statusRules(of: database) }
       "http-request return status 404"

@@ -23,6 +23,7 @@ extension Rendering {
   func frontend(_ frontend: Balancing.Frontend) -> String {
     section("frontend \(frontend.name)") {
       "bind \(endpoint(configuration.bind, frontend.port))"
+      ingressBinds(frontend)
       sourceACL("from_node", frontend.elsewhere.map(\.address))
       "tcp-request session set-var(sess.route) str(\(Route(frontend).id))"
       chooseMode(frontend)
@@ -31,7 +32,9 @@ extension Rendering {
       "acl monitor path \(Self.monitorPath)"
       accessLog
       monitor(frontend)
+      challenges(frontend)
       forwardedHeaders
+      ingressHandover(frontend)
       useRelay
     }
   }

@@ -30,6 +30,7 @@ extension Rendering {
     // Closing idle connections at a reload would race with the clients' next requests.
     "option idle-close-on-response"
     "option http-ignore-probes"
+    acceptInvalid("request")
   }
 
   /// The end of each frontend that accepts clients.
@@ -61,15 +62,20 @@ extension Rendering {
     section("frontend tercet:router") {
       "bind \(localSocket("router")) accept-proxy"
       receiveRoute
+      restoreHeldPort
       for tier in Route.Tier.allCases { "acl \(tier) \(hasServers(tier))" }
       "acl exhausted var(txn.hops) -m int ge \(Self.hopLimit)"
       waitForChecks
       switchMode
+      denyAmbiguousHeaders
+      chooseTierByLoad
       Self.unansweredError
       // `retry-on` sees only the status, and an application's own 502 must not be repeated. 425 asks for a retry.
       "http-after-response set-status 425 if { res.hdr(\(Self.unansweredHeader)) -m found }"
       "unique-id-format %[var(sess.route)]/%[var(sess.mode)]/%[var(txn.hops),add(1)]"
       "use_backend tercet:relay:%[var(sess.mode)] if { stopping } !exhausted"
+      useHold
+      useSpillTier
       use(.local, if: "local { var(txn.hops) -m int le \(Self.hopLimit) }")
       use(.zone, if: "zone !exhausted")
       use(.remote, if: "remote !exhausted")

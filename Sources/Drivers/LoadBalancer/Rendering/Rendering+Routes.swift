@@ -34,6 +34,8 @@ extension Rendering {
     Mode.allCases.map { mode in
       backend(of: route, .local, mode) {
         route.rules[mode, default: []]
+        // The packet filter drops a reset that follows an error response. A probe draws another.
+        if mode == .http { "srvtcpka-idle 2s" }
         for server in route.servers { "server \(server.name) \(server.endpoint) \(server.options)" }
       }
     }
@@ -48,10 +50,11 @@ extension Rendering {
     let tcp = backend(of: route, tier, .tcp) {
       "option httpchk"
       "http-check disable-on-404"
-      "http-check send meth GET uri /routes/\(route.id)"
+      "http-check send meth GET uri /routes/\(route.id)" + loadReport(of: route, to: tier)
       for peer in peers { "\(server(peer)) \(Self.peerCheck) port \(GatewayPort.status)" }
     }
     let http = backend(of: route, tier, .http) {
+      "balance leastconn"
       "http-check disable-on-404"
       for peer in peers { "\(server(peer)) \(Route.pool) track \(route.backend(tier, .tcp))/\(peer.name)" }
     }

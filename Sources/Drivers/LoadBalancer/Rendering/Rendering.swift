@@ -26,6 +26,7 @@ struct Rendering {
   let token: Int
   /// Initial values of process-wide variables.
   var variables: [String: Int] = [:]
+  var hold = HoldSettings()
 
   static let layoutVariable = "proc.layout"
   static let tokenVariable = "proc.token"
@@ -39,6 +40,7 @@ struct Rendering {
   var layout: Int {
     var bare = self
     bare.balancing = balancing.withoutTasks
+    bare.hold = HoldSettings()
     return fingerprint(bare.text(variables: [:]))
   }
 
@@ -52,7 +54,9 @@ struct Rendering {
       sections += balancing.databases.flatMap(backends)
       if let probe = routing.probe { sections += backends(of: probe) }
     }
-    if !balancing.isEmpty { sections += relays + [router, unavailable] + routes.flatMap(backends) }
+    if !balancing.isEmpty {
+      sections += relays + [router, holdBackend, unavailable, loadTable] + routes.flatMap(backends)
+    }
     return sections.joined(separator: "\n\n") + "\n"
   }
 
@@ -70,6 +74,7 @@ struct Rendering {
       "tune.http.maxhdr 1024"
       // After a reload every server counts as up until its first check.
       "max-spread-checks 50ms"
+      holdVariables
       for (name, value) in variables.sorted(by: <) { "set-var \(name) int(\(value))" }
     }
   }
@@ -101,6 +106,7 @@ struct Rendering {
       "mode \(mode)"
       // Otherwise each hop holds back a part of a streamed response for 200 ms.
       if mode == .http { "option http-no-delay" }
+      if mode == .http { acceptInvalid("response") }
       "timeout tunnel \(mode == .http ? timeouts.webSocketSeconds : timeouts.tcpIdleSeconds)s"
       body()
     }

@@ -30,6 +30,7 @@ actor Housekeeper {
       case .discard(let identifier): try await housekeeper.discard(identifier)
       case .tuneTables: try await housekeeper.tuneTables()
       case .vacuum: try await housekeeper.vacuum()
+      case .checkpoint: try await housekeeper.checkpoint()
       case .convert, .cleanUp, .exchange: preconditionFailure("these steps are queued")
       }
       return .done
@@ -38,6 +39,11 @@ actor Housekeeper {
     } catch {
       return .failed("\(error)")
     }
+  }
+
+  private func checkpoint() throws {
+    guard let server = ServerProcess.running(in: directory.data) else { return }
+    _ = try Connection(to: server).query("CHECKPOINT", within: .seconds(600))
   }
 
   private func discard(_ identifier: UInt64) throws {

@@ -11,7 +11,8 @@ extension Steps {
       try await refusingOnFailure { try await convert(upgrade, to: version, action, tools) }
     case .cleanUp: try await endConversion()
     case .exchange(let outgoing): try await exchange(outgoing, action, tools)
-    case .check, .discard, .tuneTables, .vacuum: preconditionFailure("background steps are not queued")
+    case .check, .discard, .tuneTables, .vacuum, .checkpoint:
+      preconditionFailure("background steps are not queued")
     }
   }
 

@@ -218,6 +218,10 @@ function drawServices() {
 }
 
 function drawChecks() {
+  section("ingresses", "Ingress", ["Stack", "Addresses", "Holder", "Standby"], (cluster.status.ingresses ?? []).map((ingress) => [
+    ingress.stack, ingress.addresses.join(", ") || "–", span(ingress.held ? "good" : "bad", ingress.holder ?? "none"),
+    ingress.nodes.filter((node) => !node.obstacle && node.name !== ingress.holder).map((node) => node.name).join(", ") || "–",
+  ]));
   section("uptime", "Uptime", ["URL", "State", "From", "Certificate"], measured.uptime.map((site) => [
     site.url, span({ up: "good", partial: "warn" }[site.state] ?? "bad", site.summary),
     site.zones.map((zone) => `${zone.zone}: ${zone.failure ?? `${zone.latencyMilliseconds} ms`}`).join(", "),

@@ -39,7 +39,7 @@ package struct AlertRules {
 
   package var findings: [Finding] {
     lostNodes + dataPaths + databases + servers + backups + rollouts + tasks + jobs + sites
-      + nodes.flatMap(resources)
+      + nodes.flatMap(resources) + orders
   }
 
   // MARK: Nodes and databases
@@ -189,7 +189,11 @@ package struct AlertRules {
   }
 
   private var jobs: [Finding] {
-    (status.jobs ?? []).compactMap { job in
+    (status.jobs ?? []).compactMap { job -> Finding? in
+      let stuck = status.problemDetails?.first {
+        $0.subject == job.name && ($0.code == .jobOverrunning || $0.code == .jobKeepsFailing)
+      }
+      if let stuck { return Finding("job:\(job.name)", "job_failed", stuck.message) }
       guard let last = job.last, last.state != .succeeded,
         [.failed, .missed, .replaced].contains(last.state) || open.contains("job:\(job.name)")
       else { return nil }
@@ -218,6 +222,23 @@ package struct AlertRules {
   }
 
   // MARK: Disks and certificates
+
+  /// One finding for each certificate from `x-certificates`. Three orders may fail before it counts.
+  private var orders: [Finding] {
+    let codes: [ProblemCode] = [
+      .certificateNotIssued, .certificateOrderFailed, .certificateExpiring, .certificateNotInUse,
+    ]
+    return (status.certificates ?? []).compactMap { certificate -> Finding? in
+      let own = (status.problemDetails ?? []).filter {
+        $0.subject == certificate.name && codes.contains($0.code)
+      }
+      guard !own.isEmpty else { return nil }
+      let isUrgent = own.contains { $0.code == .certificateExpiring }
+      return Finding(
+        "order:\(certificate.name)", "certificate_failing", own.map(\.message).joined(separator: "; "),
+        holdMilliseconds: isUrgent ? 0 : 600_000)
+    }
+  }
 
   private func resources(of node: NodeMonitoring) -> [Finding] {
     var findings = node.disks.compactMap { disk -> Finding? in

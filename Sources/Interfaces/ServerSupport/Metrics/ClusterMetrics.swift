@@ -21,6 +21,8 @@ package struct ClusterMetrics {
     writeDataPaths(to: &text)
     writeServices(to: &text)
     writeJobs(to: &text)
+    writeIngresses(to: &text)
+    writeCertificates(to: &text)
     writeDatabases(to: &text)
     writeBackups(to: &text)
     writeCaches(to: &text)

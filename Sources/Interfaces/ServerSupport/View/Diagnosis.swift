@@ -15,7 +15,8 @@ struct Diagnosis {
       \.self)
     let known = derived + status.nodes.flatMap(condition(of:))
     let nodes = status.nodes.flatMap { condition(of: $0) + reported(by: $0.name, beyond: known) }
-    return derived + nodes + dataPaths + network
+    return [derived, reader.ingressProblems, reader.certificateProblems, nodes, dataPaths, network].flatMap(
+      \.self)
   }
 
   private var dataPaths: [Problem] {

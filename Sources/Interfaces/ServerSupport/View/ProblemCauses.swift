@@ -88,6 +88,8 @@ struct ProblemCauses {
         server(.databaseDiskFull, .databaseHung, .databaseDamaged, .databaseStepFailed),
         problem.node == nil ? secondaryHosts(of: problem).lazy.compactMap(absence(of:)).first : nil,
       ]
+    case .ingressUnheld: candidates = [quorum, sibling(.ingressFailed), outage]
+    case .ingressFailed: candidates = [outage, local(.balancerFailed)]
     case .databaseMovePending: candidates = [outage, local(.outsideUnreachable)]
     case .serviceDegraded:
       candidates = [
@@ -96,7 +98,8 @@ struct ProblemCauses {
       ]
     case .servicePinned: candidates = [outage, local(.nodeDrained, .dockerUnavailable)]
     case .taskUnplaceable: candidates = [outage, taskHosts(of: problem).lazy.compactMap(absence(of:)).first]
-    case .containerFailed, .imagePullFailed: candidates = [outage, local(.dockerUnavailable)]
+    case .containerFailed, .imagePullFailed: candidates = [outage, local(.dockerUnavailable, .nodeFailing)]
+    case .certificateNotIssued, .certificateExpiring: candidates = [sibling(.certificateOrderFailed)]
     case .cacheUnreachable: candidates = [outage, local(.varnishUnavailable)]
     case .cacheBehind: candidates = [outage, sibling(.cacheStale, .purgeFailed)]
     case .purgeFailed: candidates = [outage, sibling(.cacheUnreachable)]

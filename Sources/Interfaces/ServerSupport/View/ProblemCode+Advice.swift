@@ -21,6 +21,7 @@ extension Problem {
     case .outsideUnreachable:
       "Check the uplink and `outside.targets`, and send visitors to a zone that is reachable."
     case .dockerUnavailable: "Check `systemctl status docker` on \(node)."
+    case .nodeFailing: "Remove that cause on \(node). Its share of the tasks returns by itself."
     case .balancerFailed: "Remove that cause on \(node); Tercet retries by itself."
     case .fallbackUsed: "Nothing, unless it repeats. It is shown for an hour."
     case .other, .unrecognized: "Follow the message, and read `journalctl -u tercetd` on \(node)."
@@ -36,6 +37,10 @@ extension Problem {
     case .rolloutRolledBack: "Read `tercet logs \(subject)`, and deploy a fix."
     case .jobFailed: "Read `tercet job history \(subject)` and `tercet job logs \(subject)`."
     case .jobWaiting: "Remove that cause, or abandon the run with `tercet job stop \(subject)`."
+    case .jobOverrunning:
+      "Read `tercet job logs \(subject)`. `tercet job stop \(subject)` ends the run; the label tercet.job.time-limit "
+        + "ends later ones."
+    case .jobKeepsFailing: "Read `tercet job logs \(subject)`. The next attempt uses a corrected deploy."
     case .jobClockAhead:
       "Check the clocks with `tercet doctor`. Meanwhile `tercet job run \(subject)` starts a run."
     case .databaseNotWritable: "A failover takes seconds. If this lasts, read `tercet db status \(subject)`."
@@ -62,7 +67,7 @@ extension Problem {
     case .databaseUnsafe: "Apply the remedy in the message."
     case .databaseCollationMismatch:
       "Run the same system release on both nodes, then rebuild the indexes on text with REINDEX."
-    case .databaseWarning: "Follow the message. A warning about cancelled commits ends after an hour."
+    case .databaseWarning: "Follow the message. A warning about commits or requests ends after an hour."
     case .databasePaused: "When the work on it is done, run `tercet db resume \(subject)`."
     case .databaseParametersRejected: "Correct the parameters in the stack file, and deploy it."
     case .databaseRestartPending: "Restart it at a quiet time: the primary's clients are disconnected."
@@ -71,6 +76,11 @@ extension Problem {
     case .backupBadPages: "Check the node's disk, then switch to the secondary or restore."
     case .backupFailed: "Remove that cause; the backup is retried by itself."
     case .backupDrillFailed: "Remove that cause, then run `tercet backup verify \(subject)`."
+    case .certificateNotIssued: "Name its issuer in `directory`, and watch `tercet certificate ls`."
+    case .certificateOrderFailed:
+      "Remove that cause. The order is retried by itself, or now by `tercet certificate renew \(subject)`."
+    case .certificateExpiring: "Read `tercet certificate ls`, then run `tercet certificate renew \(subject)`."
+    case .certificateNotInUse: "Repair that service's rollout before the earlier certificate expires."
     case .cacheUnreachable: "Check Varnish on \(node). It catches up on purges by itself."
     case .varnishUnavailable: "Check Varnish and the `varnish` section of tercetd.yaml on \(node)."
     case .cacheBehind: "Watch it catch up in `tercet cache ls`."
@@ -78,6 +88,9 @@ extension Problem {
     case .purgeFailed: "Check the cache's VCL; Tercet retries by itself."
     case .cacheNameConflict:
       "Change varnish.name in tercetd.yaml on one of the nodes, and restart its tercetd."
+    case .ingressUnheld: "A move takes a second. If this lasts, read `tercet ingress`."
+    case .ingressFailed: "Remove that cause on \(node), or correct x-ingress; Tercet retries by itself."
+    case .ingressUnguarded: "Open that port in the firewalls of all nodes, the witness included."
     case .networkFailed: "Follow the message, and test the links with `tercet doctor`."
     case .networkNotActive: "Read `tercet network ls`."
     case .networkNotJoined: "Run `tercet network join`, which replaces those tasks."

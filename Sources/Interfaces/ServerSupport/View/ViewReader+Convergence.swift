@@ -35,7 +35,7 @@ extension ViewReader {
 
   private func awaitsTraffic(_ task: Task, _ service: ServiceState) -> Bool {
     let isBalanced =
-      service.balancedPorts(of: task.revision).contains { $0.transport == .tcp }
+      !service.balancedPorts(of: task.revision).isEmpty
       || state.network?.attachments.has(task.id) == true
     return isBalanced && state.nodes[task.node]?.description.runsBalancer == true
   }

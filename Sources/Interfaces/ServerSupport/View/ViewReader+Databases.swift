@@ -26,6 +26,7 @@ extension ViewReader {
         .init(id: $0.id, state: $0.rejection == nil ? .validating : .rejected, reason: $0.rejection)
       },
       request: database.request.map { .init(id: $0.id, kind: $0.kind.name, nodes: $0.nodes) })
+    if let text = heldRequests(of: name) { status.summary += "; \(text)" }
     if status.promotionObstacle != nil { status.replicated = false }
     status.upgrade = database.upgrade.map(DatabaseUpgradeStatus.init)
     status.vacuumStartedMilliseconds = database.vacuum.map { $0.startedAt &* 1_000 }
@@ -34,8 +35,25 @@ extension ViewReader {
     return status
   }
 
+  /// Nil unless a planned stop holds requests.
+  private func heldRequests(of database: String) -> String? {
+    let holds = state.nodes.keys.flatMap { freshReport(of: $0)?.holds.holds ?? [] }
+    let services = Set(holds.filter { $0.stop.database == database }.flatMap(\.services))
+    guard !services.isEmpty else { return nil }
+    return "holding requests to " + services.sorted().map(\.description).joined(separator: ", ")
+  }
+
+  /// The primary, or the old primary of a switchover for as long as it waits for its clients' requests.
+  package func servingPrimary(of database: Database) -> String? {
+    guard case .switching(let from, _) = database.mode else { return database.primary }
+    // The announcement follows the log entry by a moment, in which the server has not begun to stop.
+    guard state.holdsRequests, let stops = freshReport(of: from)?.holds.stops else { return nil }
+    let isStopping = stops.contains { $0.id.database == database.specification.name && $0.phase == .stopping }
+    return isStopping ? nil : from
+  }
+
   private func isWritable(_ database: Database) -> Bool {
-    guard let primary = database.primary, !mayHaveBeenReplaced(database) else { return false }
+    guard let primary = servingPrimary(of: database), !mayHaveBeenReplaced(database) else { return false }
     let name = database.specification.name
     if let own = observation(of: name, on: primary) {
       return own.takesWrites && !own.findings.contains { $0.kind == .closed }

@@ -9,9 +9,17 @@ extension ViewReader {
     }
     let stacks = state.stacks.compactMap(stack(named:)).map { stack in
       var stack = stack.withoutLocalPins
+      // Docker's client can remove the services that these need, and an import would refuse them.
+      let cache = stack.purger?.cache
+      if !stack.services.contains(where: { $0.name == cache }) { stack.purger = nil }
+      if state.publishers(ofStack: stack.name).isEmpty { stack.ingress = nil }
       let logins = state.logins(ofStack: stack.name)
       stack.images = logins.isEmpty ? nil : StackImages(logins: logins)
       stack.secrets = stack.secrets?.map { definition($0.id, $0.version) }
+      for (place, certificate) in (stack.certificates ?? []).enumerated() {
+        let keys = state.certificates["\(stack.name)/\(certificate.name)"].flatMap { state.keys(of: $0) }
+        stack.certificates?[place].keys = keys
+      }
       return stack
     }
     let created = state.secrets.values.filter { $0.stack == nil }.compactMap { secret in

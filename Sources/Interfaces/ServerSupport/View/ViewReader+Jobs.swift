@@ -6,6 +6,10 @@ import Raft
 extension ViewReader {
   /// A run waits for a moment whenever it replaces another.
   private static let noticeableWaitSeconds: Int64 = 15
+  /// So many skipped due times, or failed attempts after an event, are a problem.
+  private static let noticeableCount = 3
+  /// After this time one skipped due time is a problem, and so is a run for an event.
+  private static let noticeableRunSeconds: Int64 = 900
 
   var jobs: [JobStatus] { state.jobs.keys.compactMap(job) }
 
@@ -15,15 +19,18 @@ extension ViewReader {
       let job = service.job
     else { return nil }
     let once: JobStatus.Kind = service.mode == .global ? .globalJob : .replicatedJob
+    let unscheduled: JobStatus.Kind = job.runsOnDeploy ? once : job.hasEvents ? .event : .disabled
     var status = JobStatus(
-      name: name.description, kind: job.schedule != nil ? .cron : job.runsOnDeploy ? once : .disabled,
+      name: name.description, kind: job.schedule != nil ? .cron : unscheduled,
       skipRunning: job.skipsRunning)
     (status.schedule, status.timeZone) = (job.schedule?.expression, job.schedule?.zone.name)
     if case .replicated(let count) = service.mode { status.replicas = count }
     status.nextDueMilliseconds = record.nextDue(of: job, at: now).map { $0 * 1_000 }
+    status.awaitedServices = record.awaitedServices.isEmpty ? nil : record.awaitedServices
     status.active = record.activeRuns.map(document)
     // A run on a node that was cut off ends after later ones: the newest counts, not the last to end.
-    status.last = record.runs.last { !$0.phase.isActive && $0.phase != .skipped }.map(document)
+    let ended = record.runs.filter { !$0.phase.isActive && $0.phase != .skipped }
+    status.last = ended.last { $0.reason != JobRun.replacedByEvent }.map(document)
     status.lastRequested = record.runs.last { $0.trigger == .manual || $0.trigger == .deploy }.map(document)
     status.lastSuccessMilliseconds = record.runs.last { $0.phase == .succeeded }?.endedMilliseconds
     status.problems = problems(of: status, record).map(\.message)
@@ -63,10 +70,16 @@ extension ViewReader {
           .jobWaiting,
           "run \(run.number) counts as running on the lost node \(task.node); `tercet job stop` abandons it",
           on: task.node)
+      } else if let text = overrun(of: run, record) {
+        add(.jobOverrunning, text)
       }
-      if let task = run.tasks.last(where: { $0.phase == .failed }) {
+      if let task = run.tasks.last(where: { $0.phase != .running && $0.phase != .succeeded }),
+        run.trigger.isEvent ? task.attempt + 1 >= Self.noticeableCount : task.phase != .lost
+      {
         let message = ContainerObservation.withoutOutput(task.message)
-        add(.jobFailed, "run \(run.number): attempt \(task.attempt + 1) failed on \(task.node): \(message)")
+        add(
+          run.trigger.isEvent ? .jobKeepsFailing : .jobFailed,
+          "run \(run.number): attempt \(task.attempt + 1) failed on \(task.node): \(message)")
       }
     }
     if status.schedule != nil, record.cursor > now + 60,
@@ -78,6 +91,25 @@ extension ViewReader {
       )
     }
     return problems
+  }
+
+  /// Describes a run that seems to hang. Twice the time of the longest successful run is normal for the job.
+  private func overrun(of run: JobRun, _ record: JobState) -> String? {
+    guard run.phase == .running else { return nil }
+    // The attempts for an event are reported when they fail, and wait during an outage.
+    let isRetrying = run.tasks.contains { $0.attempt >= Self.noticeableCount }
+    if run.trigger.isEvent, isRetrying || !record.awaitedServices.isEmpty { return nil }
+    let seconds = now - run.startedMilliseconds / 1_000
+    let durations: [Int64] = record.runs.filter { $0.phase == .succeeded }.map {
+      $0.endedMilliseconds - $0.startedMilliseconds
+    }
+    guard seconds * 1_000 > 2 * (durations.max() ?? 0) else { return nil }
+    let later = record.runs.filter { $0.number > run.number && $0.trigger == .schedule }
+    let skipped = later.filter { $0.phase == .skipped }.reduce(0) { $0 + $1.count }
+    let isLong = seconds >= Self.noticeableRunSeconds && (skipped > 0 || run.trigger.isEvent)
+    guard isLong || skipped >= Self.noticeableCount && !run.trigger.isEvent else { return nil }
+    let text = "run \(run.number) has been running for \(seconds) s"
+    return skipped == 0 ? text : text + "; due times skipped meanwhile: \(skipped)"
   }
 
   /// The node reports the output for as long as it keeps the container.
@@ -96,6 +128,7 @@ extension ViewReader {
       run: run.number, trigger: .init(rawValue: "\(run.trigger)"), state: .init(rawValue: "\(run.phase)"),
       dueMilliseconds: run.due * 1_000,
       lastDueMilliseconds: run.lastDue * 1_000, count: run.count)
+    status.cause = run.cause.isEmpty ? nil : run.cause
     status.index = run.index == 0 ? nil : run.index
     status.startedMilliseconds = run.startedMilliseconds == 0 ? nil : run.startedMilliseconds
     status.endedMilliseconds = run.endedMilliseconds == 0 ? nil : run.endedMilliseconds

@@ -24,6 +24,8 @@ extension ViewReader {
     status.nextManagerID = used.max().flatMap { $0.rawValue < .max ? $0.rawValue + 1 : nil }
     status.network = network
     status.jobs = jobs
+    status.ingresses = ingresses
+    status.certificates = certificates
     let problems = Diagnosis(status, self).problems
     status.problems = problems.map(\.message)
     status.problemDetails = ProblemCauses(problems, status, self).details
@@ -47,8 +49,14 @@ extension ViewReader {
       caches: caches,
       lostNodes: nodes.filter { $0.health == .lost }.map(\.name),
       drainedNodes: nodes.filter { $0.availability == .drained }.map(\.name), removals: removals)
+    for var certificate in certificates {
+      // It may be the present time, which would make every report a change.
+      certificate.nextOrderMilliseconds = nil
+      report.certificates = (report.certificates ?? []) + [certificate]
+    }
     let orphans = report.drainedNodes.map { ($0, view.orphans(on: $0)) }.filter { !$0.1.isEmpty }
     if stack == nil, !orphans.isEmpty { report.orphans = Dictionary(uniqueKeysWithValues: orphans) }
+    if !state.ingresses.isEmpty { report.ingresses = ingresses }
     return report
   }
 
@@ -68,7 +76,9 @@ extension ViewReader {
       name: name, services: state.services.filter { $0.0.stack == name }.map(\.1.specification),
       databases: state.databases.values.filter { $0.stack == name }.map(\.specification),
       purger: state.purgers[name])
+    stack.ingress = state.ingresses[name]?.specification
     stack.secrets = secretDefinitions(ofStack: name)
+    stack.certificates = state.certificateSpecifications(ofStack: name)
     return stack
   }
 

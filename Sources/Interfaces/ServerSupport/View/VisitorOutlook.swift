@@ -27,6 +27,7 @@ struct VisitorOutlook {
     let usable = entries.filter(takesVisitors)
     var doubts = services.filter { $0.serving == 0 }.map { "\($0.name) has no ready task" }
     doubts += status.databases.compactMap(doubt(about:)) + failedProbes
+    doubts += (status.ingresses ?? []).filter { !$0.held }.map { "no node holds the ingress of \($0.stack)" }
     if usable.isEmpty, !published.isEmpty { doubts.append("no node is known to take them") }
     guard doubts.isEmpty else {
       return VisitorStatus(
@@ -104,7 +105,8 @@ struct VisitorOutlook {
 
   private func doubt(about database: DatabaseStatus) -> String? {
     let subject = "database \(database.name)"
-    guard database.writable, let primary = database.primary else { return "\(subject) takes no writes" }
+    let serving = reader.state.databases[database.name].flatMap { reader.servingPrimary(of: $0) }
+    guard database.writable, let primary = serving else { return "\(subject) takes no writes" }
     let codes = problems.filter { $0.subject == database.name }.map(\.code)
     let seen = reader.observation(of: database.name, on: primary)
     let isSecondarySilent =

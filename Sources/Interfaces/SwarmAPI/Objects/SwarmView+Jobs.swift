@@ -6,11 +6,26 @@ internal import Foundation
 extension SwarmView {
   func latestRun(of name: ServiceName) -> JobRun? { state.jobs[name]?.runs.last { !$0.tasks.isEmpty } }
 
+  /// The latest run that has started or is about to.
+  private func currentRun(of name: ServiceName) -> JobRun? {
+    state.jobs[name]?.runs.last { !$0.tasks.isEmpty || $0.phase == .waiting }
+  }
+
+  /// Docker's client waits until a job's tasks have completed. This ends its wait when they never will.
+  func updateStatus(of name: ServiceName, job: Job) -> JSON? {
+    guard job.runsOnDeploy, let run = currentRun(of: name) else {
+      return JSON(["State": "completed", "Message": "an update starts no run"])
+    }
+    if run.phase.isActive { return nil }
+    let message = "run \(run.number): \(run.phase); see `tercet job history \(name)`"
+    return JSON(["State": run.phase == .succeeded ? "completed" : "paused", "Message": message])
+  }
+
   func jobStatus(of name: ServiceName) -> JSON? {
     guard state.isJob(name) else { return nil }
     let run = latestRun(of: name)
     return [
-      "JobIteration": JSON(["Index": run?.number ?? 0]),
+      "JobIteration": JSON(["Index": currentRun(of: name)?.number ?? 0]),
       "LastExecution": run.map(Self.startTime),
     ]
   }

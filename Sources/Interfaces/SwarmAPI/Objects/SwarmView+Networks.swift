@@ -3,10 +3,11 @@ internal import Cluster
 // A stack network is a membership without a subnet of its own. Each is shown as an overlay with the cluster's range.
 
 extension SwarmView {
-  /// The networks of services, and those that tasks of earlier revisions are still attached to.
+  /// The networks that were created, those of services, and those that tasks of earlier revisions are still attached to.
   private var networkNames: [String] {
     let desired = state.services.flatMap { $1.specification.template.networks(inStack: $0.stack) }
-    return Set(desired + (state.network?.attachments.values.flatMap(\.networks) ?? [])).sorted()
+    let attached: [String] = state.network?.attachments.values.flatMap(\.networks) ?? []
+    return Set(state.createdNetworks + desired + attached).sorted()
   }
 
   /// A prefix of an ID needs the 12 characters that `docker network ls` shows: a shorter one may mean a local network.
@@ -35,7 +36,7 @@ extension SwarmView {
       "Name": name, "Id": id(.networks, name), "Created": timestamp(0), "Scope": "swarm", "Driver": "overlay",
       "IPAM": JSON(["Driver": "default", "Config": subnets]), "Labels": labels(ofNetwork: name),
       "EnableIPv6": false,
-      "Internal": false, "Attachable": false, "Ingress": false, "Options": JSON([:]), "Containers": JSON([:]),
+      "Internal": false, "Attachable": true, "Ingress": false, "Options": JSON([:]), "Containers": JSON([:]),
     ]
   }
 
@@ -51,6 +52,7 @@ extension SwarmView {
   }
 
   private func labels(ofNetwork name: String) -> [String: String] {
+    if let created = state.labels(ofNetwork: name) { return created.dictionary }
     let stack = state.stacks.filter { name.hasPrefix($0 + "_") }.max { $0.count < $1.count }
     return stack.map { [Self.stackLabel: $0] } ?? [:]
   }

@@ -27,8 +27,8 @@ extension SwarmView {
         "Reachability": manager.isReachable ? "reachable" : "unreachable",
       ]
     }
-    let availability = node.availability == .active && description.runsContainers ? "active" : "drain"
-    return metadata(id: node.name).merging([
+    let availability = node.swarmAvailability
+    return metadata(id: node.name, version: state.version(ofNode: node.name)).merging([
       "Spec": JSON(["Labels": node.labels.dictionary, "Role": node.role, "Availability": availability]),
       "Description": JSON([
         "Hostname": node.name,
@@ -64,6 +64,7 @@ extension SwarmView {
 }
 
 extension Node {
-  fileprivate var role: String { description.isManager ? "manager" : "worker" }
+  var role: String { description.isManager ? "manager" : "worker" }
+  var swarmAvailability: String { availability == .active && description.runsContainers ? "active" : "drain" }
   fileprivate var engineLabels: [String: String] { ["tercet.zone": zone] }
 }

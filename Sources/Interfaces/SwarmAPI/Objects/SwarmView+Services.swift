@@ -1,5 +1,6 @@
 internal import Cluster
 internal import Manager
+internal import NIOHTTP1
 internal import Raft
 
 extension SwarmView {
@@ -10,7 +11,10 @@ extension SwarmView {
   func id(_ service: ServiceName) -> String { id(.services, service.description) }
 
   func service(_ text: String) throws(APIError) -> NamedService {
-    try find(text, in: .services, allServices) { (id($0.name), $0.name.swarmName) }
+    if state.providedServices.contains(where: { $0.name.swarmName == text }) {
+      throw APIError(.notFound, "service \(text) not found: \(Self.replacement)")
+    }
+    return try find(text, in: .services, allServices) { (id($0.name), $0.name.swarmName) }
   }
 
   func services(_ request: APIRequest) throws(APIError) -> [JSON] {
@@ -25,41 +29,53 @@ extension SwarmView {
   /// `deploy.labels`, and those that `docker stack deploy` adds.
   func labels(of name: ServiceName) -> [String: String] {
     var labels = state.services[name, \.specification.labels]?.dictionary ?? [:]
+    guard name.stack != ServiceName.standaloneStack else { return labels }
     labels[Self.stackLabel] = name.stack
-    labels["com.docker.stack.image"] = state.services[name, \.specification.template.image]
+    labels[Self.imageLabel] = state.services[name, \.specification.template.image]
     return labels
   }
 
   func document(_ service: NamedService, _ request: APIRequest) -> JSON {
-    let specification = service.state.specification
-    let ports = specification.template.ports.map(\.swarmDocument)
-    let endpoint: JSON = [
-      "Mode": specification.endpoint?.resolvesToTasks == true ? "dnsrr" : "vip", "Ports": ports,
-    ]
-    let addresses = virtualAddresses(of: service)
     var labels = labels(of: service.name)
-    if !addresses.isEmpty, state.nodes[view.node, \.description.runsBalancer] == true,
-      let label = TraefikLabels.serviceAddressLabel(for: labels, userAgent: request.userAgent)
-    {
-      labels[label] = "true"
-    }
+    if let label = addedTraefikLabel(of: service, request) { labels[label] = "true" }
+    let desired = specification(of: service).merging(["Labels": labels])
+    let endpoint: JSON = [
+      "Spec": desired["EndpointSpec"],
+      "Ports": service.state.specification.template.ports.map(\.swarmDocument),
+      "VirtualIPs": virtualAddresses(of: service),
+    ]
     let revisions = service.state.revisions.map(\.number)
-    return metadata(id: id(service.name), created: revisions.first ?? 0, updated: revisions.last ?? 0)
-      .merging([
-        "Spec": JSON([
-          "Name": service.name.swarmName, "Labels": labels,
-          "Mode": specification.swarmJobMode ?? specification.mode.swarmDocument,
-          "TaskTemplate": taskSpecification(
-            specification.template, of: specification, stack: service.name.stack),
-          "UpdateConfig": specification.update.swarmDocument,
-          "RollbackConfig": specification.rollback.swarmDocument,
-          "EndpointSpec": endpoint,
-        ]),
-        "Endpoint": JSON(["Spec": endpoint, "Ports": ports, "VirtualIPs": addresses]),
-        "UpdateStatus": service.state.rollout.map(updateStatus),
-        "JobStatus": jobStatus(of: service.name),
-        "ServiceStatus": request.flag("status") ? taskCounts(of: service) : nil,
-      ])
+    let common = metadata(
+      id: id(service.name), version: state.version(ofService: service.name), created: revisions.first ?? 0,
+      updated: revisions.last ?? 0)
+    return common.merging([
+      "Spec": desired, "Endpoint": endpoint, "UpdateStatus": updateStatus(of: service),
+      "JobStatus": jobStatus(of: service.name),
+      "ServiceStatus": request.flag("status") ? taskCounts(of: service) : nil,
+    ])
+  }
+
+  /// Swarm's `ServiceSpec`.
+  func specification(of service: NamedService) -> JSON {
+    let stored = service.state.specification
+    let endpoint: JSON = [
+      "Mode": stored.endpoint?.resolvesToTasks == true ? "dnsrr" : "vip",
+      "Ports": stored.template.ports.map(\.swarmDocument),
+    ]
+    return [
+      "Name": service.name.swarmName, "Labels": labels(of: service.name),
+      "Mode": stored.swarmJobMode ?? stored.mode.swarmDocument,
+      "TaskTemplate": taskSpecification(stored.template, of: stored, stack: service.name.stack),
+      "UpdateConfig": stored.update.swarmDocument, "RollbackConfig": stored.rollback.swarmDocument,
+      "EndpointSpec": endpoint,
+    ]
+  }
+
+  /// The label that this client is shown beside the service's own.
+  func addedTraefikLabel(of service: NamedService, _ request: APIRequest) -> String? {
+    guard !virtualAddresses(of: service).isEmpty, state.nodes[view.node, \.description.runsBalancer] == true
+    else { return nil }
+    return TraefikLabels.serviceAddressLabel(for: labels(of: service.name), userAgent: request.userAgent)
   }
 
   /// The one service address, listed for each network: whichever network a client picks, the address works if
@@ -83,6 +99,18 @@ extension SwarmView {
     ]
   }
 
+  private func updateStatus(of service: NamedService) -> JSON? {
+    if let job = service.state.specification.job { return updateStatus(of: service.name, job: job) }
+    guard let rollout = service.state.rollout else { return nil }
+    guard rollout.phase == .completed else { return updateStatus(rollout) }
+    // Docker's client stops waiting at `completed`, which after a scale would be an earlier update's.
+    let states = state.tasks(of: service.name).filter { state.nodes[$0.node, \.health] == .ready }
+      .map { status(of: $0).state }
+    let isConverged = states.count == state.desiredTasks(of: service.state)
+    return isConverged && states.allSatisfy({ $0 == .running || $0 == .complete })
+      ? updateStatus(rollout) : nil
+  }
+
   private func updateStatus(_ rollout: Rollout) -> JSON {
     let (state, message) =
       switch rollout.phase {
@@ -97,7 +125,10 @@ extension SwarmView {
 }
 
 extension ServiceName {
-  var swarmName: String { "\(stack)_\(service)" }
+  /// Holds the services that `docker service create` makes outside any stack.
+  static let standaloneStack = "docker-services"
+
+  var swarmName: String { stack == Self.standaloneStack ? service : "\(stack)_\(service)" }
 }
 
 extension Service.Mode {

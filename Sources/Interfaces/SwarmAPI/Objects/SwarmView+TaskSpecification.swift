@@ -3,8 +3,8 @@ internal import DockerEngine
 internal import Raft
 
 extension SwarmView {
-  /// Swarm's `TaskSpec`, without environment values and without the options of log and volume drivers, which may
-  /// hold credentials.
+  /// Swarm's `TaskSpec`, with masks for environment values and for the options of log and volume drivers,
+  /// which may hold credentials.
   func taskSpecification(_ template: TaskTemplate, of service: Service, stack: String) -> JSON {
     let networks = template.networks(inStack: stack).map { network -> JSON in
       let aliases = service.endpoint?.aliases.filter { $0.network == network }.map(\.name) ?? []
@@ -15,7 +15,8 @@ extension SwarmView {
       "Runtime": "container",
       "Resources": template.resources.swarmDocument, "RestartPolicy": service.restart.swarmDocument,
       "Placement": service.placement.swarmDocument,
-      "LogDriver": template.logging.map { JSON(["Name": $0.driver]) },
+      "LogDriver": template.logging.map { JSON(["Name": $0.driver, "Options": Masks.hiding($0.options)]) },
+      "ForceUpdate": 0,
     ]
   }
 
@@ -29,8 +30,10 @@ extension SwarmView {
         "StartPeriod": check.startPeriod.nanoseconds, "Retries": check.retries,
       ]
     }
-    return [
-      "Image": template.image, "Labels": (template.labels + [Setting(Self.stackLabel, stack)]).dictionary,
+    var labels = template.labels.dictionary
+    if stack != ServiceName.standaloneStack { labels[Self.stackLabel] = stack }
+    let common: JSON = [
+      "Image": template.image, "Labels": labels,
       "Command": template.entrypoint.map(redact), "Args": template.command.map(redact),
       "Env": template.environment.map { "\($0.name)=***" }, "Hostname": template.hostname,
       "Dir": template.workingDirectory, "User": template.user, "Init": template.runsInit,
@@ -40,18 +43,42 @@ extension SwarmView {
       "CapabilityAdd": template.addedCapabilities, "CapabilityDrop": template.droppedCapabilities,
       "Sysctls": template.sysctls.dictionary,
     ]
+    let options = template.options ?? ContainerOptions()
+    let resolver: JSON = [
+      "Nameservers": template.nameServers, "Search": options.searchDomains,
+      "Options": options.resolverOptions,
+    ]
+    let hosts = template.extraHosts.map { host -> String in
+      let name = host.prefix { $0 != ":" }
+      return "\(host.dropFirst(name.count + 1)) \(name)"
+    }
+    let limits = template.ulimits.map { JSON(["Name": $0.name, "Soft": $0.soft, "Hard": $0.hard]) }
+    return common.merging([
+      "Secrets": references(.secret, of: template), "Configs": references(.config, of: template),
+      "DNSConfig": resolver, "Hosts": hosts, "Ulimits": limits, "Groups": options.addedGroups,
+      "TTY": options.hasTerminal, "OpenStdin": options.keepsInputOpen,
+    ])
   }
 }
 
 extension Mount {
   fileprivate var swarmDocument: JSON {
-    let type =
-      switch kind {
-      case .bind: "bind"
-      case .volume: "volume"
-      case .temporary: "tmpfs"
-      }
-    return ["Type": type, "Source": source, "Target": target, "ReadOnly": isReadOnly]
+    let common: JSON = ["Source": source, "Target": target, "ReadOnly": isReadOnly]
+    let more = options ?? MountOptions()
+    switch kind {
+    case .bind:
+      return common.merging([
+        "Type": "bind", "BindOptions": more.propagation.map { JSON(["Propagation": $0]) },
+      ])
+    case .volume(let settings):
+      var driver: JSON?
+      if configuresDriver { driver = JSON(["Name": more.driver, "Options": Masks.hiding(settings)]) }
+      let volume: JSON = ["NoCopy": more.skipsCopy, "Labels": more.labels.dictionary, "DriverConfig": driver]
+      return common.merging(["Type": "volume", "VolumeOptions": volume])
+    case .temporary:
+      let temporary: JSON = ["SizeBytes": more.sizeBytes, "Mode": more.permissions]
+      return common.merging(["Type": "tmpfs", "TmpfsOptions": temporary])
+    }
   }
 }
 

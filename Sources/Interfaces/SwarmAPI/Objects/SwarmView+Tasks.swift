@@ -7,13 +7,16 @@ extension SwarmView {
     case assigned, preparing, starting, running, complete, failed, orphaned
   }
 
+  static let taskFilters = [
+    "desired-state", "id", "label", "name", "node", "runtime", "service", "_up-to-date",
+  ]
+
   func task(_ text: String) throws(APIError) -> Task {
     try find(text, in: .tasks, state.tasks.values) { ($0.id.description, $0.containerName) }
   }
 
   func tasks(_ request: APIRequest) throws(APIError) -> [JSON] {
-    let filters = try Filters(
-      request, allowed: ["desired-state", "id", "label", "name", "node", "runtime", "service", "_up-to-date"])
+    let filters = try Filters(request, allowed: Self.taskFilters)
     let services = try filters["service"].map(service).map(\.name)
     let nodes = try filters["node"].map(node).map(\.name)
     return state.tasks.values.filter { task in
@@ -35,12 +38,14 @@ extension SwarmView {
     let template = service.template(of: task.revision) ?? service.specification.template
     let status = status(of: task)
     let run = state.run(of: task)
+    // Swarm counts a job's slots from 0, and its client's progress display relies on that.
+    let slot = run == nil ? task.slot : task.slot - 1
     let ports = template.ports.filter { $0.mode == .host }.map(\.swarmDocument)
     return metadata(id: task.id.description, created: task.id.placedAt).merging([
       "ServiceID": id(task.service), "NodeID": task.node, "Labels": JSON([:]),
       "DesiredState": desiredState(of: task),
       "JobIteration": run.map { JSON(["Index": $0.number]) },
-      "Slot": service.specification.mode == .global ? nil : task.slot,
+      "Slot": service.specification.mode == .global ? nil : slot,
       "Spec": taskSpecification(template, of: service.specification, stack: task.service.stack),
       "NetworksAttachments": attachments(of: task),
       "Status": JSON([

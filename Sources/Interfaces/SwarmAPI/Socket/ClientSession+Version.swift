@@ -19,7 +19,7 @@ extension ClientSession {
     return head
   }
 
-  private func askEngine(_ request: String) async throws -> (head: MessageHead, body: ByteBuffer) {
+  func askEngine(_ request: String) async throws -> (head: MessageHead, body: ByteBuffer) {
     let head = try MessageHead(lines: ["\(request) HTTP/1.1", "Host: docker"])
     return try await EngineRelay(head, from: client, engineSocket: engineSocket).fetch(body: ByteBuffer())
   }

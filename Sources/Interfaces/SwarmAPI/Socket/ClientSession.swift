@@ -1,15 +1,19 @@
+internal import Logging
 internal import Manager
 internal import NIOCore
 internal import NIOHTTP1
 
 /// Serves the requests of one connection in order, each from cluster state, from the engine, or from both.
 struct ClientSession: Sendable {
-  /// For requests that are not streamed to the engine.
-  private static let maximumBodyBytes = 1 << 20
-
   let client: Connection
+  let peer: Peer
   let engineSocket: String
   let view: @Sendable () async -> ClusterView
+  /// Nil on a worker.
+  let gateway: (any SwarmGateway)?
+  let loggedTasks: LoggedTasks
+  let logger: Logger
+  var attacher: ContainerAttacher?
 
   func run() async {
     defer { client.close() }
@@ -37,16 +41,40 @@ struct ClientSession: Sendable {
   /// - Returns: whether the connection can carry another request.
   private func serve(_ head: MessageHead) async throws -> Bool {
     let framing = try head.requestFraming()
-    let request = APIRequest(
+    var request = APIRequest(
       method: head.method, target: head.target, userAgent: head.headers.first(name: "user-agent"))
+    request.registryAuthentication = head.headers.first(name: "x-registry-auth")
+    if let attacher, !request.isRead, request.path == ["containers", "create"] {
+      return try await createContainer(head, framing, with: attacher)
+    }
     guard let route = Route(request) else { return try await relay(head).stream(framing) && head.keepsAlive }
 
     if head.headers.contains(name: "expect") { try await client.write(MessageHead(status: .continue).bytes) }
-    let body = try await client.readBody(framing, limit: Self.maximumBodyBytes)
+    let body = try await client.readBody(framing, limit: route.maximumBodyBytes)
     var response: (head: MessageHead, body: ByteBuffer)
     do {
-      let answer = try SwarmView(await view()).answer(route, request, body: JSON(parsing: body))
-      response = try await self.response(answer, to: head, body: body)
+      let json = JSON(parsing: body)
+      var swarm = try await swarmView(for: route, body: json)
+      if case .inspect(.tasks, let id) = route { swarm.endedTask = loggedTasks.document(of: id) }
+      switch try swarm.answer(route, request, body: json) {
+      case .document(let current) where route == .list(.tasks):
+        let ended = try await endedTasks(for: request, in: swarm)
+        response = Self.response(.ok, current.merging(.array(ended)))
+      case .document(let document):
+        response = Self.response(.ok, document)
+      case .engine(let addition):
+        response = try await engineResponse(to: head, body: body, adding: addition)
+      case .write(let write):
+        try await submit(write, by: swarm.author.get())
+        response = Self.response(write.status, write.reply)
+      case .logs(let logs):
+        if let gateway { try await send(logs, through: gateway) }
+        return false
+      }
+      // A network that was never created ends with its last service, just before `docker stack rm` removes it.
+      if case .remove(.networks, let id) = route, SwarmView.isID(id), response.head.status == 404 {
+        response = Self.response(.noContent, nil)
+      }
       if route == .ping { response.head.headers.replaceOrAdd(name: "Swarm", value: "active/manager") }
     } catch let error as APIError {
       response = Self.response(error.status, error.document)
@@ -57,27 +85,39 @@ struct ClientSession: Sendable {
     return head.keepsAlive && response.head.keepsAlive
   }
 
-  private func response(_ answer: Answer, to head: MessageHead, body: ByteBuffer) async throws -> (
-    MessageHead, ByteBuffer
-  ) {
-    switch answer {
-    case .document(let document):
-      return Self.response(.ok, document)
-    case .engine(let addition):
-      let response = try await relay(head).fetch(body: body)
-      guard let addition, response.head.status == 200, let document = JSON(parsing: response.body) else {
-        return response
-      }
-      return (response.head, document.merging(addition).bytes)
+  private func createContainer(
+    _ head: MessageHead, _ framing: MessageHead.Framing, with attacher: ContainerAttacher
+  ) async throws -> Bool {
+    if head.headers.contains(name: "expect") { try await client.write(MessageHead(status: .continue).bytes) }
+    // A container's environment alone may have 2 MiB.
+    var body = try await client.readBody(framing, limit: 16 << 20)
+    var swarm = SwarmView(await view())
+    swarm.author = await author(in: swarm)
+    if let given = JSON(parsing: body), let attached = try await attacher.attaching(given, in: swarm) {
+      body = attached.bytes
     }
+    let response = try await relay(head).fetch(body: body)
+    try await client.write(response.head.message(body: response.body))
+    return head.keepsAlive && response.head.keepsAlive
+  }
+
+  private func engineResponse(to head: MessageHead, body: ByteBuffer, adding addition: JSON?) async throws
+    -> (MessageHead, ByteBuffer)
+  {
+    let response = try await relay(head).fetch(body: body)
+    guard let addition, response.head.status == 200, let document = JSON(parsing: response.body) else {
+      return response
+    }
+    return (response.head, document.merging(addition).bytes)
   }
 
   private func relay(_ head: MessageHead) async throws -> EngineRelay {
     try await EngineRelay(raisingVersion(of: head), from: client, engineSocket: engineSocket)
   }
 
-  private static func response(_ status: HTTPResponseStatus, _ document: JSON) -> (MessageHead, ByteBuffer) {
+  private static func response(_ status: HTTPResponseStatus, _ document: JSON?) -> (MessageHead, ByteBuffer) {
     var head = MessageHead(status: status)
+    guard let document else { return (head, ByteBuffer()) }
     head.headers.add(name: "Content-Type", value: "application/json")
     return (head, document.bytes)
   }

@@ -1,3 +1,4 @@
+internal import Glibc
 internal import NIOCore
 internal import NIOHTTP1
 internal import NIOPosix
@@ -43,6 +44,22 @@ actor Connection {
   /// Returns when the kernel has taken the bytes.
   func write(_ bytes: ByteBuffer) async throws { try await channel.writeAndFlush(bytes).get() }
 
+  /// One chunk of a chunked body. An empty one ends the body.
+  func writeChunk(_ bytes: ByteBuffer) async throws {
+    var chunk = ByteBuffer(string: String(bytes.readableBytes, radix: 16) + "\r\n")
+    chunk.writeImmutableBuffer(bytes)
+    chunk.writeString("\r\n")
+    try await write(chunk)
+  }
+
+  func peer() async -> Peer {
+    guard let socket = channel as? any SocketOptionProvider else { return .other }
+    let credentials: EventLoopFuture<Peer.Credentials> = socket.unsafeGetSocketOption(
+      level: NIOBSDSocket.OptionLevel.socket, name: NIOBSDSocket.Option(rawValue: SO_PEERCRED))
+    guard let found = try? await credentials.get() else { return .other }
+    return Peer(found)
+  }
+
   func readHead() async throws -> MessageHead { try MessageHead(lines: try await readLines()) }
 
   func readBody(_ framing: MessageHead.Framing, limit: Int) async throws -> ByteBuffer {
@@ -59,13 +76,8 @@ actor Connection {
   /// Passes a body on as it arrives. Trailers are dropped; the Docker API has none.
   func copyBody(_ framing: MessageHead.Framing, to other: Connection) async throws {
     guard framing == .chunked else { return try await read(framing) { try await other.write($0) } }
-    try await read(framing) { bytes in
-      var chunk = ByteBuffer(string: String(bytes.readableBytes, radix: 16) + "\r\n")
-      chunk.writeImmutableBuffer(bytes)
-      chunk.writeString("\r\n")
-      try await other.write(chunk)
-    }
-    try await other.write(ByteBuffer(string: "0\r\n\r\n"))
+    try await read(framing) { try await other.writeChunk($0) }
+    try await other.writeChunk(ByteBuffer())
   }
 
   private func read(_ framing: MessageHead.Framing, into take: (ByteBuffer) async throws -> Void) async throws

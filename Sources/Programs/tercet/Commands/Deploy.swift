@@ -30,12 +30,22 @@ struct Deploy: ClusterCommand {
   @OptionGroup var cluster: ClusterOptions
 
   func run(with client: OperatorClient) async throws {
-    let stack = try file.read()
+    let stack = try await file.read().fitted(toNetworkOf: client)
     try await checkFormat(stack, client)
     if !prune { try await checkNoServiceIsRemoved(stack, client) }
     try await checkNetwork(stack, client)
     // An older manager would run a job as an ordinary service.
     if stack.hasJobs { _ = try await client.status(isCurrent: true).supportedJobs() }
+    if stack.ingress != nil, try await client.status(isCurrent: true).ingresses == nil {
+      throw CommandFailure(
+        .error, "nothing was changed: this manager's version lacks x-ingress; upgrade the managers")
+    }
+    // A manager that lists no ingresses would drop these fields of a job.
+    if stack.hasJobEventsOrLimits, try await client.status(isCurrent: true).ingresses == nil {
+      throw CommandFailure(
+        .error, "nothing was changed: this manager's version lacks jobs' events and time limits; upgrade it")
+    }
+    if stack.certificates != nil { _ = try await client.status(isCurrent: true).supportedCertificates() }
     let pinned = try await images.resolve(stack, client).deployment
     let submitted = try await StackSecrets(of: pinned, client).upload(client)
     try await Change(client: client, cluster: cluster, waiting: waiting, stack: stack.name).make(
@@ -44,7 +54,7 @@ struct Deploy: ClusterCommand {
     ) { reply in
       DeployGoal(
         services: ServicesGoal(index: reply.index, names: stack.services.map { "\(stack.name)/\($0.name)" }),
-        databases: stack.databases.map(\.name))
+        databases: stack.databases.map(\.name), ingress: stack.ingress == nil ? nil : stack.name)
     }
     await printAssignedPorts(stack, client)
   }

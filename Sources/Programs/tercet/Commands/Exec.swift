@@ -50,7 +50,7 @@ struct Exec: ClusterCommand {
     // The parser passes these through too.
     if ["--help", "-h"].contains(words.first) { throw CleanExit.helpRequest(self) }
     if let word = words.first, word.hasPrefix("-") { throw ValidationError("Unknown option '\(word)'") }
-    guard words.first.flatMap(ServiceName.init) != nil, !command.isEmpty else {
+    guard words.first.flatMap({ ServiceArgument(argument: $0) }) != nil, !command.isEmpty else {
       throw ValidationError("write STACK/SERVICE and a command, such as: tercet exec -it shop/web sh")
     }
     if command[0].hasPrefix("-") { throw ValidationError("put \(command[0]) before the service") }
@@ -61,21 +61,29 @@ struct Exec: ClusterCommand {
     guard !(tty && interactive) || isatty(STDIN_FILENO) == 1 else {
       throw CommandFailure(.error, "standard input is not a terminal; leave out -t")
     }
-    let services = try await client.services(ofStack: ServiceName(words[0])?.stack).services
-    let task = try Self.task(words[0], on: node, among: services)
+    guard let target = try await ServiceArgument(argument: words[0])?.name(in: client) else {
+      preconditionFailure("`validate` has checked the name")
+    }
+    let services = try await client.services(ofStack: target.stack).services
+    let task = try Self.task(target.description, on: node, among: services)
     var request = ExecRequest(task: task.id, command: command)
     request.hasInput = interactive
     request.hasTerminal = tty
     request.user = user
     request.workingDirectory = workdir
-    request.environment = env.compactMap { text in
-      text.contains("=") ? text : ProcessInfo.processInfo.environment[text].map { "\(text)=\($0)" }
-    }
+    request.environment = Self.environment(env)
     do {
       let session = ExecSession(client: client, manager: try client.manager(on: task.node), request: request)
       Foundation.exit(Int32(truncatingIfNeeded: try await session.run()))
     } catch {
       throw CommandFailure(.error, "\(task.service).\(task.slot) on node \(task.node): \(error)")
+    }
+  }
+
+  /// `NAME=value` for each option; a name alone takes this process's value.
+  static func environment(_ options: [String]) -> [String] {
+    options.compactMap { text in
+      text.contains("=") ? text : ProcessInfo.processInfo.environment[text].map { "\(text)=\($0)" }
     }
   }
 

@@ -7,8 +7,9 @@ struct Logs: ClusterCommand {
   static let configuration = CommandConfiguration(
     abstract: "Shows the output of a service's containers on all nodes.",
     discussion: """
-      Lines are in the order of their time. Nodes that cannot be reached are named, and the exit code is 1; the \
-      others' lines are shown.
+      Lines are in the order of their time. They include those of each slot's last five ended tasks, with the \
+      reason for each failure. Nodes that cannot be reached are named, and the exit code is 1; the others' lines \
+      are shown.
 
       Examples:
         tercet logs shop/web --tail 100
@@ -37,22 +38,14 @@ struct Logs: ClusterCommand {
   }
 
   func run(with client: OperatorClient) async throws {
-    let known = try await client.services(ofStack: service.name.stack).services
-    guard known.contains(where: { $0.name == service.name.description }) else {
-      throw CommandFailure(.error, "there is no service \(service.name)")
+    let name = try await service.name(in: client)
+    let known = try await client.services(ofStack: name.stack).services
+    guard known.contains(where: { $0.name == name.description }) else {
+      throw CommandFailure(.error, "there is no service \(name)")
     }
     try await LogPrinter(
-      client: client, service: service.name, tail: tail, since: since, follow: follow, json: cluster.json
+      client: client, service: name, tail: tail, since: since, follow: follow, json: cluster.json,
+      showsEndings: !cluster.json
     ).run()
-  }
-}
-
-/// `STACK/SERVICE`.
-struct ServiceArgument: ExpressibleByArgument {
-  let name: ServiceName
-
-  init?(argument: String) {
-    guard let name = ServiceName(argument) else { return nil }
-    self.name = name
   }
 }

@@ -27,7 +27,8 @@ struct PlanCommand: ClusterCommand {
 
   func run(with client: OperatorClient) async throws {
     let variables = try file.variables()
-    let pinned = try await images.resolve(try file.read(variables: variables), client)
+    let stack = try await file.read(variables: variables).fitted(toNetworkOf: client)
+    let pinned = try await images.resolve(stack, client)
     let (desired, deployed) = (pinned.stack, pinned.deployed)
     let secrets = try await StackSecrets(of: desired, deployed: deployed, client)
     for obstacle in secrets.obstacles { StandardError.line("warning: \(obstacle)") }

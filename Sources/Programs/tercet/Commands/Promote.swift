@@ -7,7 +7,8 @@ struct Promote: ClusterCommand {
     abstract: "Promotes a database's secondary to primary, without losing a commit.",
     discussion: """
       The old primary stops cleanly, the secondary receives all it wrote and takes over, and the old primary \
-      follows it. Writes wait for about a second. If the secondary is not in sync or cannot be promoted, it is refused.
+      follows it. Requests to the services that use the database wait for about a second. \
+      If the secondary is not in sync or cannot be promoted, it is refused.
 
       If the only copy with every commit is permanently lost or has failed, --on promotes an incomplete \
       copy. The commits that it lacks are lost.

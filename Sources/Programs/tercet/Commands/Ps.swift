@@ -10,18 +10,28 @@ struct Ps: ClusterCommand {
       Examples:
         tercet ps
         tercet ps shop
+        tercet ps shop --all
       """)
 
   @Argument(help: "The stack's name; all stacks if left out.")
   var stack: String?
 
+  @Flag(name: .shortAndLong, help: "Also list the last five ended tasks of each slot.")
+  var all = false
+
   @OptionGroup var cluster: ClusterOptions
 
   func run(with client: OperatorClient) async throws {
-    let list = try await client.services(ofStack: stack)
+    var list = try await client.services(ofStack: stack)
     AgeWarning.show(list.freshness)
+    let ended = await EndedTasks(ofStack: stack, at: all ? client.nodes : [], client)
+    if all { list.ended = EndedTask.latest(ended.tasks) }
     let now = Int64(Date().timeIntervalSince1970 * 1_000)
     Terminal.standardOutput.line(cluster.json ? JSON.text(list) : Self.table(list, now: now).text)
+    for (node, reason) in ended.failures.sorted(by: { $0.key < $1.key }) {
+      StandardError.line("tercet: the ended tasks of \(node) are missing: \(reason)")
+    }
+    if !ended.failures.isEmpty { throw CommandFailure(.error, nil) }
   }
 
   static func table(_ list: ServiceList, now: Int64) -> TextTable {
@@ -39,6 +49,14 @@ struct Ps: ClusterCommand {
         service.name, "-", service.image, "waiting", "",
         "\(service.desired - service.tasks.count) of \(service.desired) tasks have no place yet"
           + (service.pin.map { "; \($0.summary)" } ?? ""),
+      ])
+    }
+    // A task that has ended is listed above until it is replaced.
+    let current = Set(list.services.flatMap(\.tasks).map(\.id))
+    for task in list.ended ?? [] where !current.contains(task.id) {
+      table.add([
+        "\(task.service).\(task.slot)", task.node, task.image,
+        "\(task.state) \(age(task.endedMilliseconds, now: now)) ago", "-", task.summary,
       ])
     }
     return table

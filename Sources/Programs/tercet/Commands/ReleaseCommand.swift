@@ -17,7 +17,7 @@ struct ReleaseCommand: ClusterCommand {
       """)
 
   @Argument(help: ArgumentHelp("The service.", valueName: "stack/service"), transform: Self.name)
-  var service: ServiceName
+  var service: ServiceArgument
 
   @Flag(name: [.customShort("y"), .customLong("yes")], help: "Do not ask for confirmation.")
   var isConfirmed = false
@@ -26,6 +26,7 @@ struct ReleaseCommand: ClusterCommand {
   @OptionGroup var cluster: ClusterOptions
 
   func run(with client: OperatorClient) async throws {
+    let service = try await self.service.name(in: client)
     let services = try await client.status(isCurrent: true).services
     guard let status = services.first(where: { $0.name == service.description }) else {
       throw CommandFailure(.error, "there is no service \(service); `tercet status` lists the services")
@@ -45,8 +46,8 @@ struct ReleaseCommand: ClusterCommand {
     ) { ServicesGoal(index: $0.index, names: names) }
   }
 
-  private static func name(_ text: String) throws -> ServiceName {
-    guard let name = ServiceName(text) else {
+  private static func name(_ text: String) throws -> ServiceArgument {
+    guard let name = ServiceArgument(argument: text) else {
       throw ValidationError("write STACK/SERVICE, such as shop/search")
     }
     return name

@@ -21,7 +21,7 @@ struct Restart: ClusterCommand {
   @OptionGroup var cluster: ClusterOptions
 
   func run(with client: OperatorClient) async throws {
-    let name = service.name
+    let name = try await service.name(in: client)
     try await Change(client: client, cluster: cluster, waiting: waiting, stack: name.stack).make(
       .restart(name), interrupted: "the restart of \(name) continues; see `tercet ps \(name.stack)`"
     ) { ServicesGoal(index: $0.index, names: [name.description]) }

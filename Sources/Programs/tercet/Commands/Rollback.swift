@@ -22,7 +22,7 @@ struct Rollback: ClusterCommand {
   @OptionGroup var cluster: ClusterOptions
 
   func run(with client: OperatorClient) async throws {
-    let name = service.name
+    let name = try await service.name(in: client)
     try await Change(client: client, cluster: cluster, waiting: waiting, stack: name.stack).make(
       .rollBack(name), interrupted: "the rollback of \(name) continues; see `tercet ps \(name.stack)`"
     ) { RollbackGoal(services: ServicesGoal(index: $0.index, names: [name.description])) }

@@ -21,14 +21,16 @@ struct Scale: ClusterCommand {
   @OptionGroup var cluster: ClusterOptions
 
   func run(with client: OperatorClient) async throws {
+    var services: [(service: ServiceName, replicas: Int)] = []
+    for one in self.services { services.append((try await one.service.name(in: client), one.replicas)) }
     guard let last = services.last else { return }
-    var accepted: [ScaleArgument] = []
+    var accepted: [(service: ServiceName, replicas: Int)] = []
     do {
       for one in services.dropLast() {
         _ = try await client.submit(.scale(one.service, replicas: one.replicas))
         accepted.append(one)
       }
-      let names = services.map(\.service.description)
+      let names = services.map { $0.service.description }
       try await Change(client: client, cluster: cluster, waiting: waiting).make(
         .scale(last.service, replicas: last.replicas),
         interrupted: "scaling \(names.joined(separator: ", ")) continues; see `tercet ps`"
@@ -44,13 +46,14 @@ struct Scale: ClusterCommand {
 
 /// `STACK/SERVICE=N`.
 struct ScaleArgument: Equatable {
-  let service: ServiceName
+  let service: ServiceArgument
   let replicas: Int
 
   /// - Throws: `ValidationError` with the form that is expected.
   init(parsing text: String) throws {
     let sides = text.split(separator: "=", omittingEmptySubsequences: false)
-    guard sides.count == 2, let service = ServiceName(String(sides[0])), let replicas = Int(sides[1]),
+    guard sides.count == 2, let service = ServiceArgument(argument: String(sides[0])),
+      let replicas = Int(sides[1]),
       (0...Service.maximumReplicas).contains(replicas)
     else {
       throw ValidationError(

@@ -14,6 +14,12 @@ extension DatabaseStatus {
 
   var progressItem: ProgressDisplay.Item { .init(name: name, text: condition) }
 
+  var warningItems: [ProgressDisplay.Item] {
+    servers.flatMap { server in
+      (server.warnings ?? []).map { ProgressDisplay.Item(name: "  \(server.node)", text: $0) }
+    }
+  }
+
   /// One row for each member, also for those that do not report.
   var memberTable: TextTable {
     var table = TextTable(["node", "role", "state", "timeline", "lag", "pending restart"])

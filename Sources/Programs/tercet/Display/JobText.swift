@@ -9,7 +9,7 @@ enum JobText {
       let zone = job.timeZone.map { $0 == "UTC" ? "" : " (\($0))" } ?? ""
       table.add([
         job.name, job.schedule.map { $0 + zone } ?? "\(job.kind)", job.nextDueMilliseconds.map(time) ?? "-",
-        job.active.last.map { "\($0.state)" } ?? "idle",
+        state(of: job),
         job.last.map { "\($0.state), \(time($0.lastDueMilliseconds))" } ?? "-",
       ])
     }
@@ -23,9 +23,10 @@ enum JobText {
       let range =
         run.count > 1 ? "\(run.count)\(more) due times through \(time(run.lastDueMilliseconds)): " : ""
       let nodes = Set(run.tasks.map(\.node)).sorted().joined(separator: ",")
+      let reason = [run.cause, run.reason].compactMap { $0 }.joined(separator: "; ")
       table.add([
         String(run.run), time(run.dueMilliseconds), "\(run.trigger)", "\(run.state)", duration(of: run),
-        nodes.isEmpty ? "-" : nodes, range + (run.reason ?? ""),
+        nodes.isEmpty ? "-" : nodes, range + reason,
       ])
     }
     return table
@@ -37,7 +38,7 @@ enum JobText {
     var table = TextTable(["job", "state", "last run", "next"])
     for job in jobs {
       table.add([
-        job.name, job.active.last.map { "\($0.state)" } ?? "idle", job.last.map { "\($0.state)" } ?? "-",
+        job.name, state(of: job), job.last.map { "\($0.state)" } ?? "-",
         job.nextDueMilliseconds.map(time) ?? "-",
       ])
     }
@@ -57,6 +58,14 @@ enum JobText {
 
   static func time(_ milliseconds: Int64) -> String {
     String(ClockTime.text(milliseconds).prefix { $0 != "." })
+  }
+
+  private static func state(of job: JobStatus) -> String {
+    if let services = job.awaitedServices {
+      return "due after the return of " + services.joined(separator: ", ")
+    }
+    guard let run = job.active.last else { return "idle" }
+    return "\(run.state)" + (run.cause.map { " (\($0))" } ?? "")
   }
 
   private static func duration(of run: JobRunStatus) -> String {

@@ -11,6 +11,8 @@ struct LogPrinter {
   var since: TimeLimit?
   var follow: Bool
   var json: Bool
+  /// Whether a line says how each failed task ended.
+  var showsEndings = false
   /// The nodes to ask; nil for all.
   var nodes: [String]?
   var shows: @Sendable (TaskID) -> Bool = { _ in true }
@@ -39,12 +41,43 @@ struct LogPrinter {
   private func lines(_ manager: OperatorClient.Manager) -> AsyncThrowingStream<
     LogLine, any Error
   > {
-    let start = since.map {
-      Int64((Date().timeIntervalSince1970 - Double($0.duration.components.seconds)) * 1_000)
-    }
-    return client.logs(
+    client.logs(
       of: service, at: manager, tail: tail ?? (since == nil ? Self.usualTail : nil),
-      sinceMilliseconds: start, follows: follow)
+      sinceMilliseconds: startMilliseconds, follows: follow)
+  }
+
+  private var startMilliseconds: Int64? {
+    since.map { Int64((Date().timeIntervalSince1970 - Double($0.duration.components.seconds)) * 1_000) }
+  }
+
+  /// A line for the end of each task that failed. A node that does not answer is named for its missing lines.
+  private func endings() async -> [LogLine] {
+    guard showsEndings else { return [] }
+    let start = startMilliseconds ?? 0
+    return await EndedTasks(ofStack: service.stack, at: managers, client).tasks.compactMap {
+      task -> LogLine? in
+      guard task.service == service.description, task.state == .failed || task.healthCheck != nil,
+        task.endedMilliseconds >= start, let id = UInt64(task.id, radix: 36)
+      else { return nil }
+      // The container's last lines are above.
+      var brief = task
+      brief.message = task.message.map(ContainerObservation.withoutOutput)
+      return LogLine(
+        task: TaskID(id), slot: task.slot, node: task.node, stream: .error,
+        wallClockMilliseconds: task.endedMilliseconds,
+        text: "tercet: task \(task.id) \(task.state): \(brief.summary)".escapingControls)
+    }
+  }
+
+  /// Runs until it is cancelled.
+  private func followEndings() async {
+    var shown: Set<TaskID> = []
+    if tail == 0 { shown = Set(await endings().map(\.task)) }
+    while (try? await _Concurrency.Task.sleep(for: .seconds(2))) != nil {
+      for line in await endings().sorted(by: LogText.precedes) where shown.insert(line.task).inserted {
+        show(line)
+      }
+    }
   }
 
   /// Lines are held until all nodes have sent theirs, to be shown in the order of their time.
@@ -54,6 +87,7 @@ struct LogPrinter {
   private func showMerged() async -> Bool {
     var all: [LogLine] = []
     var failures: [(manager: String, error: String)] = []
+    async let ends = endings()
     await withTaskGroup(of: (String, [LogLine], String?).self) { group in
       for manager in managers {
         group.addTask { await collected(manager) }
@@ -62,6 +96,13 @@ struct LogPrinter {
         all += lines
         if let error { failures.append((manager, error)) }
       }
+    }
+    var last: [TaskID: Int64] = [:]
+    for line in all { last[line.task] = max(last[line.task] ?? 0, line.wallClockMilliseconds) }
+    for var line in await ends where tail != 0 {
+      // The engine may stamp a task's last lines after its exit.
+      line.wallClockMilliseconds = max(line.wallClockMilliseconds, last[line.task] ?? 0)
+      all.append(line)
     }
     for line in all.sorted(by: LogText.precedes) { show(line) }
     for failure in failures.sorted(by: { $0.manager < $1.manager }) {
@@ -84,6 +125,8 @@ struct LogPrinter {
 
   /// Prints lines in order of arrival. Returns when all streams have ended.
   private func showAsTheyCome() async {
+    let follower = _Concurrency.Task { await followEndings() }
+    defer { follower.cancel() }
     await withTaskGroup(of: Void.self) { group in
       for manager in managers {
         group.addTask {

@@ -8,7 +8,8 @@ struct StatusText {
   var text: String {
     ([head]
       + [
-        managers, workers, services, JobText.overview(status.jobs ?? []), databases,
+        managers, workers, (status.ingresses ?? []).table, services, JobText.overview(status.jobs ?? []),
+        databases,
         status.databases.backupTable(),
         caches,
       ].filter { !$0.isEmpty })

@@ -17,7 +17,8 @@ extension Checkup {
       problems.append(
         (
           .warning, "the version of \(program.title) on \(node) is unknown: \(error)",
-          "check that it runs, and its section in tercetd.yaml"
+          program.name == "lego"
+            ? "install Debian's lego on every manager" : "check that it runs, and its section in tercetd.yaml"
         ))
     }
     if let warning = program.warning(on: node) {

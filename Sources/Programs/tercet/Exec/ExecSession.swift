@@ -10,6 +10,7 @@ struct ExecSession: Sendable {
   let client: OperatorClient
   let manager: OperatorClient.Manager
   let request: ExecRequest
+  var isOneOff = false
 
   /// - Returns: the exit code for this process.
   func run() async throws -> Int {
@@ -19,7 +20,7 @@ struct ExecSession: Sendable {
       for helper in helpers { helper.cancel() }
       RawTerminal.restore()
     }
-    try await client.exec(request, at: manager) { frame in
+    try await client.exec(request, isOneOff: isOneOff, at: manager) { frame in
       switch frame {
       case .keepAlive: break
       case .started(let session):
@@ -35,7 +36,10 @@ struct ExecSession: Sendable {
       case .failed(let reason): throw NodeFailure(reason)
       }
     }
-    guard let code else { throw NodeFailure("the connection ended before the command; it may still run") }
+    guard let code else {
+      let fate = isOneOff ? "its container is being stopped" : "it may still run"
+      throw NodeFailure("the connection ended before the command; \(fate)")
+    }
     return code
   }
 

@@ -107,7 +107,7 @@ struct ClusterImport {
   private func inDependencyOrder() -> [Stack] {
     var (rest, ordered) = (export.stacks, [Stack]())
     while !rest.isEmpty {
-      let pending = rest.flatMap { $0.secrets ?? [] }.map(\.id)
+      let pending = rest.flatMap { $0.secrets ?? [] }.map(\.id) + rest.flatMap(\.certificateFiles)
       let next = rest.firstIndex { !$0.externalSecrets.contains(where: pending.contains) } ?? 0
       ordered.append(rest.remove(at: next))
     }

@@ -17,7 +17,8 @@ struct HostFirewall: Encodable, Equatable {
     }
 
     let hasTunnel = manages("Docker") || manages("HAProxy")
-    let ports = ["7443/tcp", "7444/tcp", "7480/tcp"] + (hasTunnel ? ["\(NetworkSettings().port)/udp"] : [])
+    let ports =
+      ["7443/tcp", "7444/tcp", "7444/udp", "7480/tcp"] + (hasTunnel ? ["\(NetworkSettings().port)/udp"] : [])
     let (bridge, tunnel) = (ClusterNetwork.bridgeDevice, ClusterNetwork.tunnelDevice)
     if Self.isUFWEnabled(on: machine) {
       name = "ufw"

@@ -174,6 +174,12 @@ extension Purger {
   }
 }
 
+extension Ingress {
+  var attributes: [Attribute] {
+    Attribute.list("address", addresses) + Attribute.optional("interface", interface)
+  }
+}
+
 extension [NetworkAlias] {
   fileprivate var attributes: [Attribute] { Attribute.list("aliases", map { "\($0.name) on \($0.network)" }) }
 }

@@ -4,7 +4,8 @@ import Raft
 extension Job {
   func attributes(_ mode: Service.Mode) -> [Attribute] {
     let once = mode == .global ? "global-job" : "replicated-job"
-    let kind = runsOnDeploy ? once : schedule == nil ? "disabled cron job" : "cron job"
+    let unscheduled = hasEvents ? "job on events" : "disabled cron job"
+    let kind = runsOnDeploy ? once : schedule == nil ? unscheduled : "cron job"
     let times = schedule.map { [Attribute("schedule", "\($0.expression) (\($0.zone.name))")] } ?? []
     return [Attribute("job", kind)] + times
   }

@@ -10,7 +10,7 @@ struct Plan: Encodable, Equatable {
   }
 
   struct Change: Encodable, Equatable {
-    enum Kind: String, Encodable { case service, database, purger, secret, config }
+    enum Kind: String, Encodable { case service, database, purger, secret, config, certificate, ingress }
 
     let kind: Kind
     let name: String
@@ -47,6 +47,8 @@ struct Plan: Encodable, Equatable {
       Self.services(from: deployed?.services ?? [], to: desired.services, secrets)
       + Self.databases(from: deployed?.databases ?? [], to: desired.databases, secrets)
       + Self.purger(from: deployed?.purger, to: desired.purger, secrets)
+    changes += Self.ingress(of: desired.name, from: deployed?.ingress, to: desired.ingress, secrets)
+    changes += Self.certificates(from: deployed?.certificates ?? [], to: desired.certificates ?? [], secrets)
   }
 
   func count(_ action: Action) -> Int { changes.count { $0.action == action } }
@@ -90,6 +92,30 @@ struct Plan: Encodable, Equatable {
     guard before != after, let name = (after ?? before)?.service.name else { return [] }
     let keys = keys(from: before?.attributes, to: after?.attributes, defaults: [], secrets)
     return [Change(kind: .purger, name: name, action: action(before, after), keys: keys, effect: nil)]
+  }
+
+  private static func ingress(
+    of stack: String, from before: Ingress?, to after: Ingress?, _ secrets: SecretValues
+  )
+    -> [Change]
+  {
+    guard before != after else { return [] }
+    let keys = keys(from: before?.attributes, to: after?.attributes, defaults: [], secrets)
+    return [Change(kind: .ingress, name: stack, action: action(before, after), keys: keys, effect: nil)]
+  }
+
+  private static func certificates(
+    from old: [CertificateSpecification], to new: [CertificateSpecification], _ secrets: SecretValues
+  ) -> [Change] {
+    names(old.map(\.name), new.map(\.name)).compactMap { name -> Change? in
+      let before = old.first { $0.name == name }?.withoutKeys
+      let after = new.first { $0.name == name }?.withoutKeys
+      if before == after { return nil }
+      return Change(
+        kind: .certificate, name: name, action: action(before, after),
+        keys: keys(from: before?.attributes, to: after?.attributes, defaults: [], secrets),
+        effect: after?.effect(replacing: before))
+    }
   }
 
   private static func names(_ old: [String], _ new: [String]) -> [String] {

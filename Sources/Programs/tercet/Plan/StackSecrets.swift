@@ -56,7 +56,7 @@ struct StackSecrets {
       }
       return result
     }
-    result.secrets = nil
+    (result.secrets, result.certificates) = (nil, nil)
     for place in result.services.indices { result.services[place].template.secrets = nil }
     for place in result.databases.indices { result.databases[place].replaceSecretsByPlaceholders() }
     return result
@@ -69,6 +69,7 @@ struct StackSecrets {
     }
     let removed = known.secrets.filter { entry in
       entry.stack == stack.name && !desired.contains { $0.id == entry.id }
+        && !stack.certificateFiles.contains(entry.id)
     }
     return changed + removed.map { change($0.id, .remove) }
   }

@@ -32,9 +32,6 @@ struct DatabaseRequestGoal: Goal {
   /// With the nodes' warnings, which say why a start or a copy fails.
   func items(in report: ProgressReport) -> [ProgressDisplay.Item] {
     guard let status = report.databases.first(where: { $0.name == database }) else { return [] }
-    return [status.progressItem]
-      + status.servers.flatMap { server in
-        (server.warnings ?? []).map { ProgressDisplay.Item(name: "  \(server.node)", text: $0) }
-      }
+    return [status.progressItem] + status.warningItems
   }
 }

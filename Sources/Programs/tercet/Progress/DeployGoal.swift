@@ -5,6 +5,8 @@ struct DeployGoal: Goal {
   let services: ServicesGoal
   /// The names of the file's databases.
   let databases: [String]
+  /// The stack's name, if it has an ingress.
+  var ingress: String?
 
   var index: UInt64 { services.index }
 
@@ -25,6 +27,9 @@ struct DeployGoal: Goal {
       else { continue }
       return .failed(
         "the last run of job \(service.name) has failed; repeat it with `tercet job run \(service.name)`")
+    }
+    if let status = ingress.flatMap({ report.ingress(of: $0) }), !status.held {
+      return .halted("the ingress is not held: \(status.summary); \(status.obstacles)")
     }
     return own.allSatisfy { $0.writable && $0.parameterChange == nil } ? .done : .moving
   }

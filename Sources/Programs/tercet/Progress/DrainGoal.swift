@@ -22,11 +22,14 @@ struct DrainGoal: Goal {
     for case .unplacedTask(let name) in obstacles { tasks.append(name) }
     for case .pinnedService(let name) in obstacles { pinned.append(name) }
     for case .onlyCopy(let name) in obstacles { databases.append(name) }
+    var stacks: [String] = []
+    for case .onlyIngressNode(let name) in obstacles { stacks.append(name) }
     func list(_ names: [String]) -> String? { names.isEmpty ? nil : names.joined(separator: ", ") }
     let reasons = [
       list(tasks).map { "no other node takes \($0) (see ports, constraints, limits and reservations)" },
       list(pinned).map { "\(node) holds the data of \($0) (see `tercet release --help`)" },
       list(databases).map { "no other zone has a copy of \($0)" },
+      list(stacks).map { "no other node can hold the ingress of \($0)" },
     ].compactMap(\.self)
     let reason = reasons.joined(separator: ", ") + ": unavailable while \(node) is down"
     // A task also lacks a replacement until the leader's controllers have run.
@@ -53,6 +56,9 @@ struct DrainGoal: Goal {
     case .switchover(let name), .noSuccessor(let name), .noPrimary(let name), .onlyCopy(let name):
       report.databases.first { $0.name == name }.map { .init(name: name, text: $0.summary) }
     case .leadershipTransfer, .noOtherLeader, .election: .init(name: "leader", text: report.leader ?? "none")
+    case .movingIngress(let stack), .onlyIngressNode(let stack): report.ingress(of: stack)?.progressItem
+    case .noIngressSuccessor(let stack):
+      report.ingress(of: stack).map { .init(name: "ingress \(stack)", text: $0.obstacles) }
     case .movingTask, .stoppingContainer, .taskInRollout, .unplacedTask, .pinnedService: nil
     }
   }

@@ -20,6 +20,11 @@ extension ProgressReport {
       .init(name: $0.name, stage: $0.drainStage, hasSecondZone: $0.zones.count > 1)
     }
     input.orphans = orphans?[node] ?? []
+    input.ingresses = (ingresses ?? []).map {
+      DrainInput.IngressPlacement(
+        stack: $0.stack, holder: $0.holder, formerHolder: $0.handoverFrom, nodes: $0.nodes.map(\.name),
+        fitNodes: $0.fitNodes)
+    }
     return input
   }
 }

@@ -17,6 +17,8 @@ struct PromotionGoal: Goal {
   }
 
   func items(in report: ProgressReport) -> [ProgressDisplay.Item] {
-    report.databases.filter { $0.name == database }.map { .init(name: $0.name, text: $0.summary) }
+    report.databases.filter { $0.name == database }.flatMap { status in
+      [ProgressDisplay.Item(name: status.name, text: status.summary)] + status.warningItems
+    }
   }
 }

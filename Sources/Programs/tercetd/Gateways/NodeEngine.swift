@@ -2,6 +2,7 @@ import APIDocuments
 import Cluster
 import DockerEngine
 import NIOCore
+import NodeNetwork
 import Raft
 import ServerSupport
 import Synchronization
@@ -10,10 +11,12 @@ import Synchronization
 final class NodeEngine: EngineGateway {
   private let engine: DockerEngine
   private let node: String
+  private let network: NodeNetwork?
   /// Guards the running commands, by session.
   private let sessions = Mutex<[String: ExecProcess]>([:])
 
-  init(_ engine: DockerEngine, node: String) {
+  init(_ engine: DockerEngine, node: String, network: NodeNetwork?) {
+    self.network = network
     self.engine = engine
     self.node = node
   }
@@ -91,9 +94,45 @@ final class NodeEngine: EngineGateway {
       })
   }
 
+  // MARK: Ended tasks
+
+  func endedTasks(in state: State) async -> [EndedTask] {
+    await engine.endedTasks().compactMap { record -> EndedTask? in
+      guard let service = state.services[record.name] else { return nil }
+      var task = EndedTask(
+        id: record.task.description, service: record.name.description, slot: record.slot, node: node,
+        revision: record.revision, image: service.template(of: record.revision)?.image ?? record.image,
+        state: EndedTask.State(rawValue: record.outcome.rawValue), endedMilliseconds: record.endedMilliseconds
+      )
+      task.isGlobal = service.specification.mode == .global
+      (task.exitCode, task.outOfMemory) = (record.exitCode, record.isOutOfMemory)
+      (task.message, task.healthCheck) = (record.message, record.healthCheck)
+      return task
+    }
+  }
+
   // MARK: Exec
 
   func exec(_ request: ExecRequest, in task: Task, send: (ExecFrame) async -> Void) async {
+    await attend(request, in: .running(task), send: send)
+  }
+
+  func run(_ request: ExecRequest, as launch: TaskLaunch, send: (ExecFrame) async -> Void) async {
+    var launch = launch
+    // As in Docker, another entrypoint does not get the default command.
+    if let program = request.entrypoint {
+      (launch.template.entrypoint, launch.template.command) = ([program], nil)
+    }
+    await attend(request, in: .oneOff(launch), send: send)
+  }
+
+  private enum Container {
+    case running(Task)
+    case oneOff(TaskLaunch)
+  }
+
+  private func attend(_ request: ExecRequest, in container: Container, send: (ExecFrame) async -> Void) async
+  {
     var command = ExecCommand(request.command)
     command.hasInput = request.hasInput
     command.hasTerminal = request.hasTerminal
@@ -102,12 +141,21 @@ final class NodeEngine: EngineGateway {
     command.workingDirectory = request.workingDirectory
     let session = RequestID.random().hexadecimal
     defer { sessions.withLock { $0[session] = nil } }
+    func started(_ process: ExecProcess) async {
+      sessions.withLock { $0[session] = process }
+      await send(.started(session: session))
+    }
+    func output(_ stream: ExecProcess.Stream, _ bytes: ByteBuffer) async {
+      await send(stream == .output ? .output(bytes) : .errors(bytes))
+    }
     do {
-      let code = try await engine.exec(command, in: task) { process in
-        sessions.withLock { $0[session] = process }
-        await send(.started(session: session))
-      } output: { stream, bytes in
-        await send(stream == .output ? .output(bytes) : .errors(bytes))
+      let code: Int
+      switch container {
+      case .running(let task):
+        code = try await engine.exec(command, in: task, started: started, output: output)
+      case .oneOff(let launch):
+        if launch.network != nil { try await network?.waitUntilAttached(launch.task.id) }
+        code = try await engine.run(command, asOneOff: launch, started: started, output: output)
       }
       await send(.exited(code: code))
     } catch {

@@ -5,7 +5,7 @@ import Foundation
 struct PloneWorkload: Workload {
   let login: DatabaseLogin
   let service = ServiceName(stack: "plone", service: "backend")
-  let host = "plone.example"
+  let host = "www.plone.test"
   let pace = Pace(visit: 1, edit: 4, reread: 3)
   let limits = ClientChecks.Limits(recovery: 120, taskStart: 40, needsDatabase: true)
   let followsLoad = false
@@ -49,7 +49,7 @@ struct PloneWorkload: Workload {
     return stack
   }
 
-  func prepare(_ client: HTTPClient) { client.trust(layout.directory + "/plone/certificates/site.pem") }
+  func prepare(_ client: HTTPClient) { client.trust(layout.directory + "/plone/root.pem") }
 
   private func call(_ method: String, _ path: String, _ body: String?, _ zone: Zone, _ client: HTTPClient)
     -> HTTPClient.Response

@@ -54,6 +54,11 @@ public enum Invariant: String, Hashable, CaseIterable, Sendable {
   case fencesRise = "fences-rise"
   /// A replaced primary rejects clients within 3 s, whatever becomes of its manager.
   case replacedPrimaryFenced = "replaced-primary-fenced"
+  /// A switchover or restart stops a primary only when its clients' requests are held and the running ones
+  /// have finished, or after the limit. A node releases them only when its route leads to a primary.
+  case plannedStopsAreHeld = "planned-stops-are-held"
+  /// Only services that use the database are held, and for a limited time.
+  case holdsAreBounded = "holds-are-bounded"
   /// Data that could follow its primary is not rewound or copied, unless an operator asks for it.
   case copyNeedsEvidence = "copy-needs-evidence"
   /// With a quorum and an intact copy, a database becomes writable, or the status names a command that is accepted.
@@ -86,6 +91,10 @@ public enum Invariant: String, Hashable, CaseIterable, Sendable {
   case dataStaysWithTask = "data-stays-with-task"
   /// A container starts with the secrets of its own revision, also after a rollback.
   case secretsMatchRevision = "secrets-match-revision"
+  /// An order reaches the issuer once, and no hour has more than five that fail in a row.
+  case certificateOrderedOnce = "certificate-ordered-once"
+  /// Neither the log nor a new task goes back to an earlier certificate, and a task's chain and key belong together.
+  case certificatesMoveForward = "certificates-move-forward"
   /// In the log, no two nodes share a subnet and no two tasks or services an address.
   case addressesUnique = "addresses-unique"
   /// The address of a service or a task never changes.
@@ -94,6 +103,12 @@ public enum Invariant: String, Hashable, CaseIterable, Sendable {
   case addressHeldWhileUsed = "address-held-while-used"
   /// A container starts only after its node's network knows the task.
   case networkBeforeStart = "network-before-start"
+  /// A machine that the log does not name holds the ingress address beside another for at most 3 s.
+  case oneIngressHolder = "one-ingress-holder"
+  /// A machine takes the ingress address only if the log names it, or did a moment ago.
+  case ingressFollowsLog = "ingress-follows-log"
+  /// With a quorum and a serving node, the ingress address is never without a holder for 10 s.
+  case ingressHasHolder = "ingress-has-holder"
   /// The clients' history is equivalent to a sequential one (Herlihy and Wing, 1990).
   case linearizable = "linearizable"
   /// Once faults have ended, the cluster converges in bounded time.

@@ -47,6 +47,7 @@ extension ClusterSimulation {
     for (name, database) in state.databases where database.mayServe(on: machine.name) {
       return "the log lets it serve database \(name)"
     }
+    if state.ingresses.values.contains(where: { $0.holder == machine.name }) { return "it holds the ingress" }
     guard isObserved(index, in: view) else { return nil }
     for container in machine.containers.running where container.condition == .running {
       if machine.balancer.had(container.task, before: .never) { return "\(container.name) gets traffic" }

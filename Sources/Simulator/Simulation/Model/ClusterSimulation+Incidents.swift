@@ -278,11 +278,14 @@ extension ClusterSimulation {
     case .failing: machines[index].containers.isFailing = true
     case .halfDone: machines[index].containers.isHalfDone = true
     case .answersTwice: machines[index].containers.answersTwice = true
+    case .full: machines[index].containers.isFull = true
+    case .prune: machines[index].containers.prune()
     case .healthy:
       machines[index].containers.extraTime = .zero
       machines[index].containers.isFailing = false
       machines[index].containers.isHalfDone = false
       machines[index].containers.answersTwice = false
+      machines[index].containers.isFull = false
     }
     changed(index)
   }
@@ -373,7 +376,11 @@ extension ClusterSimulation {
       let stack = ExampleStack.stack(
         image: image, replicas: replicas, order: order, zones: dataZones, hasAgents: hasAgents,
         agentsAreCaches: agentsAreCaches, jobs: jobs, hasStore: hasStore, namesDatabase: hasActiveNetwork)
-      return [submit(.deploy(addingSecret(to: stack, image: image, via: index)), to: index)]
+      return [
+        submit(
+          .deploy(addingSecret(to: addingEventJob(to: addingIngress(to: stack)), image: image, via: index)),
+          to: index)
+      ]
     case .scale(let replicas): return [submit(.scale(ExampleStack.web, replicas: replicas), to: index)]
     case .rollBack: return [submit(.rollBack(ExampleStack.web), to: index)]
     case .restart: return [submit(.restart(ExampleStack.web), to: index)]

@@ -95,8 +95,10 @@ extension ClusterSimulation {
     if invariants.appliedAnywhere > checked, let state = machines[index].process?.manager.currentState() {
       if hasStore { volumes.observe(state) }
       checkCron(in: state)
+      checkCertificates(in: state)
       checkAddresses(in: state)
       if probesOutside { checkMoves(in: state) }
+      if hasIngress { noteIngress(in: state) }
       if hasUpgrades { noteUpgrade(in: state) }
       checksDrains = state.nodes.values.contains { $0.availability == .drained }
     }
@@ -134,7 +136,10 @@ extension ClusterSimulation {
         violate(.assertionsHold, "on \(machines[index].name), this is false: \(invariant)")
       case .managers(_, let removed): machines[index].refused = removed
       case .renewLease(let database): renewLease(of: database, on: index)
-      case .configureDrivers(let settings): machines[index].process?.drivers = settings
+      case .renewIngressLease: renewIngressLease(on: index)
+      case .configureDrivers(let settings):
+        machines[index].process?.drivers = settings
+        setHold(settings.hold, on: index)
       case .changed: if checksDrains { checkDrains(seenBy: index) }
       }
     }
@@ -279,6 +284,7 @@ extension ClusterSimulation {
     machines[index].disk.isSlow = false
     machines[index].balancer.losePower()
     machines[index].network.losePower()
+    machines[index].ingress = IngressModel()
   }
 
   mutating func powerOn(_ index: Int) {

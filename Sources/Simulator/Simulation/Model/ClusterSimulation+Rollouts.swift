@@ -29,7 +29,8 @@ extension ClusterSimulation {
       case .balance(let desired): !machine.balancer.isFailing && !desired.has(container.task)
       case .removeTask(let task, _, _): task == container.task
       case .backups: false
-      case .runTask, .drainTask, .fetchImage, .database, .validateParameters, .cache, .network: false
+      case .runTask, .drainTask, .fetchImage, .database, .validateParameters, .cache, .network, .ingress:
+        false
       }
     }
     guard !taken.isEmpty else { return }
@@ -67,7 +68,7 @@ extension Action {
     switch self {
     case .backups: false
     case .balance, .removeTask: true
-    case .runTask, .drainTask, .fetchImage, .database, .validateParameters, .cache, .network: false
+    case .runTask, .drainTask, .fetchImage, .database, .validateParameters, .cache, .network, .ingress: false
     }
   }
 }

@@ -40,6 +40,9 @@ public struct ClusterSimulation: Sendable {
   var probesOutside = false
   /// The epoch of the database's last move that was checked against the uplinks.
   var checkedMove: UInt64 = 0
+  /// Whether the example stack has an ingress by now.
+  var hasIngress = false
+  var ingress = IngressRule()
   /// Whether the scenario upgrades its database.
   var hasUpgrades = false
   /// Whether a node is drained in the newest state. Drains are checked only then.
@@ -60,6 +63,10 @@ public struct ClusterSimulation: Sendable {
   var addresses = AddressRule()
   var volumes = VolumeRule()
   var cron = CronRule()
+  /// Nil unless a stack has a certificate.
+  var issuer: IssuerModel?
+  /// Nil without a job on events.
+  var eventJob: EventJobModel?
   private var queue = Heap<Event>()
   private(set) var sequence: UInt64 = 0
   private var nextToken: UInt64 = 1
@@ -204,6 +211,7 @@ public struct ClusterSimulation: Sendable {
       case walFlushed(String, on: Int, life: UInt64)
       case walReplayed(String, on: Int, life: UInt64, Int)
       case guardChecks(String, on: Int)
+      case ingressGuards
       case workEnds(machine: Int, TaskID, succeeded: Bool)
       case flap(UInt64)
       case sample
@@ -283,6 +291,7 @@ public struct ClusterSimulation: Sendable {
       observeNetwork(on: index)
       probeOutside(on: index)
       wakeGuards(on: index)
+      runOrders(on: index)
       schedule(.observe(machine: index), after: .milliseconds(500))
     case .notice(let index):
       machines[index].isObservationDue = false
@@ -302,6 +311,8 @@ public struct ClusterSimulation: Sendable {
       machines[index].databases[database]?.replay(upTo: count, life: life)
     case .guardChecks(let database, let index):
       stepGuard(of: database, on: index)
+    case .ingressGuards:
+      stepIngressGuards()
     case .flap(let number):
       flapInTurn(number)
     case .sample:
@@ -362,6 +373,7 @@ extension ClusterSimulation.Event.Kind {
     switch self {
     case .wake(let machine, _): 1 << 8 | UInt64(machine)
     case .deliver: 2 << 8
+    case .ingressGuards: 105 << 8
     case .sample: 64 << 8
     case .stored(let machine, _): 3 << 8 | UInt64(machine)
     case .finished(let machine, _, let id, _): (4 << 8 | UInt64(machine)) &+ id << 16

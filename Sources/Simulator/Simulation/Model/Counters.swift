@@ -19,6 +19,7 @@ public struct Counters: Hashable, Sendable {
     var sum = left
     for place in left.values.indices { sum.values[place] &+= right.values[place] }
     sum[.longestCommit] = max(left[.longestCommit], right[.longestCommit])
+    sum[.longestIngressGap] = max(left[.longestIngressGap], right[.longestIngressGap])
     return sum
   }
 }
@@ -59,6 +60,11 @@ extension Scenario.Measure.Counter {
     case .rollbacks: 30
     case .backups: 31
     case .restores: 32
+    case .holds: 33
+    case .eventRuns: 34
+    case .ingressMoves: 35
+    case .ingressDrops: 36
+    case .longestIngressGap: 37
     }
   }
 }

@@ -46,6 +46,7 @@ public struct Machine: Sendable {
   public var balancer = BalancerModel()
   var network = NodeNetworkModel()
   var uplink = UplinkModel()
+  var ingress = IngressModel()
   /// Whether its engine has created the store's volume.
   var hasVolume = false
 
@@ -103,6 +104,8 @@ struct Process: Sendable {
   @Boxed var manager: Manager
   /// As the manager last told its drivers; they end with the process.
   var drivers = DriverSettings()
+  /// HAProxy ends it soon after the process has ended.
+  var hold = HoldModel()
 }
 
 /// The properties of a manager that the simulation reads after each step. They are cached because reading

@@ -75,6 +75,18 @@ struct Network: Sendable {
     one == other || (links[number(one, other)].cuts == 0 && links[number(other, one)].cuts == 0)
   }
 
+  /// Whether a datagram would arrive without being held.
+  func passes(from: Int, to: Int, at now: Instant) -> Bool {
+    links[number(from, to)].cuts == 0 && links[number(from, to)].cloggedUntil <= now
+  }
+
+  /// Whether the link is within the design's limits for delay and loss.
+  func isSound(from: Int, to: Int, at now: Instant) -> Bool {
+    let quality = links[number(from, to)].quality
+    return passes(from: from, to: to, at: now) && quality.delay + quality.jitter <= .milliseconds(50)
+      && quality.lost <= 10_000
+  }
+
   /// For how long there has been no connection; zero while there is one.
   func silence(_ one: Int, _ other: Int, at now: Instant) -> Duration {
     guard one != other else { return .zero }

@@ -60,6 +60,7 @@ extension Action {
     case .drainTask(_, let name, _): "drain \(name)"
     case .removeTask(_, let name, _): "remove \(name)"
     case .network: "configure the cluster network"
+    case .ingress(let plan): "ingress: \(plan.entries.map { ($0.role, $0.generation, $0.mayTake) })"
     case .fetchImage(let image): "get the image \(image.key)"
     case .backups(let plan): "backups: runs \(plan.work.map(\.token)), restored data \(plan.seeds)"
     case .database(let action):

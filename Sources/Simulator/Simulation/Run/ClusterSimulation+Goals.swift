@@ -59,12 +59,14 @@ extension ClusterSimulation {
   }
 
   private var runsDesiredState: Bool {
-    guard let state = newestState else { return false }
+    guard let state = newestState, eventShortfall == nil else { return false }
     let servers = state.services.filter { name, _ in name != ExampleStack.work }
     let desired = servers.reduce(0) { $0 + state.desiredTasks(of: $1.1) }
     // Ignore job containers that the state still has, finished or not.
     let containers = machines.map { machine in
-      machine.containers.running.filter { !$0.isOfWork && !$0.isOfCron || state.tasks[$0.task] == nil }
+      machine.containers.running.filter {
+        !$0.isOfWork && !$0.isOfCron && !$0.isOfRepair || state.tasks[$0.task] == nil
+      }
     }
     let running = containers.reduce(0) { $0 + $1.count { $0.isHealthy } }
     let present = containers.reduce(0) { $0 + $1.count }
@@ -73,7 +75,7 @@ extension ClusterSimulation {
       return own == 0 || serving(at: index).count >= own
     }
     return running == desired && present == desired && isServing && misconfigured == nil && hasDoneWork(state)
-      && followsSchedule(state)
+      && followsSchedule(state) && ingressShortfall(state) == nil
       && state.services.values.allSatisfy { $0.rollout?.isMoving != true }
       && isSpread(containers.map { $0.count { !$0.isOfStore } })
   }
@@ -145,6 +147,9 @@ extension ClusterSimulation {
         + machines.map { "\($0.name) \($0.databases[ExampleStack.database]?.server ?? .stopped)" }
         .joined(separator: ", ")
         + ", replicated in fact: \(newestState?.databases.values.allSatisfy(isReplicated) == true), problems \(problems)"
+    case .desiredIsActual where eventShortfall != nil: eventShortfall ?? ""
+    case .desiredIsActual where newestState.flatMap(ingressShortfall) != nil:
+      newestState.flatMap(ingressShortfall) ?? ""
     case .desiredIsActual:
       "containers "
         + machines.indices.map { index in

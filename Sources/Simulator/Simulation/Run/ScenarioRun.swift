@@ -27,7 +27,8 @@ public struct ScenarioRun: Sendable {
     simulation.hasAgents = scenario.settings.contains(.agents)
     simulation.jobs = scenario.jobs
     for case .cron(let overlap) in scenario.settings { simulation.cronSkipsRunning = overlap == .skipRunning }
-    simulation.hasStore = scenario.settings.contains(.volume)
+    simulation.hasStore = scenario.settings.contains(.volume) || scenario.settings.contains(.events)
+    if scenario.settings.contains(.events) { simulation.eventJob = EventJobModel() }
     simulation.probesOutside = scenario.settings.contains(.probe)
     simulation.hasUpgrades = scenario.steps.flatMap(\.incidents).contains {
       if case .operate(.database(.upgrade), _) = $0 { true } else { false }
@@ -110,10 +111,12 @@ public struct ScenarioRun: Sendable {
       simulation.leader != nil && simulation.newestState?.nodes.count == simulation.machines.count
     }
     if scenario.settings.contains(.network) { enableNetwork(within: limit) }
+    if simulation.eventJob != nil { simulation.run(within: limit) { $0.meets(.levelRaised) } }
     deploy(jobs: 0)
     let goals: [Scenario.Goal] = [.oneLeader, .onePrimary, .desiredIsActual]
     for _ in 0..<600 where simulation.isGoingOn {
       if simulation.newestState?.services.isEmpty == false, goals.allSatisfy({ simulation.meets($0) }) {
+        if scenario.settings.contains(.ingress) { deployIngress(within: limit) }
         // Do not wait for the jobs: the faults are meant to hit them while they run.
         if simulation.jobs > 0 { deploy(jobs: simulation.jobs) }
         if let skips = simulation.cronSkipsRunning {
@@ -136,12 +139,23 @@ public struct ScenarioRun: Sendable {
     }
   }
 
+  private mutating func deployIngress(within limit: Duration) {
+    simulation.run(within: limit) { $0.meets(.levelRaised) && $0.meets(.allApplied) }
+    simulation.beginIngress()
+    deploy(jobs: 0)
+    if !simulation.run(within: limit, until: \.ingress.wasHeld), simulation.isGoingOn {
+      fail(.convergence, "no machine took the ingress")
+    }
+  }
+
   private mutating func deploy(jobs: Int) {
     let stack = ExampleStack.stack(
       replicas: scenario.replicas, zones: simulation.dataZones, relaxAfter: scenario.relaxAfter,
       hasAgents: simulation.hasAgents, agentsAreCaches: simulation.agentsAreCaches, jobs: jobs,
       hasStore: simulation.hasStore, namesDatabase: simulation.hasActiveNetwork)
-    load.note([simulation.submit(.deploy(stack), to: 0)])
+    load.note([
+      simulation.submit(.deploy(simulation.addingEventJob(to: simulation.addingIngress(to: stack))), to: 0)
+    ])
   }
 
   // MARK: Steps
@@ -368,7 +382,8 @@ extension Manager.Configuration {
       case .uncommittedBytes(let bytes): uncommitted = bytes
       case .inFlight(let count): inFlight = count
       case .program(let program): featureLevel = program.featureLevel
-      case .relaxAfter, .replicas, .agents, .jobs, .cron, .volume, .network, .probe: break
+      case .events: break
+      case .relaxAfter, .replicas, .agents, .jobs, .cron, .volume, .network, .probe, .ingress: break
       }
     }
     do throws(SettingsError) {

@@ -56,7 +56,7 @@ extension EngineFault {
   fileprivate var runners: Runners {
     switch self {
     case .down, .up, .healthy: .both
-    case .slow, .failing, .halfDone, .answersTwice: .simulated
+    case .slow, .failing, .halfDone, .answersTwice, .full, .prune: .simulated
     }
   }
 }

@@ -129,7 +129,11 @@ public enum EngineFault: Hashable, Sendable {
   case halfDone
   /// Each action's end is reported twice.
   case answersTwice
-  /// Ends slow, failing, half-done and answers-twice.
+  /// Its disk is full: pulls and launches are refused.
+  case full
+  /// `docker container prune` removes the containers that have exited.
+  case prune
+  /// Ends slow, failing, half-done, answers-twice and full.
   case healthy
 }
 

@@ -102,12 +102,16 @@ extension Scenario {
     case jobs(Int)
     /// A cron job that is due every five seconds runs beside the example stack.
     case cron(CronOverlap)
+    /// A job runs after each outage of the service of `volume`, and after each move of the ingress if there is one.
+    case events
     /// A single replica with a local volume runs beside the replicated service.
     case volume
     /// The cluster network is active before the stack is deployed.
     case network
     /// Every machine probes the outside.
     case probe
+    /// The example stack has an ingress address.
+    case ingress
     /// The version of the managers' program at the beginning.
     case program(Program)
   }
@@ -263,12 +267,21 @@ extension Scenario {
       case rollbacks = "upgrade-rollbacks"
       /// How often a primary's guard began to reject clients.
       case fences
+      /// Planned stops of a primary during which no request ran.
+      case holds
       /// The longest that an acknowledged commit waited, in milliseconds.
       case longestCommit = "longest-commit-ms"
+      /// Changes of the ingress's holder, addresses that a guard removed, and the longest time without any
+      /// holder.
+      case ingressMoves = "ingress-moves"
+      case ingressDrops = "ingress-drops"
+      case longestIngressGap = "longest-ingress-gap-ms"
       /// Due times of the cron job that started a container, were missed, or were skipped.
       case cronStarts = "cron-starts"
       case cronMissed = "cron-missed"
       case cronSkipped = "cron-skipped"
+      /// Tasks of the job on events that succeeded.
+      case eventRuns = "event-runs"
     }
   }
 

@@ -128,6 +128,6 @@ extension ClusterSimulation {
       BackupSettings(repository: "/backups", schedule: $0)
     }
     let services = state.services.filter { $0.0.stack == database.stack }.map(\.1.specification)
-    return Stack(name: database.stack, services: services, databases: [specification])
+    return addingIngress(to: Stack(name: database.stack, services: services, databases: [specification]))
   }
 }

@@ -76,7 +76,8 @@ extension ClusterSimulation {
       var specification = database.specification
       specification.parameters.append(Self.invalidParameter)
       let services = state.services.filter { $0.0.stack == database.stack }.map(\.1.specification)
-      intent = .deploy(Stack(name: database.stack, services: services, databases: [specification]))
+      intent = .deploy(
+        addingIngress(to: Stack(name: database.stack, services: services, databases: [specification])))
     }
     return [submit(intent, to: index)]
   }

@@ -85,7 +85,9 @@ extension ClusterSimulation {
       var specification = database.specification
       specification.relaxAfter = .seconds(5)
       let services = state.services.filter { $0.0.stack == database.stack }.map(\.1.specification)
-      intents.append(.deploy(Stack(name: database.stack, services: services, databases: [specification])))
+      intents.append(
+        .deploy(
+          addingIngress(to: Stack(name: database.stack, services: services, databases: [specification]))))
     }
     return intents
   }

@@ -17,6 +17,7 @@ extension ClusterSimulation {
       case .database(let action): duration(of: action.step) + slowness(of: action, on: index)
       case .validateParameters: .milliseconds(300)
       case .backups: .milliseconds(1)
+      case .ingress: .milliseconds(10)
       case .cache: .milliseconds(machine.cache.isSlow ? 3_000 : 2)
       case .balance: .milliseconds(50)
       case .network: .milliseconds(50) + machine.network.extraTime
@@ -46,6 +47,7 @@ extension ClusterSimulation {
       checkSecrets(of: launch)
     }
     if case .database(let action) = action, action.step.background == nil {
+      checkHolds(before: action, on: index)
       let begun = begunEpochs[action.specification.name]?[index] ?? 0
       begunEpochs[action.specification.name, default: [:]][index] = max(begun, action.epoch)
     }
@@ -68,7 +70,11 @@ extension ClusterSimulation {
       case .fetchImage(let image) where images[image.name] == .missing: .failed("no such image")
       case .runTask(let launch) where machines[index].containers.holder(ofAddressOf: launch) != nil:
         .failed("address already in use")
+      case .runTask where machines[index].containers.isFull,
+        .fetchImage where machines[index].containers.isFull:
+        .refused("the disk is full")
       case .network(let plan): machines[index].network.apply(plan, life: life)
+      case .ingress(let plan): apply(plan, on: index)
       case .fetchImage: inEngine(on: index) { _ in }
       case .runTask(let launch): inEngine(on: index) { $0.run(launch, on: index) }
       // The model has no requests in flight.
@@ -123,6 +129,7 @@ extension ClusterSimulation {
     counters[.starts] += 1
     if launch.task.service == ExampleStack.work { beginWork(launch.task, on: index) }
     if launch.task.service == ExampleStack.cron { beginCronTask(launch.task, on: index) }
+    if eventJob != nil { noteForEventJob(launch, on: index) }
     if launch.task.service == ExampleStack.store { mountVolume(for: launch.task, on: index) }
     let nature = images[launch.template.image] ?? .healthy
     guard let started = machines[index].containers.run(launch, as: nature, at: now) else { return }
@@ -276,6 +283,7 @@ extension ClusterSimulation {
       tell(.cache(seen), of: "cache", on: index)
     }
     observeContained(on: index)
+    observeHold(on: index)
     if node.runsBalancer {
       let isDown = machines[index].balancer.isDown
       tell(

@@ -62,7 +62,8 @@ extension ClusterSimulation {
       model.upgrade.converted = [(upgrade, data)]
     case .cleanUp: (model.upgrade.hasConversion, model.upgrade.converted) = (false, [])
     case .exchange(let replaced): exchange(replaced, &model, action, on: index)
-    case .check, .discard, .tuneTables, .vacuum: preconditionFailure("background steps are not queued")
+    case .check, .discard, .tuneTables, .vacuum, .checkpoint:
+      preconditionFailure("background steps are not queued")
     }
     return .done
   }

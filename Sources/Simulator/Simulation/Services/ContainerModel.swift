@@ -12,6 +12,9 @@ public struct ContainerModel: Sendable {
   var isFailing = false
   var isHalfDone = false
   var answersTwice = false
+  var isFull = false
+  /// The tasks whose exited containers were pruned.
+  private(set) var pruned: [TaskID] = []
   /// Tasks that were started on the cluster network alone.
   private var joined: Set<TaskID> = []
 
@@ -59,6 +62,11 @@ public struct ContainerModel: Sendable {
   }
 
   mutating func remove(_ task: TaskID) { running.removeAll { $0.task == task } }
+
+  mutating func prune() {
+    pruned += running.filter(\.hasExited).map(\.task)
+    running.removeAll(where: \.hasExited)
+  }
 
   mutating func setHealth(_ health: ContainerObservation.Health, of task: TaskID) {
     guard let place = running.firstIndex(where: { $0.task == task && $0.condition == .running }) else {

@@ -161,7 +161,7 @@ struct WorkerCluster: Sendable {
       case .halted(let reason): fail("\(hosts[place].name) halted: \(reason)")
       case .assertionFailed(let invariant): fail("on \(hosts[place].name), this is false: \(invariant)")
       case .event(let event) where event.kind == .frameIgnored: fail(event.reason)
-      case .configureDrivers, .managers, .renewLease, .changed, .event: break
+      case .configureDrivers, .managers, .renewLease, .renewIngressLease, .changed, .event: break
       }
     }
     let due = max(

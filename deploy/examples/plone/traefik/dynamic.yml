@@ -3,7 +3,7 @@
 tls:
   stores:
     default:
-      defaultCertificate: {certFile: /certificates/site.pem, keyFile: /certificates/site.key}
+      defaultCertificate: {certFile: /run/secrets/site.crt, keyFile: /run/secrets/site.key}
 
 # collective.solr knows a single address. Updates go to the leader only: the follower would lose them at its next
 # replication. Searches go to the follower when the leader does not answer.

@@ -1,6 +1,6 @@
 public import Raft
 
-/// A node's work for an upgrade or a vacuum. Indices are the upgrade's.
+/// A node's work for an upgrade, a vacuum or a planned stop. Indices are the upgrade's.
 public enum MaintenanceStep: Hashable, Sendable, CustomStringConvertible {
   /// Tests the new programs, the parameters and the free space, and on the primary the data. Refused if any fails.
   case check(Index, version: Int)
@@ -16,11 +16,13 @@ public enum MaintenanceStep: Hashable, Sendable, CustomStringConvertible {
   /// Gives the profile's tables their autovacuum settings.
   case tuneTables
   case vacuum(startedAt: Int64)
+  /// Writes a checkpoint ahead of a `PlannedStop`.
+  case checkpoint
 
   /// Whether it runs beside the steps of replication, and leaves the server and its data directory alone.
   public var isBackground: Bool {
     switch self {
-    case .check, .discard, .tuneTables, .vacuum: true
+    case .check, .discard, .tuneTables, .vacuum, .checkpoint: true
     case .convert, .cleanUp, .exchange: false
     }
   }
@@ -35,6 +37,7 @@ public enum MaintenanceStep: Hashable, Sendable, CustomStringConvertible {
     case .discard: "delete the kept data of"
     case .tuneTables: "tune the tables of"
     case .vacuum: "vacuum the large objects of"
+    case .checkpoint: "write a checkpoint of"
     }
   }
 }

@@ -1,4 +1,7 @@
 extension ResourceID.Kind {
+  public static var databaseCheckpoint: Self {
+    Self("databaseCheckpoint", label: "checkpoint of database", failure: .databaseStepFailed)
+  }
   public static var databaseUpgrade: Self {
     Self("databaseUpgrade", label: "upgrade of database", failure: .databaseStepFailed)
   }

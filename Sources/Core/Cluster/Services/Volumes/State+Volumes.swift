@@ -88,7 +88,7 @@ extension State {
     guard featureLevel >= .pinsVolumes else { return }
     switch intent {
     case .forget(let node) where !nodes.has(node): forgetVolumes(on: node)
-    case .deploy, .remove, .scale, .assign, .job, .rollout, .release, .raise, .rollBack: break
+    case .deploy, .edit, .remove, .scale, .assign, .job, .rollout, .release, .raise, .rollBack: break
     default: return
     }
     volumeRecords.updateAll { $0.unusedSince = $0.unusedSince ?? index }

@@ -11,7 +11,7 @@ struct BackupCommand: ParsableCommand {
 
   /// `WaitOptions` with a limit that suits large databases.
   struct Wait: ParsableArguments {
-    @Flag(help: "Do not wait: the cluster continues by itself.")
+    @Flag(name: .shortAndLong, help: "Do not wait: the cluster continues by itself.")
     var detach = false
 
     @Option(

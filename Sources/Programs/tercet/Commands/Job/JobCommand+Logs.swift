@@ -37,12 +37,13 @@ extension JobCommand {
     }
 
     func run(with client: OperatorClient) async throws {
-      let runs = try await client.runs(of: job.name)
-      let tasks = try tasks(among: runs)
+      let name = try await job.name(in: client)
+      let runs = try await client.runs(of: name)
+      let tasks = try tasks(of: name, among: runs)
       let own = Set(tasks.map(\.id))
       let others = Set(runs.flatMap(\.tasks).map(\.id)).subtracting(own)
       var printer = LogPrinter(
-        client: client, service: job.name, tail: tail, follow: follow, json: cluster.json)
+        client: client, service: name, tail: tail, follow: follow, json: cluster.json)
       if follow {
         printer.shows = { !others.contains($0.description) }
       } else {
@@ -52,22 +53,27 @@ extension JobCommand {
       try await printer.run()
     }
 
-    private func tasks(among runs: [JobRunStatus]) throws -> [JobRunStatus.Task] {
-      let history = "see `tercet job history \(job.name)`"
+    private func tasks(of name: ServiceName, among runs: [JobRunStatus]) throws -> [JobRunStatus.Task] {
+      let history = "see `tercet job history \(name)`"
+      // A task that was stopped, as at its time limit, has no container. Its node archives the last few of a slot.
+      let recent = runs.flatMap(\.tasks).suffix(State.runsWithLogs).map(\.id)
+      func hasOutput(_ task: JobRunStatus.Task) -> Bool {
+        task.hasLogs || task.state == .stopped && recent.contains(task.id)
+      }
       guard let number else {
-        if let run = runs.last(where: { $0.tasks.contains(where: \.hasLogs) }) {
+        if let run = runs.last(where: { $0.tasks.contains(where: hasOutput) }) {
           if !cluster.json { StandardError.line("tercet: \(run.summary)") }
           return run.tasks
         }
         if follow { return [] }
-        throw CommandFailure(.error, "no run of \(job.name) has output to show; \(history)")
+        throw CommandFailure(.error, "no run of \(name) has output to show; \(history)")
       }
       guard let run = runs.first(where: { $0.run == number }) else {
-        throw CommandFailure(.error, "\(job.name) has no run \(number); \(history)")
+        throw CommandFailure(.error, "\(name) has no run \(number); \(history)")
       }
-      guard run.tasks.contains(where: \.hasLogs) else {
+      guard run.tasks.contains(where: hasOutput) else {
         let why = run.tasks.isEmpty ? "it has not started" : "its containers were removed"
-        throw CommandFailure(.error, "run \(number) of \(job.name) has no output to show: \(why)")
+        throw CommandFailure(.error, "run \(number) of \(name) has no output to show: \(why)")
       }
       return run.tasks
     }

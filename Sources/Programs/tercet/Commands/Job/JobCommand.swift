@@ -62,7 +62,7 @@ struct JobCommand: ParsableCommand {
 
     func run(with client: OperatorClient) async throws {
       _ = try await client.status().supportedJobs()
-      let name = job.name
+      let name = try await job.name(in: client)
       try await Change(
         client: client, cluster: cluster, waiting: waiting, stack: name.stack,
         followUp: "tercet job history \(name)"
@@ -89,9 +89,10 @@ struct JobCommand: ParsableCommand {
 
     func run(with client: OperatorClient) async throws {
       _ = try await client.status().supportedJobs()
-      let reply = try await client.submit(.stopJob(job.name))
+      let name = try await job.name(in: client)
+      let reply = try await client.submit(.stopJob(name))
       let sentence =
-        reply.outcome == .unchanged ? "\(job.name) has no active run" : "\(job.name) is being stopped"
+        reply.outcome == .unchanged ? "\(name) has no active run" : "\(name) is being stopped"
       Terminal.standardOutput.line(cluster.json ? JSON.text(reply) : sentence)
     }
   }
@@ -112,7 +113,7 @@ struct JobCommand: ParsableCommand {
     @OptionGroup var cluster: ClusterOptions
 
     func run(with client: OperatorClient) async throws {
-      let runs = try await client.runs(of: job.name)
+      let runs = try await client.runs(of: job.name(in: client))
       for line in cluster.json ? runs.map({ JSON.text($0) }) : JobText.table(runs).lines {
         Terminal.standardOutput.line(line)
       }

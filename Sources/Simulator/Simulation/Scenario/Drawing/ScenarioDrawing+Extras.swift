@@ -18,10 +18,15 @@ extension ScenarioDrawing {
 
   private var hasProbe: Bool { hasExtras && dice.isOne(in: 4, "probe") }
 
+  private var hasIngress: Bool { hasExtras && !beginsOlder && dice.isOne(in: 4, "ingress") }
+
   var extraSettings: [Scenario.ScenarioSetting] {
-    (hasVolume ? [.volume] : []) + (networkUse == .fromTheStart ? [.network] : [])
-      + (hasCron ? [.cron(dice.pick(CronOverlap.allCases, "cron overlap"))] : [])
-      + (hasProbe ? [.probe] : [])
+    var settings: [Scenario.ScenarioSetting] = hasVolume ? [.volume] : []
+    if networkUse == .fromTheStart { settings.append(.network) }
+    if hasCron { settings.append(.cron(dice.pick(CronOverlap.allCases, "cron overlap"))) }
+    if hasProbe { settings.append(.probe) }
+    if hasIngress { settings.append(.ingress) }
+    return settings
   }
 
   var extraEpisodes: [[Scenario.Step]] {

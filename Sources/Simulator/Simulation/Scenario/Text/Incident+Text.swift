@@ -59,6 +59,8 @@ extension EngineFault {
     case .failing: "failing"
     case .halfDone: "half-done"
     case .answersTwice: "answers-twice"
+    case .full: "full"
+    case .prune: "prune"
     case .healthy: "well"
     }
   }

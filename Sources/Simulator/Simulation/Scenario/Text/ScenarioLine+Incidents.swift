@@ -151,7 +151,7 @@ extension ScenarioLine {
   // MARK: Services
 
   private enum EngineWord: String, CaseIterable {
-    case down, up, slow, failing
+    case down, up, slow, failing, full, prune
     case healthy = "well"
     case halfDone = "half-done"
     case answersTwice = "answers-twice"
@@ -166,6 +166,8 @@ extension ScenarioLine {
     case .failing: return .failing
     case .halfDone: return .halfDone
     case .answersTwice: return .answersTwice
+    case .full: return .full
+    case .prune: return .prune
     case .healthy: return .healthy
     }
   }

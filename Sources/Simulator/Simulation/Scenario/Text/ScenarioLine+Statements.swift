@@ -73,9 +73,11 @@ extension ScenarioLine {
       case .replicas: .replicas(try count("a number of tasks", in: 0...1_000))
       case .agents: try flag(.agents, "everywhere")
       case .cron: .cron(try choice("a policy for overlapping runs"))
+      case .events: try flag(.events, "job")
       case .volume: try flag(.volume, "local")
       case .network: try flag(.network, "enabled")
       case .probe: try flag(.probe, "outside")
+      case .ingress: try flag(.ingress, "address")
       case .jobs: .jobs(try count("a number of tasks", in: 0...100))
       case .program: .program(try choice("a version of the program"))
       }
@@ -189,9 +191,11 @@ extension Scenario.ScenarioSetting {
     case jobs
     case program
     case cron
+    case events
     case volume
     case network
     case probe
+    case ingress
   }
 
   var key: Key {
@@ -208,9 +212,11 @@ extension Scenario.ScenarioSetting {
     case .agents: .agents
     case .jobs: .jobs
     case .cron: .cron
+    case .events: .events
     case .volume: .volume
     case .network: .network
     case .probe: .probe
+    case .ingress: .ingress
     case .program: .program
     }
   }
@@ -226,9 +232,11 @@ extension Scenario.ScenarioSetting {
         "\(count)"
       case .agents: "everywhere"
       case .cron(let overlap): overlap.rawValue
+      case .events: "job"
       case .volume: "local"
       case .network: "enabled"
       case .probe: "outside"
+      case .ingress: "address"
       case .program(let program): program.rawValue
       }
     return "\(key.rawValue) \(value)"

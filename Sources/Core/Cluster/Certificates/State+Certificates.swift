@@ -1,0 +1,162 @@
+import Raft
+
+// MARK: Reading
+
+extension State {
+  /// The certificate that provides a secret.
+  public func certificate(providing id: SecretID) -> CertificateState? {
+    certificates.values.first { $0.files.contains(id) }
+  }
+
+  /// Nil if the stack has none.
+  public func certificateSpecifications(ofStack stack: String) -> [CertificateSpecification]? {
+    let own = certificates.values.filter { $0.stack == stack }.map(\.specification)
+    return own.isEmpty ? nil : own
+  }
+
+  /// The current content of a secret.
+  public func content(of id: SecretID) -> SecretContent? {
+    secrets[id].flatMap { $0.content(of: $0.current) }
+  }
+
+  /// For an export; nil before the account exists.
+  public func keys(of certificate: CertificateState) -> CertificateKeys? {
+    guard let accountKey = certificate.accountKey, let thumbprint = certificate.thumbprint else { return nil }
+    var keys = CertificateKeys(accountKey: accountKey, thumbprint: thumbprint, bundle: nil)
+    let contents = certificate.files.compactMap { content(of: $0) }
+    if let leaf = certificate.leaf, contents.count == 2 {
+      keys.bundle = CertificateBundle(chain: contents[0], key: contents[1], leaf: leaf)
+    }
+    return keys
+  }
+
+  /// Whether it waits for `CertificateChange.prepare`.
+  public func needsKeys(_ certificate: CertificateState) -> Bool {
+    certificate.accountKey == nil || needsSelfSigned(certificate)
+  }
+
+  private func needsSelfSigned(_ certificate: CertificateState) -> Bool {
+    guard let leaf = certificate.leaf else { return certificate.files.contains { content(of: $0) == nil } }
+    return leaf.directory == nil && leaf.domains != certificate.specification.domains
+  }
+
+  /// Whether a task has to wait for a certificate's first, self-signed pair.
+  public func awaitsCertificate(_ template: TaskTemplate) -> Bool {
+    template.secrets?.contains { $0.version == nil && content(of: $0.id) == nil } == true
+  }
+
+  /// The services that mount its chain or key, sorted.
+  public func services(using certificate: CertificateState) -> [ServiceName] {
+    Set(certificate.files.flatMap { services(using: $0) }).sorted()
+  }
+
+  /// The tasks of a service that may run with an earlier pair. A job's next run gets the new one by itself.
+  public func tasks(of name: ServiceName, predating certificate: CertificateState) -> [Task] {
+    isJob(name) ? [] : tasks(of: name).filter { !$0.isDone && $0.id.placedAt < certificate.replacedAt }
+  }
+
+  /// The challenges that every load balancer answers.
+  public var httpChallenges: [HTTPChallenge] {
+    certificates.values.compactMap { certificate in
+      guard certificate.specification.usesHTTPChallenge, let thumbprint = certificate.thumbprint else {
+        return nil
+      }
+      return HTTPChallenge(domains: certificate.specification.domains, thumbprint: thumbprint)
+    }
+  }
+
+  /// The service that keeps the load balancers from reading HTTP on port 80.
+  public var serviceBlockingChallenges: ServiceName? {
+    services.first { _, service in
+      service.specification.template.ports.contains { port in
+        port.published == HTTPChallenge.port && port.transport == .tcp
+          && (port.mode == .host || service.specification.declaredProtocols[port.target] == .tcp)
+      }
+    }?.0
+  }
+}
+
+// MARK: Orders
+
+extension State {
+  mutating func change(certificate name: String, _ change: CertificateChange, at index: Index, time: Int64)
+    -> Outcome
+  {
+    guard var certificate = certificates[name] else {
+      return .refused(reason: "there is no certificate \(name.prefix(130)); see `tercet certificate ls`")
+    }
+    let ended = Outcome.refused(reason: "the order of certificate \(name) has ended")
+    switch change {
+    case .renew:
+      guard certificate.specification.directory != nil else {
+        return .refused(reason: "certificate \(name) has no issuer; add `directory` to it, and deploy")
+      }
+      if certificate.order == nil { certificate.isRequested = true }
+    case .prepare(let keys):
+      if let error = keys.error { return .refused(reason: "certificate \(name): \(error)") }
+      adopt(keys, for: &certificate, at: index, time: time)
+    case .begin(let node):
+      guard certificate.order == nil, certificate.specification.directory != nil, !needsKeys(certificate)
+      else { return .refused(reason: "certificate \(name) cannot be ordered now") }
+      certificate.order = CertificateState.Order(id: index, node: node)
+      (certificate.orderedMilliseconds, certificate.isRequested) = (time, false)
+    case .issue(let order, let bundle):
+      guard certificate.order?.id == order else { return ended }
+      if let error = bundle.error { return .refused(reason: "certificate \(name): \(error)") }
+      install(bundle, for: &certificate, at: index, time: time)
+      (certificate.order, certificate.resultIndex) = (nil, index)
+      certificate.forgetFailures()
+    case .fail(let id, let reason):
+      guard let order = certificate.order, order.id == id else { return ended }
+      (certificate.order, certificate.resultIndex) = (nil, index)
+      certificate.failures += 1
+      (certificate.failedNode, certificate.failure) = (order.node, String(reason.prefix(500)))
+    }
+    guard certificate != certificates[name] else { return .unchanged }
+    certificates[name] = certificate
+    return .accepted
+  }
+
+  /// Takes the parts that the certificate lacks. An issued certificate gives way only to one that lasts longer.
+  mutating func adopt(
+    _ keys: CertificateKeys, for certificate: inout CertificateState, at index: Index, time: Int64
+  ) {
+    if certificate.accountKey == nil {
+      (certificate.accountKey, certificate.thumbprint) = (keys.accountKey, keys.thumbprint)
+    }
+    guard let bundle = keys.bundle else { return }
+    let isBetter =
+      bundle.leaf.directory == nil
+      ? needsSelfSigned(certificate)
+      : bundle.leaf.notAfterMilliseconds > certificate.issued?.notAfterMilliseconds ?? 0
+    if isBetter { install(bundle, for: &certificate, at: index, time: time) }
+  }
+
+  /// The pair is exempt from `maximumSecretBytes`: a renewal must not fail for lack of room.
+  private mutating func install(
+    _ bundle: CertificateBundle, for certificate: inout CertificateState, at index: Index, time: Int64
+  ) {
+    for (id, content) in zip(certificate.files, [bundle.chain, bundle.key]) {
+      if secrets.has(id) { certificate.replacedAt = index }
+      var secret = StoredSecret(id)
+      (secret.current, secret.stack) = (bundle.leaf.serial, certificate.stack)
+      secret.updatedMilliseconds = time
+      secret.versions = [StoredSecret.Version(version: bundle.leaf.serial, content: content)]
+      secrets[id] = secret
+    }
+    certificate.leaf = bundle.leaf
+  }
+}
+
+extension CertificateState {
+  mutating func forgetFailures() { (failures, failedNode, failure) = (0, "", "") }
+
+  /// The part that a worker's load balancer needs.
+  var challengePart: CertificateState {
+    var shared = CertificateSpecification(name: specification.name, domains: [], email: "")
+    if specification.usesHTTPChallenge { (shared.domains, shared.directory) = (specification.domains, "") }
+    var result = CertificateState(shared, stack: stack)
+    result.thumbprint = thumbprint
+    return result
+  }
+}

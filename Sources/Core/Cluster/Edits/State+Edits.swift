@@ -1,0 +1,196 @@
+import Raft
+
+// MARK: Reading
+
+extension State {
+  public static let maximumCreatedNetworks = 1_000
+  /// Of the labels of one network, secret or config.
+  public static let maximumObjectLabelBytes = 16 << 10
+
+  private static let networkPrefix = "network "
+
+  /// The networks that were created by name. Any other exists while a service is on it.
+  public var createdNetworks: [String] {
+    objectLabels.keys.filter { $0.hasPrefix(Self.networkPrefix) }
+      .map { String($0.dropFirst(Self.networkPrefix.count)) }
+  }
+
+  /// Nil unless the network was created by name.
+  public func labels(ofNetwork name: String) -> [Setting]? {
+    objectLabels[Self.networkPrefix + name]?.labels
+  }
+
+  public func labels(ofSecret id: SecretID) -> [Setting] { objectLabels[id.description]?.labels ?? [] }
+
+  /// Whether a database or the purger has taken the service's name.
+  public func isReplaced(_ name: ServiceName) -> Bool { providedServices.contains { $0.name == name } }
+}
+
+// MARK: Applying
+
+extension State {
+  /// All or nothing.
+  mutating func perform(edit: Edit, at index: Index, time: Int64) -> Outcome {
+    var next = self
+    let outcome = next.attempt(edit, at: index, time: time)
+    if !outcome.isRefused { self = next }
+    return outcome
+  }
+
+  private mutating func attempt(_ edit: Edit, at index: Index, time: Int64) -> Outcome {
+    func conflict(_ object: String, _ current: UInt64?) -> Outcome? {
+      if current == edit.version { return nil }
+      if edit.version == nil { return .refused(reason: "\(object) already exists") }
+      if current == nil { return .refused(reason: "there is no \(object)") }
+      return .refused(reason: "\(Edit.outOfSequence): \(object) has changed since it was read; try again")
+    }
+    switch edit.change {
+    case .service(let service, let stack, let login, let restarts):
+      let name = ServiceName(stack: stack, service: service.name)
+      if isReplaced(name) { return .unchanged }
+      if let refusal = conflict("service \(name)", version(ofService: name)) { return refusal }
+      let outcome = deployAlone(service, as: name, login: login, at: index)
+      guard restarts, !outcome.isRefused, services[name]?.revision != index else { return outcome }
+      guard service.job != nil else { return isJob(name) ? outcome : restart(name, at: index) }
+      return isJob(name) ? change(job: name, .run, proposedAt: time, at: index) : outcome
+    case .rollBack(let name):
+      return conflict("service \(name)", version(ofService: name)) ?? rollBack(name)
+    case .removeService(let name):
+      guard services.has(name) else { return .refused(reason: "there is no service \(name)") }
+      removeService(name)
+      allocateAddresses()
+      updateMembership(ofStack: name.stack)
+      return .accepted
+    case .secret(let secret, let stack, let labels):
+      // Two deployments of one stack may both have found it missing.
+      let isRepeated = stack != nil && secrets[secret.id]?.current == secret.version
+      if !isRepeated, let refusal = conflict(secret.id.description, version(ofSecret: secret.id)) {
+        return refusal
+      }
+      return put(secret, stack: stack, labels: labels, at: index, time: time)
+    case .removeSecret(let id):
+      let stack = secrets[id]?.stack
+      let outcome = change(SecretChange.remove(id), at: index, time: time)
+      objectLabels[id.description] = nil
+      if let stack { updateMembership(ofStack: stack) }
+      return outcome
+    case .network(let name, let labels):
+      return create(network: name, labels: labels)
+    case .removeNetwork(let name):
+      let users = services.filter { $0.1.specification.template.networks(inStack: $0.0.stack).contains(name) }
+      if let user = users.first { return .refused(reason: "network \(name) is in use by service \(user.0)") }
+      guard labels(ofNetwork: name) != nil else { return .unchanged }
+      objectLabels[Self.networkPrefix + name] = nil
+      return .accepted
+    case .node(let labels, let availability):
+      if let refusal = conflict("node \(labels.node)", version(ofNode: labels.node)) { return refusal }
+      let outcome = change(labels)
+      guard let availability, !outcome.isRefused else { return outcome }
+      return setAvailability(labels.node, availability) == .unchanged ? outcome : .accepted
+    }
+  }
+
+  /// The steps of a stack's deployment, for one service. The stack's other services take part in the checks
+  /// only: deploying them too would retry their paused rollouts.
+  private mutating func deployAlone(
+    _ service: Service, as name: ServiceName, login: RegistryLogin?, at index: Index
+  ) -> Outcome {
+    let others = services.filter { $0.0.stack == name.stack && $0.0 != name }.map { $0.1.specification }
+    var draft = Stack(name: name.stack, services: others + [service])
+    draft.images = login.map { StackImages(logins: [$0]) }
+    do throws(SecretRefusal) { draft = try resolved(draft) } catch { return .refused(reason: error.reason) }
+    if network?.isActive != true { draft = draft.withUDPOnHosts }
+    guard let stack = assigningPorts(in: draft) else {
+      return .refused(reason: "too few ports from 30000 to 32767 are free; name the published ports")
+    }
+    if let reason = refusal(of: stack, isWhole: false) ?? imageRefusal(of: stack) {
+      return .refused(reason: reason)
+    }
+    let (known, logins) = (services[name], registryLogins)
+    for own in takeImages(of: stack).services where own.name == name.service {
+      deploy(own, as: name, at: index)
+    }
+    // As in Swarm, an update ends the report of an earlier rollback. Pipelines fail while they see it.
+    if case .rolledBack? = services[name]?.rollout?.phase { services.update(name) { $0.rollout = nil } }
+    if serviceBlockingChallenges == name,
+      let certificate = certificates.values.first(where: { $0.specification.usesHTTPChallenge })
+    {
+      return .refused(
+        reason: "certificate \(certificate.name) needs HTTP on port 80; publish it as an ordinary port")
+    }
+    updateMembership(ofStack: name.stack)
+    allocateAddresses()
+    if let network, network.isActive, !network.serviceAddresses.has(name) {
+      return .refused(reason: "the cluster network has no address for another service; remove unused ones")
+    }
+    return services[name] == known && registryLogins == logins ? .unchanged : .accepted
+  }
+
+  /// New content is rolled out to the services that use the secret.
+  private mutating func put(
+    _ secret: SecretDefinition, stack: String?, labels: [Setting], at index: Index, time: Int64
+  ) -> Outcome {
+    let id = secret.id
+    if let reason = Self.refusal(ofLabels: labels) { return .refused(reason: reason) }
+    if let stack, !isValidName(stack) { return .refused(reason: "\(stack) is not a valid name for a stack") }
+    let known = objectLabels[id.description]
+    // Forgets the labels of secrets that other intents have removed.
+    let present = Set(secrets.values.filter { $0.current != nil }.map { $0.id.description })
+    objectLabels.removeAll { key, _ in !key.hasPrefix(Self.networkPrefix) && !present.contains(key) }
+    objectLabels[id.description] = labels.isEmpty ? nil : ObjectLabels(labels: labels)
+    guard secrets[id]?.current != secret.version else {
+      return objectLabels[id.description] == known ? .unchanged : .accepted
+    }
+    if let stored = secrets[id], stored.current != nil, stored.stack != stack {
+      let owner = stored.stack.map { "stack \($0)" } ?? "outside any stack"
+      return .refused(
+        reason:
+          "\(id) exists with other content, from \(owner); declare it `external`, or give it another name")
+    }
+    // Only the operator API checks that a new passphrase opens the backups.
+    if let database = databases(using: id).first {
+      return .refused(reason: "\(id) is used by database \(database); change it with `tercet`")
+    }
+    secrets.update(id) { $0.stack = nil }
+    let outcome = change(SecretChange.create(secret, replaces: true), at: index, time: time)
+    secrets.update(id) { $0.stack = stack }
+    if let stack { updateMembership(ofStack: stack) }
+    return outcome
+  }
+
+  private mutating func create(network name: String, labels new: [Setting]) -> Outcome {
+    guard SecretID(.secret, name).error == nil else {
+      return .refused(
+        reason: "a network's name has 1 to 127 letters, digits, `-`, `_` or `.`, the first a letter or digit")
+    }
+    if let known = labels(ofNetwork: name) {
+      return known == new ? .unchanged : .refused(reason: "network with name \(name) already exists")
+    }
+    if let reason = Self.refusal(ofLabels: new) { return .refused(reason: reason) }
+    guard createdNetworks.count < Self.maximumCreatedNetworks else {
+      return .refused(reason: "there are \(Self.maximumCreatedNetworks) networks; remove unused ones")
+    }
+    objectLabels[Self.networkPrefix + name] = ObjectLabels(labels: new)
+    return .accepted
+  }
+
+  private static func refusal(ofLabels labels: [Setting]) -> String? {
+    var bytes = 0
+    for label in labels { bytes += label.name.utf8.count + label.value.utf8.count }
+    guard bytes > maximumObjectLabelBytes else { return nil }
+    return "the labels have \(bytes) bytes; at most \(maximumObjectLabelBytes) are allowed"
+  }
+
+  /// A stack exists from its first part to its last.
+  private mutating func updateMembership(ofStack stack: String) {
+    let hasParts =
+      services.keys.contains { $0.stack == stack } || databases.values.contains { $0.stack == stack }
+      || secrets.values.contains { $0.stack == stack } || purgers.has(stack) || ingresses.has(stack)
+      || certificateSpecifications(ofStack: stack) != nil
+    if !hasParts {
+      _ = remove(stack: stack)
+    } else if !stacks.contains(stack) {
+      stacks = (stacks + [stack]).sorted()
+    }
+  }
+}

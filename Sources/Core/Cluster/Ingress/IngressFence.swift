@@ -1,0 +1,124 @@
+public import Raft
+
+/// Decides whether a node must drop the addresses of an ingress because another may have taken them.
+///
+/// The rule is `PrimaryFence`'s, and it too runs in a guard that outlives the manager. Either of two proofs
+/// keeps the addresses: the manager renews a lease, or the guards of a majority of the managers answer and
+/// none of them knows a later holder. The holder's questions also tell the other nodes that only its manager
+/// is away.
+public struct IngressFence: Hashable, Sendable {
+  /// How often a holder asks, and `step` is called.
+  public static let interval = Duration.milliseconds(100)
+  /// Ends before the leader takes a silent node for lost.
+  private static let holderHeardWithin = Duration.milliseconds(350)
+  private static let answerWithin = Duration.seconds(1)
+
+  /// A node's knowledge of one ingress. A question lists the held ones.
+  public struct Claim: Hashable, Sendable {
+    public var stack: String
+    public var generation: UInt64
+    public var isHeld: Bool
+
+    public init(stack: String, generation: UInt64, isHeld: Bool) {
+      (self.stack, self.generation, self.isHeld) = (stack, generation, isHeld)
+    }
+  }
+
+  private struct Watch: Hashable, Sendable {
+    var claim: Claim
+    var fence: PrimaryFence
+    var isSuperseded = false
+    /// Lasts until the lease is renewed: only the log gives the addresses back.
+    var isDropped = false
+    /// The latest holder that has asked.
+    var heardGeneration: UInt64 = 0
+    var heardAt: Instant?
+  }
+
+  private var node = ""
+  private var managers: [String] = []
+  private var watches = SortedMap<String, Watch>()
+  private var answeredAt = SortedMap<String, Instant>()
+  private var renewedAt: Instant
+  private var lastStep: Instant
+  /// Silence counts from here at the earliest: the first question, or the end of a pause of this process.
+  private var askingSince: Instant
+
+  public init(at now: Instant) { (renewedAt, lastStep, askingSince) = (now, now, now) }
+
+  public mutating func adopt(_ claims: [Claim], on node: String, peers: [IngressPlan.Peer]) {
+    self.node = node
+    managers = peers.filter(\.isManager).map(\.name)
+    watches.removeAll { stack, _ in !claims.contains { $0.stack == stack } }
+    for claim in claims {
+      var watch = watches[claim.stack] ?? Watch(claim: claim, fence: PrimaryFence(at: renewedAt))
+      if watch.claim.generation != claim.generation { watch.isSuperseded = false }
+      watch.claim = claim
+      watches[claim.stack] = watch
+    }
+  }
+
+  public mutating func renew(at now: Instant) {
+    renewedAt = now
+    watches.updateAll {
+      $0.fence.renew(at: now)
+      ($0.isSuperseded, $0.isDropped) = (false, false)
+    }
+  }
+
+  /// To be sent to the other managers' guards, unless it is empty.
+  public var question: [Claim] { watches.values.filter { $0.claim.isHeld && !$0.isDropped }.map(\.claim) }
+
+  /// The answer includes other holders' recent claims, because this node's own manager may be dead.
+  public mutating func answer(_ question: [Claim], at now: Instant) -> [Claim] {
+    question.compactMap { claim -> Claim? in
+      guard var watch = watches[claim.stack] else { return nil }
+      let isRecent = watch.heardAt.map { now - $0 < Self.answerWithin } ?? false
+      if !isRecent || claim.generation >= watch.heardGeneration {
+        (watch.heardGeneration, watch.heardAt) = (claim.generation, now)
+      }
+      watches[claim.stack] = watch
+      let latest = max(watch.claim.generation, watch.heardGeneration)
+      return Claim(stack: claim.stack, generation: latest, isHeld: false)
+    }
+  }
+
+  public mutating func take(_ answer: [Claim], from manager: String, at now: Instant) {
+    answeredAt[manager] = now
+    for claim in answer {
+      watches.update(claim.stack) { if claim.generation > $0.claim.generation { $0.isSuperseded = true } }
+    }
+  }
+
+  public mutating func step(at now: Instant) {
+    if question.isEmpty || (now - lastStep) * 2 > Self.answerWithin { askingSince = now }
+    lastStep = now
+    let isCutOff = silentManagers(at: now).count * 2 >= managers.count
+    watches.updateAll { watch in
+      let isExposed = isCutOff || watch.isSuperseded
+      if watch.fence.rejectsClients(at: now, isExposed: { isExposed }) { watch.isDropped = true }
+    }
+  }
+
+  /// Whether the node may keep the stack's addresses. Those of a former holder last as long as the lease.
+  public func keeps(_ stack: String, at now: Instant) -> Bool {
+    guard let watch = watches[stack], watch.claim.isHeld else {
+      return now - renewedAt < PrimaryFence.leaseDuration
+    }
+    return !watch.isDropped
+  }
+
+  public func silentManagers(at now: Instant) -> [String] {
+    managers.filter {
+      $0 != node && now - max(answeredAt[$0] ?? askingSince, askingSince) >= Self.answerWithin
+    }
+  }
+
+  /// The stacks whose holder has just asked.
+  public func heardStacks(at now: Instant) -> [String] {
+    watches.values.filter { watch in
+      watch.heardGeneration >= watch.claim.generation
+        && watch.heardAt.map { now - $0 < Self.holderHeardWithin } == true
+    }.map(\.claim.stack)
+  }
+}

@@ -1,0 +1,60 @@
+/// One node's part in all ingresses. A plan without entries removes everything from the node.
+public struct IngressPlan: Hashable, Sendable {
+  /// The UDP port at which the nodes' guards answer each other: see `IngressFence`.
+  public static let guardPort = 7444
+
+  public enum Role: Hashable, Sendable {
+    case standby
+    case holder
+    /// It keeps the addresses for its open connections, and does not answer for them on the link.
+    case formerHolder
+  }
+
+  public struct Entry: Hashable, Sendable {
+    public var stack: String
+    public var specification: Ingress
+    public var generation: UInt64
+    public var role: Role
+    /// False while the node's state may be stale: a holder then keeps the addresses that it has, and adds
+    /// none.
+    public var mayTake: Bool
+    /// For a holder during a handover: see `IngressState.Handover`.
+    public var nextHops: [String]
+  }
+
+  public struct Peer: Hashable, Sendable {
+    public var name: String
+    public var address: String
+    public var isManager: Bool
+
+    public init(name: String, address: String, isManager: Bool) {
+      (self.name, self.address, self.isManager) = (name, address, isManager)
+    }
+  }
+
+  public var cluster: String
+  public var node: String
+  /// All nodes, this one included.
+  public var peers: [Peer]
+  public var entries: [Entry]
+
+  public init(for node: String, in state: State, mayTake: Bool) {
+    (cluster, self.node) = (state.cluster, node)
+    entries = state.ingresses.map { stack, ingress in
+      let role: Role =
+        ingress.holder == node ? .holder : ingress.handover?.node == node ? .formerHolder : .standby
+      return Entry(
+        stack: stack, specification: ingress.specification, generation: ingress.generation, role: role,
+        mayTake: mayTake && role == .holder, nextHops: role == .holder ? ingress.handover?.nextHops ?? [] : []
+      )
+    }
+    let nodes = state.ingresses.isEmpty ? [] : state.nodes.values
+    peers = nodes.filter { !state.isRemovedWorker($0.name) }.map {
+      Peer(name: $0.name, address: $0.description.address, isManager: $0.description.isManager)
+    }
+  }
+}
+
+extension ResourceID {
+  public static var ingress: Self { Self(kind: Kind("ingress", failure: .ingressFailed), name: nil) }
+}

@@ -1,0 +1,111 @@
+import Raft
+
+// MARK: Ingresses
+
+extension State {
+  /// The services of a stack that publish ports.
+  public func publishers(ofStack stack: String) -> [(name: ServiceName, ports: [Port])] {
+    services.keys.compactMap { name -> (name: ServiceName, ports: [Port])? in
+      guard name.stack == stack, services[name, { $0.specification.job == nil }] == true,
+        let ports = services[name, \.specification.template.ports], !ports.isEmpty
+      else { return nil }
+      return (name, ports)
+    }
+  }
+
+  public func publishesPorts(_ mode: Port.Mode, inStack stack: String) -> Bool {
+    publishers(ofStack: stack).contains { $0.ports.contains { $0.mode == mode } }
+  }
+
+  /// The nodes that have the programs to serve a stack's published ports.
+  public func ingressNodes(ofStack stack: String) -> [Node] {
+    let needsBalancer = publishesPorts(.balanced, inStack: stack)
+    return nodes.values.filter {
+      !isRemovedWorker($0.name)
+        && (needsBalancer ? $0.description.runsBalancer : $0.description.runsContainers)
+    }
+  }
+
+  func ingressRefusal(of stack: Stack) -> String? {
+    guard let ingress = stack.ingress else { return nil }
+    if let error = ingress.error { return "x-ingress: \(error)" }
+    guard stack.services.contains(where: { $0.job == nil && !$0.template.ports.isEmpty }) else {
+      return "x-ingress: no service of stack \(stack.name) publishes a port"
+    }
+    for address in ingress.interfaceAddresses {
+      guard let owner = owner(of: address, besides: stack.name) else { continue }
+      return "x-ingress: \(address.host) belongs to \(owner); choose an unused address"
+    }
+    return nil
+  }
+
+  private func owner(of address: InterfaceAddress, besides stack: String) -> String? {
+    for node in nodes.values where InterfaceAddress(node.description.address)?.bytes == address.bytes {
+      return "node \(node.name)"
+    }
+    if let range = network?.range, let host = IPv4(address.host), range.contains(host) {
+      return "the cluster network's range, \(range)"
+    }
+    for (other, ingress) in ingresses where other != stack {
+      if ingress.specification.interfaceAddresses.contains(where: { $0.bytes == address.bytes }) {
+        return "stack \(other)"
+      }
+    }
+    return nil
+  }
+
+  func ingressConflict(with range: Subnet) -> String? {
+    for (stack, ingress) in ingresses {
+      for address in ingress.specification.interfaceAddresses
+      where IPv4(address.host).map(range.contains) == true {
+        return "the range \(range) contains \(address.host), the ingress of stack \(stack); "
+          + "choose another with `tercet network enable --range`"
+      }
+    }
+    return nil
+  }
+
+  /// Returns whether anything changed. The holder stays when the addresses change.
+  mutating func deployIngress(of stack: Stack) -> Bool {
+    guard ingresses[stack.name]?.specification != stack.ingress else { return false }
+    let old = ingresses[stack.name]
+    ingresses[stack.name] = stack.ingress.map {
+      IngressState(specification: $0, holder: old?.holder, generation: old?.generation ?? 0)
+    }
+    return true
+  }
+
+  mutating func change(ingress stack: String, _ change: IngressChange, at index: Index) -> Outcome {
+    guard var ingress = ingresses[stack] else {
+      return .refused(reason: "stack \(stack) has no ingress; add `x-ingress` to its file")
+    }
+    switch change {
+    case .move(let node):
+      if let reason = refusal(ofHolder: node, for: stack) { return .refused(reason: reason) }
+      ingress.requestedHolder = node == ingress.holder ? nil : node
+    case .decline:
+      ingress.requestedHolder = nil
+    case .assign(let node, let generation, _, let handover):
+      guard generation == ingress.generation, node != ingress.holder, nodes.has(node) else {
+        return .refused(reason: "the ingress of \(stack) has changed meanwhile")
+      }
+      (ingress.holder, ingress.handover, ingress.requestedHolder) = (node, handover, nil)
+      // The index keeps it rising when an ingress is removed and added again.
+      ingress.generation = max(generation &+ 1, index)
+    case .endHandover(let generation):
+      if generation == ingress.generation { ingress.handover = nil }
+    }
+    guard ingress != ingresses[stack] else { return .unchanged }
+    ingresses[stack] = ingress
+    return .accepted
+  }
+
+  private func refusal(ofHolder name: String, for stack: String) -> String? {
+    guard let node = nodes[name] else { return "there is no node \(name)" }
+    guard ingressNodes(ofStack: stack).contains(node) else {
+      return "node \(name) does not serve the published ports of stack \(stack)"
+    }
+    guard node.health == .ready else { return "node \(name) is lost" }
+    return node.availability == .active ? nil : "node \(name) is drained; run `tercet activate \(name)` first"
+  }
+}

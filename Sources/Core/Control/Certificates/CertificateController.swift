@@ -1,0 +1,85 @@
+import Cluster
+import Raft
+
+extension Controllers {
+  /// Load balancers get this long to learn of a new domain: on a busy machine, two reloads take seconds.
+  static let challengeReadyAfter = Duration.seconds(10)
+  /// A rollout of a new certificate that has failed is repeated after this time.
+  static let certificateRolloutRetry = Duration.seconds(300)
+  /// A little more than the manager gives lego.
+  static let orderWithinMilliseconds: Int64 = 1_860_000
+
+  /// Begins the orders that are due, ends those whose manager is gone, and restarts services with an old pair.
+  mutating func decideCertificates(_ input: ControllerInput, _ pass: inout ControllerPass) {
+    var restarted: [ServiceName] = []
+    for (name, certificate) in input.state.certificates {
+      if let change = nextChange(of: certificate, input, &pass) { pass.propose(.certificate(name, change)) }
+      for service in input.state.services(using: certificate) where !restarted.contains(service) {
+        guard isRestartDue(of: service, for: certificate, input, &pass) else { continue }
+        restarted.append(service)
+        pass.propose(.restart(service))
+      }
+    }
+  }
+
+  private mutating func nextChange(
+    of certificate: CertificateState, _ input: ControllerInput, _ pass: inout ControllerPass
+  ) -> CertificateChange? {
+    let now = input.wallClockMilliseconds
+    guard now > 0 else { return nil }
+    if let order = certificate.order {
+      if input.state.nodes[order.node, \.health] != .ready {
+        return .fail(order: order.id, reason: "node \(order.node) was lost during the order")
+      }
+      let isOverdue = now &- certificate.orderedMilliseconds > Self.orderWithinMilliseconds
+      return isOverdue ? .fail(order: order.id, reason: "the manager reported no result") : nil
+    }
+    guard !input.state.needsKeys(certificate), certificate.nextOrderMilliseconds(at: now) == now else {
+      return nil
+    }
+    let isNew = !certificate.isAsSpecified && certificate.specification.usesHTTPChallenge
+    if isNew, certificate.failures == 0,
+      !timers.hasHeld(.certificateDue(certificate.name), for: Self.challengeReadyAfter, &pass)
+    {
+      return nil
+    }
+    return orderingNode(for: certificate, input).map { .begin(node: $0) }
+  }
+
+  /// The leader; after a failure the next manager, because the fault may lie in one machine or its uplink.
+  private func orderingNode(for certificate: CertificateState, _ input: ControllerInput) -> String? {
+    let heard = input.state.nodes.values.filter {
+      $0.description.isManager && $0.health == .ready && input.silence(of: $0.name) < settings.nodeLostAfter
+    }.map(\.name)
+    let connected = heard.filter { input.reports[$0]?.outside?.isReachable != false }
+    let names = connected.isEmpty ? heard : connected
+    let preferred =
+      certificate.failures == 0
+      ? names.first(where: { $0 == input.leader }) : names.first(where: { $0 > certificate.failedNode })
+    return preferred ?? names.first
+  }
+
+  /// An operator's rollout is left to finish, and a paused one is left to the operator.
+  private mutating func isRestartDue(
+    of name: ServiceName, for certificate: CertificateState, _ input: ControllerInput,
+    _ pass: inout ControllerPass
+  ) -> Bool {
+    guard let service = input.state.services[name] else { return false }
+    let outdated = input.state.tasks(of: name, predating: certificate)
+    guard !outdated.isEmpty else { return false }
+    // Tasks of earlier revisions are replaced anyway, when their node is back.
+    let hasCurrent = outdated.contains { $0.revision == service.revision }
+    guard let rollout = service.rollout else { return hasCurrent }
+    let wasRestart = service.template(of: rollout.from) == service.template(of: rollout.to)
+    let waiting = Condition.certificateOutdated(name)
+    switch rollout.phase {
+    case .updating, .rollingBack: return false
+    case .completed: return hasCurrent
+    case .paused: return wasRestart && timers.hasHeld(waiting, for: Self.certificateRolloutRetry, &pass)
+    case .rolledBack:
+      // A waiting `tercet deploy` has to see its rollback first.
+      let delay = wasRestart ? Self.certificateRolloutRetry : Duration.seconds(5)
+      return hasCurrent && timers.hasHeld(waiting, for: delay, &pass)
+    }
+  }
+}

@@ -1,0 +1,147 @@
+import Cluster
+import Raft
+
+/// The planned stop of one of this node's servers.
+struct StopProgress: Hashable, Sendable {
+  var stop: PlannedStop
+  /// When the phase began.
+  var since: Instant
+  var hasCheckpoint = false
+}
+
+struct StopWarning: Hashable, Sendable {
+  var message: String
+  var until: Instant
+}
+
+// A working server stops only once the nodes hold its clients' requests, or after `PlannedStop.drainWithin`.
+
+extension DatabaseReconciler {
+  private static let warnsFor = Duration.seconds(3_600)
+  /// On a node that has lost the outside, a request may wait in vain for its visitor or for a remote service.
+  private static let drainWithoutOutside = Duration.seconds(1)
+
+  /// Whether the server has to keep running for now.
+  func awaitsHolds(_ database: String) -> Bool {
+    plannedStops[database].map { $0.stop.phase != .stopping } ?? false
+  }
+
+  mutating func planStops(_ pass: Pass, _ state: State, _ desired: inout [Action]) {
+    plannedStops.removeAll { [databases] name, _ in !state.databases.has(name) || !databases.has(name) }
+    stopWarnings.removeAll { _, warning in warning.until <= pass.now }
+    guard state.holdsRequests else {
+      plannedStops = SortedMap()
+      return
+    }
+    for (name, database) in state.databases {
+      guard let seen = databases[name] else { continue }
+      var progress = self.progress(of: database, seen, at: pass.now)
+      if let current = progress { progress = advance(current, seen, pass, state) }
+      plannedStops[name] = progress
+      if progress?.stop.phase == .preparing {
+        desired.append(.database(action(.maintain(.checkpoint), of: database, state)))
+      } else if attempts.hasFailures {
+        attempts.forgetFailures(of: MaintenanceStep.checkpoint.target(of: name))
+      }
+    }
+  }
+
+  /// Begins, continues or ends the stop that the log asks for.
+  private func progress(of database: Database, _ seen: DatabaseObservation, at now: Instant) -> StopProgress?
+  {
+    let known = plannedStops[seen.database]
+    guard var due = dueStop(of: database, seen) else {
+      // A restart is announced until the server is back.
+      guard let known, known.stop.id.request != 0, known.stop.phase == .stopping, !seen.isOpen,
+        database.members.contains(node), known.stop.id.isPrimary == (database.primary == node),
+        now - known.since < PlannedStop.holdLimit
+      else { return nil }
+      return known
+    }
+    // A restart outlasts epochs.
+    if due.request != 0, let known { due.epoch = known.stop.id.epoch }
+    if known?.stop.id == due { return known }
+    due.epoch = database.epoch
+    guard !seen.isOutOfService else { return nil }
+    return StopProgress(stop: PlannedStop(id: due, phase: due.isPrimary ? .preparing : .draining), since: now)
+  }
+
+  private func dueStop(of database: Database, _ seen: DatabaseObservation) -> PlannedStop.ID? {
+    if case .switching(node, _) = database.mode {
+      return PlannedStop.ID(database: seen.database, epoch: database.epoch)
+    }
+    guard let request = database.request, request.kind == .restart, request.nodes.first == node,
+      request.id != seen.completedRequest, database.primary != nil
+    else { return nil }
+    return PlannedStop.ID(
+      database: seen.database, epoch: database.epoch, request: request.id, isPrimary: database.primary == node
+    )
+  }
+
+  private mutating func advance(
+    _ progress: StopProgress, _ seen: DatabaseObservation, _ pass: Pass, _ state: State
+  ) -> StopProgress {
+    let (id, elapsed) = (progress.stop.id, pass.now - progress.since)
+    func entering(_ phase: PlannedStop.Phase) -> StopProgress {
+      StopProgress(stop: PlannedStop(id: id, phase: phase), since: pass.now)
+    }
+    guard progress.stop.phase != .stopping else { return progress }
+    // A server that has failed meanwhile finishes no request, and its failover must not wait.
+    guard !seen.isOutOfService else { return entering(.stopping) }
+    if progress.stop.phase == .preparing {
+      return progress.hasCheckpoint || elapsed >= PlannedStop.prepareWithin ? entering(.draining) : progress
+    }
+    // Nodes that are silent are not waited for.
+    var reports = pass.others.map { ($0.description.name, $0.holds, $0.outside) }
+    reports.append((node, pass.facts.holds, pass.facts.outside))
+    var obstacles: [String] = []
+    var services: Set<ServiceName> = []
+    for (name, report, outside) in reports where state.nodes[name, \.description.runsBalancer] == true {
+      let hold = report.hold(for: id)
+      services.formUnion(hold?.services ?? [])
+      if outside?.isReachable == false, elapsed >= Self.drainWithoutOutside { continue }
+      switch hold?.running {
+      case 0?: break
+      case let count?: obstacles.append("\(count) still ran on \(name)")
+      case nil: obstacles.append("\(name) did not confirm the hold")
+      }
+    }
+    // The leader is about to abandon a switchover to a silent node.
+    if case .switching(_, let target)? = state.databases[id.database, \.mode],
+      !reports.contains(where: { $0.0 == target })
+    {
+      obstacles.append("\(target) does not report")
+    }
+    guard obstacles.isEmpty || elapsed >= PlannedStop.drainWithin else { return progress }
+    let names = services.sorted().map(\.description).joined(separator: ", ")
+    let operation = id.request == 0 ? "switchover" : "restart"
+    if obstacles.isEmpty {
+      if id.isPrimary { stopWarnings[id.database] = nil }
+      if !services.isEmpty {
+        let reason =
+          "database \(id.database): requests to \(names) are held for the \(operation); "
+          + "the running ones finished within \(elapsed.milliseconds) ms"
+        events.append(ClusterEvent(.requestsHeld, .database(id.database), reason: reason))
+      }
+    } else {
+      let message =
+        "the \(operation) stopped waiting for requests\(names.isEmpty ? "" : " to \(names)") after "
+        + "\(PlannedStop.drainWithin.milliseconds / 1_000) s, so some may have failed: "
+        + obstacles.joined(separator: ", ")
+      stopWarnings[id.database] = StopWarning(message: message, until: pass.now + Self.warnsFor)
+      events.append(
+        ClusterEvent(.holdTimedOut, .database(id.database), reason: "database \(id.database): \(message)"))
+    }
+    return entering(.stopping)
+  }
+}
+
+extension DatabaseObservation {
+  /// Whether clients can work with the server.
+  var isOpen: Bool { !isOutOfService && server != .busy }
+
+  /// A busy server may only be slow to answer its manager.
+  fileprivate var isOutOfService: Bool {
+    server == .stopped || isStopping || isFenced || (health != .healthy && health != .overloaded)
+  }
+}

@@ -1,0 +1,175 @@
+import Cluster
+import Raft
+
+/// Decides which requests this node's load balancer holds for the stops that nodes announce, and for how
+/// long.
+struct RequestHolds: Sendable {
+  private struct Hold: Hashable, Sendable {
+    var stop: PlannedStop
+    let announcer: String
+    let since: Instant
+    /// When the stop was last announced, or the log last showed its switchover under way.
+    var confirmedAt: Instant
+    /// The services whose tasks on this node use the database.
+    var users: Set<ServiceName> = []
+  }
+
+  /// A hold outlasts its announcement by this much at most. It covers the failover after an announcer's
+  /// death.
+  private static let grace = Duration.seconds(3)
+
+  private let node: String
+  /// By database.
+  private var holds = SortedMap<String, Hold>()
+  private var observation: HoldObservation?
+  /// Nil while nothing is held.
+  private(set) var plan: HoldPlan?
+  private(set) var report = HoldReport()
+
+  init(node: String) { self.node = node }
+
+  /// Returns whether anything changed.
+  mutating func take(_ seen: HoldObservation) -> Bool {
+    defer { observation = seen }
+    return observation != seen
+  }
+
+  /// - Parameter stops: those of this node's own servers.
+  /// - Parameter balancing: the configuration in force; nil while the load balancer does not answer.
+  mutating func update(_ pass: Pass, _ state: State, stops: [PlannedStop], balancing: Balancing?) {
+    report.stops = stops
+    guard state.nodes[node, \.description.runsBalancer] == true,
+      !holds.isEmpty || !stops.isEmpty || pass.others.contains(where: { !$0.holds.stops.isEmpty })
+    else { return }
+    for other in pass.others { follow(other.holds.stops, of: other.description.name, state, at: pass.now) }
+    follow(stops, of: node, state, at: pass.now)
+    for (name, hold) in holds {
+      if hold.stop.id.request == 0, state.databases[name]?.isBetweenPrimaries == true {
+        holds.update(name) { $0.confirmedAt = pass.now }
+      } else if pass.now - hold.confirmedAt >= Self.grace || isOver(hold, pass, state, balancing) {
+        holds[name] = nil
+      }
+    }
+    makePlan(pass, state, balancing)
+  }
+
+  private mutating func follow(_ stops: [PlannedStop], of announcer: String, _ state: State, at now: Instant)
+  {
+    for stop in stops where stop.phase != .preparing {
+      let name = stop.id.database
+      // The announcement may be older than the state.
+      guard let database = state.databases[name], !database.hasCompleted(switchover: stop.id) else {
+        continue
+      }
+      if holds[name]?.stop.id == stop.id {
+        holds.update(name) { ($0.stop, $0.confirmedAt) = (stop, now) }
+      } else {
+        holds[name] = Hold(stop: stop, announcer: announcer, since: now, confirmedAt: now)
+      }
+    }
+  }
+
+  /// Whether released requests would find the database open.
+  private func isOver(_ hold: Hold, _ pass: Pass, _ state: State, _ balancing: Balancing?) -> Bool {
+    let id = hold.stop.id
+    guard let database = state.databases[id.database] else { return true }
+    func reportOf(_ name: String) -> Report? { pass.others.first { $0.description.name == name } }
+    guard id.request == 0 else {
+      let stops = hold.announcer == node ? report.stops : reportOf(hold.announcer)?.holds.stops
+      return stops?.contains { $0.id == id } == false
+    }
+    guard database.hasCompleted(switchover: id), let primary = database.primary else { return false }
+    // The change of the route also closes the idle connections to the old primary.
+    if let route = route(of: database, state, balancing), route.epoch <= id.epoch || route.primary != primary
+    {
+      return false
+    }
+    let servers = primary == node ? pass.facts.databases : reportOf(primary)?.databases
+    return servers?.contains { $0.database == id.database && $0.isOpen } ?? true
+  }
+
+  private mutating func makePlan(_ pass: Pass, _ state: State, _ balancing: Balancing?) {
+    var next = HoldPlan()
+    var routes: [[String]] = []
+    var exempt: Set<IPv4> = []
+    let attachments = state.network?.attachments.values ?? []
+    let local = attachments.filter { $0.node == node }
+    report.holds = []
+    for (name, hold) in holds where pass.now - hold.since < PlannedStop.holdLimit {
+      let id = hold.stop.id
+      let database = state.databases[name].flatMap { route(of: $0, state, balancing) }?.name
+      // Addresses are reused, so an observation for an earlier stop says nothing.
+      let isRecent = observation?.plan.stops.contains { $0.id == id } == true
+      let clients = (isRecent ? observation?.clients ?? [] : []).filter {
+        $0.database == database && (id.isPrimary || $0.usesReplica)
+      }
+      var users = hold.users
+      for task in local {
+        let isLabelled = id.isPrimary && state.holdLabel(of: task.service) == true
+        if isLabelled || clients.contains(where: { $0.address == task.address }) {
+          users.insert(task.service)
+        }
+      }
+      users = users.filter { state.holdLabel(of: $0) != false }
+      holds.update(name) { $0.users = users }
+      // A request may enter on a node that has no task of its service.
+      let held = users.union(pass.others.flatMap { $0.holds.hold(for: id)?.services ?? [] })
+      next.stops.append(hold.stop)
+      if let database { next.databases.append(database) }
+      routes.append(held.flatMap { routeNames(of: $0, state, balancing) })
+      if hold.stop.phase == .draining {
+        exempt.formUnion(attachments.filter { held.contains($0.service) }.map(\.address))
+      }
+      report.holds.append(HoldReport.Hold(stop: id, services: users.sorted(), running: nil))
+    }
+    (next.routes, next.exempt) = (Set(routes.joined()).sorted(), exempt.sorted())
+    plan = next.stops.isEmpty ? nil : next
+    for (place, names) in routes.enumerated() {
+      if pass.facts.isBalancerDown {
+        report.holds[place].running = 0
+      } else if let observation, observation.plan == next {
+        report.holds[place].running = names.reduce(0) { $0 + (observation.running[$1] ?? 0) }
+      }
+    }
+  }
+
+  private func route(
+    of database: Database, _ state: State, _ balancing: Balancing?
+  ) -> ServiceRouting.DatabaseRoute? {
+    guard let service = database.specification.service,
+      let address = state.network?.serviceAddresses[ServiceName(stack: database.stack, service: service.name)]
+    else { return nil }
+    return balancing?.routing?.databases.first { $0.address == address.description }
+  }
+
+  /// The service's address and its published ports.
+  private func routeNames(of service: ServiceName, _ state: State, _ balancing: Balancing?) -> [String] {
+    guard let balancing else { return [] }
+    let address = state.network?.serviceAddresses[service]?.description
+    let ports = (state.services[service, \.specification.template.ports] ?? [])
+      .filter(\.isProxied).map(\.published)
+    return (balancing.routing?.services ?? []).filter { $0.address == address }.map(\.name)
+      + balancing.frontends.filter { ports.contains($0.port) }.map(\.name)
+  }
+}
+
+extension Database {
+  fileprivate var isBetweenPrimaries: Bool {
+    switch mode {
+    case .stopped, .promoting: true
+    default: false
+    }
+  }
+
+  /// Whether the switchover has led to a primary: the new one, or the old one if it was abandoned.
+  fileprivate func hasCompleted(switchover id: PlannedStop.ID) -> Bool {
+    id.request == 0 && epoch > id.epoch && primary != nil
+  }
+}
+
+extension State {
+  /// The value of `tercet.hold`; nil if the service has none.
+  fileprivate func holdLabel(of service: ServiceName) -> Bool? {
+    services[service, \.specification.labels]?[ServiceLabel.hold.rawValue].flatMap { Bool($0) }
+  }
+}

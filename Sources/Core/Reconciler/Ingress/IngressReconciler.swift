@@ -1,0 +1,103 @@
+import Cluster
+import Raft
+
+/// Gives the node the addresses that the log assigns to it, and removes the others.
+struct IngressReconciler: Sendable {
+  let node: String
+  var attempts = Attempts()
+  /// The last plan that the driver carried out.
+  private var applied: IngressPlan?
+  private var appliedAt = Instant.origin
+  private var needsRepair = false
+  private var observed = IngressObservation()
+  /// In the last pass, the state could not be stale from an absence.
+  private var isSettled = false
+  /// See `IngressReport.lacksPrimary`.
+  private var stacksWithoutPrimary: [String] = []
+  /// When a pass is due that no input would cause.
+  private(set) var nextPass = Instant.never
+  /// Managers that are heard while their guards do not answer, with when that began.
+  private var silentSince = SortedMap<String, Instant>()
+  private(set) var problems: [Problem] = []
+  private let anchor = Anchor()
+
+  private static let retryAfter = Duration.milliseconds(200)
+  private static let guardTimeout = Duration.seconds(6)
+
+  init(node: String) { self.node = node }
+
+  private mutating func diagnose(_ pass: Pass) {
+    var silent = SortedMap<String, Instant>()
+    for name in observed.silentManagers where pass.others.contains(where: { $0.description.name == name }) {
+      silent[name] = silentSince[name] ?? pass.now
+    }
+    silentSince = silent
+    let blocked = silent.filter { pass.now - $1 >= Self.guardTimeout }.map(\.0)
+    let message =
+      "ingress: no answer from tercet-guard on \(blocked.joined(separator: ", ")), so the address may not "
+      + "outlast a restart of tercetd; allow UDP port \(IngressPlan.guardPort) between the nodes"
+    problems = blocked.isEmpty ? [] : [Problem(.ingressUnguarded, message)]
+  }
+}
+
+extension IngressReconciler: ResourceReconciler {
+  mutating func take(_ observation: Observation, at now: Instant) -> Bool {
+    guard case .ingress(let seen) = observation, seen != observed else { return false }
+    observed = seen
+    return true
+  }
+
+  mutating func plan(_ pass: Pass, _ state: State, _ desired: inout [Action]) {
+    (isSettled, nextPass) = (!pass.mayBeStale, .never)
+    diagnose(pass)
+    // Without ingresses, the driver reports the addresses that an earlier process has left.
+    let hasRemains = needsRepair || applied?.entries.isEmpty == false || !observed.reports.isEmpty
+    guard !state.ingresses.isEmpty || hasRemains else { return }
+    stacksWithoutPrimary = state.databases.values.filter { database in
+      guard let primary = database.primary, primary != node else { return false }
+      return state.nodes[primary, \.health] == .ready
+        && !pass.others.contains { $0.description.name == primary }
+    }.map(\.stack)
+    let plan = IngressPlan(for: node, in: state, mayTake: isSettled)
+    let missing = observed.reports.filter { seen in
+      !seen.isHeld && plan.entries.contains { $0.stack == seen.stack && $0.mayTake }
+    }
+    let delay = missing.allSatisfy { $0.obstacle != nil } ? Self.retryAfter * 5 : Self.retryAfter
+    if plan != applied || needsRepair || (!missing.isEmpty && pass.now - appliedAt >= delay) {
+      desired.append(.ingress(plan))
+    }
+    if !isSettled || !missing.isEmpty { nextPass = pass.now + Self.retryAfter }
+  }
+
+  mutating func didEnd(_ action: Action, _ result: ActionResult, at now: Instant) {
+    guard case .ingress(let plan) = action else {
+      preconditionFailure("the ingress reconciler started another resource's action")
+    }
+    appliedAt = now
+    switch result {
+    case .done, .replaced: (applied, needsRepair) = (plan, false)
+    case .partial, .refused, .failed: needsRepair = true
+    }
+  }
+
+  func fill(_ report: inout Report, _ state: State, _ facts: LocalFacts) {
+    report.ingresses = observed.reports.filter { state.ingresses.has($0.stack) }.map { seen in
+      var seen = seen
+      seen.isSettled = isSettled
+      seen.lacksPrimary = isSettled && stacksWithoutPrimary.contains(seen.stack)
+      if facts.isBalancerDown, state.publishesPorts(.balanced, inStack: seen.stack) {
+        seen.obstacle = "HAProxy does not answer"
+      }
+      return seen
+    }
+  }
+}
+
+extension State {
+  /// Lets a published port listen on its stack's ingress addresses, which every node must be ready for.
+  func addIngress(ofStack stack: String, to frontend: inout Balancing.Frontend, on node: String) {
+    guard let ingress = ingresses[stack] else { return }
+    frontend.ingressAddresses = ingress.specification.interfaceAddresses.map(\.host)
+    frontend.isLeavingIngress = ingress.handover?.node == node
+  }
+}

@@ -1,0 +1,27 @@
+import Cluster
+
+extension [Balancing.Frontend] {
+  /// With the HTTP challenges on port 80, which is opened for them if no service publishes it.
+  func answeringChallenges(of state: State) -> [Balancing.Frontend] {
+    let challenges = state.httpChallenges
+    guard !challenges.isEmpty, state.serviceBlockingChallenges == nil else { return self }
+    var frontends = self
+    if !contains(where: { $0.port == HTTPChallenge.port }) {
+      var own = Balancing.Frontend(
+        name: Balancing.Frontend.challengesOnly, port: HTTPChallenge.port, servers: [])
+      own.applicationProtocol = .http
+      frontends.append(own)
+    }
+    for place in frontends.indices where frontends[place].port == HTTPChallenge.port {
+      frontends[place].challenges = challenges
+      // The domains may lead to the ingress of a stack that does not publish the port.
+      for certificate in state.certificates.values where certificate.specification.usesHTTPChallenge {
+        for host in state.ingresses[certificate.stack]?.specification.interfaceAddresses.map(\.host) ?? []
+        where !frontends[place].ingressAddresses.contains(host) {
+          frontends[place].ingressAddresses.append(host)
+        }
+      }
+    }
+    return frontends
+  }
+}

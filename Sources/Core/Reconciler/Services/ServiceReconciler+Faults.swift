@@ -1,0 +1,42 @@
+import Cluster
+import Raft
+
+// MARK: Faults of the node
+
+/// A pull or a launch that failed for a reason that another node may not have, such as a full disk.
+struct NodeFault: Hashable, Sendable {
+  var message: String
+  var until: Instant
+}
+
+extension ServiceReconciler {
+  /// A node that is avoided gets no task that could show its recovery, so it is tried again after this time.
+  private static let faultsLast = Duration.seconds(120)
+
+  var problems: [Problem] {
+    guard let latest = faults.values.max(by: { $0.until < $1.until }) else { return [] }
+    return [Problem(.nodeFailing, "it cannot start tasks, so other nodes are preferred: \(latest.message)")]
+  }
+
+  mutating func noteFault(of action: Action, _ result: ActionResult, at now: Instant) {
+    switch (action, result) {
+    case (.runTask(let launch), .refused(let message)):
+      faults[launch.template.imageKey] = NodeFault(message: message, until: now + Self.faultsLast)
+    case (.fetchImage(let image), .refused(let message)):
+      faults[image.key] = NodeFault(message: message, until: now + Self.faultsLast)
+    case (.runTask(let launch), .done):
+      faults[launch.template.imageKey] = nil
+    // Finding an image that was there all along shows nothing.
+    case (.fetchImage(let image), .done) where fetched[image.key]?.isThere == false:
+      faults[image.key] = nil
+    default:
+      break
+    }
+  }
+
+  mutating func forgetFaults(_ state: State, at now: Instant) {
+    guard !faults.isEmpty else { return }
+    let current = state.services.values.map(\.specification.template.imageKey)
+    faults.removeAll { image, fault in fault.until <= now || !current.contains(image) }
+  }
+}

@@ -1,0 +1,63 @@
+public import WireFormat
+
+/// `x-ingress`: one node at a time receives the stack's visitors.
+public struct Ingress: Hashable, Codable, Sendable {
+  public static let maximumAddresses = 16
+
+  /// As `InterfaceAddress` writes them. Empty if only a job follows the holder.
+  public var addresses: [String]
+  /// Nil for the interface through which each node reaches the address's network.
+  public var interface: String?
+
+  public init(addresses: [String] = [], interface: String? = nil) {
+    self.addresses = addresses
+    self.interface = interface
+  }
+
+  public var interfaceAddresses: [InterfaceAddress] { addresses.compactMap { InterfaceAddress($0) } }
+
+  /// Describes the first invalid value; nil if there is none.
+  public var error: String? {
+    guard addresses.count <= Self.maximumAddresses else {
+      return "it has more than \(Self.maximumAddresses) addresses"
+    }
+    var seen: [[UInt8]] = []
+    for text in addresses {
+      guard let address = InterfaceAddress(text) else { return "`\(text.prefix(60))` is not an IP address" }
+      guard address.isRoutableHost else { return "\(address) is not an address that visitors can reach" }
+      guard address.prefixLength >= 8 else { return "the prefix of \(address) is shorter than 8 bits" }
+      guard !seen.contains(address.bytes) else { return "\(address.host) appears twice" }
+      seen.append(address.bytes)
+    }
+    guard let interface else { return nil }
+    guard Self.isValid(interface: interface) else {
+      return "`\(interface.prefix(60))` is not an interface's name"
+    }
+    return addresses.isEmpty ? "an interface needs an address" : nil
+  }
+
+  /// Linux allows 15 bytes. Other characters than these would need quoting.
+  private static func isValid(interface name: String) -> Bool {
+    let letters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789".utf8
+    return name.utf8.count <= 15 && name.utf8.first.map { letters.contains($0) } == true
+      && name.utf8.allSatisfy { letters.contains($0) || "._-".utf8.contains($0) }
+  }
+}
+
+extension Ingress: WireCodable {
+  public func encode(into writer: inout WireWriter) {
+    writer.repeated(1, addresses)
+    writer.optional(2, interface)
+  }
+
+  public init(from reader: inout WireReader) throws(WireError) {
+    self.init()
+    while let field = try reader.next() {
+      switch field {
+      case 1: addresses.append(try reader.string())
+      case 2: interface = try reader.string()
+      default: throw reader.unknown(field)
+      }
+    }
+  }
+}

@@ -1,0 +1,113 @@
+package import Cluster
+internal import Foundation
+internal import Raft
+internal import Synchronization
+
+// MARK: Keeping the result and the output of ended tasks
+
+extension DockerEngine {
+  /// The last ended tasks of each slot, the oldest first.
+  package func endedTasks() async -> [TaskRecord] {
+    await archive?.records.values.sorted { $0.task < $1.task } ?? []
+  }
+
+  /// As in Swarm, a service's history is removed with it.
+  package func forgetEndedTasks(besides services: [ServiceName]) async {
+    await archive?.removeRecords(besides: Set(services))
+  }
+
+  /// Records an exit as soon as it is seen, because a prune may remove the container before Tercet does.
+  func archiveExit(of details: ContainerDetails, _ condition: ContainerObservation.Condition) async {
+    guard let archive, await !archive.stopping.contains(details.id),
+      let record = record(of: details, condition, beforeStop: nil)
+    else { return }
+    await archive.add(record)
+    await archive.markEnded(record, container: details.id)
+    // The task's replacement does not wait for the copy.
+    _Concurrency.Task { await self.archiveLog(of: details, task: record.task) }
+  }
+
+  /// Records a container that is about to be removed. A failure here must not keep it.
+  ///
+  /// - Parameter beforeStop: its state before Tercet stopped it; nil if it had ended by itself.
+  func archiveEnd(of container: String, beforeStop: ContainerDetails?) async {
+    guard let archive else { return }
+    if let details = try? await details(of: container), let condition = try? await condition(details),
+      let record = record(of: details, condition, beforeStop: beforeStop)
+    {
+      await archive.add(record)
+      await archiveLog(of: details, task: record.task)
+    }
+    await archive.endStop(of: container)
+  }
+
+  func archiveFailure(of launch: TaskLaunch, _ message: String) async {
+    var record = TaskRecord(launch.task, image: launch.template.image)
+    (record.message, record.endedMilliseconds) = (message, Self.wallClockMilliseconds)
+    await archive?.add(record)
+  }
+
+  private static var wallClockMilliseconds: Int64 { Int64(Date().timeIntervalSince1970 * 1_000) }
+
+  /// Nil unless the container has exited.
+  private func record(
+    of details: ContainerDetails, _ condition: ContainerObservation.Condition, beforeStop: ContainerDetails?
+  ) -> TaskRecord? {
+    guard case .exited(let code, let isOutOfMemory, let message) = condition, var record = TaskRecord(details)
+    else { return nil }
+    (record.exitCode, record.isOutOfMemory) = (code, isOutOfMemory)
+    record.endedMilliseconds =
+      details.state.finishedAt.flatMap { Timestamp.milliseconds($0) } ?? Self.wallClockMilliseconds
+    // The engine calls every exited container unhealthy, and checks go on while it stops.
+    let health = (beforeStop ?? details).state.health
+    if beforeStop != nil, health?.status == "unhealthy" {
+      record.message = isOutOfMemory ? "its health check failed, out of memory" : "its health check failed"
+    } else if beforeStop != nil {
+      record.outcome = .stopped
+    } else if code == 0, !isOutOfMemory {
+      record.outcome = .completed
+    } else {
+      record.message = message
+    }
+    if record.outcome != .completed, let check = health?.checks?.last, let result = check.exitCode,
+      result != 0
+    {
+      let lines = (check.output ?? "").split(whereSeparator: \.isNewline).map(String.init)
+      let output = masked(lines.joined(separator: " | "), of: details) ?? ""
+      record.healthCheck = output.isEmpty ? "exit code \(result)" : output
+    }
+    return record
+  }
+
+  private func archiveLog(of details: ContainerDetails, task: TaskID) async {
+    guard let archive else { return }
+    try? await flights.run("log \(details.id)") { [self] in
+      guard await archive.lacksLog(of: task) else { return }
+      let tail = LogTail()
+      // Some log drivers cannot be read; the record stays without lines.
+      try? await withDeadline(.seconds(10), what: "read the container's log") {
+        try await self.read(details, LogSpan(tail: TaskArchive.maximumLines)) { tail.append($0) }
+      }
+      await archive.store(tail.lines, of: task)
+    }
+  }
+}
+
+/// The last lines that fit into `TaskArchive.maximumLogBytes`. The lock guards them.
+private final class LogTail: Sendable {
+  private let kept = Mutex((lines: ArraySlice<LogLines.Line>(), bytes: 0))
+
+  var lines: [LogLines.Line] { kept.withLock { Array($0.lines) } }
+
+  func append(_ line: LogLines.Line) {
+    // The time and the stream take 28 bytes.
+    func size(_ line: LogLines.Line) -> Int { line.text.utf8.count + 28 }
+    kept.withLock { kept in
+      kept.lines.append(line)
+      kept.bytes += size(line)
+      while kept.bytes > TaskArchive.maximumLogBytes, let first = kept.lines.popFirst() {
+        kept.bytes -= size(first)
+      }
+    }
+  }
+}

@@ -1,0 +1,18 @@
+import Cluster
+
+extension Rendering {
+  /// Answers ACME's HTTP challenges. Other hosts pass, so that a service's own ACME client keeps working.
+  @Lines func challenges(_ frontend: Balancing.Frontend) -> [String] {
+    if !frontend.challenges.isEmpty {
+      // Strict, because the token is reflected.
+      #"acl challenge path_reg '^/\.well-known/acme-challenge/[A-Za-z0-9_-]{1,128}\z'"#
+      "http-request set-var(txn.challenge) path,field(-1,/) if challenge"
+    }
+    for (number, challenge) in frontend.challenges.enumerated() {
+      for domain in challenge.domains { "acl challenge_\(number) req.hdr(host),field(1,:) -i \(domain)" }
+      "http-request return status 200 content-type text/plain hdr cache-control no-store "
+        + "lf-string '%[var(txn.challenge)].\(challenge.thumbprint)' if challenge challenge_\(number)"
+    }
+    if frontend.name == Balancing.Frontend.challengesOnly { "http-request return status 404" }
+  }
+}

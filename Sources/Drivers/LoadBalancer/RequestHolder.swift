@@ -1,0 +1,125 @@
+public import Cluster
+import Foundation
+import Logging
+import Raft
+import Synchronization
+
+/// Keeps a `HoldPlan` in force in HAProxy, and observes the requests that still run.
+///
+/// HAProxy knows only a deadline, which this renews. So a hold ends by itself when the manager dies or
+/// freezes.
+public final class RequestHolder: Sendable {
+  private struct Desired {
+    var plan: HoldPlan
+    var since = ContinuousClock.now
+  }
+
+  private let worker: Worker
+  private let master: Master
+  private let logger: Logger
+  /// Written by the manager's loop, and read by `run` and for reloads.
+  private let desired = Mutex<Desired?>(nil)
+  private let changes: AsyncStream<Void>
+  private let didChange: AsyncStream<Void>.Continuation
+
+  init(worker: Worker, master: Master, logger: Logger) {
+    self.worker = worker
+    self.master = master
+    self.logger = logger
+    (changes, didChange) = AsyncStream<Void>.makeStream(bufferingPolicy: .bufferingNewest(1))
+  }
+
+  /// Returns at once; nil releases all requests.
+  public func hold(_ plan: HoldPlan?) {
+    let isNew = desired.withLock { desired in
+      guard desired?.plan != plan else { return false }
+      desired = plan.map { Desired(plan: $0) }
+      return true
+    }
+    if isNew { didChange.yield() }
+  }
+
+  /// Carries out the plans until cancelled. Call it once.
+  public func run(_ report: @Sendable (HoldObservation) -> Void) async {
+    for await _ in changes {
+      var applied: (plan: HoldPlan, version: Int)?
+      var last: HoldObservation?
+      var hasFailed = false
+      while let plan, !_Concurrency.Task.isCancelled {
+        do throws(LoadBalancerError) {
+          // A new worker has version 0.
+          let version = try await worker.variable(HoldSettings.versionVariable)
+          if applied?.plan == plan, applied?.version == version {
+            try await worker.setVariable(HoldSettings.untilVariable, to: HoldSettings(plan).until)
+          } else {
+            applied = (plan, try await apply(HoldSettings(plan)))
+          }
+          if plan.isDraining {
+            let seen = try await observe(plan)
+            if seen != last { report(seen) }
+            last = seen
+          }
+        } catch {
+          if !hasFailed { logger.warning("requests cannot be held", metadata: ["reason": "\(error)"]) }
+          hasFailed = true
+        }
+        // A new plan ends the pause.
+        let next = ContinuousClock.now + .milliseconds(plan.isDraining ? 50 : 250)
+        while self.plan == plan, ContinuousClock.now < next, !_Concurrency.Task.isCancelled {
+          await pause(milliseconds: 10)
+        }
+      }
+      // If this fails, the hold expires.
+      _ = try? await apply(HoldSettings())
+    }
+  }
+
+  /// The settings with which a new worker starts.
+  var settings: HoldSettings { plan.map { HoldSettings($0) } ?? HoldSettings() }
+
+  /// The limit also applies if the manager's loop no longer decides.
+  private var plan: HoldPlan? {
+    let limit = Swift.Duration.milliseconds(PlannedStop.holdLimit.milliseconds)
+    return desired.withLock { $0.flatMap { ContinuousClock.now - $0.since < limit ? $0.plan : nil } }
+  }
+
+  /// Returns the new version, which sends every held request back to the router.
+  private func apply(_ settings: HoldSettings) async throws(LoadBalancerError) -> Int {
+    try await worker.replaceList(HoldSettings.exemptList, with: settings.exempt)
+    try await worker.replaceList(HoldSettings.routesList, with: settings.routes)
+    try await worker.setVariable(HoldSettings.untilVariable, to: settings.until)
+    let version = (try await worker.variable(HoldSettings.versionVariable) ?? 0) + 1
+    try await worker.setVariable(HoldSettings.versionVariable, to: version)
+    // Replaced workers pass their held requests to the current one. Failing that, their deadline does.
+    for old in (try? await master.oldWorkers()) ?? [] {
+      _ = try? await old.worker.setVariable(HoldSettings.untilVariable, to: HoldSettings().until)
+    }
+    return version
+  }
+
+  private func observe(_ plan: HoldPlan) async throws(LoadBalancerError) -> HoldObservation {
+    var seen = HoldObservation(plan: plan, clients: [], running: SortedMap())
+    try await worker.addTraffic(to: &seen)
+    for old in try await master.oldWorkers() {
+      do throws(LoadBalancerError) {
+        try await old.worker.addTraffic(to: &seen)
+      } catch {
+        // It may have exited meanwhile. Otherwise its requests must not count as finished.
+        if try await master.oldWorkers().contains(where: { $0.worker.process == old.worker.process }) {
+          throw error
+        }
+      }
+    }
+    return seen
+  }
+}
+
+extension HoldSettings {
+  /// With a full lease from now.
+  fileprivate init(_ plan: HoldPlan) {
+    self.init(
+      until: Int(Date().timeIntervalSince1970 * 1_000) + HoldPlan.lease.milliseconds,
+      routes: plan.routes.flatMap { ["\(Route.Kind.service):\($0)", "\(Route.Kind.port):\($0)"] },
+      exempt: plan.exempt.map(\.description))
+  }
+}

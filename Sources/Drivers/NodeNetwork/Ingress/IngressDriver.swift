@@ -1,0 +1,256 @@
+public import Cluster
+import Foundation
+import Glibc
+public import Logging
+import Subprocess
+import Support
+import Synchronization
+import SystemPackage
+
+/// Configures and announces the node's ingress addresses. They stay when this process ends; `IngressGuard`
+/// watches over them then. The reconciler sends one plan at a time.
+public actor IngressDriver {
+  private typealias Binding = IngressRecord.Binding
+
+  /// A node that has failed to configure an address is not offered it again for this long.
+  private static let failureLasts = Swift.Duration.seconds(60)
+  /// Until then the former holder may still answer for the address.
+  private static let burstLasts = Swift.Duration.seconds(4)
+  /// Above the metric of any route of the host's own.
+  private static let routeMetric = 7_444
+
+  private let directory: String
+  private let guardProgram: String?
+  private let logger: Logger
+  private nonisolated let renewedAt = Mutex<ContinuousClock.Instant?>(nil)
+  private var record: IngressRecord
+  private var applied: IngressPlan?
+  /// Nil while the loaded rules are not known.
+  private var rules: HandoverRules?
+  private var failures: [String: (message: String, at: ContinuousClock.Instant)] = [:]
+  /// Odd during a change, so that an inspection can tell whether one has overlapped it.
+  private var changes = 0
+  private var reports: [IngressReport] = []
+  private var announcer = Announcer()
+  private var burstEnd = ContinuousClock.now
+  private var nextAnnouncement = ContinuousClock.now
+  private var nextInspection = ContinuousClock.now
+  private var nextGuardStart = ContinuousClock.now
+
+  /// - Parameter guardProgram: calls `IngressGuard.run` when it is started with `IngressGuard.command`.
+  public init(directory: String = "/run/tercet/ingress", guardProgram: String?, logger: Logger) {
+    self.directory = directory
+    self.guardProgram = guardProgram
+    self.logger = logger
+    record = IngressRecord(in: directory)
+  }
+
+  /// It does not block.
+  public nonisolated func renewLease() {
+    _ = GuardProcess.renewLease(in: directory)
+    renewedAt.withLock { $0 = .now }
+  }
+
+  private var hasLease: Bool {
+    guard let last = renewedAt.withLock({ $0 }) else { return false }
+    return ContinuousClock.now - last < .milliseconds(750)
+  }
+
+  // MARK: Changes
+
+  public func perform(_ plan: IngressPlan) async -> ActionResult {
+    changes += 1
+    defer { (changes, nextInspection) = (changes + 1, .now) }
+    do throws(NetworkError) {
+      let notice = try await apply(plan)
+      return notice.map { ActionResult.replaced($0) } ?? .done
+    } catch {
+      // Unlike a failure, this does not delay another plan, which may have to remove an address.
+      return .partial(error.description)
+    }
+  }
+
+  /// Returns a notice if connections cannot be handed over.
+  private func apply(_ plan: IngressPlan) async throws(NetworkError) -> String? {
+    var plan = plan
+    // A worker may report any text.
+    for place in plan.peers.indices {
+      plan.peers[place].address = InterfaceAddress(plan.peers[place].address)?.host ?? "unknown"
+    }
+    let (old, host) = (record, try HostInterfaces.read())
+    let layout = IngressLayout(plan, on: host, after: old, hasLease: hasLease)
+    var new = layout.record
+    new.tables = layout.rules.families
+    new.claims = plan.entries.map { entry in
+      let own = new.addresses.filter { $0.stack == entry.stack && $0.device != HostInterfaces.loopback }
+      return IngressFence.Claim(
+        stack: entry.stack, generation: entry.generation,
+        isHeld: entry.role == .holder && own.count == entry.specification.addresses.count)
+    }
+    let staleAddresses = old.addresses.filter { each in !new.addresses.contains { $0.target == each.target } }
+    let staleRoutes = old.routes.filter { each in !new.routes.contains { Self.route($0) == Self.route(each) }
+    }
+    // Nothing is configured that the guard and the next process do not know of.
+    var both = new
+    both.addresses += staleAddresses
+    both.routes += staleRoutes
+    both.tables = Set(old.tables + new.tables).sorted()
+    try save(both)
+
+    var notice: String?
+    if !new.tables.isEmpty { notice = await load(layout.rules, replacing: both.tables) }
+    for stack in Set(new.addresses.map(\.stack)).sorted() {
+      guard await !add(stack, of: new, after: old, on: host) else { continue }
+      for place in new.claims.indices where new.claims[place].stack == stack {
+        new.claims[place].isHeld = false
+      }
+    }
+    try await Tool.runIP(staleAddresses.filter { $0.exists(on: host) }.map { "address delete \($0.target)" })
+    // A route is gone already if its interface was down.
+    try? await Tool.runIP(staleRoutes.map { "route delete \(Self.route($0))" })
+    if new.tables.isEmpty, !both.tables.isEmpty { _ = await load(layout.rules, replacing: both.tables) }
+    try save(new)
+    applied = plan
+    return notice
+  }
+
+  private static func route(_ binding: Binding) -> String {
+    "\(binding.address) dev \(binding.device) metric \(routeMetric)"
+  }
+
+  /// Returns whether it succeeded.
+  private func add(_ stack: String, of new: IngressRecord, after old: IngressRecord, on host: HostInterfaces)
+    async -> Bool
+  {
+    let missing = new.addresses.filter { $0.stack == stack && !$0.exists(on: host) }
+    let routes = new.routes.filter { $0.stack == stack && (!missing.isEmpty || !old.routes.contains($0)) }
+    var commands = missing.map { binding -> String in
+      // A deprecated IPv6 address is not chosen as a source.
+      let scope = binding.device == HostInterfaces.loopback ? " scope host" : ""
+      return "address replace \(binding.target)"
+        + (binding.address.isIPv6 ? " nodad noprefixroute preferred_lft 0" : scope)
+    }
+    commands += routes.map { "route replace \(Self.route($0))" }
+    guard !commands.isEmpty else { return true }
+    do throws(NetworkError) {
+      try await Tool.runIP(commands)
+      try announce(missing, on: host)
+      (burstEnd, nextAnnouncement) = (.now + Self.burstLasts, .now)
+      failures[stack] = nil
+      return true
+    } catch {
+      failures[stack] = (error.description, .now)
+      return false
+    }
+  }
+
+  /// The addresses work without these rules.
+  private func load(_ new: HandoverRules, replacing tables: [String]) async -> String? {
+    guard new != rules else { return nil }
+    do throws(NetworkError) {
+      rules = nil
+      try await Tool.nft.run(["-f", "-"], input: new.text(replacing: tables))
+      rules = new
+      return nil
+    } catch {
+      return "open connections could not be carried through a move: \(error)"
+    }
+  }
+
+  private func save(_ new: IngressRecord) throws(NetworkError) {
+    guard new != record || access(directory + "/plan", F_OK) != 0 else { return }
+    // A failure shows when the file is written.
+    try? FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
+    try new.write(in: directory)
+    record = new
+  }
+
+  private func announce(_ bindings: [Binding], on host: HostInterfaces) throws(NetworkError) {
+    for binding in bindings where binding.device != HostInterfaces.loopback {
+      if let link = host[binding.device] { try announcer.announce(binding.address, on: link) }
+    }
+  }
+
+  // MARK: Observation
+
+  /// Observes, announces and keeps the guard running, until cancelled.
+  public func run(_ report: @Sendable (Observation) -> Void) async {
+    var last = IngressObservation()
+    while !_Concurrency.Task.isCancelled {
+      let status = record.claims.isEmpty ? nil : IngressGuard.status(in: directory)
+      if status == nil, !record.claims.isEmpty { await startGuard() }
+      if changes.isMultiple(of: 2), ContinuousClock.now >= nextInspection { await inspect() }
+      if changes.isMultiple(of: 2), ContinuousClock.now >= nextAnnouncement, hasLease {
+        repeatAnnouncements()
+      }
+      var seen = IngressObservation(reports: reports, silentManagers: status?.silentManagers ?? [])
+      if status == nil, reports.contains(where: \.isHeld) {
+        seen.silentManagers = record.peers.filter(\.isManager).map(\.name)
+      }
+      for place in reports.indices {
+        seen.reports[place].hearsHolder = status?.heardStacks.contains(reports[place].stack) == true
+      }
+      if seen != last { report(.ingress(seen)) }
+      last = seen
+      try? await _Concurrency.Task.sleep(for: .milliseconds(record.claims.isEmpty ? 500 : 50))
+    }
+  }
+
+  private func inspect() async {
+    nextInspection = .now + .milliseconds(250)
+    guard let plan = applied, !plan.entries.isEmpty else {
+      // An earlier process has left these. The reconciler answers with a plan.
+      reports = record.claims.map { claim in
+        var report = IngressReport(stack: claim.stack, generation: claim.generation)
+        report.isHeld = claim.isHeld
+        return report
+      }
+      return
+    }
+    guard let host = try? HostInterfaces.read() else { return }
+    let (layout, before) = (IngressLayout(plan, on: host, after: record, hasLease: false), changes)
+    var found: [IngressReport] = []
+    for entry in plan.entries {
+      var report = layout.report(on: entry)
+      if let failure = failures[entry.stack], ContinuousClock.now - failure.at < Self.failureLasts {
+        report.obstacle = report.obstacle ?? failure.message
+      }
+      if entry.role == .formerHolder { report.hasConnections = await hasConnections(entry.specification) }
+      found.append(report)
+    }
+    if changes == before { reports = found }
+  }
+
+  /// True if it cannot be told.
+  private func hasConnections(_ ingress: Ingress) async -> Bool {
+    let sources = ingress.interfaceAddresses.map { $0.isIPv6 ? "src [\($0.host)]" : "src \($0.host)" }
+    guard !sources.isEmpty else { return false }
+    let filter =
+      "state connected exclude time-wait exclude fin-wait-2 ( \(sources.joined(separator: " or ")) )"
+    let output = try? await Tool.ss.run(["-Htn"] + filter.split(separator: " ").map { String($0) })
+    return output?.isEmpty != true
+  }
+
+  /// They go on after the burst, for neighbours that were cut off during the move.
+  private func repeatAnnouncements() {
+    nextAnnouncement = .now + .milliseconds(ContinuousClock.now < burstEnd ? 100 : 2_000)
+    guard applied != nil, !record.addresses.isEmpty, let host = try? HostInterfaces.read() else { return }
+    for claim in record.claims where claim.isHeld {
+      // A lasting fault has shown at the first announcement, or shows as an obstacle.
+      try? announce(record.addresses.filter { $0.stack == claim.stack && $0.exists(on: host) }, on: host)
+    }
+  }
+
+  private func startGuard() async {
+    guard let guardProgram, ContinuousClock.now >= nextGuardStart else { return }
+    nextGuardStart = .now + .seconds(2)
+    do {
+      _ = try await Subprocess.run(
+        .path(FilePath("/usr/bin/setsid")),
+        arguments: ["--fork", guardProgram, IngressGuard.command, directory],
+        workingDirectory: FilePath("/"), output: .discarded, error: .discarded)
+    } catch {
+      logger.error("the guard of the ingress cannot be started, so two nodes may hold an address: \(error)")
+    }
+  }
+}

@@ -1,0 +1,120 @@
+import Cluster
+import Glibc
+import Raft
+import Support
+
+/// The process that carries out `IngressFence` on one node. It only ever removes addresses, and ends when the
+/// node's record has had no ingress for a while.
+///
+/// A datagram is a line `tercet-ask CLUSTER NODE` or `tercet-answer CLUSTER NODE`, and a line for each claim.
+/// Like the cluster network's tunnel, it is trusted if it comes from that node's address.
+public struct IngressGuard {
+  /// The first argument with which the guard program is started; the second is the record's directory.
+  public static let command = "guard-ingress"
+  private static let idleSeconds = 3
+
+  private let directory: String
+  private var record = IngressRecord()
+  private var fence = IngressFence(at: Self.now)
+  private var socket: Descriptor?
+  private var socketAddress: InterfaceAddress?
+  private var lastStatus: String?
+
+  private static var now: Instant { Instant(nanoseconds: GuardProcess.nanosecondsSinceBoot) }
+
+  private init(directory: String) { self.directory = directory }
+
+  /// Returns at once if the directory has a guard already.
+  public static func run(directory: String) async {
+    guard GuardProcess.become(in: directory) else { return }
+    var own = IngressGuard(directory: directory)
+    var busyAt = now
+    while now - busyAt < .seconds(idleSeconds), GuardProcess.isOwn(directory) {
+      let next = now + IngressFence.interval
+      await own.step()
+      if !own.record.claims.isEmpty || !own.record.addresses.isEmpty { busyAt = now }
+      own.listen(until: next)
+    }
+  }
+
+  private mutating func step() async {
+    record = IngressRecord(in: directory)
+    let now = Self.now
+    // After the record: tercetd renews the lease before it records a new address.
+    if GuardProcess.takeRenewal() { fence.renew(at: now) }
+    fence.adopt(record.claims, on: record.node, peers: record.peers)
+    fence.step(at: now)
+    openSocket()
+    let question = fence.question
+    for peer in record.peers where peer.isManager && peer.name != record.node && !question.isEmpty {
+      send("tercet-ask", question, to: peer.name)
+    }
+    writeStatus(at: now)
+    let dropped = record.addresses.filter { !fence.keeps($0.stack, at: now) }
+    guard !dropped.isEmpty, let host = try? HostInterfaces.read() else { return }
+    let commands = dropped.filter { $0.exists(on: host) }.map { "address delete \($0.target)" }
+    // The next step repeats it.
+    try? await Tool.runIP(commands)
+  }
+
+  /// Behind NAT no interface has the node's address.
+  private mutating func openSocket() {
+    guard let own = record.address(of: record.node), socket == nil || own != socketAddress else { return }
+    (socket, socketAddress) = (nil, own)
+    guard let new = try? Descriptor.socket(own.isIPv6 ? AF_INET6 : AF_INET) else { return }
+    let wildcard = InterfaceAddress(bytes: [UInt8](repeating: 0, count: own.bytes.count))
+    if [own, wildcard].contains(where: { RawSocketAddress($0, port: IngressPlan.guardPort).bind(new) }) {
+      socket = new
+    }
+  }
+
+  private func send(_ kind: String, _ claims: [IngressFence.Claim], to node: String) {
+    guard let socket, let address = record.address(of: node) else { return }
+    let text = "\(kind) \(record.cluster) \(record.node)\n" + claims.map(\.line).joined()
+    RawSocketAddress(address, port: IngressPlan.guardPort).send(Array(text.utf8), through: socket)
+  }
+
+  private mutating func listen(until end: Instant) {
+    repeat {
+      var waiting = pollfd(fd: socket?.number ?? -1, events: Int16(POLLIN), revents: 0)
+      guard poll(&waiting, 1, Int32(max(0, (end - Self.now).milliseconds + 1))) > 0,
+        let datagram = socket?.receive()
+      else { continue }
+      let rows = lines(in: datagram.packet)
+      guard let head = rows.first, head.count >= 3, head[1] == record.cluster, let sender = datagram.sender,
+        record.address(of: head[2])?.bytes == sender
+      else { continue }
+      let claims = rows.compactMap { IngressFence.Claim(words: $0) }
+      if head[0] == "tercet-ask" {
+        let answer = fence.answer(claims, at: Self.now)
+        send("tercet-answer", answer, to: head[2])
+      } else if head[0] == "tercet-answer" {
+        fence.take(claims, from: head[2], at: Self.now)
+      }
+    } while Self.now < end
+  }
+
+  private mutating func writeStatus(at now: Instant) {
+    let words = ["heard"] + fence.heardStacks(at: now) + ["\nsilent"] + fence.silentManagers(at: now)
+    let text = words.joined(separator: " ") + "\n"
+    guard text != lastStatus else { return }
+    let isWritten = (try? AtomicFile(directory + "/status").write(Array(text.utf8), mode: 0o600)) != nil
+    lastStatus = isWritten ? text : nil
+  }
+
+  /// The running guard's findings; nil if none runs.
+  static func status(in directory: String) -> (heardStacks: [String], silentManagers: [String])? {
+    guard GuardProcess.running(in: directory) != nil else { return nil }
+    let rows = lines(of: directory + "/status")
+    func list(_ kind: String) -> [String] { Array(rows.first { $0.first == kind }?.dropFirst() ?? []) }
+    return (list("heard"), list("silent"))
+  }
+}
+
+extension Tool {
+  /// Runs all commands, even if one fails.
+  static func runIP(_ commands: [String]) async throws(NetworkError) {
+    guard !commands.isEmpty else { return }
+    try await Tool.ip.run(["-force", "-batch", "-"], input: commands.joined(separator: "\n") + "\n")
+  }
+}

@@ -1,0 +1,44 @@
+/// A stack's ingress. Property names are the JSON keys.
+public struct IngressStatus: Hashable, Codable, Sendable {
+  public var stack: String
+  /// With prefix lengths.
+  public var addresses: [String]
+  /// The node that the log names; missing until one qualifies.
+  public var holder: String?
+  /// Rises with each change of holder.
+  public var generation: UInt64
+  /// The holder was seen to have all addresses.
+  public var held = false
+  /// The former holder, while it finishes its connections.
+  public var handoverFrom: String?
+  /// The node that an operator has asked for, until the leader has decided.
+  public var requestedHolder: String?
+  /// The nodes that serve the stack's published ports, sorted by name.
+  public var nodes: [Node] = []
+
+  package init(stack: String, addresses: [String], holder: String?, generation: UInt64) {
+    (self.stack, self.addresses, self.holder, self.generation) = (stack, addresses, holder, generation)
+  }
+
+  public struct Node: Hashable, Codable, Sendable {
+    public var name: String
+    /// For people: why it is not fit to hold the ingress. Missing if it is.
+    public var obstacle: String?
+
+    package init(name: String, obstacle: String?) { (self.name, self.obstacle) = (name, obstacle) }
+  }
+
+  public var fitNodes: [String] { nodes.filter { $0.obstacle == nil }.map(\.name) }
+
+  /// Such as `a is drained; b cannot hold it: there is no interface eth1`.
+  public var obstacles: String {
+    guard !nodes.isEmpty else { return "no node has HAProxy, or runs containers for ports in host mode" }
+    return nodes.compactMap { node in node.obstacle.map { "\(node.name) \($0)" } }.joined(separator: "; ")
+  }
+
+  public var summary: String {
+    guard let holder else { return "no holder" }
+    guard held else { return "not yet on \(holder)" }
+    return "on \(holder)" + (handoverFrom.map { ", \($0) finishes its connections" } ?? "")
+  }
+}

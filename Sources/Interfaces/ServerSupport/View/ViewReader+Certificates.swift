@@ -1,0 +1,79 @@
+import APIDocuments
+import Cluster
+import Manager
+
+extension ViewReader {
+  var certificates: [CertificateStatus] { state.certificates.values.map { certificateStatus($0) } }
+
+  private func certificateStatus(_ certificate: CertificateState) -> CertificateStatus {
+    let now = view.wallClockMilliseconds
+    var status = CertificateStatus(
+      name: certificate.name, state: certificate.leaf == nil ? .pending : .selfSigned,
+      domains: certificate.specification.domains)
+    if let issued = certificate.issued {
+      status.state = now < issued.notAfterMilliseconds ? .issued : .expired
+      (status.serial, status.notAfterMilliseconds) = (issued.serial, issued.notAfterMilliseconds)
+    }
+    status.dnsProvider = certificate.specification.dns?.provider
+    status.orderingOn = certificate.order?.node
+    if certificate.order == nil { status.nextOrderMilliseconds = certificate.nextOrderMilliseconds(at: now) }
+    (status.resultIndex, status.failures) = (certificate.resultIndex, certificate.failures)
+    if certificate.failures > 0 { status.lastError = "on \(certificate.failedNode): \(certificate.failure)" }
+    let services = state.services(using: certificate)
+    status.services = services.map(\.description)
+    status.outdatedServices = services.filter { isOutdated($0, certificate) }.map(\.description)
+    return status
+  }
+
+  private func isOutdated(_ service: ServiceName, _ certificate: CertificateState) -> Bool {
+    state.tasks(of: service, predating: certificate).contains { state.nodes[$0.node, \.health] == .ready }
+  }
+
+  var certificateProblems: [Problem] { state.certificates.values.flatMap { certificateProblems(of: $0) } }
+
+  private func certificateProblems(of certificate: CertificateState) -> [Problem] {
+    var problems: [Problem] = []
+    func add(_ code: ProblemCode, _ text: String) {
+      problems.append(Problem(code, "certificate \(certificate.name)\(text)", subject: certificate.name))
+    }
+    let desired = certificate.specification
+    if let issued = certificate.issued {
+      let left = issued.notAfterMilliseconds - view.wallClockMilliseconds
+      // Half of the time for its renewal has passed.
+      if left < issued.lifetimeMilliseconds / 6 {
+        add(.certificateExpiring, left > 0 ? " expires in \(Self.roughTime(left))" : " has expired")
+      }
+    }
+    if desired.directory == nil {
+      add(.certificateNotIssued, " has no `directory`, so it is not ordered")
+    } else if certificate.issued == nil {
+      add(
+        .certificateNotIssued, " is not issued yet" + (certificate.leaf == nil ? "" : ", and is self-signed"))
+    } else if !certificate.isAsSpecified {
+      add(.certificateNotIssued, " is not issued yet for its new domains or by its new issuer")
+    }
+    if certificate.failures > 0 {
+      let count = certificate.failures == 1 ? "an order" : "\(certificate.failures) orders"
+      add(
+        .certificateOrderFailed,
+        ": \(count) failed, last on \(certificate.failedNode): \(certificate.failure)")
+    }
+    // An update that never ends holds the restart up too.
+    let age = view.wallClockMilliseconds - (state.secrets[certificate.files[0]]?.updatedMilliseconds ?? 0)
+    let isOverdue = age > min(max((certificate.leaf?.lifetimeMilliseconds ?? 0) / 12, 60_000), 3_600_000)
+    for service in state.services(using: certificate) where isOutdated(service, certificate) {
+      switch state.services[service]?.rollout?.phase {
+      case .paused?, .rolledBack?: break
+      default: guard isOverdue else { continue }
+      }
+      add(.certificateNotInUse, ": \(service) still runs with an earlier one")
+    }
+    return problems
+  }
+
+  private static func roughTime(_ milliseconds: Int64) -> String {
+    let seconds = milliseconds / 1_000
+    if seconds >= 172_800 { return "\(seconds / 86_400) days" }
+    return seconds >= 7_200 ? "\(seconds / 3_600) hours" : "\(seconds) s"
+  }
+}

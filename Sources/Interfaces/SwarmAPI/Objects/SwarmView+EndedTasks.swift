@@ -1,0 +1,50 @@
+internal import APIDocuments
+internal import Cluster
+
+// The state forgets a task that was replaced. Its node remembers how it ended.
+
+extension SwarmView {
+  /// The nodes to ask for a list's ended tasks. None for the lists that proxies and progress displays poll.
+  func nodesWithEndedTasks(for request: APIRequest) throws(APIError) -> [String] {
+    let filters = try Filters(request, allowed: Self.taskFilters)
+    guard ["service", "label", "node"].contains(where: { !filters[$0].isEmpty }),
+      filters["_up-to-date"].isEmpty, filters.accepts("desired-state", "shutdown"),
+      filters.accepts("runtime", "container")
+    else { return [] }
+    let chosen = try filters["node"].map(node).map(\.name)
+    return state.nodes.values.filter { $0.health == .ready && (chosen.isEmpty || chosen.contains($0.name)) }
+      .map(\.name)
+  }
+
+  func documents(ofEnded tasks: [EndedTask], _ request: APIRequest) throws(APIError) -> [JSON] {
+    let filters = try Filters(request, allowed: Self.taskFilters)
+    let services = try filters["service"].map(service).map(\.name)
+    let current = Set(state.tasks.keys.map(\.description))
+    return EndedTask.latest(tasks).compactMap { task -> JSON? in
+      guard let name = ServiceName(task.service), state.services.has(name), !current.contains(task.id),
+        services.isEmpty || services.contains(name), filters.accepts("id", prefixOf: task.id),
+        filters.accepts("name", prefixOf: "\(name.swarmName).\(task.slot).\(task.id)"),
+        filters.accepts("label", labels: labels(of: name))
+      else { return nil }
+      return document(ofEnded: task.withoutOutput, of: name)
+    }
+  }
+
+  private func document(ofEnded task: EndedTask, of service: ServiceName) -> JSON {
+    let word = task.state == .completed ? "complete" : task.state == .failed ? "failed" : "shutdown"
+    let time = Self.timestamp(milliseconds: task.endedMilliseconds)
+    let error: String? = task.state == .failed ? task.summary : nil
+    let container: JSON? = task.exitCode.map { JSON(["ExitCode": $0]) }
+    let status: JSON = [
+      "Timestamp": time, "State": word, "Message": word, "Err": error, "ContainerStatus": container,
+    ]
+    let slot: Int? = task.isGlobal ? nil : state.isJob(service) ? task.slot - 1 : task.slot
+    // Clients sort a slot's tasks by the time of creation.
+    let created = UInt64(task.id, radix: 36).map { TaskID($0).placedAt } ?? 0
+    let template: JSON = ["ContainerSpec": JSON(["Image": task.image]), "Runtime": "container"]
+    return metadata(id: task.id, created: created).merging([
+      "ServiceID": id(service), "NodeID": task.node, "Labels": JSON([:]), "DesiredState": "shutdown",
+      "Slot": slot, "Spec": template, "Status": status,
+    ])
+  }
+}

@@ -1,0 +1,101 @@
+internal import APIDocuments
+internal import Cluster
+internal import DequeModule
+internal import Foundation
+internal import NIOCore
+internal import NIOHTTP1
+internal import Synchronization
+
+/// The tasks whose lines were sent lately. Docker's client inspects the task of each line, and gives up if it
+/// is not found, as a task that has ended would be.
+final class LoggedTasks: Sendable {
+  private static let capacity = 10_000
+
+  private struct Guarded {
+    var documents: [String: JSON] = [:]
+    var order = Deque<String>()
+  }
+
+  private let guarded = Mutex(Guarded())
+
+  func document(of task: String) -> JSON? { guarded.withLock { $0.documents[task] } }
+
+  func add(_ line: LogLine, serviceID: String) {
+    let id = line.task.description
+    guard document(of: id) == nil else { return }
+    let entry: JSON = [
+      "ID": id, "ServiceID": serviceID, "NodeID": line.node, "Slot": line.slot, "DesiredState": "shutdown",
+      "Spec": JSON(["ContainerSpec": JSON([:])]), "Status": JSON(["State": "shutdown"]),
+    ]
+    guarded.withLock { tasks in
+      if tasks.documents.updateValue(entry, forKey: id) == nil { tasks.order.append(id) }
+      guard tasks.order.count > Self.capacity else { return }
+      let oldest = tasks.order.removeFirst()
+      tasks.documents[oldest] = nil
+    }
+  }
+}
+
+extension ClientSession {
+  /// Streams the lines of all nodes as they come, and closes the connection.
+  func send(_ logs: LogRequest, through gateway: any SwarmGateway) async throws {
+    var head = MessageHead(status: .ok)
+    head.headers.add(name: "Content-Type", value: "application/vnd.docker.raw-stream")
+    head.headers.add(name: "Transfer-Encoding", value: "chunked")
+    head.headers.add(name: "Connection", value: "close")
+    try await client.write(head.bytes)
+    let copying = _Concurrency.Task {
+      defer { client.close() }
+      let failures = await copy(logs, through: gateway)
+      if !failures.isEmpty {
+        try await client.writeChunk(logs.frame(failures.joined(separator: "; ") + "\n", stream: 3))
+      }
+      try await client.writeChunk(ByteBuffer())
+    }
+    // A client that leaves ends streams that are idle.
+    try? await client.waitUntilClosed()
+    copying.cancel()
+    _ = await copying.result
+  }
+
+  /// - Returns: a sentence for each node whose lines are missing.
+  private func copy(_ logs: LogRequest, through gateway: any SwarmGateway) async -> [String] {
+    await withTaskGroup(of: String?.self) { group in
+      for node in logs.lostNodes { group.addTask { await missing(node, "it is lost", in: logs) } }
+      for node in logs.nodes {
+        group.addTask {
+          do {
+            try await gateway.readLogs(
+              of: logs.service, on: node, tail: logs.tail, sinceMilliseconds: logs.sinceMilliseconds,
+              follows: logs.follows
+            ) { line in
+              guard logs.includes(line) else { return }
+              loggedTasks.add(line, serviceID: logs.serviceID)
+              try await client.writeChunk(logs.bytes(of: line))
+            }
+            return nil
+          } catch {
+            return await missing(node, "\(error)", in: logs)
+          }
+        }
+      }
+      var failures: [String] = []
+      for await failure in group { if let failure { failures.append(failure) } }
+      return failures.sorted()
+    }
+  }
+
+  /// A followed stream may never end, so there the sentence is also sent at once, as a line of a task.
+  private func missing(_ node: String, _ reason: String, in logs: LogRequest) async -> String {
+    let sentence = "the lines of node \(node) are missing: \(reason)"
+    if logs.follows, let task = logs.tasksByNode[node] {
+      let line = LogLine(
+        task: task, slot: 0, node: node, stream: .error,
+        wallClockMilliseconds: Int64(Date().timeIntervalSince1970 * 1_000), text: "tercet: \(sentence)")
+      loggedTasks.add(line, serviceID: logs.serviceID)
+      // A failure means that the client has left.
+      try? await client.writeChunk(logs.bytes(of: line))
+    }
+    return sentence
+  }
+}

@@ -1,0 +1,99 @@
+import APIClient
+import APIDocuments
+import ArgumentParser
+import Cluster
+
+/// `tercet certificate`: the certificates from stacks' `x-certificates`.
+struct StackCertificateCommand: ParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "certificate", abstract: "Lists and renews the stacks' TLS certificates.",
+    discussion: """
+      `tercet deploy` creates them from `x-certificates`. The cluster renews each after two thirds of its lifetime.
+      """,
+    subcommands: [List.self, Renew.self], defaultSubcommand: List.self)
+
+  struct List: ClusterCommand {
+    static let configuration = CommandConfiguration(
+      commandName: "ls", abstract: "Lists the certificates with their expiry and next order.",
+      discussion: """
+        Times are in this machine's time zone.
+
+        Examples:
+          tercet certificate ls
+          tercet certificate ls --json
+        """, aliases: ["list"])
+
+    @OptionGroup var cluster: ClusterOptions
+
+    func run(with client: OperatorClient) async throws {
+      let status = try await client.status()
+      let report = CertificateReport(certificates: try status.supportedCertificates())
+      AgeWarning.show(status.freshness)
+      Terminal.standardOutput.line(cluster.json ? JSON.text(report) : report.text)
+    }
+  }
+
+  struct Renew: ClusterCommand {
+    static let configuration = CommandConfiguration(
+      abstract: "Orders a certificate now, and waits until its services run with it.",
+      discussion: """
+        It does not wait out the delay after a failure, and joins an order that is running. Issuers limit orders: \
+        Let's Encrypt issues five certificates a week for the same domains.
+
+        Exit codes: 1 if the order fails, 3 if a service was rolled back, 4 if the wait timed out or a rollout is \
+        paused.
+
+        Examples:
+          tercet certificate renew plone/site
+          tercet certificate renew plone/site --detach
+        """)
+
+    @Argument(help: ArgumentHelp("The certificate.", valueName: "stack/name"))
+    var certificate: String
+
+    @OptionGroup var waiting: WaitOptions
+    @OptionGroup var cluster: ClusterOptions
+
+    func run(with client: OperatorClient) async throws {
+      _ = try await client.status().supportedCertificates()
+      try await Change(client: client, cluster: cluster, waiting: waiting, followUp: "tercet certificate ls")
+        .make(
+          .renewCertificate(certificate), interrupted: "the order continues; see `tercet certificate ls`"
+        ) { CertificateGoal(index: $0.index, name: certificate) }
+    }
+  }
+}
+
+/// The document that `tercet certificate ls --json` prints.
+struct CertificateReport: Encodable {
+  let certificates: [CertificateStatus]
+
+  var text: String {
+    func time(_ milliseconds: Int64?) -> String {
+      milliseconds.map { String(ClockTime.text($0).dropLast(4)) } ?? "-"
+    }
+    var table = TextTable(["name", "state", "expires", "next order", "used by", "domains"])
+    var errors = ""
+    for entry in certificates {
+      let users = entry.services.map { entry.outdatedServices.contains($0) ? "\($0) (outdated)" : $0 }
+      table.add([
+        entry.name, entry.state == .selfSigned ? "self-signed" : entry.state.description,
+        time(entry.notAfterMilliseconds),
+        entry.orderingOn.map { "running on \($0)" } ?? time(entry.nextOrderMilliseconds),
+        users.isEmpty ? "-" : users.joined(separator: ", "), entry.domains.joined(separator: ", "),
+      ])
+      if let error = entry.lastError { errors += "\n\(entry.name): the last order failed \(error)" }
+    }
+    return table.text + errors.escapingControls(keeping: ["\n"])
+  }
+}
+
+extension ClusterStatus {
+  /// - Throws: `CommandFailure` if the manager is too old, and so would ignore a stack's certificates.
+  func supportedCertificates() throws -> [CertificateStatus] {
+    guard let certificates else {
+      throw CommandFailure(.error, "this manager's version has no `x-certificates`; upgrade the managers")
+    }
+    return certificates
+  }
+}

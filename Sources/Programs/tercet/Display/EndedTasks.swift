@@ -1,0 +1,29 @@
+import APIClient
+import APIDocuments
+
+/// The ended tasks that the nodes remember.
+struct EndedTasks {
+  private(set) var tasks: [EndedTask] = []
+  /// Why nodes did not answer, by node.
+  private(set) var failures: [String: String] = [:]
+
+  init(ofStack stack: String?, at nodes: [OperatorClient.Manager], _ client: OperatorClient) async {
+    typealias Answer = (node: String, tasks: [EndedTask], failure: String?)
+    let answers = await withTaskGroup(of: Answer.self, returning: [Answer].self) { group in
+      for node in nodes {
+        group.addTask {
+          do { return (node.name, try await client.endedTasks(ofStack: stack, at: node), nil) } catch {
+            return (node.name, [], "\(error)")
+          }
+        }
+      }
+      var answers: [Answer] = []
+      for await answer in group { answers.append(answer) }
+      return answers
+    }
+    for answer in answers {
+      tasks += answer.tasks
+      failures[answer.node] = answer.failure
+    }
+  }
+}

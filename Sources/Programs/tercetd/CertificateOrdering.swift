@@ -1,0 +1,96 @@
+import APIDocuments
+import Cluster
+import Foundation
+import LegoClient
+import Logging
+import Manager
+import ManagerRuntime
+import Raft
+import ServiceLifecycle
+
+/// Carries out the orders for stacks' certificates that the log gives to this manager. On the leader it also makes a new
+/// certificate's first keys, which the core cannot.
+struct CertificateOrdering: ServiceLifecycle.Service {
+  private let node: String
+  private let lego: Lego
+  private let runtime: ManagerRuntime
+  private let logger: Logger
+
+  init(configuration: DaemonConfiguration, runtime: ManagerRuntime, logger: Logger) {
+    (node, self.runtime, self.logger) = (configuration.name, runtime, logger)
+    // In memory, unless the daemon may not write there.
+    let parent = geteuid() == 0 ? "/run" : configuration.dataDirectory
+    lego = Lego(directory: "\(parent)/tercet-orders-\(configuration.cluster)-\(configuration.name)")
+  }
+
+  func run() async throws {
+    lego.removeOrphans()
+    await cancelWhenGracefulShutdown {
+      var orders = CertificateOrders(node: node)
+      var running: [UInt64: _Concurrency.Task<Void, Never>] = [:]
+      repeat {
+        let view = await runtime.view()
+        guard view.isCurrent else { continue }
+        let state = view.state
+        for work in orders.take(from: state) {
+          running[work.order] = _Concurrency.Task { await carryOut(work, in: state) }
+        }
+        let open = state.certificates.values.compactMap { $0.order?.id }
+        for id in running.keys where !open.contains(id) { running.removeValue(forKey: id)?.cancel() }
+        for certificate in state.certificates.values where view.leadership.isLeader {
+          if state.needsKeys(certificate) { await prepare(certificate) }
+        }
+      } while (try? await _Concurrency.Task.sleep(for: .milliseconds(500))) != nil
+      for task in running.values { task.cancel() }
+      for task in running.values { await task.value }
+    }
+  }
+
+  private func prepare(_ certificate: CertificateState) async {
+    do {
+      let keys = try SiteCertificate.initialKeys(for: certificate.specification.domains)
+      _ = try await runtime.submit(
+        .certificate(certificate.name, .prepare(keys)), request: .random(), origin: "manager/\(node)")
+    } catch {
+      logger.warning(
+        "cannot store a certificate's first keys",
+        metadata: ["certificate": "\(certificate.name)", "reason": "\(error)"])
+    }
+  }
+
+  private func carryOut(_ work: CertificateOrders.Work, in state: State) async {
+    let name = work.certificate.name
+    let result: CertificateChange
+    do throws(OrderFailure) {
+      guard !work.isInterrupted else { throw OrderFailure(CertificateOrders.interruption) }
+      let bundle = try await lego.order(work.certificate) { state.content(of: $0) }
+      result = .issue(order: work.order, bundle)
+      logger.info(
+        "a certificate was issued", metadata: ["certificate": "\(name)", "serial": "\(bundle.leaf.serial)"])
+    } catch {
+      guard !_Concurrency.Task.isCancelled else { return }
+      result = .fail(order: work.order, reason: error.description)
+      logger.warning(
+        "a certificate's order failed", metadata: ["certificate": "\(name)", "reason": "\(error)"])
+    }
+    // The issuer counts the certificate whether or not it is stored, so the result waits for a quorum.
+    let request = RequestID.random()
+    repeat {
+      let applied = try? await runtime.submit(
+        .certificate(name, result), request: request, origin: "manager/\(node)")
+      if applied != nil { return }
+    } while (try? await _Concurrency.Task.sleep(for: .seconds(1))) != nil
+  }
+}
+
+extension ProgramVersion {
+  /// Empty unless this manager may have to order a certificate.
+  static func lego(in view: ClusterView) async -> [ProgramVersion] {
+    guard !view.isWorker,
+      view.state.certificates.values.contains(where: { $0.specification.directory != nil })
+    else { return [] }
+    do { return [ProgramVersion(.lego, text: try await Lego.version())] } catch {
+      return [ProgramVersion(.lego, error: "\(error)")]
+    }
+  }
+}

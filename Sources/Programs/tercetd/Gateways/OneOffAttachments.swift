@@ -1,0 +1,34 @@
+import APIDocuments
+import Cluster
+import Manager
+import ManagerRuntime
+import NodeNetwork
+
+extension ManagerRuntime {
+  /// Gives a Docker client's container on this node an address.
+  func attachOneOff(_ change: OneOffChange) async throws -> (id: TaskID, interface: TaskInterface) {
+    let applied = try await submit(.oneOff(change), request: .random(), origin: "docker/\(node)")
+    if case .refused(let reason) = applied.outcome { throw NotAttached(description: reason) }
+    let state = await view().state
+    guard let id = state.oneOff(placedAt: applied.index)?.id, let interface = state.interface(of: id) else {
+      throw NotAttached()
+    }
+    try await drivers.network?.waitUntilAttached(id)
+    return (id, interface)
+  }
+}
+
+extension NodeNetwork {
+  /// Waits until a one-off container would find its names and neighbours.
+  func waitUntilAttached(_ task: TaskID) async throws {
+    let deadline = ContinuousClock.now + .seconds(10)
+    while !isAttached(task) {
+      guard ContinuousClock.now < deadline else { throw NotAttached() }
+      try await _Concurrency.Task.sleep(for: .milliseconds(20))
+    }
+  }
+}
+
+private struct NotAttached: Error, CustomStringConvertible {
+  var description = "this node has not set up the cluster network for the container; see `tercet status`"
+}

@@ -1,0 +1,50 @@
+internal import Cluster
+public import DockerEngine
+public import Logging
+internal import Manager
+public import ServiceLifecycle
+
+/// Protects the services' images from Docker's pruning, and forgets the ended tasks of removed services. It only
+/// reads the state.
+public struct EngineUpkeep: ServiceLifecycle.Service {
+  private static let interval = Swift.Duration.seconds(2)
+  /// Finds images that were built on the node, and restores the containers that a prune has removed.
+  private static let repairInterval = Swift.Duration.seconds(30)
+
+  private let engine: DockerEngine
+  private let runtime: ManagerRuntime
+  private let logger: Logger
+
+  public init(engine: DockerEngine, runtime: ManagerRuntime, logger: Logger) {
+    self.engine = engine
+    self.runtime = runtime
+    self.logger = logger
+  }
+
+  public func run() async throws {
+    await cancelWhenGracefulShutdown { await keepUp() }
+  }
+
+  private func keepUp() async {
+    var retained: [ImageRequest] = []
+    var nextRepair = ContinuousClock.now
+    var lastFailure: String?
+    while (try? await _Concurrency.Task.sleep(for: Self.interval)) != nil {
+      let view = await runtime.view()
+      // After a start the state may lack services until it has caught up.
+      guard view.isCurrent else { continue }
+      await engine.forgetEndedTasks(besides: view.state.services.keys)
+      let images = view.state.retainedImages.map(\.image)
+      guard images != retained || engine.needsRetention || ContinuousClock.now >= nextRepair else { continue }
+      (retained, nextRepair) = (images, ContinuousClock.now + Self.repairInterval)
+      do {
+        try await engine.retainImages(images)
+        lastFailure = nil
+      } catch {
+        guard !_Concurrency.Task.isCancelled, lastFailure != "\(error)" else { continue }
+        lastFailure = "\(error)"
+        logger.warning("cannot protect images from pruning", metadata: ["error": "\(error)"])
+      }
+    }
+  }
+}

@@ -1,0 +1,129 @@
+import Cluster
+import Manager
+import Raft
+
+/// An ACME issuer, the daemons' part in its orders, and the history that `Invariant.certificatesMoveForward` needs.
+/// Serial numbers count up from 1, and self-signed certificates have 0.
+struct IssuerModel: Sendable {
+  struct Daemon: Sendable {
+    var life: Int
+    var orders: CertificateOrders
+    var running: [(work: CertificateOrders.Work, ends: Instant)] = []
+    var results: [(order: UInt64, intent: Intent)] = []
+  }
+
+  var lifetime: Duration
+  var isDown = false
+  var lastSerial = 0
+  /// The start of each order that reached the issuer.
+  var placed: [UInt64: Instant] = [:]
+  /// Those since the last certificate.
+  var unsuccessful: [Instant] = []
+  var daemons: [Int: Daemon] = [:]
+  /// The serial in the log, and for each task the one that was there when the task was first seen.
+  var committed = 0
+  var committedAtPlacement: [TaskID: Int] = [:]
+  /// The serial that each container started with.
+  var mounted: [TaskID: Int] = [:]
+
+  init(lifetime: Duration) { self.lifetime = lifetime }
+}
+
+extension ClusterSimulation {
+  /// Does what `CertificateOrdering` does in the daemon.
+  mutating func runOrders(on index: Int) {
+    guard issuer != nil, !machines[index].isPaused, let manager = machines[index].manager else { return }
+    let view = manager.view(at: machines[index].clock.local(at: now))
+    guard view.isCurrent else { return }
+    let life = machines[index].life
+    var daemon = IssuerModel.Daemon(life: life, orders: CertificateOrders(node: view.node))
+    if let known = issuer?.daemons[index], known.life == life { daemon = known }
+    for work in daemon.orders.take(from: view.state) {
+      if !work.isInterrupted { place(work) }
+      daemon.running.append((work, now + Duration.seconds(work.isInterrupted ? 0 : 3)))
+    }
+    let time = now
+    for (work, ends) in daemon.running where ends <= time {
+      let change = result(of: work, on: index)
+      daemon.results.append((work.order, Intent.certificate(work.certificate.name, change)))
+    }
+    let open = view.state.certificates.values.compactMap { $0.order?.id }
+    daemon.running.removeAll { $0.ends <= time || !open.contains($0.work.order) }
+    daemon.results.removeAll { !open.contains($0.order) }
+    issuer?.daemons[index] = daemon
+    for (_, intent) in daemon.results { submit(intent, to: index) }
+    for certificate in view.state.certificates.values where view.leadership.isLeader {
+      guard view.state.needsKeys(certificate) else { continue }
+      let keys = CertificateKeys(
+        accountKey: SecretContent([1]), thumbprint: "account-\(view.node)",
+        bundle: bundle(serial: 0, for: certificate.specification, on: index))
+      submit(.certificate(certificate.name, .prepare(keys)), to: index)
+    }
+  }
+
+  private mutating func place(_ work: CertificateOrders.Work) {
+    guard var model = issuer else { return }
+    let time = now
+    if model.placed.updateValue(time, forKey: work.order) != nil {
+      violate(.certificateOrderedOnce, "order \(work.order) reaches the issuer twice")
+    }
+    model.unsuccessful = model.unsuccessful.filter { time - $0 < Duration.seconds(3_600) } + [time]
+    if model.unsuccessful.count > 5, model.lifetime >= Duration.seconds(86_400) {
+      violate(.certificateOrderedOnce, "a sixth order within an hour follows five that failed")
+    }
+    issuer = model
+  }
+
+  private mutating func result(of work: CertificateOrders.Work, on index: Int) -> CertificateChange {
+    let certificate = work.certificate
+    let expected = HTTPChallenge(
+      domains: certificate.specification.domains, thumbprint: certificate.thumbprint ?? "")
+    let isAnswered = machines.contains { machine in
+      machine.isOn && machine.balancer.balancing.frontends.contains { $0.challenges.contains(expected) }
+    }
+    guard !work.isInterrupted, isAnswered, var model = issuer, !model.isDown else {
+      return .fail(order: work.order, reason: "no certificate")
+    }
+    model.lastSerial += 1
+    model.unsuccessful = []
+    issuer = model
+    return .issue(
+      order: work.order, bundle(serial: model.lastSerial, for: certificate.specification, on: index))
+  }
+
+  private func bundle(serial: Int, for specification: CertificateSpecification, on index: Int)
+    -> CertificateBundle
+  {
+    let (content, time) = (SecretContent(Array("\(serial)".utf8)), wallMilliseconds(of: index))
+    let leaf = LeafCertificate(
+      domains: specification.domains, directory: serial == 0 ? nil : specification.directory,
+      serial: "\(serial)", issuedMilliseconds: time,
+      notAfterMilliseconds: time + Int64(issuer?.lifetime.milliseconds ?? 1))
+    return CertificateBundle(chain: content, key: content, leaf: leaf)
+  }
+
+  mutating func checkCertificates(in state: State) {
+    guard var model = issuer, let leaf = state.certificates.values.first?.leaf, let serial = Int(leaf.serial)
+    else { return }
+    if serial < model.committed {
+      violate(.certificatesMoveForward, "certificate \(serial) replaces certificate \(model.committed)")
+    }
+    for task in state.tasks.keys where model.committedAtPlacement[task] == nil {
+      model.committedAtPlacement[task] = model.committed
+    }
+    model.committed = serial
+    issuer = model
+  }
+
+  /// For a task whose secrets are a certificate's chain and key.
+  mutating func checkCertificate(of launch: TaskLaunch) {
+    let serials = launch.secrets.compactMap { file in file.content.text.flatMap { Int($0) } }
+    let least = issuer?.committedAtPlacement[launch.task.id] ?? 0
+    if serials.count != 2 || serials[0] != serials[1] || serials[0] < least {
+      violate(
+        .certificatesMoveForward,
+        "\(launch.task.containerName) starts with \(serials), although certificate \(least) was committed")
+    }
+    issuer?.mounted[launch.task.id] = serials.first
+  }
+}

@@ -1,0 +1,80 @@
+public import Cluster
+import Raft
+
+// MARK: The job on events
+
+extension ExampleStack {
+  public static let repair = ServiceName(stack: "example", service: "repair")
+}
+
+/// The effects of the job `repair`, judged by the machines and not by the leader's observations.
+struct EventJobModel: Sendable {
+  /// When the store last started after an outage; nil once a later task of the job has succeeded.
+  fileprivate var damagedAt: Instant?
+  /// The holder that the last task to succeed was told of, as a DNS record would keep it.
+  private var record: String?
+  /// Looked up only.
+  fileprivate var started: [TaskID: (at: Instant, holder: String?)] = [:]
+
+  /// Returns whether the task was one of the job's.
+  mutating func succeed(_ task: TaskID) -> Bool {
+    guard let start = started[task] else { return false }
+    if let damagedAt, start.at > damagedAt { self.damagedAt = nil }
+    record = start.holder
+    return true
+  }
+
+  /// Describes an event whose run has not succeeded; nil if there is none.
+  func shortfall(in state: State) -> String? {
+    guard let job = state.jobs[ExampleStack.repair] else { return nil }
+    if let run = job.activeRuns.first { return "run \(run.number) of the job on events is \(run.phase)" }
+    if damagedAt != nil || !job.awaitedServices.isEmpty {
+      return "no run has succeeded since the store's outage"
+    }
+    let holder = state.ingresses[ExampleStack.repair.stack]?.holder
+    return record == holder ? nil : "the job's record names \(record ?? "nobody"), not \(holder ?? "nobody")"
+  }
+}
+
+extension ClusterSimulation {
+  var eventShortfall: String? { eventJob.flatMap { job in newestState.flatMap { job.shortfall(in: $0) } } }
+
+  /// The example stack, with the job on events if the scenario has one.
+  func addingEventJob(to stack: Stack) -> Stack {
+    guard eventJob != nil else { return stack }
+    var job = Job()
+    job.runsAfterOutageOf = [ExampleStack.store.service]
+    job.runsAfterIngressMove = stack.ingress == nil ? nil : true
+    var service = Service(
+      name: ExampleStack.repair.service, template: TaskTemplate(image: "repair:1"),
+      restart: RestartPolicy(condition: .none, delay: .seconds(1)))
+    service.job = job
+    var stack = stack
+    stack.services = (stack.services + [service]).sorted { $0.name < $1.name }
+    return stack
+  }
+
+  /// An engine starts a task. Of the job's first two attempts, one in three fails.
+  mutating func noteForEventJob(_ launch: TaskLaunch, on index: Int) {
+    let task = launch.task
+    guard !machines[index].containers.running.contains(where: { $0.task == task.id }) else { return }
+    if task.service == ExampleStack.repair {
+      let start = (at: now, holder: launch.template.environment["TERCET_INGRESS_NODE"])
+      eventJob?.started[task.id] = start
+      let draw = chance.draw(.work, task.id.rawValue)
+      schedule(
+        .workEnds(machine: index, task.id, succeeded: task.attempt >= 2 || draw % 3 != 0),
+        after: .milliseconds(300 + Int(draw >> 8 % 2_000)))
+    } else if task.service == ExampleStack.store,
+      newestState?.jobs[ExampleStack.repair]?.servers(of: task.service.service) != nil,
+      !machines.contains(where: { $0.containers.running.contains { $0.isOfStore && $0.isHealthy } })
+    {
+      let time = now
+      eventJob?.damagedAt = time
+    }
+  }
+}
+
+extension ContainerObservation {
+  var isOfRepair: Bool { name.hasPrefix("example_repair.") }
+}

@@ -1,0 +1,118 @@
+import Cluster
+import Manager
+import Raft
+
+/// The hold in one machine's HAProxy. Every container of the web service has a connection to the database,
+/// and always has requests running unless they are held.
+struct HoldModel: Sendable {
+  var plan: HoldPlan?
+  /// When the plan's stops began to be held.
+  var since = Instant.origin
+  /// When the last running request ends; nil while the web service is not held.
+  var idleAt: Instant?
+}
+
+// MARK: Held requests
+
+extension ClusterSimulation {
+  /// Requests behind a slow load balancer outlast `PlannedStop.drainWithin`.
+  private static let slowRequest = Duration.seconds(20)
+
+  /// Puts a manager's plan in force. Scenario files have simple faults, so they also check that a hold does
+  /// not end before its database is open.
+  mutating func setHold(_ plan: HoldPlan?, on index: Int) {
+    var model = machines[index].process?.hold ?? HoldModel()
+    guard model.plan != plan else { return }
+    if plan == nil, !isDrawn, model.idleAt != nil, now - model.since < PlannedStop.holdLimit {
+      checkRelease(on: index)
+    }
+    if model.plan?.stops.map(\.id) != plan?.stops.map(\.id) { model.since = now }
+    let routes = plan?.routes ?? []
+    if routes.contains(where: { !$0.hasPrefix("example_web_") }) {
+      violate(.holdsAreBounded, "\(machines[index].name) holds \(routes), and only web uses the database")
+    }
+    if routes.isEmpty {
+      model.idleAt = nil
+    } else if model.idleAt == nil {
+      let usual = Duration.milliseconds(
+        Int(chance.below(300, .action, UInt64(index), UInt64(now.nanoseconds))))
+      let rest = machines[index].balancer.isSlow ? Self.slowRequest : usual
+      model.idleAt = now + rest
+      schedule(.notice(machine: index), after: rest)
+    }
+    model.plan = plan
+    machines[index].process?.hold = model
+    changed(index)
+  }
+
+  mutating func observeHold(on index: Int) {
+    guard let model = machines[index].process?.hold, let plan = model.plan else { return }
+    let time = machines[index].clock.local(at: now)
+    if machines[index].isPaused {
+      machines[index].process?.hold.since = now
+    } else if now - model.since > PlannedStop.holdLimit + .seconds(5),
+      machines[index].manager?.view(at: time).isCurrent == true
+    {
+      violate(.holdsAreBounded, "\(machines[index].name) holds requests beyond the limit")
+    }
+    guard plan.isDraining, !machines[index].balancer.isDown else { return }
+    let addresses = webAddresses(on: index)
+    var running = SortedMap<String, Int>()
+    if let route = plan.routes.first, now < model.idleAt ?? .never { running[route] = addresses.count }
+    let clients = plan.databases.flatMap { database in
+      addresses.map { HoldObservation.Client(database: database, address: $0) }
+    }
+    tell(.hold(HoldObservation(plan: plan, clients: clients, running: running)), of: "hold", on: index)
+  }
+
+  /// Called when a machine begins a step. With random faults the machine may rightly not know of a node's
+  /// requests, so only scenario files are checked.
+  mutating func checkHolds(before action: DatabaseAction, on index: Int) {
+    let name = action.specification.name
+    guard action.step == .stop, !action.isUrgent, action.specification.service != nil,
+      let server = machines[index].databases[name], server.server == .primary, server.isServing,
+      !server.isFenced, !server.isOverloaded, !server.isDiskFull, !server.isDamaged,
+      let state = machines[index].manager?.state, state.featureLevel >= .verifiedEffects,
+      state.network?.isActive == true, state.databases[name]?.mayServe(on: machines[index].name) == true
+    else { return }
+    if let own = machines[index].process?.hold, own.plan != nil,
+      now - own.since + .seconds(1) >= PlannedStop.drainWithin
+    {
+      return
+    }
+    let serving = machines.indices.filter {
+      machines[$0].process != nil && !machines[$0].isPaused && !machines[$0].balancer.isDown
+        && network.connects($0, index) && !webAddresses(on: $0).isEmpty
+    }
+    if let busy = serving.first(where: { now < machines[$0].process?.hold.idleAt ?? .never }) {
+      guard !isDrawn else { return }
+      violate(
+        .plannedStopsAreHeld,
+        "\(machines[index].name) stops the primary of \(name) while requests run on \(machines[busy].name)")
+    } else if !serving.isEmpty {
+      counters[.holds] += 1
+    }
+  }
+
+  private mutating func checkRelease(on index: Int) {
+    // After a fault a hold ends whatever has become of the database.
+    let isCalm = machines.indices.allSatisfy {
+      machines[$0].process != nil && !machines[$0].isPaused && network.connects($0, index)
+    }
+    let balancer = machines[index].balancer
+    guard isCalm, !balancer.isDown, !balancer.isFailing, !balancer.isSlow,
+      let route = balancer.balancing.routing?.databases.first
+    else { return }
+    let server = machines.first { $0.name == route.primary }?.databases[ExampleStack.database]
+    if server?.server != .primary {
+      violate(.plannedStopsAreHeld, "\(machines[index].name) releases requests, and its route has no primary")
+    }
+  }
+
+  /// Of the containers on the cluster network.
+  private func webAddresses(on index: Int) -> [IPv4] {
+    let range = newestState?.network?.range
+    return machines[index].containers.running.filter { $0.isHealthy && $0.name.hasPrefix("example_web.") }
+      .compactMap { $0.address.flatMap { IPv4($0) } }.filter { range?.contains($0) == true }
+  }
+}

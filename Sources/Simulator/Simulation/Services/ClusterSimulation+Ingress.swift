@@ -1,0 +1,188 @@
+import Cluster
+import Manager
+import Raft
+
+/// The example's ingress address on one machine, and its guard. Both outlive the manager, and end with the
+/// power.
+struct IngressModel: Sendable {
+  var plan: IngressPlan?
+  /// The machine answers for the address on its link.
+  var isHeld = false
+  var fence: IngressFence?
+  var renewedAt: Instant?
+  /// When the machine became a former holder.
+  var leftAt = Instant.origin
+  /// When the log last named it.
+  var namedAt = Instant.origin
+  /// Since when it holds the address beside another machine, and against the log.
+  var strayingSince: Instant?
+}
+
+/// The simulation's own view of the ingress.
+struct IngressRule: Sendable {
+  /// As in the newest state.
+  var holder: String?
+  var exists = false
+  var wasHeld = false
+  /// Since when nobody holds the address; nil before the first holder.
+  var unheldSince: Instant?
+  /// Since when nobody does although a leader could name a holder, and that leader's term.
+  var neglected: (since: Instant, term: Term)?
+}
+
+// MARK: The ingress
+
+extension ClusterSimulation {
+  private static let stack = ExampleStack.web.stack
+
+  /// For the example's next deployments.
+  mutating func beginIngress() {
+    hasIngress = true
+    stepIngressGuards()
+  }
+
+  func addingIngress(to stack: Stack) -> Stack {
+    var stack = stack
+    if hasIngress { stack.ingress = Ingress(addresses: ["203.0.113.10/24"]) }
+    return stack
+  }
+
+  mutating func renewIngressLease(on index: Int) {
+    let now = now
+    machines[index].ingress.renewedAt = now
+    machines[index].ingress.fence?.renew(at: now)
+  }
+
+  /// As `IngressDriver` does.
+  mutating func apply(_ plan: IngressPlan, on index: Int) -> ActionResult {
+    var model = machines[index].ingress
+    let entry = plan.entries.first
+    if entry?.role != .holder {
+      if model.isHeld { model.leftAt = now }
+      model.isHeld = false
+    } else if !model.isHeld, entry?.mayTake == true,
+      model.renewedAt.map({ now - $0 < .milliseconds(750) }) == true
+    {
+      model.isHeld = true
+      // Slow links can bring a node old news without a gap in them.
+      if !hasRecovered, !isNamed(index), now - model.namedAt > .seconds(isDrawn ? 5 : 1) {
+        violate(.ingressFollowsLog, "\(machines[index].name) takes the address, which the log has moved away")
+      }
+    }
+    let claims = plan.entries.map {
+      IngressFence.Claim(stack: $0.stack, generation: $0.generation, isHeld: model.isHeld)
+    }
+    var fence = model.fence ?? IngressFence(at: now)
+    fence.adopt(claims, on: plan.node, peers: plan.peers)
+    (model.plan, model.fence) = (plan, fence)
+    machines[index].ingress = model
+    return .done
+  }
+
+  private func isNamed(_ index: Int) -> Bool { ingress.holder == machines[index].name }
+
+  mutating func noteIngress(in state: State) {
+    let holder = state.ingresses[Self.stack]?.holder
+    if let old = ingress.holder, let holder, old != holder { counters[.ingressMoves] += 1 }
+    (ingress.holder, ingress.exists) = (holder, state.ingresses.has(Self.stack))
+  }
+
+  /// One step of every guard. Datagrams arrive at once, or not at all.
+  mutating func stepIngressGuards() {
+    let now = now
+    for index in machines.indices {
+      guard var fence = machines[index].ingress.fence else { continue }
+      fence.step(at: now)
+      let question = fence.question
+      for other in machines.indices
+      where other != index && !question.isEmpty && network.passes(from: index, to: other, at: now) {
+        guard let answer = machines[other].ingress.fence?.answer(question, at: now),
+          network.passes(from: other, to: index, at: now)
+        else { continue }
+        fence.take(answer, from: machines[other].name, at: now)
+      }
+      if machines[index].ingress.isHeld, !fence.keeps(Self.stack, at: now) {
+        machines[index].ingress.isHeld = false
+        counters[.ingressDrops] += 1
+      }
+      machines[index].ingress.fence = fence
+    }
+    for index in machines.indices { observeIngress(on: index) }
+    checkOverlap()
+    checkHolder()
+    schedule(.ingressGuards, after: IngressFence.interval)
+  }
+
+  private mutating func observeIngress(on index: Int) {
+    let model = machines[index].ingress
+    guard machines[index].process != nil, let plan = model.plan else { return }
+    let heard = model.fence?.heardStacks(at: now) ?? []
+    let reports = plan.entries.map { entry -> IngressReport in
+      var report = IngressReport(stack: entry.stack, generation: entry.generation)
+      (report.isHeld, report.hearsHolder) = (model.isHeld, heard.contains(entry.stack))
+      report.hasConnections = entry.role == .formerHolder && now - model.leftAt < .seconds(2)
+      return report
+    }
+    let seen = IngressObservation(
+      reports: reports, silentManagers: model.fence?.silentManagers(at: now) ?? [])
+    tell(.ingress(seen), of: "ingress", on: index)
+  }
+
+  // MARK: Invariants
+
+  private mutating func checkOverlap() {
+    let holders = machines.indices.filter { machines[$0].ingress.isHeld }
+    for index in machines.indices {
+      if isNamed(index) { machines[index].ingress.namedAt = now }
+      // After a recovery, the lost managers may run a cluster of their own.
+      let strays = holders.count > 1 && holders.contains(index) && !isNamed(index) && !hasRecovered
+      let since = machines[index].ingress.strayingSince ?? now
+      machines[index].ingress.strayingSince = strays ? since : nil
+      if strays, now - since > .seconds(isDrawn ? 5 : 3) {
+        violate(.oneIngressHolder, "\(machines[index].name) still holds the address beside another machine")
+      }
+    }
+  }
+
+  private mutating func checkHolder() {
+    if let since = ingress.unheldSince {
+      counters[.longestIngressGap] = max(counters[.longestIngressGap], UInt64((now - since).milliseconds))
+    }
+    let isHeld = machines.indices.contains { machines[$0].ingress.isHeld }
+    if isHeld { ingress.wasHeld = true }
+    ingress.unheldSince = isHeld || !ingress.wasHeld ? nil : ingress.unheldSince ?? now
+    guard !isHeld, ingress.exists, let leader, couldNameHolder(leader) else {
+      ingress.neglected = nil
+      return
+    }
+    let term = machines[leader].status.term
+    if ingress.neglected?.term != term { ingress.neglected = (now, term) }
+    if let since = ingress.neglected?.since, now - since > .seconds(10) {
+      violate(.ingressHasHolder, "nobody holds the address, although a quorum and a serving node exist")
+    }
+  }
+
+  /// Whether the leader has good links to a majority, and to a machine that serves.
+  private func couldNameHolder(_ leader: Int) -> Bool {
+    let sound = taken.filter { index in
+      let machine = machines[index]
+      return machine.process != nil && !machine.isPaused && !machine.hasHalted && !machine.disk.isStalled
+        && !machine.disk.isFull && machine.status.term == machines[leader].status.term
+        && network.isSound(from: leader, to: index, at: now)
+        && network.isSound(from: index, to: leader, at: now)
+    }
+    return sound.contains(leader) && sound.count * 2 > machines.count
+      && sound.contains { machines[$0].node.runsBalancer && !machines[$0].balancer.isDown }
+  }
+
+  /// Describes how the ingress differs from a settled one; nil if it does not.
+  func ingressShortfall(_ state: State) -> String? {
+    let holders = machines.filter(\.ingress.isHeld).map(\.name)
+    guard let logged = state.ingresses[Self.stack] else {
+      return holders.isEmpty ? nil : "\(holders) hold a removed ingress"
+    }
+    return holders == [logged.holder ?? ""] && logged.handover == nil
+      ? nil
+      : "the ingress of \(logged.holder ?? "nobody") is on \(holders), handover: \(logged.handover != nil)"
+  }
+}

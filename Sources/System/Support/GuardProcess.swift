@@ -1,0 +1,66 @@
+package import Glibc
+import Synchronization
+
+/// Set by the signal handler, which may do nothing else.
+private let isLeaseRenewed = Atomic(false)
+/// The inode of the locked file, in the guard's process.
+private let lockedInode = Mutex<UInt64?>(nil)
+
+/// A `tercet-guard`: a process that outlives the manager, which renews its lease with SIGUSR1.
+///
+/// A running guard holds a lock in its directory. The kernel names the lock's holder, so a reused process
+/// number is never signalled.
+package enum GuardProcess {
+  private static func lockPath(in directory: String) -> String { directory + "/guard" }
+
+  /// Makes this process the directory's guard for the rest of its life. Returns false if there is one
+  /// already.
+  package static func become(in directory: String) -> Bool {
+    signal(SIGUSR1) { _ in isLeaseRenewed.store(true, ordering: .relaxed) }
+    // `killall tercetd` must not end it.
+    let name = open("/proc/self/comm", O_WRONLY | O_CLOEXEC)
+    _ = write(name, "tercet-guard", 12)
+    close(name)
+    let file = open(lockPath(in: directory), O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
+    var lock = flock()
+    lock.l_type = Int16(F_WRLCK)
+    guard file >= 0, fcntl(file, F_SETLK, &lock) == 0 else { return false }
+    lockedInode.withLock { $0 = inode(in: directory) }
+    return true
+  }
+
+  /// Whether the lease was renewed since the last call.
+  package static func takeRenewal() -> Bool { isLeaseRenewed.exchange(false, ordering: .relaxed) }
+
+  /// False once the directory was removed or replaced.
+  package static func isOwn(_ directory: String) -> Bool {
+    lockedInode.withLock { $0 == inode(in: directory) }
+  }
+
+  package static func running(in directory: String) -> pid_t? {
+    let file = open(lockPath(in: directory), O_RDONLY | O_CLOEXEC)
+    guard file >= 0 else { return nil }
+    defer { close(file) }
+    var lock = flock()
+    lock.l_type = Int16(F_WRLCK)
+    guard fcntl(file, F_GETLK, &lock) == 0, lock.l_type != Int16(F_UNLCK), lock.l_pid > 1 else { return nil }
+    return lock.l_pid
+  }
+
+  /// Returns false if no guard runs.
+  package static func renewLease(in directory: String) -> Bool {
+    running(in: directory).map { kill($0, SIGUSR1) == 0 } ?? false
+  }
+
+  /// The guards' clock, which goes on while the machine is suspended.
+  package static var nanosecondsSinceBoot: Int64 {
+    var time = timespec()
+    clock_gettime(CLOCK_BOOTTIME, &time)
+    return Int64(time.tv_sec) * 1_000_000_000 + Int64(time.tv_nsec)
+  }
+
+  private static func inode(in directory: String) -> UInt64? {
+    var status = stat()
+    return stat(lockPath(in: directory), &status) == 0 ? UInt64(status.st_ino) : nil
+  }
+}

@@ -1,0 +1,69 @@
+import Cluster
+import Control
+import Raft
+import Testing
+
+@Suite("The holder of an ingress")
+struct IngressControllerTests {
+  private var scene = Scene(nodes: ["a1", "a2", "b1"]) { $0.runsBalancer = true }
+
+  private var ingress: IngressState? { scene.state.ingresses["shop"] }
+
+  init() {
+    var template = TaskTemplate(image: "web:1")
+    template.ports = [Port(target: 80, published: 80)]
+    var stack = Stack(name: "shop", services: [Service(name: "web", template: template, mode: .global)])
+    stack.ingress = Ingress(addresses: ["203.0.113.10/24"])
+    scene.accept(.raise(.current), .deploy(stack))
+    scene.settle()
+  }
+
+  /// Lets time pass while the nodes report that they follow the log, apart from `change`.
+  private mutating func run(seconds: Int, _ change: (String, inout IngressReport) -> Void = { _, _ in }) {
+    for _ in 0..<seconds * 4 {
+      for node in scene.state.nodes.keys {
+        var report = IngressReport(stack: "shop", generation: ingress?.generation ?? 0)
+        (report.isSettled, report.isHeld) = (true, ingress?.holder == node)
+        change(node, &report)
+        scene.ingresses[node] = report
+      }
+      scene.serveAll()
+      scene.act(after: .milliseconds(250))
+    }
+  }
+
+  @Test("no node takes an address that another machine has as its own")
+  mutating func inUse() {
+    run(seconds: 3) { if $0 == "b1" { ($1.isInUse, $1.obstacle) = (true, "in use") } }
+    #expect(ingress?.holder == nil)
+    run(seconds: 2)
+    #expect(ingress?.holder == "a1")
+  }
+
+  @Test("a holder that cannot configure it is replaced from another zone, and does not get it back")
+  mutating func unable() {
+    run(seconds: 2)
+    run(seconds: 2) { if $0 == "a1" { $1.obstacle = "no carrier" } }
+    #expect(ingress?.holder == "b1" && ingress?.handover == nil)
+    run(seconds: 6)
+    #expect(ingress?.holder == "b1")
+  }
+
+  @Test("a move to an unfit node is declined")
+  mutating func declined() {
+    run(seconds: 2)
+    scene.accept(.ingress("shop", .move(to: "b1")))
+    run(seconds: 5) { if $0 == "b1" { $1.obstacle = "no carrier" } }
+    #expect(ingress?.holder == "a1" && ingress?.requestedHolder == nil)
+  }
+
+  @Test("a handover takes only addresses from a report, and ends after 30 s even if connections are left")
+  mutating func handover() {
+    run(seconds: 2)
+    scene.accept(.ingress("shop", .move(to: "a2")))
+    run(seconds: 29) { ($1.hasConnections, $1.nextHops) = (true, ["10.0.0.1; flush ruleset"]) }
+    #expect(ingress?.holder == "a2" && ingress?.handover == .init(node: "a1", nextHops: [""]))
+    run(seconds: 2) { $1.hasConnections = true }
+    #expect(ingress?.handover == nil)
+  }
+}

@@ -1,0 +1,139 @@
+import Cluster
+import Eventually
+import LoadBalancer
+import Synchronization
+import Testing
+
+@Suite("Held requests on a real HAProxy", .serialized, .timeLimit(.minutes(3)))
+struct RequestHolderTests {
+  /// Runs a node's holder until it is released.
+  private final class Running: Sendable {
+    private final class Latest: Sendable { let seen = Mutex<HoldObservation?>(nil) }
+
+    private let holder: RequestHolder
+    private let latest: Latest
+    let task: _Concurrency.Task<Void, Never>
+
+    init(_ node: ProxyNode) {
+      let (holder, latest) = (node.balancer.holder, Latest())
+      self.holder = holder
+      self.latest = latest
+      task = _Concurrency.Task { await holder.run { seen in latest.seen.withLock { $0 = seen } } }
+    }
+
+    deinit { task.cancel() }
+
+    var seen: HoldObservation? { latest.seen.withLock { $0 } }
+
+    func hold(_ routes: [String], exempt: [String] = []) async throws {
+      var plan = HoldPlan()
+      plan.stops = [PlannedStop(id: .init(database: "shop", epoch: 1), phase: .draining)]
+      (plan.databases, plan.routes, plan.exempt) = (["db"], routes, exempt.compactMap { IPv4($0) })
+      holder.hold(plan)
+      try await eventually("the hold is in force") { [plan] in seen?.plan == plan }
+    }
+
+    func release() { holder.hold(nil) }
+  }
+
+  private func send(_ path: String, on client: Connection, bodyBytes: Int = 0) async throws {
+    try await client.send("POST \(path) HTTP/1.1\r\nhost: a\r\ncontent-length: \(bodyBytes)\r\n\r\n")
+    if bodyBytes > 0 { try await client.send(String(repeating: ".", count: bodyBytes)) }
+  }
+
+  private func status(on client: Connection) async throws -> Int? {
+    Connection.Response(text: try await client.read(until: "\r\n\r\n")).status
+  }
+
+  @Test("requests wait on every path and across a reload, and only the running ones are counted")
+  func paths() async throws {
+    try await ProxyNode.run(2) { nodes in
+      let node = nodes[0]
+      let task = try await node.startTask(1, port: 4569)
+      let published = try await Origin("1_80")
+      try await node.serve([task], httpPorts: [4569])
+      try await node.publish([published]) { $0.applicationProtocol = .http }
+      try await nodes[1].serve([], httpPorts: [4569])
+      let (direct, slow, socket) = (
+        try await node.connect(4569), try await node.connect(4569), try await node.connect(4569)
+      )
+      let (relayed, visitor) = (try await nodes[1].connect(4569), try await node.visit())
+      for client in [direct, relayed] { #expect(try await client.request().status == 200) }
+      let upgrade = try await socket.request(
+        "GET /upgrade", headers: ["connection: upgrade", "upgrade: echo"])
+      #expect(upgrade.status == 101)
+      try await send("/slow", on: slow)
+      try await eventually("the slow request runs") { task.count(of: "/slow") == 1 }
+
+      let running = Running(node)
+      try await running.hold(["shop_web", "web"])
+      try await send("/held", on: direct, bodyBytes: 100_000)
+      for client in [relayed, visitor] { try await send("/held", on: client) }
+      try await node.reload()
+      let late = try await node.connect(4569)
+      try await send("/held", on: late)
+      try await idle()
+      #expect(running.seen?.running.values == [1])
+      task.release()
+      #expect(try await status(on: slow) == 200)
+      try await eventually("no request runs") { running.seen?.running.isEmpty == true }
+      #expect(task.count(of: "/held") + published.count(of: "/held") == 0)
+
+      running.release()
+      for client in [direct, relayed, visitor, late] { #expect(try await status(on: client) == 200) }
+      #expect(task.count(of: "/held") == 3 && published.count(of: "/held") == 1)
+      #expect(try await socket.ping() == "1_0")
+      withExtendedLifetime(running) {}
+    }
+  }
+
+  @Test("other services and exempt clients pass, and the database's clients are observed in every worker")
+  func selection() async throws {
+    try await ProxyNode.run(1) { nodes in
+      let node = nodes[0]
+      let (task, published, server) = (
+        try await node.startTask(1), try await Origin("1_80"), try await Origin("a")
+      )
+      node.routing.databases = [
+        .init(
+          name: "db", address: node.serviceAddress(2), replicaAddress: node.serviceAddress(3),
+          servers: [server.server], epoch: 1, primary: "a", secondary: nil)
+      ]
+      try await node.serve([task])
+      try await node.publish([published])
+      let pooled = try await node.connect(5432, address: 2)
+      #expect(try await pooled.ping() == "a")
+      try await node.reload()
+      #expect(try await node.connect(5432, address: 3).ping() == "a")
+
+      let running = Running(node)
+      try await running.hold(["web"])
+      #expect(running.seen?.clients.map(\.usesReplica) == [true, false])
+      let address = try #require(running.seen?.clients.first?.address.description)
+      #expect(try await node.visit().request().status == 200)
+      let nested = try await node.connect()
+      try await send("/nested", on: nested)
+      try await running.hold(["web"], exempt: [address])
+      #expect(try await status(on: nested) == 200)
+      withExtendedLifetime((task, published, server, pooled, running)) {}
+    }
+  }
+
+  @Test("a hold that nobody renews ends by itself")
+  func expiry() async throws {
+    try await ProxyNode.run(1) { nodes in
+      let node = nodes[0]
+      let task = try await node.startTask(1)
+      try await node.serve([task])
+      // A new worker starts with the hold, and the holder does not run.
+      var plan = HoldPlan()
+      plan.routes = ["web"]
+      node.balancer.holder.hold(plan)
+      let began = ContinuousClock.now
+      try await node.reload()
+      #expect(try await node.connect().request().status == 200)
+      #expect(ContinuousClock.now - began > .milliseconds(2_900))
+      withExtendedLifetime(task) {}
+    }
+  }
+}

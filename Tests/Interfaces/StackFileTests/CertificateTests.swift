@@ -1,0 +1,138 @@
+import Cluster
+import Foundation
+import Repository
+import StackFile
+import Testing
+
+@Suite("x-certificates")
+struct CertificateTests {
+  private static let web = "secrets: [site.crt, site.key]\ndeploy: {update_config: {order: start-first}}"
+
+  private func yaml(_ site: String, web: String = Self.web) -> String {
+    file(web, rest: "secrets: {token: {content: t0ken}}\nx-certificates:\n  site: {\(site)}\n")
+  }
+
+  private func complete(_ more: String) -> String {
+    yaml("domains: [a.test], email: a@a.test, directory: 'https://issuer.test/dir', \(more)")
+  }
+
+  @Test("a certificate gives two secrets, and its credentials come from secrets")
+  func reads() throws {
+    let (stack, warnings) = try parse(
+      yaml(
+        "domains: [WWW.a.test., '*.b.test', www.a.test], email: a@a.test, directory: 'https://issuer.test:14000/dir', "
+          + "dns: {provider: pdns, environment: [PDNS_TTL=60], secrets: {PDNS_API_KEY: token}, resolvers: 10.0.0.1}"
+      ))
+    let site = try #require(stack.certificates?.first)
+    #expect(warnings.isEmpty && site.domains == ["www.a.test", "*.b.test"])
+    #expect(
+      site.dns?.secrets == [Setting("PDNS_API_KEY", "shop_token")] && site.dns?.resolvers == ["10.0.0.1"])
+    #expect(stack.services[0].template.secrets?.map(\.id.name) == ["shop_site.crt", "shop_site.key"])
+    #expect(stack.externalSecrets.isEmpty)
+  }
+
+  @Test(
+    "bad values are errors with a place and a remedy",
+    arguments: [
+      ("email: a@a.test", "no `domains`"), ("domains: [a.test]", "no `email`"),
+      ("domain: [a.test], email: a@a.test", "did you mean `domains`"),
+      ("domains: ['https://a.test'], email: a@a.test", "without scheme"),
+      ("domains: 'a.test, b.test', email: a@a.test", "in each item"),
+      ("domains: ['*.a.test'], email: a@a.test", "needs the DNS challenge"),
+      ("domains: [bücher.test], email: a@a.test", "Punycode"),
+      ("domains: [10.0.0.1], email: a@a.test", "address"),
+      ("domains: [a.test], email: 'A <a@a.test>'", "plain address"),
+      ("domains: [a.test], email: a@a.test, directory: 'http://issuer.test'", "https URL"),
+      ("domains: [a.test], email: a@a.test, authority: ca.pem", "top-level `configs`"),
+    ])
+  func refuses(site: String, text: String) {
+    let errors = diagnostics(yaml(site)).filter { $0.severity == .error }
+    #expect(errors.contains { $0.description.contains(text) && $0.path.hasPrefix("x-certificates.site") })
+  }
+
+  @Test(
+    "no provider runs a program or reads a manager's file",
+    arguments: [
+      "LD_PRELOAD", "PATH", "HOME", "GODEBUG", "PDNS_API_KEY_FILE", "EXEC_PATH", "LEGO_CA_CERTIFICATES",
+      "AWS_CONFIG_FILE", "AWS_SHARED_CREDENTIALS_FILE", "GOOGLE_APPLICATION_CREDENTIALS", "AKAMAI_EDGERC",
+      "SSL_CERT_DIR", "OS_CACERT", "pdns_api_key",
+    ])
+  func refusesVariable(name: String) {
+    for keys in ["environment: {\(name): x}", "secrets: {\(name): token}"] {
+      let found = diagnostics(complete("dns: {provider: pdns, \(keys)}"))
+      #expect(found.contains { $0.severity == .error && $0.message.contains("`\(name)` is not allowed") })
+    }
+  }
+
+  @Test("a credential in place of a secret's name is not repeated")
+  func hidesCredential() {
+    let found = diagnostics(complete("dns: {provider: pdns, secrets: {PDNS_API_KEY: hunter22}}"))
+    #expect(found.count == 1 && !found[0].description.contains("hunter22"))
+  }
+
+  @Test("a missing issuer and an interrupting update are warnings")
+  func warns() throws {
+    let (stack, warnings) = try parse(yaml("domains: a.test, email: a@a.test", web: "secrets: [site.key]"))
+    #expect(stack.certificates?.first?.directory == nil && warnings.count == 2)
+    #expect(warnings.contains { $0.message.contains("stays self-signed") })
+    #expect(warnings.contains { $0.message.contains("each renewal interrupts `web`") })
+  }
+
+  @Test(
+    "Let's Encrypt is the default only for public names, and if `directory` is absent",
+    arguments: [
+      ("domains: plone.org", true), ("domains: plone.org, directory: ''", false),
+      ("domains: plone.org, directory: null", false), ("domains: [plone.org, www.example.org]", false),
+    ])
+  func defaultIssuer(keys: String, isDefault: Bool) throws {
+    let (stack, warnings) = try parse(yaml("email: a@a.test, \(keys)"))
+    let expected: String? = isDefault ? "https://acme-v02.api.letsencrypt.org/directory" : nil
+    #expect(stack.certificates?.first?.directory == expected && warnings.isEmpty == isDefault)
+  }
+
+  @Test("files that use the key for something else deploy as before")
+  func extensionKey() throws {
+    for value in ["&c {site: {domains: [a.test]}}", "[./certs:/certs]", "{volumes: [a]}"] {
+      #expect(try parse(file("", rest: "x-certificates: \(value)\n")).0.certificates == nil)
+    }
+  }
+
+  @Test(
+    "a Traefik with its own ACME is warned about, unless each replica can order by DNS",
+    arguments: [
+      ("tlschallenge", 1, true), ("httpChallenge", 2, true), ("dnschallenge", 1, true),
+      ("dnschallenge", 2, false),
+    ])
+  func traefik(challenge: String, replicas: Int, warns: Bool) {
+    let keys = "command: [--certificatesResolvers.le.acme.\(challenge)=true]\ndeploy: {replicas: \(replicas)}"
+    #expect(diagnostics(file(keys)).contains { $0.message.contains("own ACME") } == warns)
+  }
+
+  @Test("the manual's override file converts a Traefik stack like cookieplone's")
+  func overrideFile() throws {
+    let manual = try String(
+      contentsOf: Repository.root.appending(path: "deploy/docs/certificates.md"), encoding: .utf8)
+    let blocks = manual.components(separatedBy: "```").filter { $0.hasPrefix("yaml\n# certificates.yml") }
+    let converting = String(try #require(blocks.first).dropFirst("yaml\n".count))
+    let base = """
+      services:
+        traefik:
+          image: traefik:v2.11
+          ports: ["80:80", "443:443"]
+          deploy: {replicas: 1, update_config: {order: start-first}}
+          volumes: ["/var/run/docker.sock:/var/run/docker.sock:ro", "vol-traefik-certs:/certificates"]
+          command: [--certificatesresolvers.le.acme.tlschallenge=true]
+      volumes: {vol-traefik-certs: {}}
+      """
+    let surroundings = StackFile.Surroundings(
+      variables: { $0 == "TRAEFIK_EMAIL" ? "a@a.test" : nil }, readFile: { _ in nil }, directory: nil)
+    let sources = [base, converting].map {
+      StackFile.Source(bytes: Array($0.utf8), fileName: "traefik.yml", surroundings: surroundings)
+    }
+    let (stack, warnings) = try StackFile.parse(sources, stackName: "traefik")
+    #expect(warnings.map(\.description) == [])
+    #expect(stack.services[0].mode == .replicated(2) && stack.services[0].template.mounts.isEmpty)
+    #expect(
+      stack.certificateFiles.allSatisfy { stack.usedSecrets.contains($0) } && stack.certificates?.count == 1)
+  }
+}

@@ -1,0 +1,98 @@
+import Cluster
+import Manager
+import Raft
+import Testing
+
+@testable import Simulation
+
+@Suite("Certificates in the whole cluster")
+struct CertificateStories {
+  private static func stack(image: String = "example/shop:1") -> Stack {
+    var stack = Shop.stack(image: image, update: UpdatePolicy(failureAction: .rollBack, order: .startFirst))
+    stack.certificates = [
+      CertificateSpecification(
+        name: "site", domains: ["www.shop.test"], email: "a@shop.test", directory: "https://issuer.test/dir")
+    ]
+    stack.services[0].template.secrets = stack.certificateFiles.map { SecretMount($0, target: "/\($0.name)") }
+    return stack
+  }
+
+  private static func deployed(seed: UInt64, lifetime: Int, isDown: Bool = false) -> ClusterSimulation {
+    var simulation = ClusterSimulation.settled(seed: seed)
+    simulation.run(within: .seconds(20)) { $0.leader == 2 && $0.newestState?.featureLevel == .current }
+    simulation.issuer = IssuerModel(lifetime: .seconds(lifetime))
+    simulation.issuer?.isDown = isDown
+    simulation.submit(.deploy(stack()), to: 0)
+    return simulation
+  }
+
+  @Test(
+    "renewals reach every task through crashes, cuts and failed updates",
+    arguments: 1...4 as ClosedRange<UInt64>)
+  func renews(seed: UInt64) {
+    var simulation = Self.deployed(seed: seed, lifetime: 30)
+    var dice = SplitMix64(seed: seed)
+    simulation.inject(.image("example/shop:2", .broken))
+    for round in 0..<4 {
+      #expect(simulation.run(within: .seconds(60)) { $0.certificate?.order != nil })
+      let machine = Int.random(in: 0..<3, using: &dice)
+      simulation.run(for: .milliseconds(Int.random(in: 0..<3_500, using: &dice)))
+      switch (round + Int(seed)) % 3 {
+      case 0:
+        simulation.kill(machine)
+        simulation.run(for: .milliseconds(Int.random(in: 100..<4_000, using: &dice)))
+        simulation.start(machine)
+      case 1:
+        simulation.cut(machine)
+        simulation.run(for: .seconds(6))
+        simulation.heal()
+      default: simulation.submit(.deploy(Self.stack(image: "example/shop:2")), to: machine)
+      }
+      let serial = simulation.issuer?.committed ?? 0
+      let isRenewed = simulation.run(within: .seconds(120)) { $0.servedSerials.min() ?? 0 > serial }
+      #expect(isRenewed, "round \(round): \(simulation.servedSerials) after \(serial)")
+    }
+    #expect(simulation.violation == nil)
+  }
+
+  @Test("a failing issuer is asked by each manager in turn, and a new leader keeps the delay")
+  func backsOff() {
+    var simulation = Self.deployed(seed: 7, lifetime: 90 * 86_400, isDown: true)
+    #expect(simulation.run(within: .seconds(20)) { $0.certificate?.failures == 1 })
+    #expect(simulation.certificate?.failedNode == "c")
+    for _ in 0..<3 {
+      simulation.kill(2)
+      simulation.run(for: .seconds(3))
+      simulation.start(2)
+      simulation.run(for: .seconds(4))
+    }
+    #expect(simulation.issuer?.placed.count == 1)
+    #expect(simulation.run(within: .seconds(20)) { $0.certificate?.failures == 2 })
+    #expect(simulation.certificate?.failedNode == "a" && simulation.servedSerials == [0, 0])
+    simulation.issuer?.isDown = false
+    simulation.submit(.certificate("example/site", .renew), to: 0)
+    #expect(simulation.run(within: .seconds(30)) { $0.servedSerials == [1, 1] })
+    #expect(simulation.issuer?.placed.count == 3 && simulation.violation == nil)
+  }
+
+  @Test("the simulator objects to a sixth failed order in an hour")
+  func checkObjects() {
+    var simulation = Self.deployed(seed: 8, lifetime: 90 * 86_400, isDown: true)
+    for _ in 0..<8 {
+      simulation.run(for: .seconds(8))
+      simulation.submit(.certificate("example/site", .renew), to: 0)
+    }
+    #expect(simulation.violation?.invariant == .certificateOrderedOnce)
+  }
+}
+
+extension ClusterSimulation {
+  fileprivate var certificate: CertificateState? { newestState?.certificates["example/site"] }
+
+  /// The certificate of each running container.
+  fileprivate var servedSerials: [Int] {
+    machines.flatMap(\.containers.running).filter { $0.condition == .running }.compactMap {
+      issuer?.mounted[$0.task]
+    }
+  }
+}

@@ -1,0 +1,274 @@
+"""Certificates from `x-certificates`, ordered from the lab's Pebble and served by HAProxy in containers."""
+
+import http.client
+import json
+import re
+import shutil
+import socket
+import ssl
+import subprocess
+import tempfile
+import time
+from contextlib import ExitStack, contextmanager
+from pathlib import Path
+
+import lab
+import pytest
+from checks import Failure, check, step, wait_until
+from labs import Flavour
+from shop_cluster import fetch, logs, new_path, refused, repeating, stack_file, tercet
+
+# Its last third is the time for an order and a rollout, also on a busy machine.
+LIFETIME = 240
+DOMAIN = "www.shop.test"
+ISSUER = lab.DIRECTORY / "issuer"
+STACK = """
+services:
+  proxy:
+    image: example/tls:1
+    command: [haproxy, -f, /haproxy.cfg]
+    ports: {ports}
+    secrets: [site.crt, {{source: site.key, target: site.crt.key}}]
+    configs: [haproxy.cfg]
+    stop_signal: SIGUSR1
+    stop_grace_period: 2s
+    deploy: {{replicas: 2, update_config: {{order: start-first, monitor: 1s}}, rollback_config: {{order: start-first}}}}
+configs:
+  issuer: {{file: {issuer}/api.pem}}
+  haproxy.cfg:
+    content: |
+      global
+        nbthread 1
+        maxconn 100
+      defaults
+        mode http
+        option idle-close-on-response
+        timeout client 10s
+      frontend site
+        bind :80
+        bind :443 ssl crt /run/secrets/site.crt
+        http-request redirect scheme https unless {{ ssl_fc }}
+        http-request return status 200
+x-certificates:
+  site: {{domains: [{domain}], email: admin@shop.test, directory: "{directory}", authority: issuer}}
+{more}
+"""
+
+
+class Issuer(Flavour):
+    def create(self, resources):
+        lab.run("up")
+        lab.run("issuer", "up", "--lifetime", str(LIFETIME))
+        lab.join_network("net")
+        with tempfile.TemporaryDirectory() as directory:
+            program = shutil.which("haproxy", path="/usr/sbin:/usr/local/sbin")
+            libraries = re.findall(r"/\S+", subprocess.run(["ldd", program], capture_output=True, text=True).stdout)
+            archive = f"{directory}/image.tar"
+            files = [each[1:] for each in [program, *libraries]]
+            subprocess.run(["tar", "-chf", archive, "-C", "/", *files], check=True)
+            for zone in lab.DATA_ZONES:
+                lab.docker(zone, "import", "--change", f"ENV PATH={Path(program).parent}", archive, "example/tls:1")
+        deploy(stack(ports="['443:443']"))
+        check(certificate()["state"] != "pending", "the service has started without waiting for the issuer")
+        wait_until_current()
+
+    def begin(self, created, resources):
+        """No renewal is due during the test's first 100 s."""
+        if certificate()["nextOrderMilliseconds"] / 1000 < time.time() + 100:
+            renew()
+
+
+pytestmark = [pytest.mark.full, pytest.mark.lab(Issuer())]
+
+
+def issuer(name):
+    return dict(line.split("=", 1) for line in lab.run("issuer", "env").split())[name]
+
+
+def stack(ports="['80:80', '443:443']", more=""):
+    directory = issuer("ACME_DIRECTORY")
+    return stack_file(STACK.format(ports=ports, more=more, domain=DOMAIN, directory=directory, issuer=ISSUER))
+
+
+def deploy(file):
+    return json.loads(lab.tercet("deploy", "--stack", "shop", file, "--json", "--timeout", "90s"))
+
+
+def certificate(name="shop/site"):
+    listed = json.loads(lab.tercet_outside("certificate", "ls", "--json", "--manager", "a"))["certificates"]
+    return next(each for each in listed if each["name"] == name)
+
+
+def problems():
+    return {each["code"] for each in lab.status()["problemDetails"]}
+
+
+class Visitor:
+    """Trusts only the issuer's root, and repeats no request."""
+
+    def __init__(self, zone, keeps_alive=False):
+        self.zone, self.keeps_alive = zone, keeps_alive
+        self.tls = ssl.create_default_context(cafile=ISSUER / "root.pem")
+        self.connection = http.client.HTTPConnection(DOMAIN)
+
+    def get(self):
+        """Returns the certificate's serial number."""
+        try:
+            if self.connection.sock is None:
+                plain = socket.create_connection((lab.address(self.zone), 443), timeout=10)
+                self.connection.sock = self.tls.wrap_socket(plain, server_hostname=DOMAIN)
+            serial = int(self.connection.sock.getpeercert()["serialNumber"], 16)
+            self.connection.request("GET", "/", headers={} if self.keeps_alive else {"Connection": "close"})
+            response = self.connection.getresponse()
+            response.read()
+        except (OSError, http.client.HTTPException) as error:
+            self.connection.close()
+            raise Failure(f"in zone {self.zone}: {error!r}") from error
+        if response.status != 200:
+            raise Failure(f"status {response.status} in zone {self.zone}")
+        if not self.keeps_alive:
+            self.connection.close()
+        return serial
+
+
+@contextmanager
+def visitors(zones=lab.DATA_ZONES):
+    with ExitStack() as running:
+        for zone in zones:
+            for keeps_alive in False, True:
+                visitor = Visitor(zone, keeps_alive)
+                running.callback(visitor.connection.close)
+                running.enter_context(repeating(visitor.get, 0.05))
+        yield
+
+
+def wait_until_current(zones=lab.DATA_ZONES, after=None, seconds=60):
+    """Until all tasks serve an issued certificate, other than the one with the serial `after`."""
+
+    def is_current():
+        now = certificate()
+        if now.get("serial") in (None, after) or now["outdatedServices"]:
+            raise Failure(str(now))
+        return all(Visitor(zone).get() == int(now["serial"], 16) for zone in zones)
+
+    wait_until(f"{' and '.join(zones)}: the cluster's newest certificate is served", is_current, seconds)
+
+
+def renew(*options, name="shop/site"):
+    lab.tercet_outside("certificate", "renew", name, "--timeout", "60s", *options)
+
+
+def signal_issuer(signal):
+    pid = (ISSUER / "pebble.pid").read_text().strip()
+    subprocess.run(["nsenter", "--target", lab.init_of("net"), "--pid", "kill", f"-{signal}", pid], check=True)
+
+
+def challenge(zone, host, token="token"):
+    connection = http.client.HTTPConnection(lab.address(zone), 80, timeout=10)
+    try:
+        connection.request("GET", f"/.well-known/acme-challenge/{token}", headers={"Host": host})
+        response = connection.getresponse()
+        return response.status, response.read().decode()
+    finally:
+        connection.close()
+
+
+def test_renewal():
+    """Port 80 is unpublished for the first order, and redirects for the renewal, which fails no request."""
+    check(challenge("b", "other.test")[0] == 404, "an unpublished port 80 serves only challenges")
+    deploy(stack())
+    for zone in lab.DATA_ZONES:
+        check(re.fullmatch(r"token\.[\w-]{43}", challenge(zone, DOMAIN)[1]), f"{zone} answers the challenge")
+        others = challenge(zone, "other.test"), challenge(zone, DOMAIN, "a%3Cb")
+        check([status for status, _ in others] == [302, 302], "other hosts and malformed tokens reach the service")
+    with visitors():
+        wait_until_current(after=certificate()["serial"], seconds=LIFETIME)
+        check(deploy(stack())["outcome"] == "unchanged", "an identical deploy changes nothing")
+        check(tercet("plan", "--stack", "shop", stack())[0] == 0, "its plan is empty")
+        step("A rollback keeps the new certificate")
+        lab.tercet("rollback", "shop/proxy")
+        wait_until_current(seconds=0)
+    expiry = re.search(r'stack_certificate_expiry\S+"shop/site"} (\S+)', fetch("a", 7480, "/metrics")[1])
+    check(float(expiry[1]) * 1000 == certificate()["notAfterMilliseconds"], "a metric gives the expiry")
+    check("lego 4." in tercet("doctor")[1], "the doctor lists lego")
+
+
+def test_leader_killed_during_order():
+    """Another manager repeats the order."""
+    before = certificate()["serial"]
+    with visitors():
+        signal_issuer("STOP")
+        try:
+            renew("--detach")
+            wait_until("an order runs", lambda: certificate().get("orderingOn"))
+            leader = certificate()["orderingOn"]
+            check(leader == lab.status()["leader"]["name"], "the leader orders")
+            wait_until("lego runs", lambda: lab.run("exec", leader, "pgrep", "--uid", "61080", "-x", "lego"))
+            lab.run("kill", leader)
+        finally:
+            signal_issuer("CONT")
+        wait_until_current(after=before)
+    lab.run("start", leader)
+    check(lab.run("exec", leader, "sh", "-c", "ls /run/tercet-orders-*/ 2>/dev/null || true") == "", "no key is left")
+    check(f"node {leader} was lost during the order" in lab.tercet("log"), "the history has the lost order")
+
+
+def test_zone_cut():
+    """The other zone renews, and the zone that returns follows."""
+    with visitors("a"):
+        lab.cut("b")
+        before = certificate()["serial"]
+        renew()
+        wait_until_current("a", after=before)
+        lab.run("heal")
+        wait_until_current()
+
+
+def test_issuer_down():
+    """Nothing that is served changes, the failure is a problem, and the order is repeated by itself."""
+    before = certificate()["serial"]
+    tasks = [lab.docker(zone, "ps", "--quiet") for zone in lab.DATA_ZONES]
+    with visitors():
+        lab.run("issuer", "block")
+        refused("connection refused", "certificate", "renew", "shop/site")
+        check("certificate_order_failed" in problems(), "status has the problem")
+        check(Visitor("a").get() == int(before, 16), "the certificate is the same")
+        check(tasks == [lab.docker(zone, "ps", "--quiet") for zone in lab.DATA_ZONES], "no task was replaced")
+        lab.run("issuer", "unblock")
+        wait_until_current(after=before)
+    check("certificate_order_failed" not in problems(), "the problem has ended")
+
+
+def test_dns_challenge_and_export():
+    """A wildcard is issued by RFC 2136. Keys and credentials are in the export, and in no other output."""
+    server, tsig = issuer("ACME_NAME_SERVER"), Path(issuer("ACME_TSIG_FILE")).read_text().strip()
+    wildcard = f"""  any:
+    domains: ["*.any.test"]
+    email: admin@shop.test
+    directory: {issuer("ACME_DIRECTORY")}
+    authority: issuer
+    dns:
+      provider: rfc2136
+      environment: {{RFC2136_NAMESERVER: "{server}", RFC2136_TSIG_KEY: lab, RFC2136_TSIG_ALGORITHM: hmac-sha256.}}
+      secrets: {{RFC2136_TSIG_SECRET: tsig}}
+      resolvers: ["{server}"]
+      check_propagation: false
+secrets:
+  tsig: {{file: {issuer("ACME_TSIG_FILE")}}}
+"""
+    deploy(stack(more=wildcard, ports="['443:443']"))
+    renew(name="shop/any")
+    check(certificate("shop/any")["state"] == "issued", "the wildcard is issued")
+    outputs = logs() + lab.tercet("log") + lab.tercet("status", "--json") + lab.tercet("secret", "ls", "--json")
+    check(tsig not in outputs and "PRIVATE KEY" not in outputs, "no output has a credential or a key")
+    refused("belongs to certificate shop/site", "deploy", "--stack", "blog", stack(ports="[]"))
+
+    step("An import brings the certificates back without an order")
+    before, export = certificate()["serial"], str(new_path("export"))
+    lab.tercet("cluster", "export", export)
+    lab.run("issuer", "block")
+    lab.tercet("remove", "shop", "-y")
+    lab.tercet("cluster", "import", export, "--authority", str(lab.DIRECTORY / "cluster/authority"))
+    wait_until_current()
+    check(certificate()["serial"] == before, "it is the exported certificate")
+    lab.run("issuer", "unblock")
