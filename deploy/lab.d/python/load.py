@@ -64,6 +64,7 @@ class Load:
         editor.publish(self.page)
         # Only now, so that a Solr follower that has the word also has the page as published.
         editor.edit(self.page, title=self.page_word)
+        self.edited_at = time.monotonic()
         wait_until_cached(self.page, self.page_word)
         wait_until_replicated(self.page_word)
 

@@ -14,6 +14,7 @@ from walkthrough import public_on_follower, wait_until_cached, wait_until_served
 
 FAULTS = {"cut": lab.cut, "crash": lab.crash, "internet": lab.cut_internet}
 REPAIR_SECONDS = 90
+PURGE_REPEAT_SECONDS = 5.5
 
 
 @dataclass
@@ -66,6 +67,9 @@ class ZoneLoss:
             # With shorter pauses they would saturate one Plone, and measure their own queue.
             users = [load.read_cached(), load.read_uncached(pause=0.7), load.edit(pause=0.5), load.search(pause=1)]
             load.wait_for_requests(2)
+            # The purge of the page's last edit is repeated, and the reader refills only the holder's cache.
+            time.sleep(max(0, load.edited_at + PURGE_REPEAT_SECONDS - time.monotonic()))
+            wait_until_cached(load.page, load.page_word)
             lost_at = self.fault(zone)
             say(f"zone {zone} is lost")
             if self.fault is lab.cut_internet:
