@@ -361,12 +361,15 @@ public struct RestartPolicy: Hashable, Codable, Sendable {
 }
 
 extension Service {
-  /// Whether one of its tasks that exited is finished, and is not to run again. A service with a published
-  /// port or a health check is a server: it also exits successfully when its machine shuts down, and has to
-  /// restart afterwards.
+  /// Whether it has a published port or a health check, and so is not expected to run to completion.
+  public var isServer: Bool {
+    !template.ports.isEmpty || template.healthcheck.map { $0.test != ["NONE"] } == true
+  }
+
+  /// Whether one of its tasks that exited is finished, and is not to run again. A server also exits
+  /// successfully when its machine shuts down, and has to restart afterwards.
   public func isOver(succeeded: Bool) -> Bool {
-    let isServer = !template.ports.isEmpty || template.healthcheck != nil
-    return restart.isOver(succeeded: succeeded) && (restart.condition == .none || !isServer)
+    restart.isOver(succeeded: succeeded) && (restart.condition == .none || !isServer)
   }
 }
 

@@ -33,12 +33,9 @@ struct ServiceReader {
   /// Swarm ignores Compose's `restart: "no"`, so a server may have that line without its author noticing.
   static func checkFailover(of field: Field, in stack: Stack) {
     guard let service = stack.services.first(where: { $0.name == field.key }) else { return }
-    let isChecked = service.template.healthcheck.map { $0.test != ["NONE"] } ?? false
-    guard service.restart.condition == .none, service.job == nil,
-      isChecked || !service.template.ports.isEmpty
-    else { return }
+    guard service.restart.condition == .none, service.job == nil, service.isServer else { return }
     field.keyElement.warning(
-      "the service is never restarted, so it is not replaced when it is unhealthy or its node is lost",
+      "the service is never restarted, so it is not replaced when it exits or is unhealthy",
       remedy: "for a server, set deploy.restart_policy.condition to `any`")
   }
 

@@ -36,6 +36,21 @@ struct SingleStartTests {
     #expect(scene.tasks == before)
   }
 
+  @Test("a server that is never restarted still moves from a lost or drained node", arguments: [true, false])
+  mutating func server(isLost: Bool) {
+    scene.accept(
+      .raise(.current),
+      .deploy(.replicated(1)) {
+        $0.restart.condition = .none
+        $0.template.healthcheck = Healthcheck(test: ["CMD", "true"])
+      })
+    scene.settle()
+    #expect(scene.places == ["a1"])
+    if isLost { scene.silence("a1") } else { scene.accept(.drain(node: "a1")) }
+    for _ in 0..<3 { scene.act(after: .seconds(30)) }
+    #expect(scene.tasks.contains { $0.node == "b1" })
+  }
+
   @Test("an unhealthy task is not replaced")
   mutating func unhealthy() {
     let before = start()

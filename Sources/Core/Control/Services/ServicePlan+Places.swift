@@ -161,8 +161,11 @@ extension ServicePlan {
     }
   }
 
-  /// A task of such a service may have begun its work, so only a new revision takes its place.
-  private var isNeverRestarted: Bool { service.specification.restart.condition == .none }
+  /// A task of such a service may have begun its work, so only a new revision takes its place. A server has no
+  /// work that could be repeated, and keeps its failover.
+  private var isNeverRestarted: Bool {
+    service.specification.restart.condition == .none && !service.specification.isServer
+  }
 
   private func hasNewRevision(for task: Task) -> Bool {
     task.revision != service.revision && service.rollout?.isPaused != true
