@@ -60,6 +60,7 @@ extension Manager {
 
   /// The delay doubles when the preferred leader soon loses leadership again, as with a slow disk: every
   /// change of leader resets the controllers' timers.
+  @inline(never)  // See `anchor`.
   private var transferAfter: Duration {
     guard let last = leaderBackoff.handOver, let since = leading?.since, since - last.at < Self.provenAfter
     else {

@@ -99,7 +99,8 @@ extension Manager {
       halt("entry \(index) cannot be applied: \(error)", into: &effects)
       return
     }
-    if let diagnostic = diagnostic(aboutLevel: proposal.intent.understoodFrom) {
+    let level = proposal.intent.understoodFrom
+    if let diagnostic = diagnostic(aboutLevel: level) {
       halt("entry \(index) cannot be applied: \(diagnostic)", into: &effects)
       return
     }
@@ -152,6 +153,7 @@ extension Manager {
 
   // MARK: Snapshots
 
+  @inline(never)  // See `anchor`.
   private var needsSnapshot: Bool {
     haltReason == nil
       && (state.appliedIndex >= raft.snapshotPosition.index + Index(configuration.snapshotEntries)

@@ -29,6 +29,8 @@ public struct Manager: Sendable {
   var wallClockReadAt = Instant.origin
   /// Why the manager has stopped for good; nil while it works.
   public private(set) var haltReason: String?
+  /// A mutating method still copies the manager when it inlines a non-mutating one that has branches. Those
+  /// that run often are therefore `@inline(never)`.
   private let anchor = Anchor()
 
   /// - Parameters:

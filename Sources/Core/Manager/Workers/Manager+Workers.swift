@@ -92,6 +92,7 @@ extension Manager {
 
   // MARK: To workers
 
+  @inline(never)  // See `anchor`.
   var nextWorkerPass: Instant { state.access.workers.isEmpty ? .never : leading?.workers.nextPass ?? .never }
 
   mutating func feedWorkers(at now: Instant, into effects: inout [Effect]) {

@@ -25,7 +25,7 @@ extension ClusterSimulation {
     var effects: [Manager.Effect] = []
     manager.step(.wallClock(milliseconds: wallMilliseconds(of: index)), at: local, into: &effects)
     manager.start(at: local, into: &effects)
-    machines[index].status = ManagerStatus(manager)
+    machines[index].status = manager.status
     machines[index].lastObservations = LastObservations()
     machines[index].refused = []
     machines[index].process = Process(manager: manager)
@@ -306,7 +306,7 @@ extension Manager {
     let bringsReport = input.bringsReport
     step(input, at: local, into: &effects)
     let violation = invariants.stepped(machine, self, effects, bringsReport: bringsReport, at: now)
-    return (ManagerStatus(self), violation)
+    return (status, violation)
   }
 }
 

@@ -116,14 +116,14 @@ struct ManagerStatus: Sendable {
   var appliedIndex: Index = 0
   /// By the manager's own clock.
   var nextDeadline = Instant.never
+}
 
-  init() {}
-
-  init(_ manager: Manager) {
-    isLeader = manager.isLeader
-    term = manager.raft.term
-    appliedIndex = manager.state.appliedIndex
-    nextDeadline = manager.nextDeadline
+extension Manager {
+  /// An initializer would take a copy of the manager, and so would inlining: see `Manager.anchor`.
+  @inline(never)
+  var status: ManagerStatus {
+    ManagerStatus(
+      isLeader: isLeader, term: raft.term, appliedIndex: state.appliedIndex, nextDeadline: nextDeadline)
   }
 }
 
