@@ -156,7 +156,8 @@ struct NetworkPlanner {
     network.attachments.flatMap { id, attachment -> [(name: String, attachment: NetworkAttachment)] in
       guard let task = state.tasks[id], !task.isDone else { return [] }
       var names = [task.containerName]
-      if let template = template(of: id), template.hostname != nil, let host = state.nodes[task.node],
+      if mayHaveHostName(task.service), let template = template(of: id), template.hostname != nil,
+        let host = state.nodes[task.node],
         let hostname = template.filled(
           for: task, on: host.description,
           serviceLabels: state.services[task.service, \.specification.labels] ?? []
@@ -166,6 +167,12 @@ struct NetworkPlanner {
       }
       return names.map { ($0, attachment) }
     }
+  }
+
+  /// Few services have one, and this is much cheaper than copying each task's template.
+  private func mayHaveHostName(_ name: ServiceName) -> Bool {
+    let revisions = state.services[name, \.revisions] ?? []
+    return revisions.indices.contains { revisions[$0].template.hostname != nil }
   }
 
   private func records(
@@ -204,13 +211,12 @@ struct NetworkPlanner {
   private func pointers(
     for client: NetworkAttachment, _ hostNames: [(name: String, attachment: NetworkAttachment)]
   ) -> SortedMap<IPv4, String> {
-    var pointers = SortedMap<IPv4, String>()
-    for (name, task) in hostNames where !pointers.has(task.address) {
+    var pointers: [IPv4: String] = [:]
+    for (name, task) in hostNames where pointers[task.address] == nil {
       guard let shared = task.networks.first(where: client.networks.contains) else { continue }
-      let full = "\(name).\(shared)"
-      if isValidHostName(full) { pointers[task.address] = full.lowercased() }
+      pointers[task.address] = canonicalHostName("\(name).\(shared)")
     }
-    return pointers
+    return SortedMap(sorting: pointers)
   }
 }
 
@@ -219,20 +225,27 @@ private struct NameTable {
   /// Earlier cases win. Entries of equal precedence share the name.
   enum Precedence: Comparable { case ownService, ownHost, service, host }
 
-  private(set) var records = SortedMap<String, [IPv4]>()
-  private var precedences = SortedMap<String, Precedence>()
+  private var entries: [String: (precedence: Precedence, addresses: [IPv4])] = [:]
+
+  var records: SortedMap<String, [IPv4]> { SortedMap(sorting: entries.mapValues { $0.addresses }) }
 
   mutating func add(_ name: String, _ addresses: [IPv4], as precedence: Precedence) {
-    guard isValidHostName(name) else { return }
-    let name = name.lowercased()
-    if let known = precedences[name], known <= precedence {
-      guard known == precedence else { return }
-      records.update(name) { known in known += addresses.filter { [known] in !known.contains($0) } }
+    guard let name = canonicalHostName(name) else { return }
+    if let known = entries[name], known.precedence <= precedence {
+      guard known.precedence == precedence else { return }
+      entries[name] = (precedence, known.addresses + addresses.filter { !known.addresses.contains($0) })
     } else {
-      precedences[name] = precedence
-      records[name] = addresses
+      entries[name] = (precedence, addresses)
     }
   }
+}
+
+/// The name in lower case; nil if it is not a valid host name.
+private func canonicalHostName(_ name: String) -> String? {
+  guard isValidHostName(name) else { return nil }
+  // A valid name is ASCII, and `lowercased()` looks up each character in Unicode's tables.
+  let hasUpperCase = name.utf8.contains { $0 >= UInt8(ascii: "A") && $0 <= UInt8(ascii: "Z") }
+  return hasUpperCase ? name.lowercased() : name
 }
 
 extension State {
