@@ -25,9 +25,10 @@ public struct Forecast {
 
   /// - Parameter state: a state in which the stack is deployed; its tasks need not be placed yet.
   public init(stack: String, in state: State) {
-    let input = ControllerInput(
+    var input = ControllerInput(
       state: state, reports: SortedMap(), heard: SortedMap(), listeningSince: .origin, leadingSince: .origin,
       now: .origin)
+    input.index = TaskIndex(state, input.reports)
     scheduler = Scheduler(input, settings: ControlSettings(), setbacks: Setbacks())
     services = state.services.filter { $0.0.stack == stack }.map { (name: $0.0, service: $0.1) }
     for task in state.tasks.values where task.service.stack == stack { scheduler.release(task) }

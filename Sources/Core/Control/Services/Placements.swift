@@ -1,6 +1,6 @@
 import Cluster
 
-/// Which tasks are on which nodes, counted for the scheduler. The dictionaries are looked up only, never iterated.
+/// Which tasks are on which nodes, counted for the scheduler. No result depends on a dictionary's order.
 struct Placements {
   struct Load {
     var tasks = 0
@@ -15,12 +15,16 @@ struct Placements {
   private var resources: [ServiceName: Resources] = [:]
   private var attached: [String: Int] = [:]
 
-  init(_ state: State) {
+  init(_ state: State, _ index: TaskIndex) {
     for (name, service) in state.services {
       let own = service.specification.template.resources
       if own.reservedMemoryBytes != 0 || own.reservedNanoCPUs != 0 { resources[name] = own }
     }
-    for task in state.tasks.values where !task.isDone { add(task.service, on: task.node) }
+    nodesByService = index.nodesByService
+    // Only sums come of this, so the order does not matter.
+    for (service, nodes) in nodesByService {
+      for node in nodes { count(1, of: service, on: node) }
+    }
     for attachment in state.network?.attachments.values ?? [] { attached[attachment.node, default: 0] += 1 }
   }
 
@@ -56,6 +60,7 @@ struct Spread {
 
   init(of hosts: [String], over names: [String], _ state: State) {
     labels = names.map { ($0, [:]) }
+    nodes.reserveCapacity(min(hosts.count, state.nodes.count))
     for host in hosts {
       guard let zone = state.nodes[host, \.zone] else { continue }
       zones[zone, default: 0] += 1

@@ -36,12 +36,13 @@ struct Scheduler {
   /// A zone that a forecast takes for lost.
   var excludedZone: String?
 
+  /// `input.index` must have been built.
   init(_ input: ControllerInput, settings: ControlSettings, setbacks: Setbacks) {
     self.input = input
     self.settings = settings
     self.setbacks = setbacks
     self.setbacks.forget(at: input.now)
-    placed = Placements(input.state)
+    placed = Placements(input.state, input.index)
   }
 
   /// The node of each task of a service.
@@ -86,20 +87,21 @@ struct Scheduler {
   mutating func place(_ name: ServiceName, _ service: ServiceState, slot: Int? = nil) -> Result<
     String, Unplaceable
   > {
+    let previous = slot.flatMap { input.state.previousNode(of: name, slot: $0) }
+    let spread = Spread(of: nodes(of: name), over: service.specification.placement.spread, input.state)
     var reasons: [String] = []
-    var fitting: [Node] = []
+    var best: Rank?
     for node in input.state.nodes.values where node.description.runsContainers {
+      let candidate = rank(node, name, service, spread, previous: previous)
+      // Obstacles cost more to find than ranks. While no node fits, none is skipped, so `reasons` is complete.
+      if let best, best < candidate { continue }
       if let reason = obstacle(for: name, service, on: node) {
         reasons.append("\(node.name) \(reason)")
       } else {
-        fitting.append(node)
+        best = candidate
       }
     }
-    let previous = slot.flatMap { input.state.previousNode(of: name, slot: $0) }
-    let spread = Spread(of: nodes(of: name), over: service.specification.placement.spread, input.state)
-    guard let best = fitting.map({ rank($0, name, service, spread, previous: previous) }).min() else {
-      return .failure(Unplaceable(service: name, reasons: reasons))
-    }
+    guard let best else { return .failure(Unplaceable(service: name, reasons: reasons)) }
     count(name, on: best.name)
     return .success(best.name)
   }

@@ -8,8 +8,9 @@ extension Controllers {
     var scheduler = Scheduler(input, settings: settings, setbacks: setbacks)
     for (name, service) in input.state.services where service.specification.job == nil {
       if input.state.isStoppedForRestore(stack: name.stack) { continue }
+      // A second reference would make the plan's first change copy the scheduler's tables.
       var plan = ServicePlan(
-        name: name, service: service, input: input, settings: settings, scheduler: scheduler)
+        name: name, service: service, input: input, settings: settings, scheduler: consume scheduler)
       plan.assess(&timers, &pass)
       plan.recordFinishedTasks(&timers, &pass)
       plan.settlePlaces(&timers, &pass)

@@ -32,7 +32,15 @@ struct TaskIndex: Sendable {
 
   /// By slot, then identity.
   func tasks(of service: ServiceName) -> [Task] {
-    (byService[service] ?? []).sorted { ($0.slot, $0.id) < ($1.slot, $1.id) }
+    let tasks = byService[service] ?? []
+    // They are in the order of their identities, which is that of their slots until one is replaced.
+    if tasks.indices.dropFirst().allSatisfy({ tasks[$0 - 1].slot <= tasks[$0].slot }) { return tasks }
+    return tasks.sorted { ($0.slot, $0.id) < ($1.slot, $1.id) }
+  }
+
+  /// The node of each task that is not done, by the task's identity.
+  var nodesByService: [ServiceName: [String]] {
+    byService.mapValues { tasks in tasks.indices.compactMap { tasks[$0].isDone ? nil : tasks[$0].node } }
   }
 
   func phase(of task: Task) -> TaskReport.Phase? { phases[task.id] }
