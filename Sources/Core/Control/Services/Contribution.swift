@@ -19,21 +19,23 @@ extension ServicePlan {
   /// node, and a new leader has no reports, so a task that is not reported as serving counts as unknown for a
   /// while.
   mutating func assess(_ timers: inout Timers, _ pass: inout ControllerPass) {
-    for (task, standing) in places.lazy.flatMap(\.tasks) {
-      contributions[task.id] =
-        switch (standing, input.phase(of: task)) {
-        case (.finished, _): .serves
-        case (.lost, _): .unreachable
-        case (_, .unhealthy?), (_, .ended?): .nothing
-        // Without a report from its node the task is unknown, however long that lasts.
-        case (_, nil) where !input.reports.has(task.node): .unknown
-        // A silent node's report is stale: the task may have started or stopped serving.
-        case _ where isSilent(task.node): .unknown
-        case (_, .serving?): .serves
-        case (_, .starting?): .starting
-        case (_, .healthy?), (_, .preparing?), (_, nil):
-          timers.hasHeld(.notServing(task.id), for: settings.nodeLostAfter, &pass) ? .nothing : .unknown
-        }
+    for place in places {
+      for (task, standing) in place.tasks {
+        contributions[task.id] =
+          switch (standing, input.phase(of: task)) {
+          case (.finished, _): .serves
+          case (.lost, _): .unreachable
+          case (_, .unhealthy?), (_, .ended?): .nothing
+          // Without a report from its node the task is unknown, however long that lasts.
+          case (_, nil) where !input.reports.has(task.node): .unknown
+          // A silent node's report is stale: the task may have started or stopped serving.
+          case _ where isSilent(task.node): .unknown
+          case (_, .serving?): .serves
+          case (_, .starting?): .starting
+          case (_, .healthy?), (_, .preparing?), (_, nil):
+            timers.hasHeld(.notServing(task.id), for: settings.nodeLostAfter, &pass) ? .nothing : .unknown
+          }
+      }
     }
   }
 

@@ -13,14 +13,15 @@ extension ServicePlan {
     func zone(of node: String) -> String? { nodes[node, \.zone] }
     let zones = places.map { zone(of: $0.tasks[0].task.node) ?? "" }
     var totals = SortedMap<String, Int>()
-    for zone in zones { totals[zone] = (totals[zone] ?? 0) + 1 }
+    for zone in zones where !totals.has(zone) { totals[zone] = zones.count { $0 == zone } }
+    // Trying a placement is the expensive part, and mostly no zone has two fewer.
+    guard let most = totals.values.max(), input.index.zones.contains(where: { most - (totals[$0] ?? 0) >= 2 })
+    else { return }
     let counts = zones.map { totals[$0] ?? 0 }
     guard
       let fullest = places.indices.max(by: { (counts[$0], places[$0].slot) < (counts[$1], places[$1].slot) })
     else { return }
     let task = places[fullest].tasks[0].task
-    // Trying a placement is the expensive part, and mostly no zone has two fewer.
-    guard input.index.zones.contains(where: { counts[fullest] - (totals[$0] ?? 0) >= 2 }) else { return }
     guard places.allSatisfy({ $0.tasks.count == 1 && isSettled($0.tasks[0]) }) else { return }
     var trial = scheduler
     trial.release(task)

@@ -70,10 +70,10 @@ extension ControllerInput {
     case .serving?, .healthy?, .starting?, .preparing?, nil:
       break
     }
-    let fits = state.nodes[task.node] {
-      $0.takesTasks && $0.satisfies(service.specification.placement.constraints)
-    }
-    if fits != true { return .leaving }
+    if state.nodes[task.node, \.takesTasks] != true { return .leaving }
+    // Most services have no constraints, and checking them copies the node.
+    let constraints = service.specification.placement.constraints
+    if !constraints.isEmpty, state.nodes[task.node, { $0.satisfies(constraints) }] != true { return .leaving }
     if let pinned = state.pinnedNode(of: task.service), pinned != task.node { return .leaving }
     if task.revision != service.revision { return .outdated }
     return .good(serving: phase == .serving)
