@@ -222,13 +222,16 @@ actor Observer {
   )? {
     do {
       let present: Connection
+      // Planning the query costs the server more than running it, so each connection does that once.
+      var statement = "EXECUTE server_state"
       if let connection, connection.server == server.identity {
         present = connection.connection
       } else {
         present = try Connection(reading: server)
         connection = (server.identity, present)
+        statement = "PREPARE server_state AS \(ServerState.query); \(statement)"
       }
-      let rows = try present.query(ServerState.query, within: .seconds(2))
+      let rows = try present.query(statement, within: .seconds(2))
       let state = try ServerState(rows) { directory.hasPassedBarrier($0, of: server) }
       let found = try audit.check(
         server, present, loadTime: state.configurationLoadTime, data: directory.data, against: settingsRecord)
