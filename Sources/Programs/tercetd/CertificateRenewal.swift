@@ -23,6 +23,7 @@ struct CertificateRenewal: ServiceLifecycle.Service {
     await cancelWhenGracefulShutdown {
       var notBefore = ContinuousClock.now
       var unsaved: String?
+      var parsed: (pem: String, details: CertificateDetails)?
       var lifetime = 0
       repeat {
         let view = await runtime.view()
@@ -34,7 +35,7 @@ struct CertificateRenewal: ServiceLifecycle.Service {
         let pause = Swift.Duration.seconds(min(lifetime / 12, 3_600))
         do {
           try await importAuthority(view)
-          if try await renew(view, unsaved: &unsaved) { notBefore = .now + pause }
+          if try await renew(view, unsaved: &unsaved, parsed: &parsed) { notBefore = .now + pause }
           if let certificate = unsaved {
             try SecretFile.write(
               certificate, to: configuration.certificateFiles.certificate, overwriting: true)
@@ -62,8 +63,12 @@ struct CertificateRenewal: ServiceLifecycle.Service {
 
   /// Returns whether a certificate was renewed.
   ///
-  /// - Parameter unsaved: receives the new certificate, which is in use even if the disk is full.
-  private func renew(_ view: ClusterView, unsaved: inout String?) async throws -> Bool {
+  /// - Parameters:
+  ///   - unsaved: receives the new certificate, which is in use even if the disk is full.
+  ///   - parsed: the certificate of the last call, which is not parsed again.
+  private func renew(
+    _ view: ClusterView, unsaved: inout String?, parsed: inout (pem: String, details: CertificateDetails)?
+  ) async throws -> Bool {
     let (access, old) = (view.state.access, store.current)
     guard view.isWorker || access.authorityKey != nil, !view.state.managers.removed.contains(configuration.id)
     else {
@@ -75,7 +80,10 @@ struct CertificateRenewal: ServiceLifecycle.Service {
     func authority() throws -> Authority {
       try Authority(bundle: old.authorityPEM, keyPEM: access.authorityKey?.text ?? "")
     }
-    guard try CertificateDetails(pem: old.certificatePEM).isDue(lifetime: lifetime) else { return false }
+    if parsed?.pem != old.certificatePEM {
+      parsed = (old.certificatePEM, try CertificateDetails(pem: old.certificatePEM))
+    }
+    guard parsed?.details.isDue(lifetime: lifetime) == true else { return false }
     let certificate =
       view.isWorker ? try await ask(view) : try authority().renew(old.certificatePEM, validity: lifetime)
     let renewed = Credentials(authorityPEM: old.authorityPEM, certificatePEM: certificate, keyPEM: old.keyPEM)
