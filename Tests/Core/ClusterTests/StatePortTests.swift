@@ -78,4 +78,14 @@ final class StatePortTests {
     #expect(check(healthy: [], uncertain: ["b"]) == "[172.16.8.2] true")
     #expect(check(healthy: [], uncertain: []) == "[] true")
   }
+
+  @Test("the ports of a task that has yet to join the network are not refused")
+  func unattached() throws {
+    replica.accept(.deploy(shop()))
+    let revision = try #require(replica.state.services[shopWeb]).revision
+    replica.accept(.assign(remove: [], add: [task(1, on: "b", revision: revision)]))
+    activate()
+    let plan = try #require(replica.state.networkPlan(for: "a") { _, _ in true })
+    #expect(plan.services.map(\.portCheck) == [nil])
+  }
 }

@@ -25,7 +25,8 @@ public struct NetworkPlan: Hashable, Sendable {
     public var clients: [IPv4]
     /// The tasks that get its UDP traffic.
     public var datagramTargets: [IPv4]
-    /// Nil for a database or a purger, whose address takes clients at any time.
+    /// Nil for a database or a purger, whose address takes clients at any time, and for a service with tasks
+    /// that have yet to join the network.
     public var portCheck: PortCheck?
   }
 

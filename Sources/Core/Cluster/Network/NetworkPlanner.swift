@@ -43,6 +43,7 @@ struct NetworkPlanner {
       if admitted[key] == nil { admitted[key] = clients.filter(target.admits).map(\.address) }
       return admitted[key] ?? []
     }
+    let unchecked = servicesWithUnattachedTasks
     return NetworkPlan(
       topology: .init(
         settings: network.settings, range: network.range, serviceRange: network.servicePool.subnet,
@@ -52,7 +53,8 @@ struct NetworkPlanner {
       services: targets.map {
         .init(
           address: $0.address, clients: admittedClients(of: $0),
-          datagramTargets: nearest($0.candidates).map(\.address), portCheck: portCheck(of: $0))
+          datagramTargets: nearest($0.candidates).map(\.address),
+          portCheck: unchecked.contains($0.name) ? nil : portCheck(of: $0))
       },
       datagramPorts: targets.flatMap(datagramPorts),
       views: views(of: clients, targets),
@@ -86,6 +88,12 @@ struct NetworkPlanner {
   private func nearest(_ tasks: [NetworkAttachment]) -> [NetworkAttachment] {
     let inZone = tasks.filter { state.nodes[$0.node, \.zone] == state.nodes[node, \.zone] }
     return inZone.isEmpty ? tasks : inZone
+  }
+
+  /// Only the load balancer reaches a task that has yet to join the network, so its ports cannot be checked.
+  private var servicesWithUnattachedTasks: Set<ServiceName> {
+    let tasks = state.tasks.keys.filter { !network.attachments.has($0) }.compactMap { state.tasks[$0] }
+    return Set(tasks.filter { !$0.isDone }.map(\.service))
   }
 
   private func portCheck(of target: Target) -> NetworkPlan.PortCheck? {
