@@ -13,6 +13,8 @@ struct LegoClientTests {
     name: "site", domains: ["a.test", "b.test"], email: "a@a.test", directory: "https://127.0.0.1:14000/dir")
   private let key = P256.Signing.PrivateKey()
   private let authority = P256.Signing.PrivateKey()
+  /// A whole second, as certificates state their times.
+  private let now = Date(timeIntervalSince1970: Date().timeIntervalSince1970.rounded(.down))
 
   private func signed(
     _ name: String, _ key: P256.Signing.PrivateKey, domains: [String] = ["a.test", "b.test"],
@@ -21,8 +23,8 @@ struct LegoClientTests {
     let names: [GeneralName] = domains.map { .dnsName($0) }
     return try Certificate(
       version: .v3, serialNumber: Certificate.SerialNumber(bytes: [1, 171] as [UInt8]),
-      publicKey: Certificate.PublicKey(key.publicKey), notValidBefore: Date() - 3_600,
-      notValidAfter: Date() + seconds, issuer: DistinguishedName { CommonName("issuer") },
+      publicKey: Certificate.PublicKey(key.publicKey), notValidBefore: now - 3_600,
+      notValidAfter: now + seconds, issuer: DistinguishedName { CommonName("issuer") },
       subject: DistinguishedName { CommonName(name) }, signatureAlgorithm: .ecdsaWithSHA256,
       extensions: Certificate.Extensions { SubjectAlternativeNames(names) },
       issuerPrivateKey: Certificate.PrivateKey(authority)
@@ -33,9 +35,9 @@ struct LegoClientTests {
   func verifies() throws {
     let leaf = try signed("site", key)
     let good = try SiteCertificate.verify(
-      chain: leaf + signed("issuer", authority), key: key.pemRepresentation, for: site)
+      chain: leaf + signed("issuer", authority), key: key.pemRepresentation, for: site, at: now)
     #expect(good.leaf.serial == "01ab" && good.error == nil)
-    #expect((590_000...600_000).contains(good.leaf.lifetimeMilliseconds))
+    #expect(good.leaf.lifetimeMilliseconds == 600_000)
     let cases: [(String, String)] = try [
       ("", "cannot be read"), (String(leaf.prefix(200)), "cannot be read"),
       (signed("site", authority), "does not match"), (signed("issuer", key), "self-signed"),
