@@ -86,7 +86,7 @@ def services(stack):
 
 def is_served(stack):
     def current(service):
-        return [task for task in service["tasks"] if task["wanted"] and task["phase"] in ("healthy", "serving")]
+        return [task for task in service["tasks"] if task["wanted"] and task["phase"] in ("well", "serving")]
 
     return all(len(current(each)) >= each["wanted"] for each in services(stack).values())
 
