@@ -97,7 +97,8 @@ def restart_daemon(zone, between=lambda: None):
 def test_ended_tasks():
     """Five of a slot keep their output and result, through a prune and a restart, and hold on to nothing."""
     (WORK / "key").write_text("opensesame-4711")
-    again = {"restart_policy": {"delay": "100ms", "max_attempts": 6}, "placement": ON_A}
+    # A leader that is younger than the window grants one more attempt.
+    again = {"restart_policy": {"delay": "100ms", "max_attempts": 6, "window": "0s"}, "placement": ON_A}
     never = {"restart_policy": {"condition": "none"}, "resources": {"limits": {"memory": "8M"}}}
     crash = "echo >>/data/n; echo run $$(wc -l </data/n); cat /run/secrets/key; echo; echo second; echo last; exit 3"
     health = {"test": ["CMD-SHELL", "echo no route to db; test -e /ok"], "interval": "300ms", "retries": 2}
