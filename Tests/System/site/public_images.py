@@ -33,6 +33,8 @@ def build(zone):
         "WORKDIR /opt/tercet-site",
         "ENV ZODB_CACHE_SIZE=50000 RELSTORAGE_CACHE_LOCAL_MB=50 RELSTORAGE_BLOB_CACHE_SIZE=100mb",
         f"ENV ADMIN_PASSWORD={os.environ['ADMIN_PASSWORD']}",
+        # The stack files rely on the health check of Plone's image, which has these times.
+        "HEALTHCHECK --interval=10s --timeout=5s --start-period=60s CMD wget -qO/dev/null http://127.0.0.1:8080/ok",
     ]
     for name in "ghcr.io/example/plone-backend:latest", "ghcr.io/plone/ploneorg-backend:latest":
         derive(zone, "backend", name, backend)
