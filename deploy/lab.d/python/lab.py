@@ -67,11 +67,12 @@ def tercet(*arguments: str, exit_codes: tuple[int, ...] = (0,)) -> str:
 def tercet_outside(*arguments: str, exit_codes: tuple[int, ...] = (0,)) -> str:
     """In the calling thread's network and outside all zones, so that it can power them off."""
     command = [program("tercet"), *arguments, "--home", str(DIRECTORY / "cluster/operator")]
+    errors = subprocess.PIPE if "--json" in arguments else subprocess.STDOUT
     result = subprocess.run(
-        command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False
+        command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=errors, text=True, check=False
     )
     if result.returncode not in exit_codes:
-        raise Failure(f"'tercet {arguments[0]}' ended with {result.returncode}:\n{result.stdout}")
+        raise Failure(f"'tercet {arguments[0]}' ended with {result.returncode}:\n{result.stdout}{result.stderr or ''}")
     return result.stdout
 
 
