@@ -18,8 +18,8 @@ def reports():
     """The output of commands that describe the lab, by file name. The managers may be down or hang."""
     commands = {"lab-status": ["status"]}
     zone = next((zone for zone in "cba" if lab.init_of(zone)), "c")
-    for name in "status", "ps", "log":
-        commands[f"tercet-{name}"] = ["exec", zone, "timeout", "15", "tercet", name]
+    for name, *options in ["status"], ["ps", "--all"], ["log"]:
+        commands[f"tercet-{name}"] = ["exec", zone, "timeout", "15", "tercet", name, *options]
     found = {}
     for name, command in commands.items():
         try:

@@ -2,6 +2,7 @@
 
 import json
 import signal
+import socket
 import sys
 import time
 from pathlib import Path
@@ -15,6 +16,21 @@ ITEMS_AT_ONCE = 10
 # A save reaches Solr before the database, so a difference may be a save in progress.
 SAVE_SECONDS = 3
 ROUNDS = 5
+# The backends' start_period.
+START_SECONDS = 300
+
+
+def wait_for_backends() -> None:
+    """After a reboot of both zones, Solr and the database return long before Plone."""
+    deadline = time.monotonic() + START_SECONDS
+    while True:
+        try:
+            socket.create_connection(("backend", 8080), timeout=5).close()
+            return
+        except OSError:
+            if time.monotonic() > deadline:
+                raise
+            time.sleep(1)
 
 
 def call(action: str, argument: object) -> Any:
@@ -38,6 +54,7 @@ def find_differences() -> list[str]:
 def main() -> None:
     # Process 1 ignores signals for which it has no handler.
     signal.signal(signal.SIGTERM, lambda *_: sys.exit("stopped"))
+    wait_for_backends()
     uids = find_differences()
     # Each round also checks the one before: collective.solr hides its errors, and an editor may have saved meanwhile.
     for _ in range(ROUNDS):
