@@ -121,7 +121,7 @@ extension LoadBalancer {
     // switchover.
     let changesOnlyRoles = applied?.withoutRoles == balancing.withoutRoles
     applied = nil
-    let rendering = await rendering(balancing)
+    var rendering = await rendering(balancing)
     // A failover does not wait for the disk. The second call reports errors.
     try? await setDatabaseRoles(rendering)
     let file = ConfigurationFile(path: configuration.file)
@@ -129,6 +129,12 @@ extension LoadBalancer {
     let text = rendering.text
     if text != previous { try await replaceFile(with: text, isChecked: !changesOnlyRoles) }
     do throws(LoadBalancerError) {
+      // The check can take seconds, and a reload must not forget what the peers have said meanwhile.
+      let latest = await self.rendering(balancing)
+      if latest.variables != rendering.variables {
+        rendering = latest
+        try await replaceFile(with: rendering.text, isChecked: false)
+      }
       try await apply(rendering)
     } catch {
       // HAProxy may restart at any time, so restore the file that it runs with.
@@ -168,7 +174,7 @@ extension LoadBalancer {
   private func setDatabaseRoles(_ rendering: Rendering) async throws(LoadBalancerError) {
     let databases = rendering.balancing.databases
     guard !databases.isEmpty else { return }
-    for database in databases { try await worker.setRoles(of: database, given: rendering.variables) }
+    for database in databases { try await worker.setRoles(of: database) }
     try await closeStaleSessions()
   }
 }

@@ -1,5 +1,6 @@
 import Cluster
 import Eventually
+import Foundation
 import LoadBalancer
 import Testing
 
@@ -12,12 +13,16 @@ struct DatabaseAddressTests {
   private func commit(on node: ProxyNode, epoch: UInt64, primary: String?, secondary: String? = nil)
     async throws
   {
+    setRoles(on: node, epoch: epoch, primary: primary, secondary: secondary)
+    try await node.apply()
+  }
+
+  private func setRoles(on node: ProxyNode, epoch: UInt64, primary: String?, secondary: String? = nil) {
     node.routing.databases = [
       .init(
         name: "plone", address: node.serviceAddress(1), replicaAddress: node.serviceAddress(2),
         servers: servers.map(\.server), epoch: epoch, primary: primary, secondary: secondary)
     ]
-    try await node.apply()
   }
 
   @Test("a failover closes the sessions of all workers and holds new ones until there is a primary")
@@ -73,6 +78,33 @@ struct DatabaseAddressTests {
       try await idle()
       #expect(try await session.ping() == "b")
       #expect(try await nodes[0].connect(5432).ping() == "b")
+    }
+  }
+
+  @Test("a slow change keeps the sessions to a primary that a peer named meanwhile", arguments: [false, true])
+  func overtakenChange(reloads: Bool) async throws {
+    try await ProxyNode.run(2) { nodes in
+      for node in nodes { try await commit(on: node, epoch: 1, primary: nil) }
+      let check = nodes[0].haproxy.directory.appending(path: "check").path
+      let script = "#!/bin/sh\ntouch $0.runs\nwhile [ -e $0.runs ]; do sleep 0.05; done\n"
+      try #require(
+        FileManager.default.createFile(
+          atPath: check, contents: Data(script.utf8), attributes: [.posixPermissions: 0o755]))
+      setRoles(on: nodes[0], epoch: 2, primary: nil)
+      if reloads { nodes[0].addUnrelatedService() }
+      let (slow, balancing) = (nodes[0].secondBalancer { $0.program = check }, nodes[0].balancing)
+      async let change: Void = slow.carryOut(balancing)
+      try await eventually("the file is being checked") {
+        FileManager.default.fileExists(atPath: check + ".runs")
+      }
+
+      try await commit(on: nodes[1], epoch: 3, primary: "a")
+      let session = try await nodes[0].connect(5432)
+      #expect(try await session.ping() == "a")
+      try await idle()
+      try FileManager.default.removeItem(atPath: check + ".runs")
+      try await change
+      #expect(try await session.ping() == "a")
     }
   }
 }

@@ -70,6 +70,13 @@ final class ProxyNode {
 
   var balancing: Balancing { Balancing(frontends: frontends, routing: isOnNetwork ? routing : nil) }
 
+  func secondBalancer(_ change: (inout LoadBalancer.Configuration) -> Void) -> LoadBalancer {
+    haproxy.balancer {
+      $0.serviceBind = routing.gateway
+      change(&$0)
+    }
+  }
+
   func apply() async throws { try await balancer.carryOut(balancing) }
 
   func serviceAddress(_ index: Int = 1) -> String { "127.\(network).0.\(index)" }
@@ -96,9 +103,13 @@ final class ProxyNode {
     try await eventually("the tasks serve") { try await balancer.servers().allSatisfy(\.isServing) }
   }
 
-  /// Deploys an unrelated service, which takes a reload.
-  func reload() async throws {
+  /// Applying this takes a reload.
+  func addUnrelatedService() {
     frontends.append(.init(name: "other\(frontends.count)", port: FreePorts.take(), servers: []))
+  }
+
+  func reload() async throws {
+    addUnrelatedService()
     try await apply()
   }
 
