@@ -14,7 +14,9 @@ struct LeniencyTests {
       }
       let targets = ["/search?SearchableText=Müller", "/Müller", "/page#part", "http://other.example/"]
       for node in nodes {
-        for client in [try await node.connect(), try await node.visit()] {
+        for isPublished in [false, true] {
+          // A client that waits before its first request is passed on as TCP.
+          let client = try await isPublished ? node.visit() : node.connect()
           for target in targets { #expect(try await client.request("GET \(target)").status == 200) }
           #expect(try await client.request(headers: ["a[b]: 1"]).status == 200)
           try await client.send("GET / HTTP/1.1\r\nhost: a\r\nx-forwarded-for : 192.0.2.1\r\n\r\n")

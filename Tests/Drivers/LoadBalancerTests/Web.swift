@@ -11,7 +11,7 @@ struct Web {
 
   static func start(_ name: String, port: Int = 0) async throws -> Web {
     let release = MultiThreadedEventLoopGroup.singleton.next().makePromise(of: Void.self)
-    let channel = try await ServerBootstrap(group: MultiThreadedEventLoopGroup.singleton)
+    let bound = ServerBootstrap(group: MultiThreadedEventLoopGroup.singleton)
       .childChannelInitializer { channel in
         channel.eventLoop.makeCompletedFuture {
           try channel.pipeline.syncOperations.configureHTTPServerPipeline()
@@ -19,7 +19,10 @@ struct Web {
         }
       }
       .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
-      .bind(host: "127.0.0.1", port: port).get()
+      .bind(host: "127.0.0.1", port: port)
+    // An unfulfilled promise would crash the tests.
+    bound.cascadeFailure(to: release)
+    let channel = try await bound.get()
     let port = channel.localAddress?.port ?? 0
     return Web(
       channel: channel, server: Balancing.Server(name: name, address: "127.0.0.1", port: port),
