@@ -40,7 +40,7 @@ def check_same(before, after, claim):
 
 def zones_with_plain_password():
     def has_it(zone):
-        files = (lab.DIRECTORY / zone / "tercet").iterdir()
+        files = filter(Path.is_file, (lab.DIRECTORY / zone / "tercet").rglob("*"))
         return any(PASSWORD.encode() in file.read_bytes() for file in files)
 
     return [zone for zone in "abc" if has_it(zone)]
