@@ -15,6 +15,8 @@ from walkthrough import public_on_follower, wait_until_cached, wait_until_served
 FAULTS = {"cut": lab.cut, "crash": lab.crash, "internet": lab.cut_internet}
 REPAIR_SECONDS = 90
 PURGE_REPEAT_SECONDS = 5.5
+# Each move of the primary out of a zone without internet doubles the delay of the next, up to 10 minutes.
+MOVE_SECONDS = 630
 
 
 @dataclass
@@ -73,7 +75,7 @@ class ZoneLoss:
             lost_at = self.fault(zone)
             say(f"zone {zone} is lost")
             if self.fault is lab.cut_internet:
-                wait_until("the primary has left the zone", lambda: stack.database().get("primary") == survivor)
+                wait_until("the primary has left", lambda: stack.database().get("primary") == survivor, MOVE_SECONDS)
                 load.wait_for_requests(3)
             else:
                 self.wait_with_stranded_editor(users)
