@@ -81,7 +81,7 @@ struct DatabaseAddressTests {
     }
   }
 
-  @Test("a slow change keeps the sessions to a primary that a peer named meanwhile", arguments: [false, true])
+  @Test("a slow change keeps sessions to a primary that a peer has just named", arguments: [false, true])
   func overtakenChange(reloads: Bool) async throws {
     try await ProxyNode.run(2) { nodes in
       for node in nodes { try await commit(on: node, epoch: 1, primary: nil) }
