@@ -1,3 +1,5 @@
+// In a whole-module build this module, not Glibc, declares the socket types.
+import CMount
 import Cluster
 import Glibc
 

@@ -10,7 +10,8 @@ struct EngineRelay: Sendable {
   private let client: Connection
   private let engine: Connection
 
-  init(_ request: MessageHead, from client: Connection, engineSocket: String) async throws(APIError) {
+  /// - Throws: `APIError`. With that as its declared error type, Swift 6.3 crashes in an optimised build.
+  init(_ request: MessageHead, from client: Connection, engineSocket: String) async throws {
     self.request = request
     self.client = client
     do { engine = try await client.connectDependent(to: engineSocket) } catch {
