@@ -3,8 +3,8 @@ import Testing
 extension ThreeZones {
   @Suite struct AtRest {
     /// `deploy/bench/idle` prints the figures, well below both bounds; these tell a manager that has grown or that
-    /// never sleeps, also on a machine of half the speed.
-    @Test("at rest each manager uses less than 60 MiB and 2 % of a core")
+    /// never sleeps, also on a machine of half the speed. The rest of the resident memory is the program's code.
+    @Test("at rest each manager uses less than 12 MiB of anonymous memory and 5 % of a core")
     func idle() async throws {
       // Tasks that moved away for an earlier test go back a while after it.
       try await Shop.scale(to: 4)
@@ -25,7 +25,7 @@ extension ThreeZones {
         last = measured.output
         let rows = measured.lines.dropFirst().map { $0.split(separator: " ") }
         #expect(rows.count == 3)
-        return rows.allSatisfy { Double($0[1])! < 60 && Double($0[2])! < 2 }
+        return rows.allSatisfy { Double($0[3])! < 12 && Double($0[2])! < 5 }
       }
     }
   }

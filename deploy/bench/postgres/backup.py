@@ -4,6 +4,7 @@ import argparse
 import json
 import shutil
 import signal
+import statistics
 import sys
 import time
 from collections.abc import Callable
@@ -34,7 +35,7 @@ def prepare(megabytes: int) -> None:
     """One copy of the database, so that no secondary competes for the disk. Its rows compress to about half."""
     cluster.create_zones()
     cluster.start_managers(cluster.DEFAULT_VERSION, {})
-    backup = {"repository": str(REPOSITORY), "schedule": "@yearly", "drill": "never", "retention": 9}
+    backup = {"repository": str(REPOSITORY), "schedule": "@yearly", "drill": "never", "retention": 2}
     entry = {"zones": ["a"], "port": PORT, "password": PASSWORD, "backup": backup}
     file = lab.DIRECTORY / "stack.yml"
     file.write_text(json.dumps({"x-databases": {NAME: entry}}))
@@ -67,7 +68,7 @@ def pgbackrest(*arguments: str) -> None:
 
 def back_up_alone() -> None:
     server = [f"--pg1-path={DATABASE}/data", f"--pg1-socket-path={DATABASE}/run", f"--pg1-port={PORT}"]
-    options = ["--type=full", "--start-fast", "--repo1-bundle", "--compress-type=zst", "--repo1-retention-full=9"]
+    options = ["--type=full", "--start-fast", "--repo1-bundle", "--compress-type=zst", "--repo1-retention-full=2"]
     pgbackrest(*server, *options, "backup")
 
 
@@ -97,22 +98,46 @@ def tercet(*arguments: str) -> Callable[[], object]:
     return lambda: lab.tercet("backup", *arguments)
 
 
+def discard_restores() -> None:
+    as_postgres(f"{BINARIES}/pg_ctl", "stop", "--pgdata", f"{WORK}/data", "--mode", "immediate")
+    shutil.rmtree(WORK / "data")
+    lab.tercet("db", "remove", f"{NAME}-restored", "--confirm", f"{NAME}-restored")
+    for directory in DATABASE.parent.glob(".removed-*"):
+        shutil.rmtree(directory)
+
+
+def measure(rounds: int) -> dict[str, list[float]]:
+    """Each restores the backup that it has just made."""
+    steps: dict[str, Callable[[], object]] = {
+        "backup by pgBackRest alone": back_up_alone,
+        "restore by pgBackRest alone": restore_alone,
+        "backup by Tercet": tercet("create", NAME, "--full"),
+        "restore by Tercet": tercet("restore", NAME),
+    }
+    seconds: dict[str, list[float]] = {title: [] for title in steps}
+    for _ in range(rounds):
+        for title, work in steps.items():
+            seconds[title].append(timed(title, work))
+        discard_restores()
+    return seconds
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(
         prog="deploy/bench/backup",
         description=f"{__doc__} Needs root, 'deploy/install database' and six times the database's size on disk.",
     )
     parser.add_argument("--megabytes", type=int, default=2048, help="the database's size (default: 2048)")
-    megabytes = parser.parse_args().megabytes
+    parser.add_argument("--rounds", type=int, default=5, help="backups and restores by each (default: 5)")
+    arguments = parser.parse_args()
+    if arguments.rounds < 1:
+        parser.error("--rounds must be at least 1")
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     cluster.check_lab_is_unused()
     try:
-        prepare(megabytes)
-        alone = timed("backup by pgBackRest alone", back_up_alone)
-        own = timed("backup by Tercet", tercet("create", NAME, "--full"))
-        own += timed("restore by Tercet", tercet("restore", NAME))
-        alone += timed("restore by pgBackRest alone", restore_alone)
-        print(f"Tercet {own:.1f} s, pgBackRest alone {alone:.1f} s: {own / alone:.2f} times (target: 1.1)")
+        prepare(arguments.megabytes)
+        for title, values in measure(arguments.rounds).items():
+            print(f"{title:<30}median {statistics.median(values):.1f} s, from {min(values):.1f} to {max(values):.1f}")
     finally:
         lab.run("down")
 

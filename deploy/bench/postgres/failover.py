@@ -21,7 +21,7 @@ from inserts import Inserts
 from timing import within
 
 LIMIT_SECONDS = 60
-# The cut goes on for this long after the first write, and a round begins this long after the rejoin.
+# A round begins this long after the rejoin.
 SETTLE_SECONDS = 3
 TARGET_RATIO = 25
 TARGET_REJOIN_SECONDS = 4
@@ -48,14 +48,14 @@ def is_in_sync(primary: str, port: int) -> bool:
     return all(cluster.ask(zone, path, port=port)[0] == 200 for zone, path in checks)
 
 
-def fail_over(inserts: Inserts, primary: str, port: int) -> Round:
+def fail_over(inserts: Inserts, primary: str, port: int, heal_after: float) -> Round:
     result, successor = Round(), lab.other(primary)
     time.sleep(SETTLE_SECONDS)
     inserts.wait_for_writes(primary)
     cut = lab.cut(primary)
     try:
         result.first_write = inserts.seconds_to_first_write(successor, cut, LIMIT_SECONDS)
-        time.sleep(SETTLE_SECONDS)
+        time.sleep(heal_after)
         lab.run("heal")
         result.rejoin = within(LIMIT_SECONDS, f"{primary} is back in sync", partial(is_in_sync, successor, port))
     except Failure as failure:
@@ -63,7 +63,7 @@ def fail_over(inserts: Inserts, primary: str, port: int) -> Round:
     return result
 
 
-def measure(name: str, start: Callable[[], None], port: int, count: int) -> list[Round]:
+def measure(name: str, start: Callable[[], None], port: int, count: int, heal_after: float) -> list[Round]:
     """The zones take turns. A cluster that does not get back in sync is replaced for the next round."""
     rounds: list[Round] = []
     while len(rounds) < count:
@@ -76,7 +76,7 @@ def measure(name: str, start: Callable[[], None], port: int, count: int) -> list
             inserts.start(primary)
             while len(rounds) < count:
                 step(f"{name}: round {len(rounds) + 1}")
-                rounds.append(fail_over(inserts, primary, port))
+                rounds.append(fail_over(inserts, primary, port, heal_after))
                 primary = lab.other(primary)
                 if math.isinf(rounds[-1].rejoin):
                     break
@@ -117,15 +117,15 @@ def report(tercet: list[Round], rival: list[Round]) -> None:
             print(f"{name}: {text}")
 
 
-def compare(count: int) -> tuple[list[Round], list[Round]]:
+def compare(count: int, heal_after: float) -> tuple[list[Round], list[Round]]:
     if not (shutil.which("patroni") and shutil.which("etcd")):
         raise Failure("Patroni or etcd is missing; run: deploy/install lab bench")
     cluster.check_lab_is_unused()
     processes: list[subprocess.Popen[bytes]] = []
     try:
         return (
-            measure("Tercet", start_tercet, cluster.DOOR_PORT, count),
-            measure("Patroni", partial(patroni.start, processes), patroni.REST_PORT, count),
+            measure("Tercet", start_tercet, cluster.DOOR_PORT, count, heal_after),
+            measure("Patroni", partial(patroni.start, processes), patroni.REST_PORT, count, heal_after),
         )
     finally:
         lab.run("down")
@@ -143,13 +143,18 @@ def main() -> None:
         "Progress goes to standard error, figures to standard output.",
     )
     parser.add_argument("--rounds", type=int, default=5, help="failovers of each system (default: 5)")
-    count = parser.parse_args().rounds
-    if count < 1:
+    parser.add_argument(
+        "--heal-after", type=float, default=3, metavar="SECONDS", help="from the first write to healing (default: 3)"
+    )
+    arguments = parser.parse_args()
+    if arguments.rounds < 1:
         parser.error("--rounds must be at least 1")
+    if not 0 <= arguments.heal_after <= 3600:
+        parser.error("--heal-after must be from 0 to 3600")
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     try:
         with redirect_stdout(sys.stderr):
-            tercet, rival = compare(count)
+            tercet, rival = compare(arguments.rounds, arguments.heal_after)
     except Failure as failure:
         sys.exit(f"failover: {failure}")
     report(tercet, rival)
