@@ -21,6 +21,7 @@ final class LabSeries: Sendable {
     var failedStarts = 0
     var hasStopped = false
     var hasLeftLab = false
+    var hasGrown = false
     var setUpSeconds: [Double] = []
     var compared: [Bool] = []
   }
@@ -76,14 +77,15 @@ final class LabSeries: Sendable {
         "\(tally.compared.count { $0 }) of \(tally.compared.count) runs within the simulated range "
           + "(counts and state exactly, times within \(Int(seconds)) s + \(Int(share * 100))%)")
     }
-    console.line("\(tally.setUpSeconds.count - tally.failed) passed, \(tally.failed) failed")
+    let failed = tally.failed + (tally.hasGrown ? 1 : 0)
+    console.line("\(tally.setUpSeconds.count - tally.failed) passed, \(failed) failed")
     try Interruption.check()
     if tally.hasStopped {
       console.diagnostic(
         "tercet-sim: stopped, because the lab did not start \(mostFailedStarts) times in a row; the reasons are above"
       )
     }
-    if tally.failed > 0 || tally.hasLeftLab { throw ExitCode(1) }
+    if failed > 0 || tally.hasLeftLab { throw ExitCode(1) }
   }
 
   private func work(_ entry: (Int, Double) -> Entry?, mostFailedStarts: Int) {
@@ -110,6 +112,10 @@ final class LabSeries: Sendable {
       } else if let failure = outcome.removalFailure {
         console.diagnostic("tercet-sim: \(failure.text)")
       }
+    }
+    if Interruption.number == nil, let (lines, findings) = player.checkGrowth() {
+      console.line((lines + findings.map { "FAILED \($0)" }).joined(separator: "\n"))
+      if !findings.isEmpty { tally.withLock { $0.hasGrown = true } }
     }
     if let failure = player.close() {
       tally.withLock { $0.hasLeftLab = true }

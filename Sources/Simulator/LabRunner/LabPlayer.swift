@@ -60,6 +60,9 @@ package final class LabPlayer {
   private let options: LabOptions
   private var lab: Lab?
   private var plone: PloneWorkload?
+  private var growth = Growth()
+  /// When the lab's first scenario began.
+  private var labBegan: Double?
 
   package init(_ options: LabOptions) { self.options = options }
 
@@ -76,6 +79,7 @@ package final class LabPlayer {
     var outcome = LabOutcome()
     do {
       let run = try setUp(scenario, seed: seed, progress: progress)
+      labBegan = labBegan ?? run.origin
       outcome = run.play()
       outcome.hasStarted = true
       outcome.setUpSeconds = run.origin - began
@@ -95,12 +99,35 @@ package final class LabPlayer {
       outcome.removalFailure = failure
       outcome.findings.append(failure)
     }
+    if let lab, let labBegan { growth.record(at: uptime - labBegan, lab.footprint) }
     return outcome
+  }
+
+  /// Compares the kept lab with its first ten minutes; nil if labs are not kept.
+  package func checkGrowth() -> (lines: [String], findings: [Finding])? {
+    guard options.isPlone else { return nil }
+    guard let lab, let labBegan else { return (["growth is not checked: the last run ended its lab"], []) }
+    let age = "\(Int((uptime - labBegan) / 60)) minutes"
+    guard growth.isComparable else { return (["growth is not checked: the last lab ran for \(age)"], []) }
+    // Managers return free memory every ten seconds, and the clients' sessions have only just ended.
+    let deadline = uptime + 60
+    var end = lab.footprint()
+    while !growth.findings(at: end).isEmpty, uptime < deadline, !options.isInterrupted() {
+      sleep(1)
+      end = lab.footprint()
+    }
+    let title = "growth from the lab's first ten minutes to its end after \(age):"
+    let ages = Zone.allCases.map { zone in
+      "\(zone) \(lab.managerAge(in: zone).map { "\($0 / 60)" } ?? "unknown")"
+    }
+    let lines =
+      growth.lines(at: end) + ["minutes since each manager started: \(ages.joined(separator: ", "))"]
+    return ([title] + lines.map { "  " + $0 }, growth.findings(at: end))
   }
 
   /// Removes the lab; returns why that failed.
   package func close() -> Finding? {
-    defer { (lab, plone) = (nil, nil) }
+    defer { (lab, plone, growth, labBegan) = (nil, nil, Growth(), nil) }
     do { try lab?.remove() } catch { return error }
     return nil
   }

@@ -11,6 +11,7 @@ package struct Finding: Error, Hashable, Sendable, CustomStringConvertible {
     case jobRuns = "job-runs"
     case linearizable
     case noHalt = "no-halt"
+    case noGrowth = "no-growth"
     case convergence
     /// The lab or the runner failed, not the cluster.
     case lab
