@@ -37,6 +37,8 @@ final class LabRun {
       var first = release
       first.hasWork = false
       status = try Self.settle(first, of: workload, on: lab, goals)
+    } else {
+      try lab.resetManagers()
     }
     observer = Observer(layout: lab.layout, database: workload.login.name)
     faults = Faults(lab: lab, observer: observer, nodes: scenario.nodes)
@@ -98,8 +100,9 @@ final class LabRun {
         try startJobs()
         clients.startProbes()
       }
+      let steps = scenario.start == .cold ? try startCold() : scenario.steps
       clients.startLoad(scenario.load, seed: seed)
-      for step in scenario.steps { try take(step) }
+      for step in steps { try take(step) }
       try pass(until: scenario.load.until.inSeconds)
       try converge()
       hasConverged = true
