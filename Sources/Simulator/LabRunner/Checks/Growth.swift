@@ -1,4 +1,4 @@
-/// What the zones use between two scenarios.
+/// The zones' resource usage, sampled between scenarios.
 typealias Footprint = [Growth.Item: Int]
 
 /// Compares a lab's footprint at its end with that of its first ten minutes.
@@ -25,7 +25,7 @@ struct Growth {
   }
 
   static let warmUpSeconds = 600.0
-  /// What is counted of a directory may be a few small files, of which a tenth is less than one.
+  /// The minimum tolerance for directory sizes: in a nearly empty directory, one new file exceeds 10%.
   private static let leastDirectoryMargin = 1 << 20
 
   /// The largest values, because a manager that a scenario has just restarted is smaller than usual.
