@@ -240,6 +240,46 @@ struct DatabaseStepTests {
     }
   }
 
+  /// The primary's node is silent for two minutes, and every step fails. Returns right after a failure.
+  private mutating func failWhileApart() {
+    subject.hears = nil
+    subject.pass(.seconds(5))
+    for _ in 0..<120 {
+      subject.finishActions(.failed("the primary does not answer"))
+      subject.pass(.seconds(1))
+    }
+    subject.finishActions(.failed("the primary does not answer"))
+    subject.pass(.milliseconds(100))
+    subject.finishActions(.failed("the primary does not answer"))
+  }
+
+  @Test("after a long cut a former primary is examined, rewound and started without a delay")
+  mutating func rejoinsAfterCut() throws {
+    beSecondary()
+    see(.stopped, epoch: 4)
+    failWhileApart()
+    hearPrimary()
+    subject.pass(.milliseconds(1))
+    let examination = try #require(databaseSteps().last)
+    subject.finish(examination.id, .refused("its WAL has diverged"))
+    let copy = try #require(databaseSteps().last)
+    #expect(copy.step == clone)
+    subject.pass(.milliseconds(200))
+    see(.stopped, epoch: 4, isStandby: true)
+    subject.finish(copy.id, .done)
+    #expect(databaseSteps().map(\.step) == [examination.step])
+  }
+
+  @Test("a copy that failed during a cut is retried as soon as the primary's node is heard again")
+  mutating func copiesAfterCut() throws {
+    beSecondary()
+    try findDivergence()
+    failWhileApart()
+    hearPrimary()
+    subject.pass(.milliseconds(1))
+    #expect(databaseSteps().map(\.step) == [clone])
+  }
+
   @Test("a server that does not start is retried, not copied")
   mutating func startFails() {
     beSecondary()

@@ -22,6 +22,8 @@ struct DatabaseMemory: Hashable, Sendable {
   /// The server could not open the site's database when it last ran. This outlasts epochs.
   var isDamaged = false
   var failedCopies: FailedCopies?
+  /// Since when the primary's node has not been heard.
+  private var apartSince: Instant?
   var hungSince: Instant?
   /// The last configuration applied to the running server, with its role: a new primary is configured again.
   var configured: Configured?
@@ -51,6 +53,17 @@ struct DatabaseMemory: Hashable, Sendable {
     needsCopy = false
     failedCopies = nil
     progress.restart()
+  }
+
+  /// Returns whether the primary's node has just returned. Failures during its absence must not delay rejoining.
+  mutating func notePrimary(isHeard: Bool, at now: Instant) -> Bool {
+    guard isHeard else {
+      apartSince = apartSince ?? now
+      return false
+    }
+    guard let since = apartSince.take() else { return false }
+    if let failed = failedCopies, failed.at >= since { failedCopies = nil }
+    return true
   }
 
   /// Every step writes the server's files from its specification, and a failed step may have done so too.

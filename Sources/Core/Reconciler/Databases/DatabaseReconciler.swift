@@ -97,6 +97,7 @@ struct DatabaseReconciler: Sendable {
     var source: DatabaseObservation?
     if let primary = database.primary, primary != node {
       source = server(on: primary)
+      if memory.notePrimary(isHeard: source != nil, at: now) { attempts.forgetFailures(of: .database(name)) }
       memory.progress.judge(
         seen, as: Database.standbyName(node: node, epoch: database.incarnation), of: source, at: now)
     }
