@@ -209,11 +209,12 @@ final class Faults {
     for zone in running { try finishTransition(zone) }
     // A frozen process does not act on SIGTERM.
     if verb == "stop" { try resume(running) }
-    for zone in running {
-      end(.paused, zone)
-      observer.note(.ended, in: zone)
-    }
+    for zone in running { end(.paused, zone) }
+    func noteEnds() { for zone in running { observer.note(.ended, in: zone) } }
+    if verb == "kill" { noteEnds() }
     try begin(.manager, in: running) { [verb, $0] }
+    // A stopping manager takes part until its clients have disconnected, which may take seconds.
+    if verb == "stop" { noteEnds() }
     return true
   }
 
