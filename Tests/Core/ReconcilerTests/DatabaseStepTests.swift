@@ -240,17 +240,20 @@ struct DatabaseStepTests {
     }
   }
 
-  /// The primary's node is silent for two minutes, and every step fails. Returns right after a failure.
+  /// The primary's node is silent while eight steps fail, and is heard again right after the last.
   private mutating func failWhileApart() {
     subject.hears = nil
     subject.pass(.seconds(5))
-    for _ in 0..<120 {
-      subject.finishActions(.failed("the primary does not answer"))
+    var failures = 0
+    for _ in 0..<300 where failures < 8 {
       subject.pass(.seconds(1))
+      failures += databaseSteps().count
+      subject.finishActions(.failed("the primary does not answer"))
     }
-    subject.finishActions(.failed("the primary does not answer"))
-    subject.pass(.milliseconds(100))
-    subject.finishActions(.failed("the primary does not answer"))
+    #expect(failures == 8)
+    subject.hears = 2
+    hearPrimary()
+    subject.pass(.seconds(1))
   }
 
   @Test("after a long cut a former primary is examined, rewound and started without a delay")
@@ -258,8 +261,6 @@ struct DatabaseStepTests {
     beSecondary()
     see(.stopped, epoch: 4)
     failWhileApart()
-    hearPrimary()
-    subject.pass(.milliseconds(1))
     let examination = try #require(databaseSteps().last)
     subject.finish(examination.id, .refused("its WAL has diverged"))
     let copy = try #require(databaseSteps().last)
@@ -275,8 +276,6 @@ struct DatabaseStepTests {
     beSecondary()
     try findDivergence()
     failWhileApart()
-    hearPrimary()
-    subject.pass(.milliseconds(1))
     #expect(databaseSteps().map(\.step) == [clone])
   }
 
