@@ -122,7 +122,7 @@ def test_telemetry(receivers):
 @pytest.mark.full
 @pytest.mark.lab(shop.Shop(), first=True)
 def test_uptime(receivers):
-    """A site is up, down from one zone, and down for everyone; heartbeats and one alert follow."""
+    """A site is up, then down from one, two and all zones; heartbeats and one alert follow."""
     wait_until("it is up from three zones", lambda: [each["zone"] for each in shop.uptime()["zones"]] == list("abc"))
     days = (shop.uptime()["certificateExpiresMilliseconds"] / 1000 - time.time()) / 86400
     check(99 < days <= 100, "the certificate's end is known")
@@ -131,9 +131,11 @@ def test_uptime(receivers):
     lab.show("exec", "c", "tercet", "uptime")
     wait_until("heartbeats say so", lambda: receivers.heartbeats[-1]["msg"] == "down from zone b: status 503")
     check(receivers.heartbeats[-1]["status"] == "up" and not receivers.notices("firing"), "which is no outage")
-    shop.refused.update("ac")
+    shop.refused.add("c")
     alert = receivers.await_alert("site_down", since=time.monotonic())
-    check(alert["summary"] == f"{shop.SITE} is down for everyone: status 503", "the alert names URL and reason")
+    check(alert["summary"] == f"{shop.SITE} is down from zones b, c: status 503", "the alert names URL and reason")
+    shop.refused.add("a")
+    wait_until("it is down for everyone", lambda: shop.uptime()["summary"] == "down for everyone")
     wait_until("heartbeats say down", lambda: receivers.heartbeats[-1]["status"] == "down")
     shop.refused.clear()
     receivers.check_single(alert)
