@@ -89,7 +89,6 @@ def test_dashboard(receivers):
         check(shop.SITE in text("#uptime"), "uptime")
         screenshot("healthy")
 
-        lab.tercet("node", "label", "a", f"note={MARKUP}", exit_codes=(0, 1))
         shop.deploy_text("markup", json.dumps({"services": {"app": markup_service()}}), "--detach")
         browser.execute_script("document.getElementById('log-service').value = 'shop/talker'")
         wait_until("markup in a log line is text", lambda: MARKUP in text("#logs"))
@@ -121,6 +120,5 @@ def test_dashboard(receivers):
 
 
 def markup_service():
-    """A job whose failure quotes its output."""
-    deploy = {"mode": "replicated-job", "restart_policy": {"condition": "none"}, "labels": {"note": MARKUP}}
-    return {"image": "example/shop:1", "command": ["sh", "-c", f"echo '{MARKUP}'; exit 1"], "deploy": deploy}
+    """A service whose problem quotes its constraint."""
+    return {"image": "example/shop:1", "deploy": {"placement": {"constraints": [f"node.labels.note == {MARKUP}"]}}}
