@@ -146,7 +146,10 @@ actor Inventory {
     try await withThrowingTaskGroup(of: (String, Seen?).self) { group in
       for (index, (summary, task)) in unknown.enumerated() {
         if index >= Self.concurrentInspections, let (id, seen) = try await group.next() { next[id] = seen }
-        group.addTask { (summary.id, try await self.inspect(summary, task)) }
+        group.addTask {
+          let seen = try await self.inspect(summary, task)
+          return (summary.id, seen)
+        }
       }
       for try await (id, seen) in group { next[id] = seen }
     }

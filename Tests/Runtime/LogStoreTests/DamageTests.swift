@@ -171,7 +171,8 @@ struct DamageTests {
     }
     let image = DirectoryImage(of: path)
     await second.store.close()
-    return (image, try await reopened(path))
+    let restored = try await reopened(path)
+    return (image, restored)
   }
 
   private func damage(_ image: inout DirectoryImage, _ random: inout SplitMix64) {

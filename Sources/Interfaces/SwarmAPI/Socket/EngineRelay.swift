@@ -25,9 +25,8 @@ struct EngineRelay: Sendable {
     defer { engine.close() }
     try await engine.write(request.message(body: body))
     let head = try await finalResponse()
-    return (
-      head, try await engine.readBody(head.responseFraming(to: request), limit: Self.maximumFetchedBytes)
-    )
+    let answer = try await engine.readBody(head.responseFraming(to: request), limit: Self.maximumFetchedBytes)
+    return (head, answer)
   }
 
   /// Streams both bodies at the same time: the engine may respond before it has read the request.

@@ -58,7 +58,8 @@ struct CertificateCommand: AsyncParsableCommand {
     let known = try OperatorHome.find(cluster.home, environment: ProcessInfo.processInfo.environment).read()
     let issuer = try Authority.read(from: authority, of: known.cluster)
     if let manager = known.managers.first(where: { $0.name == node }) { return (issuer, [manager.address]) }
-    return (issuer, [try await addressInCluster()])
+    let address = try await addressInCluster()
+    return (issuer, [address])
   }
 
   private func addressInCluster() async throws -> String {

@@ -12,7 +12,10 @@ struct EndedTasks {
     let answers = await withTaskGroup(of: Answer.self, returning: [Answer].self) { group in
       for node in nodes {
         group.addTask {
-          do { return (node.name, try await client.endedTasks(ofStack: stack, at: node), nil) } catch {
+          do {
+            let tasks = try await client.endedTasks(ofStack: stack, at: node)
+            return (node.name, tasks, nil)
+          } catch {
             return (node.name, [], "\(error)")
           }
         }

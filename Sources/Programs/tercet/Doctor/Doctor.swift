@@ -32,7 +32,6 @@ struct Doctor: ClusterCommand {
     if findings.contains(where: { $0.level == .error }) { throw CommandFailure(.error, nil) }
   }
 
-  /// Not a tuple of name and result: Swift 6.3 miscompiles one that a child task fills across an `await`.
   private enum Answer: Sendable {
     case sample(Checkup.Sample)
     case failure(node: String, NodeFailure)
