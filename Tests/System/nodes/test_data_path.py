@@ -184,18 +184,25 @@ def test_no_blame():
     wait_until_healthy()
 
 
+def anonymous_clients():
+    """The lines of Postgres' logs about clients that have not logged in, and so have no user name."""
+    logs = [file for zone in lab.DATA_ZONES for file in (lab.DIRECTORY / zone).glob("postgres/shop/log/*")]
+    check(logs, "Postgres has logs")
+    return {line for file in logs for line in file.read_text().splitlines() if "[unknown]@" in line}
+
+
 @pytest.mark.full
 def test_overload():
     """Eight busy processes for each core are no fault, and the probe leaves nothing in Postgres' logs."""
+    # An earlier case may have killed a manager in the middle of a probe.
+    earlier = anonymous_clients()
     spin = f"import time\nwhile time.time() < {time.time() + 60}: pass"
     with ExitStack() as stack:
         for _ in range(8 * len(os.sched_getaffinity(0))):
             stack.callback(stack.enter_context(subprocess.Popen([sys.executable, "-c", spin])).kill)
         throughout(20, "no step fails", lambda: not faults(), interval=1)
-    logs = [file for zone in lab.DATA_ZONES for file in (lab.DIRECTORY / zone).glob("postgres/shop/log/*")]
-    # A client that has not logged in has no user name.
-    lines = [line for file in logs for line in file.read_text().splitlines() if "[unknown]@" in line]
-    check(logs and not lines, f"Postgres has logged no anonymous client {lines[:1] or ''}")
+    lines = sorted(anonymous_clients() - earlier)
+    check(not lines, f"Postgres has logged no anonymous client {lines[:1] or ''}")
     wait_until_healthy()
 
 
@@ -204,7 +211,8 @@ def test_overload():
 def test_worker_with_wireguard():
     """A worker proves every step too, and as a third node it shows whose fault a dropped packet is."""
     join_worker("d", "a")
-    lab.tercet("scale", "shop/web=4")
+    # Enough for a new task in zone a, wherever earlier cases have left the first two.
+    lab.tercet("scale", "shop/web=6")
     lab.tercet("network", "encrypt")
     steps = {"name", "service", "database:shop", "peer:a", "peer:b"}
     wait_until("d has proven every step", lambda: set(paths()["d"].get("passed", [])) == steps)
