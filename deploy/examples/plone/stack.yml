@@ -138,7 +138,7 @@ services:
         - tercet.backup-first=plone
 
   # collective.solr drops the updates that it cannot deliver, and keeps those of a save that fails in a failover.
-  search-repair:
+  search-repair: &repair
     image: example/plone-backend:${PLONE_VERSION:-1}
     command: [python3, /app/repair_search.py]
     secrets: [*repair-password]
@@ -152,6 +152,16 @@ services:
         # For interruptions that were too short to count as an outage.
         - swarm.cronjob.enable=true
         - swarm.cronjob.schedule=30 3 * * *
+
+  # Zone b's backend may be lost in the middle of a save. A job of its own, because a job waits for all that it names.
+  search-repair-b:
+    <<: *repair
+    deploy:
+      replicas: 0
+      restart_policy: {condition: on-failure, delay: 2s, max_attempts: 3}
+      labels:
+        - tercet.job.after-outage=solr-follower
+        - tercet.job.time-limit=30m
 
   # Replaced by the managed database (x-databases), which keeps its networks.
   db:

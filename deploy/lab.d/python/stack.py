@@ -105,8 +105,12 @@ def ingress() -> Any:
     return next(each for each in lab.status()["ingresses"] if each["stack"] == "plone")
 
 
+def repairs() -> list[Any]:
+    return [each for each in lab.status()["jobs"] if each["name"].startswith(REPAIR)]
+
+
 def repair() -> Any:
-    return next(each for each in lab.status()["jobs"] if each["name"] == REPAIR)
+    return next(each for each in repairs() if each["name"] == REPAIR)
 
 
 def is_healthy() -> bool:

@@ -1,8 +1,10 @@
 """The loss of a data zone under readers and editors who know only the site's name, and its return."""
 
+import json
 import time
 from collections.abc import Callable
 from dataclasses import dataclass
+from typing import Any
 
 import lab
 import stack
@@ -40,6 +42,12 @@ def outage_seconds(user: User, lost_at: float) -> float:
         if each.error or each.ended - each.began > 1:
             say(f"  from {each.began - lost_at:.2f} to {each.ended - lost_at:.2f} s: {each.error or 'answered'}")
     return seconds
+
+
+def ask_leader(query: str, *options: str) -> Any:
+    """Solr's answer in JSON. The options are wget's."""
+    zone, url = stack.SOLR_LEADER_ZONE, f"http://127.0.0.1:8983/solr/plone/{query}"
+    return json.loads(lab.docker(zone, "exec", *stack.containers(zone, "solr-leader"), "wget", "-qO-", *options, url))
 
 
 class ZoneLoss:
@@ -104,6 +112,8 @@ class ZoneLoss:
         if self.zone == stack.SOLR_LEADER_ZONE and self.fault is not lab.cut_internet:
             check(stack.repair().get("awaitedServices") == ["solr-leader"], "the status shows that a repair is due")
             check(added not in Visitor(self.survivor).search(self.word), "the search misses a new page")
+        elif self.fault is not lab.cut_internet:
+            self.index_failed_save()
         returned_at = time.monotonic()
         lab.run("heal")
         lab.run("outside", "heal")
@@ -113,8 +123,19 @@ class ZoneLoss:
         wait_until_served()
         self.load.check_edits_kept(self.zone)
         wait_until_cached(self.load.page, title)
-        wait_until("the repair has succeeded", lambda: not stack.repair()["active"])
+        wait_until("the repair has succeeded", lambda: not any(each["active"] for each in stack.repairs()))
         return seconds
+
+    def index_failed_save(self) -> None:
+        """Adds the entry that a backend leaves if it is lost after Solr has a new page and before the database has."""
+        name, word = unique_word(), self.load.edit_word
+        page = f"{self.load.folder}/{name}"
+        (entry,) = ask_leader(f"select?q={word}&rows=1&wt=json")["response"]["docs"]
+        del entry["_version_"]
+        entry |= {"UID": name, "path_string": f"/Plone{page}", "SearchableText": word}
+        body = json.dumps([entry])
+        ask_leader("update?commit=true&wt=json", "--header=Content-Type: application/json", f"--post-data={body}")
+        check(page in Editor(self.survivor).search(word), "the search lists a page whose save has failed")
 
     def is_search_right(self, added: str) -> bool:
         load, visitor, editor = self.load, Visitor(), Editor()
