@@ -168,8 +168,9 @@ def test_bad_receivers(receivers):
         began = time.monotonic()
         lab.tercet("scale", f"shop/web={replicas}", "--timeout", "30s")
         scaled, primary = time.monotonic(), shop.database()["primary"]
-        lab.run("postgres", primary, "crash")
+        # The manager first: it would restart Postgres, and a primary that still streams has 30 s of grace.
         lab.run("kill", primary)
+        lab.run("postgres", primary, "crash")
 
         def has_moved(old=primary):
             database = shop.database()
@@ -179,7 +180,13 @@ def test_bad_receivers(receivers):
         say(f"scaling took {scaled - began:.1f} s and the failover {time.monotonic() - scaled:.1f} s")
         lab.run("start", primary)
         shop.wait_until_healthy()
-    times = [at for at, source, path in receivers.refusals if source == lab.address("c") and path == "/v1/metrics"]
+
+    def attempts():
+        return [at for at, source, path in receivers.refusals if source == lab.address("c") and path == "/v1/metrics"]
+
+    # The delay from the earlier modes may be 40 s.
+    wait_until("the witness has sent its metrics three times", lambda: len(attempts()) >= 3, 90)
+    times = attempts()
     check(min(b - a for a, b in zip(times, times[1:], strict=False)) > 2.9, "Retry-After is honoured")
     before = resident_mib("a")
     flood(20_000, 15)
