@@ -24,6 +24,7 @@ from backed_up import (
     psql,
     query,
     state,
+    switch_wal,
     wait_past_backups,
 )
 from checks import check
@@ -97,13 +98,17 @@ def test_histories(site):
 @pytest.mark.full
 @backed_up()
 def test_unarchived_wal(site):
-    """WAL that a lost primary had not archived is archived by its successor."""
+    """WAL that a lost primary had not archived is archived by its successor, also a segment without a status file."""
     note("one")
     backup("create")
     site.repository.chmod(0)
     for text in "two", "three":
         note(text)
-        query("SELECT pg_switch_wal()")
+        segment = switch_wal()
+    # A standby has no status file for a segment if the primary is lost while it sends the padding after a switch.
+    status = servers.directory("b") / f"data/pg_wal/archive_status/{segment}.done"
+    within(10, "b has received the segment", status.exists)
+    status.unlink()
     site.check_failover(site.crash("a"), 10)
     site.repository.chmod(0o700)
     note("four")

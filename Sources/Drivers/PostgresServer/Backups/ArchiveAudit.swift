@@ -258,10 +258,14 @@ actor ArchiveAudit {
   /// Takes the files out of `missing` that the archiver is given again. Each gets one such attempt.
   private func requeue(_ missing: inout [String], _ ledger: inout Ledger, behind waiting: Int) throws {
     guard !missing.isEmpty else { return }
-    let (room, done) = (
-      max(0, queue.capacity(settings) - waiting), Set(queue.done).subtracting(ledger.requeued)
-    )
-    let queued = missing.filter { done.contains($0) }.prefix(room).filter { queue.requeue($0) }
+    let (room, done) = (max(0, queue.capacity(settings) - waiting), Set(queue.done))
+    let owner = try Tools.owner(user: configuration.user)
+    let present = missing.filter {
+      !ledger.requeued.contains($0) && (done.contains($0) || queue.lacksStatus($0))
+    }
+    let queued = present.prefix(room).filter {
+      done.contains($0) ? queue.requeue($0) : queue.add($0, owner: owner)
+    }
     guard let first = queued.first else { return }
     ledger.requeued.formUnion(queued)
     missing.removeAll { queued.contains($0) }

@@ -26,6 +26,22 @@ struct ArchiveQueue: Sendable {
   @discardableResult
   func requeue(_ name: String) -> Bool { rename("\(path)/\(name).done", "\(path)/\(name).ready") == 0 }
 
+  /// Whether the server has the finished file but no status for it. That happens on a standby that loses its
+  /// primary while it receives the padding after a segment switch.
+  func lacksStatus(_ name: String) -> Bool {
+    let exists = { access($0, F_OK) == 0 }
+    return exists("\(data)/pg_wal/\(name)") && !exists("\(path)/\(name).ready")
+      && !exists("\(path)/\(name).done")
+  }
+
+  /// Queues a file that lacks a status. Returns whether it did.
+  func add(_ name: String, owner: Owner?) -> Bool {
+    let file = open("\(path)/\(name).ready", O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o600)
+    guard file >= 0 else { return false }
+    defer { close(file) }
+    return owner.map { fchown(file, $0.user, $0.group) == 0 } ?? true
+  }
+
   /// Commits and ends the current segment, which wakes the archiver. Returns the segment's name.
   @discardableResult
   func closeSegment(_ connection: Connection) throws -> String {
