@@ -8,10 +8,11 @@ enum FenceFile {
 
   static func isClosed(in data: String) -> Bool { DurableFile.text(data + "/" + name) == closed }
 
-  /// Creates the file, or opens the fence of a server that does not run.
-  static func reset(in data: String, owner: Owner?) throws {
-    if DurableFile.text(data + "/" + name) != open, !set(isClosed: false, in: data) {
-      try DurableFile.write(open, to: data + "/" + name, mode: 0o600, owner: owner)
+  /// Creates the file, or sets the fence of a server that does not run.
+  static func reset(in data: String, isClosed: Bool = false, owner: Owner?) throws {
+    let text = isClosed ? closed : open
+    if DurableFile.text(data + "/" + name) != text, !set(isClosed: isClosed, in: data) {
+      try DurableFile.write(text, to: data + "/" + name, mode: 0o600, owner: owner)
     }
   }
 

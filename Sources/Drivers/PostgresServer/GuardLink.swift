@@ -1,3 +1,4 @@
+internal import Cluster
 internal import Glibc
 internal import Logging
 internal import Subprocess
@@ -13,6 +14,8 @@ actor GuardLink {
   private var startedAt: ContinuousClock.Instant?
   /// A renewal that waits behind a stalled one would arrive late, so it is dropped.
   private nonisolated let isRenewing = Atomic(false)
+  /// The lease as this process has renewed it, for a server that starts while no guard runs.
+  private nonisolated let fence = Mutex(PrimaryFence.lapsed)
   private nonisolated let executor: QueueExecutor
 
   nonisolated var unownedExecutor: UnownedSerialExecutor { executor.asUnownedSerialExecutor() }
@@ -24,7 +27,13 @@ actor GuardLink {
     executor = QueueExecutor(label: "postgres.guard.\(database)")
   }
 
+  /// Whether a primary that waits for a standby must reject clients from its start.
+  nonisolated var startsFenced: Bool {
+    program != nil && fence.withLock { $0.rejectsClients(at: PrimaryGuard.now) { true } }
+  }
+
   nonisolated func renewLease() {
+    fence.withLock { $0.renew(at: PrimaryGuard.now) }
     guard !isRenewing.exchange(true, ordering: .acquiring) else { return }
     Task {
       await renew()

@@ -4,6 +4,11 @@ internal import Glibc
 internal import Raft
 internal import Support
 
+extension PrimaryFence {
+  /// A fence whose lease has expired, also right after a boot.
+  static let lapsed = PrimaryFence(at: Instant(nanoseconds: -leaseDuration.nanoseconds))
+}
+
 /// The process that carries out `PrimaryFence` beside one primary. It outlives the manager, which renews the lease with
 /// SIGUSR1. It ends when no primary has run for a while.
 public struct PrimaryGuard {
@@ -12,15 +17,17 @@ public struct PrimaryGuard {
   private static let idleLimit = Swift.Duration.seconds(10)
 
   private let data: String
-  private var fence = PrimaryFence(at: Self.now)
+  private var fence: PrimaryFence
   private var connection: Connection?
 
-  private static var now: Instant { Instant(nanoseconds: GuardProcess.nanosecondsSinceBoot) }
+  static var now: Instant { Instant(nanoseconds: GuardProcess.nanosecondsSinceBoot) }
 
   /// Returns at once if the directory has a guard already.
   public static func run(directory: String) {
     guard GuardProcess.become(in: directory) else { return }
-    var own = PrimaryGuard(data: directory + "/data")
+    let data = directory + "/data"
+    // Neither a new guard nor a restart of the server lifts a fence.
+    var own = PrimaryGuard(data: data, fence: FenceFile.isClosed(in: data) ? .lapsed : PrimaryFence(at: now))
     var busyAt = ContinuousClock.now
     // The directory of a removed database is renamed, and a new one needs a guard with its own lock.
     while .now - busyAt < idleLimit, GuardProcess.isOwn(directory) {
@@ -38,7 +45,7 @@ public struct PrimaryGuard {
       !DatabaseDirectory.isMarkedAsStandby(data),
       DurableFile.text(data + "/pg_hba.conf")?.contains("@" + FenceFile.name) == true
     else {
-      (fence, connection) = (PrimaryFence(at: Self.now), nil)
+      connection = nil
       return isRenewed
     }
     if isRenewed { connection = nil }

@@ -42,9 +42,11 @@ extension Steps {
   /// Writes the configuration and starts the server. If that fails, it tries the parameters of the last good start.
   func start(_ action: DatabaseAction, as role: ServerSettings.Role, _ tools: Tools) async throws {
     let parameters = action.specification.parameters
+    // Its standby may have been promoted while this node was out of touch.
+    let isFenced = if case .primary(synchronousStandby: _?) = role { guardLink.startsFenced } else { false }
     do {
       try configure(directory.data, for: action, role: role, owner: tools.owner)
-      try await start(tools, overrides: settings(action, role: role).commandLine)
+      try await start(tools, overrides: settings(action, role: role).commandLine, isFenced: isFenced)
       // On a full disk the server's start counts for more than the record.
       try? directory.record(parameters, as: .started)
     } catch PostgresError.startFailed(let name, let log) {
@@ -54,7 +56,7 @@ extension Steps {
       var earlier = action
       earlier.specification.parameters = started
       try configure(directory.data, for: earlier, role: role, owner: tools.owner)
-      try await start(tools, overrides: settings(earlier, role: role).commandLine)
+      try await start(tools, overrides: settings(earlier, role: role).commandLine, isFenced: isFenced)
       try directory.record(started, as: .accepted)
       rejected = (parameters, "the server did not start with them: \(log)")
       logger.error("database \(database): started with its earlier parameters: \(log)")

@@ -36,7 +36,13 @@ extension Steps {
           database: database,
           reason: "its data here is a standby's; it can be promoted, not started as the primary")
       }
-      try await start(action, as: .primary(synchronousStandby: standby), tools)
+      do {
+        try await start(action, as: .primary(synchronousStandby: standby), tools)
+      } catch {
+        // The server may still be recovering, and only a guard lifts its fence.
+        if ServerProcess.running(in: directory.data) != nil { await guardLink.start() }
+        throw error
+      }
     }
     await guardLink.start()
     // A server that has just started has informed its checkpointer, but only the barrier proves it.
@@ -124,12 +130,13 @@ extension Steps {
   /// Starts the server on the data directory and waits until it is up.
   ///
   /// - Parameter overrides: settings for the command line, which win over the files.
-  func start(_ tools: Tools, data: String? = nil, overrides: String = "") async throws {
+  func start(_ tools: Tools, data: String? = nil, overrides: String = "", isFenced: Bool = false) async throws
+  {
     let data = data ?? directory.data
     // The children of a killed postmaster may still be running.
     try ServerProcess.kill(allIn: data)
     try removeStaleLocks(data)
-    try FenceFile.reset(in: data, owner: tools.owner)
+    try FenceFile.reset(in: data, isClosed: isFenced, owner: tools.owner)
     let mark = ServerLog.mark(in: directory.log)
     let first = directory.log + "/start.log"
     try DurableFile.write("", to: first, mode: 0o640, owner: tools.owner)

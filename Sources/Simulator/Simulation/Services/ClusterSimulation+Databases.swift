@@ -103,7 +103,6 @@ extension ClusterSimulation {
         return .failed("its data is a standby's; it can be promoted, not started as the primary")
       }
       model.synchronousStandby = standby
-      if model.server != .primary { model.fence = PrimaryFence(at: now) }
       model.startPrimary()
       model.shutdown = nil
     case .clone(let upstream):
