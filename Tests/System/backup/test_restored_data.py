@@ -5,6 +5,7 @@ import shutil
 import socket
 import struct
 import threading
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager, suppress
 
 import cluster
@@ -28,7 +29,7 @@ from backed_up import (
     wait_past_backups,
 )
 from checks import check
-from drill import has_problem
+from drill import frozen, has_problem
 from sessions import NAME, PORT, Session
 from timing import within
 
@@ -42,6 +43,20 @@ def administer(*statements, zone="a", database="postgres"):
     with Session(20, host=host, port=PORT, user="postgres", dbname=database) as session:
         for statement in statements:
             session.query(statement)
+
+
+def drop_database():
+    """Returns a time at which the database was invalid. With an earlier one, recovery may stop at a health probe."""
+    host = str(servers.directory("a") / "run")
+    invalid = "SELECT datconnlimit = -2 FROM pg_database WHERE datname = %s"
+    with ThreadPoolExecutor() as pool, Session(20, host=host, port=PORT, user="postgres", dbname="postgres") as session:
+        # The drop waits for a checkpoint before it commits.
+        with frozen(servers.process("a", "--full", "^postgres: .*checkpointer")):
+            drop = pool.submit(administer, f"DROP DATABASE {NAME} WITH (FORCE)")
+            within(10, "the drop has begun", lambda: session.value(invalid, NAME))
+            inside = session.value("SELECT clock_timestamp()::text")
+        drop.result()
+    return inside
 
 
 @backed_up(retention=1)
@@ -75,9 +90,9 @@ def test_restore_into_a_drop(site):
     earlier = now()
     note("three")
     ((owner,),) = query("SELECT datdba::regrole::text FROM pg_database WHERE datname = current_database()")
-    before = now()
-    administer(f"DROP DATABASE {NAME} WITH (FORCE)", f"CREATE DATABASE {NAME} OWNER {owner}")
-    fails("ends inside a DROP DATABASE", *IN_PLACE, "--to", before)
+    inside = drop_database()
+    administer(f"CREATE DATABASE {NAME} OWNER {owner}")
+    fails("ends inside a DROP DATABASE", *IN_PLACE, "--to", inside)
     check(not list(servers.postgres_directory("a").glob(".removed-*")), "nothing was replaced")
     backup(*IN_PLACE, "--to", earlier)
     check_notes(NAME, "one", "two")
