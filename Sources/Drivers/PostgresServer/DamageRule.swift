@@ -13,12 +13,15 @@ package enum DamageRule {
   /// Postgres has these codes both for missing files and for an operator's statement, which a failover would
   /// not undo.
   private static let ambiguousCodes = ["3D000", "55000"]
+  /// Postgres refuses connections on a full disk with this text, untranslated, and may call it an internal error.
+  private static let unwrittenCache = "could not write init file"
 
   /// Nil if the error says nothing about the data. `lookUp` is called only for an ambiguous SQLSTATE, and
   /// returns nil if the catalog cannot be read.
   package static func finding(
     code: String, message: String, database: String, lookUp: () -> CatalogEntry?
   ) -> ServerFinding? {
+    if code == "XX000", message.contains(unwrittenCache) { return nil }
     guard damageCodes.contains(where: { code.hasPrefix($0) }),
       let entry = ambiguousCodes.contains(code) ? lookUp() : .open
     else { return nil }

@@ -20,6 +20,13 @@ import Testing
     #expect(kind(code, nil) == .damaged)
   }
 
+  @Test("a catalog cache that cannot be written is no damage, except after an I/O error")
+  func unwrittenCache() {
+    let message = "connection to server failed: FATAL:  could not write init file"
+    #expect(DamageRule.finding(code: "XX000", message: message, database: "shop") { .open } == nil)
+    #expect(DamageRule.finding(code: "58030", message: message, database: "shop") { .open }?.kind == .damaged)
+  }
+
   @Test(
     "refused logins, timeouts, restarts and a lack of resources are not damage",
     arguments: [

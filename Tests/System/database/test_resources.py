@@ -11,7 +11,7 @@ import lab
 import pytest
 import servers
 from checks import Failure, check
-from drill import case, frozen, wait_for_problem
+from drill import case, frozen, has_problem, wait_for_problem
 from sessions import NAME, as_owner
 from timing import throughout, within
 
@@ -93,6 +93,25 @@ def test_full_disk_secondary(drill):
         wait_for_health("b", "diskFull")
         drill.inserts.wait_for_writes("a")
         throughout(5, "a keeps writing", drill.keeps_writing)
+    drill.recover()
+    wait_for_health("b", "healthy")
+    drill.check_no_failover()
+    drill.check_copies()
+
+
+@pytest.mark.full
+@case(disk="b", relax_after="2s")
+def test_full_disk_is_no_damage(drill):
+    """A secondary that refuses connections because it cannot write its catalog cache is not taken for damaged."""
+    # Replay would need space, and end the server.
+    with frozen(servers.auxiliary("b", "startup")), full_disk("b"):
+        # Postgres removes these files when it starts. Renaming them frees no space.
+        for cache in servers.directory("b").glob("data/base/*/pg_internal.init"):
+            cache.rename(cache.with_suffix(".old"))
+        with pytest.raises(Failure, match="could not write init file"):
+            servers.query("b", "SELECT 1")
+        wait_for_health("b", "diskFull")
+        throughout(6, "the status reports no damage", lambda: not has_problem("damaged"))
     drill.recover()
     wait_for_health("b", "healthy")
     drill.check_no_failover()
