@@ -349,10 +349,9 @@ let package = Package(
     testTarget(
       "ManagerAPITests",
       [
-        "Eventually", "APIDocuments", "APIClient", "ServerSupport", "OperatorServer", "ZoneEndpoint",
-        "Mutation", "FakeManager", "FreePorts", "Cluster", "Manager", "Raft", "ClusterAuthority", httpClient,
-        nio,
-        nioFoundation, nioHTTP1, nioPosix, nioSSL, logging, lifecycle,
+        "Eventually", "APIDocuments", "APITransport", "APIClient", "ServerSupport", "OperatorServer",
+        "ZoneEndpoint", "Mutation", "FakeManager", "FreePorts", "Cluster", "Manager", "Raft",
+        "ClusterAuthority", httpClient, nio, nioFoundation, nioHTTP1, nioPosix, nioSSL, logging, lifecycle,
       ], in: "Interfaces"),
     tests(
       "tercet",

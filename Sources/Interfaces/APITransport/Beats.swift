@@ -14,7 +14,12 @@ extension AsyncSequence where Self: Sendable, Element: Sendable, Failure == any 
     & Sendable
   {
     let parts = chain(map { Beating.element($0) }, [Beating<Element>.end].async)
-    return merge(
-      parts, AsyncTimerSequence(interval: interval, clock: .continuous).map { _ in Beating<Element>.beat })
+    return merge(parts, beats(every: interval).map { Beating<Element>.beat })
   }
+}
+
+/// Each tick comes one interval after the reader asks for it. `AsyncTimerSequence` would deliver the ticks
+/// that a slow or suspended reader has missed all at once, which looks like a long silence.
+package func beats(every interval: Swift.Duration) -> AsyncStream<Void> {
+  AsyncStream(unfolding: { try? await _Concurrency.Task.sleep(for: interval) })
 }

@@ -68,10 +68,6 @@ extension OperatorRoutes {
 
   // MARK: Shared by all streams
 
-  private var beats: AsyncTimerSequence<ContinuousClock> {
-    AsyncTimerSequence(interval: configuration.keepAlive, clock: .continuous)
-  }
-
   /// Streams the events that `next` returns: at once, then after each change of the view, until it returns
   /// nil. Only a manager with a quorum starts a stream. One that has not heard from a leader for a while ends
   /// its streams, so that clients switch to another manager.
@@ -87,7 +83,7 @@ extension OperatorRoutes {
     return try stream(contentType: "text/event-stream") { writer in
       var place = start
       try await writer.write(contentsOf: (await next(&place) ?? []).map(\.buffer))
-      let ticks = merge(await gateway.changes(), beats.map { _ in })
+      let ticks = merge(await gateway.changes(), beats(every: configuration.keepAlive))
       for await _ in ticks.cancelOnGracefulShutdown() {
         guard await hasRecentLeaderContact(), let events = await next(&place) else { break }
         try await writer.write(
