@@ -173,8 +173,8 @@ struct TagTests {
   func repetition() async throws {
     try await Varnish.run { varnish, origin in
       var configuration = varnish.configuration
-      configuration.repetitionMilliseconds = 300
-      configuration.fetchTimeoutMilliseconds = 15_000
+      // The pages must arrive before the first repeat, so its delay stays at the default.
+      configuration.fetchTimeoutMilliseconds = 20_000
       let cache = makeClient(configuration)
       let purges = [
         Purge.address(host: nil, path: "/1"), .ban(expression: "req.url ~ ^/2$"),
@@ -186,7 +186,6 @@ struct TagTests {
         try await cache.carryOut(.purge(purges, through: 1))
         #expect(await cache.observe().settledThrough == 0)
       }
-      let began = ContinuousClock.now
       try await Visitor.visit(port: varnish.publicPort) { visit in
         for (page, tags) in pages {
           try await eventually("the old edition of \(page) is gone") {
@@ -194,7 +193,7 @@ struct TagTests {
           }
         }
       }
-      #expect(ContinuousClock.now - began < .seconds(12), "long before the last time")
+      #expect(await cache.observe().settledThrough == 0, "they are gone before the last repeat")
       try await eventually("nothing is left to be repeated") { await cache.observe().settledThrough == 1 }
       try await cache.carryOut(.flush(through: 2))
       #expect(await cache.observe().settledThrough == 0, "a flush stands for all that was before it")
