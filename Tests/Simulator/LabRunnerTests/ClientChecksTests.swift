@@ -82,16 +82,25 @@ struct ClientChecksTests {
     #expect(failed(.done, read: 3) + failed(.refused, read: 5) == [.linearizable, .linearizable])
   }
 
-  @Test("a node repeats failed work, but not completed work")
+  @Test("a node repeats failed work, but completed work only if it lost power right afterwards")
   func work() {
-    func failed(_ end: String) -> [Finding.Check] {
+    func failed(_ end: String, _ disturbances: Disturbance...) -> [Finding.Check] {
       Self.failed { history in
+        history.disturbances = disturbances
         history.tasks = ["start", end, "start"].enumerated().map {
-          .init(time: Double($0), event: $1, zone: .a, service: "work", slot: "1", task: "t\($0 / 2)")
+          .init(time: Double($0) * 20, event: $1, zone: .a, service: "work", slot: "1", task: "t\($0 / 2)")
         }
       }
     }
+    func fault(_ cause: Disturbance.Cause, in zone: Zone, at time: Double) -> Disturbance {
+      Disturbance(zones: [zone], began: time, ended: time + 1, affectsWeb: true, cause: cause)
+    }
     #expect(failed("failure") == [])
     #expect(failed("success") == [.jobRuns])
+    #expect(failed("success", fault(.power, in: .a, at: 21)) == [])
+    #expect(failed("success", fault(.power, in: .a, at: 10)) == [.jobRuns])
+    #expect(failed("success", fault(.power, in: .a, at: 33)) == [.jobRuns])
+    #expect(failed("success", fault(.power, in: .b, at: 21)) == [.jobRuns])
+    #expect(failed("success", fault(.link, in: .a, at: 21)) == [.jobRuns])
   }
 }

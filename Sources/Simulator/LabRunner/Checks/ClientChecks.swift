@@ -21,6 +21,9 @@ struct ClientChecks {
   /// For this many seconds after a rollout's end, the balancers may not have noticed its last task.
   static let rolloutGrace = 5.0
 
+  /// The controller's `doneAfter`, and two seconds for the report and the commit.
+  static let doneLimit = 12.0
+
   let history: ClientHistory
   let limits: Limits
 
@@ -96,14 +99,15 @@ struct ClientChecks {
   private var repeatedWork: Finding? {
     let work = history.tasks.filter { $0.service == ExampleStack.work.service }
     let deployments = history.calls.filter { $0.summary == "deploy \(ExampleStack.work.stack)" }
-    for done in work where done.event == "success" {
+    let completions = work.filter { $0.event == "success" && !losesPower(soonAfter: $0) }
+    for done in completions {
       let again = work.first {
         $0.event == "start" && $0.zone == done.zone && $0.slot == done.slot && $0.time > done.time
       }
       guard let again else { continue }
       // A node may learn of a deployment long after it, but each deployment explains only one more success.
-      let successes = work.count {
-        $0.event == "success" && $0.zone == done.zone && $0.slot == done.slot && $0.time <= done.time
+      let successes = completions.count {
+        $0.zone == done.zone && $0.slot == done.slot && $0.time <= done.time
       }
       guard successes > deployments.count(where: { $0.called < again.time }) else { continue }
       return Finding(
@@ -112,6 +116,14 @@ struct ClientChecks {
           + "\(done.time.tenths) s")
     }
     return nil
+  }
+
+  /// A shutdown can cause a successful exit too, so one that comes shortly before it does not count.
+  private func losesPower(soonAfter end: ClientHistory.TaskEvent) -> Bool {
+    history.disturbances.contains {
+      $0.cause == .power && $0.zones.contains(end.zone)
+        && (end.time...end.time + Self.doneLimit).contains($0.began)
+    }
   }
 
   // MARK: Intents
