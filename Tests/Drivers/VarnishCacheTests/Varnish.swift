@@ -133,6 +133,8 @@ final class Varnish: Sendable {
     }
     try """
     vcl 4.1;
+    # A visitor keeps its connection while a test works. That for purges keeps Varnish's 5 s.
+    sub vcl_recv { if (local.socket == "public") { set sess.timeout_idle = 10m; } }
     \(before)
     \(hasKeys ? #"include "./tercet-xkey.vcl";"# : "")
     \(isPlain ? "" : #"include "./tercet.vcl";"#)
