@@ -44,6 +44,18 @@ extension Steps {
       _ = try connection.query("SELECT pg_drop_replication_slot($1)", [slot])
       _ = try connection.query("SELECT pg_create_physical_replication_slot($1, true)", [slot])
     }
+    try ensureFirstCheckpoint(connection)
+  }
+
+  /// A rewind waits for the first checkpoint on the primary's timeline, which Postgres spreads over minutes.
+  /// A promotion asks for a fast one last, so not if it is superseded or its manager ends.
+  private func ensureFirstCheckpoint(_ connection: Connection) throws {
+    let outdated = try connection.query(
+      """
+      SELECT FROM pg_control_checkpoint()
+      WHERE upper(lpad(to_hex(timeline_id), 8, '0')) <> substr(pg_walfile_name(pg_current_wal_lsn()), 1, 8)
+      """)
+    if !outdated.isEmpty { _ = try connection.query("CHECKPOINT", within: .seconds(600)) }
   }
 
   /// Sets the synchronous standby and proves that the setting is in effect.

@@ -71,6 +71,7 @@ extension Steps {
   ) async throws -> LSN? {
     let connection = try Connection(source, within: .seconds(10))
     let deadline = ContinuousClock.now + .seconds(300)
+    let progress = RareNotice(logger, level: .info)
     while true {
       let row = try connection.query(
         """
@@ -91,6 +92,7 @@ extension Steps {
       guard ContinuousClock.now < deadline else {
         throw PostgresError.timeout("the primary has made no checkpoint since its promotion")
       }
+      progress.tell("database \(database): the rewind waits for the new primary's first checkpoint")
       try await Task.sleep(for: .milliseconds(100))
     }
   }

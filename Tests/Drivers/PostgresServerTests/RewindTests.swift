@@ -50,6 +50,26 @@ extension RealServers {
       }
     }
 
+    @Test("after a promotion that was cut short, a rewind need not wait for a spread checkpoint")
+    func promotionCutShort() async throws {
+      try await Lab.run { lab in
+        let identity = try await lab.replicate()
+        _ = try lab.a.client().query(
+          "CREATE TABLE dirty AS SELECT repeat(md5(g::text), 30) FROM generate_series(1, 5000) g",
+          within: .seconds(60))
+        try await eventually { (try? lab.b.client().query("SELECT count(*) FROM dirty")) == [["5000"]] }
+        try await lab.killOldPrimary()
+        let primary = try lab.b.administrator()
+        #expect(try primary.query("SELECT pg_promote()", within: .seconds(60)) == [["t"]])
+        let timeline = "SELECT timeline_id FROM pg_control_checkpoint()"
+        try #require(try primary.query(timeline) == [["1"]])
+        try await lab.b.succeed(.admit(standby: "tercet_a_4"), epoch: 4, identity)
+        try #require(try primary.query(timeline) == [["2"]])
+        try await lab.a.succeed(.clone(from: lab.b.upstream(for: "tercet_a_4")), epoch: 4, identity)
+        #expect(lab.a.origin == "pg_rewind")
+      }
+    }
+
     @Test("a rewind that is killed leaves nothing behind that could be taken for data, and a copy is made")
     func killedRewind() async throws {
       try await Lab.run { lab in
