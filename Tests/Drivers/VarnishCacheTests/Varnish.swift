@@ -68,7 +68,13 @@ final class Varnish: Sendable {
     return configuration
   }
 
-  func client() -> VarnishCache { makeClient(configuration) }
+  /// It repeats no ban or tag while a test runs: that would remove pages which the test has cached since.
+  func client() -> VarnishCache {
+    var configuration = configuration
+    configuration.repetitionMilliseconds = 600_000
+    configuration.fetchTimeoutMilliseconds = 600_000
+    return makeClient(configuration)
+  }
 
   /// The value of one of varnishd's parameters, with its unit.
   func parameter(_ name: String) async throws -> String {
