@@ -59,6 +59,8 @@ struct HAProxy {
       user: getuid() == 0 ? "haproxy" : nil)
     configuration.purgerSocket = directory.appending(path: "purger.sock").path
     configuration.trustedProxies = [Self.trustedProxy]
+    // The daemon repeats an action that timed out; a test does not, and shares the cores with many others.
+    configuration.timeoutMilliseconds = 60_000
     return configuration
   }
 
