@@ -39,11 +39,21 @@ struct Master: Sendable {
       do throws(LoadBalancerError) {
         result.append((worker, try await worker.servers().filter(\.isBusy)))
       } catch {
-        // A worker may exit between the two queries.
-        if try await processesWhenReady().oldWorkers.contains(process) { throw error }
+        guard try await exits(worker) else { throw error }
       }
     }
     return result
+  }
+
+  /// Whether an old worker that did not answer is gone within a second. One that exits stays listed until the
+  /// master has reaped it.
+  func exits(_ worker: Worker) async throws(LoadBalancerError) -> Bool {
+    let deadline = NIODeadline.now() + .seconds(1)
+    while try await processesWhenReady().oldWorkers.contains(where: { $0 == worker.process }) {
+      guard .now() < deadline, !Task.isCancelled else { return false }
+      await pause(milliseconds: 10)
+    }
+    return true
   }
 
   /// After a start or reload the master executes itself again, and refuses connections while its worker already serves.

@@ -105,9 +105,7 @@ public final class RequestHolder: Sendable {
         try await old.worker.addTraffic(to: &seen)
       } catch {
         // It may have exited meanwhile. Otherwise its requests must not count as finished.
-        if try await master.oldWorkers().contains(where: { $0.worker.process == old.worker.process }) {
-          throw error
-        }
+        guard try await master.exits(old.worker) else { throw error }
       }
     }
     return seen
