@@ -1,4 +1,5 @@
 import Cluster
+import Dispatch
 import Eventually
 import Glibc
 import PostgresServer
@@ -41,13 +42,39 @@ extension RealServers {
         try site.note("one")
         let earlier = try site.now(after: 1.1)
         try site.note("two")
-        let before = try site.now()
-        try site.query("DROP DATABASE shop WITH (FORCE)", in: "postgres")
-        try await site.fail(.restore(to: before), saying: "ends inside a DROP DATABASE")
+        let inside = try await dropDatabase(of: site)
+        try await site.fail(.restore(to: inside), saying: "ends inside a DROP DATABASE")
         try await site.fail(.restore(), saying: "is dropped in the restored data")
         try await site.succeed(.restore(to: earlier))
         #expect(try site.notes == ["one"])
       }
+    }
+
+    /// Returns a time at which the database was invalid. With an earlier one, recovery may stop at a health probe.
+    private func dropDatabase(of site: BackedUpNode) async throws -> Int64 {
+      let process = try site.query("SELECT pid FROM pg_stat_activity WHERE backend_type = 'checkpointer'")
+      let checkpointer = try #require(pid_t(process[0]))
+      // The drop waits for a checkpoint before it commits.
+      kill(checkpointer, SIGSTOP)
+      defer { kill(checkpointer, SIGCONT) }
+      async let drop = withCheckedThrowingContinuation { continuation in
+        DispatchQueue(label: "drop").async {
+          continuation.resume(
+            with: Result { try site.query("DROP DATABASE shop WITH (FORCE)", in: "postgres") })
+        }
+      }
+      var times: [String] = []
+      try await eventually("the drop has begun") {
+        times = try site.query(
+          """
+          SELECT (extract(epoch FROM clock_timestamp()) * 1000)::bigint, pg_sleep(0.01)
+          FROM pg_database WHERE datname = 'shop' AND datconnlimit = -2
+          """, in: "postgres")
+        return !times.isEmpty
+      }
+      kill(checkpointer, SIGCONT)
+      _ = try await drop
+      return try #require(Int64(times[0]))
     }
 
     @Test("a tablespace is never replayed, and one in a backup is merged")
