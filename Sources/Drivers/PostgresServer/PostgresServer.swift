@@ -344,7 +344,8 @@ public final class PostgresServer: Sendable {
       shared.report?(.unavailable(.databases, reason: trouble))
       return shared.report != nil
     }
-    if isChange { logger.error("database \(database): \(trouble)") }
+    let prefix = "database \(database): "
+    if isChange { logger.error("\(prefix)\(trouble.trimmingPrefix(prefix))") }
   }
 
   private func reportMissingTools() {
