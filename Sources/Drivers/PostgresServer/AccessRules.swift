@@ -2,6 +2,8 @@ internal import Cluster
 
 /// The contents of a server's `pg_hba.conf` and `pg_ident.conf`. A client that matches no line is refused.
 package struct AccessRules: Hashable, Sendable {
+  /// The site's database.
+  package var database: String
   var usesTLS: Bool
   /// System users who may become the superuser through the server's socket.
   var localUsers: [String]
@@ -10,7 +12,10 @@ package struct AccessRules: Hashable, Sendable {
   /// Networks in CIDR form whose clients log in with a password.
   var clientNetworks: [String]
 
-  package init(usesTLS: Bool, localUsers: [String], members: [String], clientNetworks: [String]) {
+  package init(
+    database: String, usesTLS: Bool, localUsers: [String], members: [String], clientNetworks: [String]
+  ) {
+    self.database = database
     self.usesTLS = usesTLS
     self.localUsers = localUsers
     self.members = members
@@ -22,11 +27,16 @@ package struct AccessRules: Hashable, Sendable {
       "# Written by tercetd, which overwrites it.",
       "local all postgres peer map=tercet",
     ]
-    // `pg_rewind` reads the changed files through an ordinary connection.
+    guard isValidName(database) else {
+      throw PostgresError.invalid(field: "the database name “\(database)”", reason: "is not a valid name")
+    }
+    // `pg_rewind` reads the changed files through an ordinary connection, and a copy checks that the site's
+    // database opens. The quotes keep a name such as `all` from being a keyword.
+    let databases = "replication,postgres,\"\(database)\""
     if usesTLS {
-      lines.append("hostssl replication,postgres \(replicationRole) all cert map=tercet_members")
+      lines.append("hostssl \(databases) \(replicationRole) all cert map=tercet_members")
     } else {
-      lines += ["127.0.0.0/8", "::1/128"].map { "host replication,postgres \(replicationRole) \($0) trust" }
+      lines += ["127.0.0.0/8", "::1/128"].map { "host \(databases) \(replicationRole) \($0) trust" }
     }
     // These roles have no password, and must not log in with one if it is ever set.
     lines.append("host all postgres,\(replicationRole) all reject")

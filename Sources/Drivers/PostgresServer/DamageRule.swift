@@ -37,4 +37,22 @@ package enum DamageRule {
       ServerFinding(.damaged, "its data is damaged: \(printable(message)); check the node's disk")
     }
   }
+
+  /// The same rule for a role that may lack `CONNECT`, and cannot switch off `session_preload_libraries` or
+  /// login triggers. A trigger's error has a context.
+  package static func showsDamageToOrdinaryRole(code: String, message: String, lookUp: () -> CatalogEntry?)
+    -> Bool
+  {
+    let otherCauses = ["could not access file", "could not load library", "CONTEXT:"]
+    guard code != "42501", !otherCauses.contains(where: { message.contains($0) }) else { return false }
+    return finding(code: code, message: message, database: "", lookUp: lookUp)?.kind == .damaged
+  }
+
+  static func catalogEntry(of database: String, _ connection: Connection) -> CatalogEntry? {
+    guard
+      let rows = try? connection.query(
+        "SELECT datallowconn FROM pg_database WHERE datname = $1 AND datconnlimit <> -2", [database])
+    else { return nil }
+    return rows == [["t"]] ? .open : rows.isEmpty ? .missing : .refusesConnections
+  }
 }

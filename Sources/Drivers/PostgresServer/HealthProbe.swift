@@ -112,7 +112,7 @@ actor HealthProbe {
       let code, let message)
     {
       let finding = DamageRule.finding(code: code, message: message, database: database) {
-        catalogEntry(on: server)
+        (try? Connection(to: server)).flatMap { DamageRule.catalogEntry(of: database, $0) }
       }
       if let finding {
         results.withLock { $0.fault = (finding, ($0.fault?.count ?? 0) + 1) }
@@ -153,13 +153,5 @@ actor HealthProbe {
     // A standby has the same catalogs. After a failed audit the last findings stay.
     guard let audit = isPrimary ? (try? CatalogAudit.findings(connection)) : [] else { return }
     results.withLock { $0.audit = audit }
-  }
-
-  private func catalogEntry(on server: ServerProcess) -> DamageRule.CatalogEntry? {
-    guard
-      let rows = try? Connection(to: server).query(
-        "SELECT datallowconn FROM pg_database WHERE datname = $1 AND datconnlimit <> -2", [database])
-    else { return nil }
-    return rows == [["t"]] ? .open : rows.isEmpty ? .missing : .refusesConnections
   }
 }

@@ -11,6 +11,8 @@ public enum PostgresError: Error, Hashable, CustomStringConvertible {
   /// A later step for the same database has superseded this one.
   case overtaken(database: String)
   case invalid(field: String, reason: String)
+  /// The primary's refusal of a connection to the site's database.
+  case damagedPrimary(String)
   case parameterRefused(name: String, reason: String)
   /// The desired parameters do not work on this node.
   case parametersKept(reason: String)
@@ -56,6 +58,8 @@ public enum PostgresError: Error, Hashable, CustomStringConvertible {
       "database \(database): the step was cancelled, because a later one superseded it or the manager is stopping"
     case .invalid(let field, let reason):
       "\(field) \(reason)"
+    case .damagedPrimary(let message):
+      "the primary's data is damaged, so it does not replace the data here: \(message)"
     case .parameterRefused(let name, let reason):
       "Postgres parameter “\(name)” is refused: \(reason)"
     case .parametersKept(let reason):

@@ -18,7 +18,6 @@ extension Steps {
     }
     // The certificates are needed to connect.
     try copyCertificates(owner: tools.owner)
-    try checkSiteFiles(on: upstream, action)
     if !action.keepsFormerData, !isRequested, try await rewind(action, to: upstream, tools) { return }
     try await copy(action, from: upstream, tools)
     if let request = action.request { try directory.record(completedRequest: request) }
@@ -28,6 +27,7 @@ extension Steps {
   private func copy(
     _ action: DatabaseAction, from upstream: DatabaseAction.Upstream, _ tools: Tools
   ) async throws {
+    try checkSiteOpens(on: upstream, action)
     let target = directory.cloning
     let timeline = try? await tools.controlData(of: directory.data).timeline
     let holdsTail = directory.mayHoldTail(on: timeline)
@@ -37,7 +37,7 @@ extension Steps {
     try Directory.make(target, mode: 0o700, owner: tools.owner)
     do {
       try await fetch(action, from: upstream, to: target, tools)
-      try checkSiteFiles(on: upstream, action)
+      try checkSiteOpens(on: upstream, action)
     } catch {
       // `pg_basebackup` has a second process, which briefly outlives it and would still write here.
       try ServerProcess.kill(allIn: target)
@@ -60,21 +60,24 @@ extension Steps {
     logger.info("database \(database): cloned from \(upstream.address):\(upstream.port)")
   }
 
-  /// Keeps this node's data from being replaced by that of a primary that has lost the site's files. The
-  /// primary's own probe takes seconds to detect that, and `pg_basebackup` does not notice.
-  private func checkSiteFiles(on upstream: DatabaseAction.Upstream, _ action: DatabaseAction) throws {
+  /// Keeps this node's data from being replaced by that of a primary that cannot open the site's database. The
+  /// primary's own probe takes seconds to detect that, also after each restart, and `pg_basebackup` does not notice.
+  func checkSiteOpens(on upstream: DatabaseAction.Upstream, _ action: DatabaseAction) throws {
     guard !directory.isEmpty else { return }
     let source = settings(action, role: .standby(upstream: upstream)).probeConnection(to: upstream)
-    // A primary that is out of ordinary connections can still be copied. 1663 is `pg_default`.
-    let missing = try? Connection(source + [("dbname", "postgres")], within: .seconds(5)).query(
-      """
-      SELECT path FROM pg_database, unnest(ARRAY['PG_VERSION', 'pg_filenode.map']) AS file,
-        format('base/%s/%s', oid, file) AS path
-      WHERE datname = $1 AND dattablespace = 1663 AND datconnlimit <> -2 AND (pg_stat_file(path, true)).size IS NULL
-      """, [database])
-    guard let path = missing?.first?[0] else { return }
-    throw PostgresError.invalid(
-      field: "the primary's data", reason: "lacks \(path), so it does not replace the data here")
+    func connect(to name: String) throws -> Connection {
+      try Connection(source + [("dbname", name)], within: .seconds(5))
+    }
+    do {
+      _ = try connect(to: database)
+    } catch PostgresError.connectionRefused(let code, let message) {
+      let isDamaged = DamageRule.showsDamageToOrdinaryRole(code: code, message: message) {
+        (try? connect(to: "postgres")).flatMap { DamageRule.catalogEntry(of: database, $0) }
+      }
+      if isDamaged { throw PostgresError.damagedPrimary(message) }
+    } catch {
+      // A timeout or a lost connection is no evidence of damage.
+    }
   }
 
   /// Whether the data is a copy for this standby that no server has run on yet, which means that the step is

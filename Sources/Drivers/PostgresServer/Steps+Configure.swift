@@ -26,8 +26,8 @@ extension Steps {
     _ target: String, for action: DatabaseAction, role: ServerSettings.Role, owner: Owner?
   ) throws -> Bool {
     let rules = AccessRules(
-      usesTLS: configuration.tls != nil, localUsers: try localUsers(), members: action.members.map(\.node),
-      clientNetworks: action.specification.clientNetworks)
+      database: database, usesTLS: configuration.tls != nil, localUsers: try localUsers(),
+      members: action.members.map(\.node), clientNetworks: action.specification.clientNetworks)
     let isLive = target == directory.data
     var settings = settings(action, role: role)
     if isLive, case .standby = role { settings.primaryLimits = primaryLimits }

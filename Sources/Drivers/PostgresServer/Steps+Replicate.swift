@@ -48,7 +48,7 @@ extension Steps {
   }
 
   /// A rewind waits for the first checkpoint on the primary's timeline, which Postgres spreads over minutes.
-  /// A promotion asks for a fast one last, so not if it is superseded or its manager ends.
+  /// A promotion ends with a fast one, which is skipped if the step is superseded or the manager stops.
   private func ensureFirstCheckpoint(_ connection: Connection) throws {
     let outdated = try connection.query(
       """

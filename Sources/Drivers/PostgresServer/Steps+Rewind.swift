@@ -25,6 +25,7 @@ extension Steps {
       guard let fork = try await fork(from: control, source), control.checkpoint >= fork else {
         return false
       }
+      try checkSiteOpens(on: upstream, action)
       let kept = try keepWAL(from: fork, control, action, owner: tools.owner)
       rewinding = Task {
         try await self.rewind(toServer: ServerSettings.connectionText(source), tools)
@@ -37,6 +38,8 @@ extension Steps {
         "database \(database): rewound to \(fork) in \(ContinuousClock.now - began); its diverged WAL is saved in \(kept)"
       )
       return true
+    } catch PostgresError.damagedPrimary(let message) {
+      throw PostgresError.damagedPrimary(message)
     } catch {
       try ServerProcess.kill(allIn: directory.rewinding)
       try Directory.remove(directory.rewinding)

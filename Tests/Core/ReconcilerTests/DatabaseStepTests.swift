@@ -165,7 +165,9 @@ struct DatabaseStepTests {
   }
 
   /// Node b says of its server that it is the primary, and whether it streams to node a's.
-  private mutating func hearPrimary(streaming: Bool = false, serving: Bool = true) {
+  private mutating func hearPrimary(
+    streaming: Bool = false, serving: Bool = true, damagedAnd health: DatabaseObservation.Health? = nil
+  ) {
     reports += 1
     var report = Report(description: Subject.described("b"), process: 1, sequence: reports, appliedIndex: 6)
     let follower = DatabaseObservation.Standby(
@@ -177,6 +179,10 @@ struct DatabaseStepTests {
           ? .primary(position: LSN(1), synchronousStandby: nil, standbys: [follower]) : .stopped,
         epoch: 4)
     ]
+    if let health {
+      report.databases[0].health = health
+      report.databases[0].findings = [ServerFinding(.damaged, "its data is damaged")]
+    }
     subject.receive(.report(report), from: 2)
   }
 
@@ -218,6 +224,22 @@ struct DatabaseStepTests {
     see(standby(streaming: true), epoch: 4, isStandby: true)
     try findDivergence()
     #expect(databaseSteps().last?.step == clone)
+  }
+
+  @Test(
+    "a damaged primary is not copied, whatever else is wrong with it",
+    arguments: [DatabaseObservation.Health.damaged, .diskFull, .hung])
+  mutating func damagedSource(health: DatabaseObservation.Health) throws {
+    beSecondary()
+    try findDivergence()
+    let copy = try #require(databaseSteps().last)
+    hearPrimary(damagedAnd: health)
+    subject.finish(copy.id, .failed("a page fails its checksum"))
+    subject.pass(.seconds(10))
+    #expect(databaseSteps().isEmpty)
+    hearPrimary()
+    subject.pass(.seconds(1))
+    #expect(databaseSteps().map(\.step) == [clone])
   }
 
   @Test("a copy that keeps failing is retried after twice the delay each time, and the report says why")

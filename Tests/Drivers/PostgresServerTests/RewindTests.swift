@@ -50,6 +50,42 @@ extension RealServers {
       }
     }
 
+    @Test(
+      "a primary that cannot open the site's database replaces no data",
+      arguments: ["pg_filenode.map", "PG_VERSION"], [true, false])
+    func damagedPrimary(file: String, isDeleted: Bool) async throws {
+      try await Lab.run(tls: isDeleted) { lab in
+        let identity = try await lab.part()
+        try await lab.killOldPrimary()
+        let site = try lab.b.client().query("SELECT oid FROM pg_database WHERE datname = current_database()")
+        let path = "\(lab.b.directory.data)/base/\(try #require(site.first?[0]))/\(file)"
+        try #require((isDeleted ? unlink(path) : truncate(path, 0)) == 0)
+        let upstream = lab.b.upstream(for: "tercet_a_4")
+        try await lab.a.refuse(.clone(from: upstream), epoch: 4, identity, saying: "is damaged", file)
+        #expect(lab.a.kept.isEmpty)
+        try await lab.a.succeed(.startPrimary(synchronousStandby: nil), epoch: 5, identity)
+        #expect(try lab.a.side() == [["old"]])
+      }
+    }
+
+    @Test(
+      "a setting that keeps the replication role out of the site's database does not block a rewind",
+      arguments: [
+        "REVOKE CONNECT ON DATABASE % FROM PUBLIC", "ALTER DATABASE % ALLOW_CONNECTIONS false",
+        "ALTER DATABASE % CONNECTION LIMIT 0", "ALTER DATABASE % SET session_preload_libraries = missing",
+        "ALTER DATABASE % RENAME TO other",
+      ])
+    func closedSite(statement: String) async throws {
+      try await Lab.run { lab in
+        let identity = try await lab.part()
+        try await lab.killOldPrimary()
+        _ = try lab.b.administrator().query(
+          statement.replacing("%", with: "\"\(lab.b.specification.name)\""), within: .seconds(30))
+        try await lab.a.succeed(.clone(from: lab.b.upstream(for: "tercet_a_4")), epoch: 4, identity)
+        #expect(lab.a.origin == "pg_rewind")
+      }
+    }
+
     @Test("after a promotion that was cut short, a rewind need not wait for a spread checkpoint")
     func promotionCutShort() async throws {
       try await Lab.run { lab in

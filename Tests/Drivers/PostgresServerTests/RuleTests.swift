@@ -117,12 +117,13 @@ import Testing
   @Test("only members replicate, and clients log in with a password from their networks")
   func access() throws {
     let rules = AccessRules(
-      usesTLS: true, localUsers: ["root"], members: ["a", "b-2"], clientNetworks: ["10.0.0.0/8", "fd00::/8"])
+      database: "all", usesTLS: true, localUsers: ["root"], members: ["a", "b-2"],
+      clientNetworks: ["10.0.0.0/8", "fd00::/8"])
     let lines = try rules.hostRules().split(separator: "\n").dropFirst()
     #expect(
       Array(lines) == [
         "local all postgres peer map=tercet",
-        "hostssl replication,postgres tercet_replication all cert map=tercet_members",
+        "hostssl replication,postgres,\"all\" tercet_replication all cert map=tercet_members",
         "host all postgres,tercet_replication all reject", "host all @tercet.fence all reject",
         "host all all 10.0.0.0/8 scram-sha-256", "host all all fd00::/8 scram-sha-256",
       ])
@@ -130,5 +131,7 @@ import Testing
     var hostile = rules
     hostile.members = ["a\" postgres\ntercet \"nobody"]
     #expect(throws: PostgresError.self) { try hostile.identities() }
+    hostile.database = "shop\",all"
+    #expect(throws: PostgresError.self) { try hostile.hostRules() }
   }
 }

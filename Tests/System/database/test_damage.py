@@ -1,11 +1,14 @@
 """Damaged data and promotions that fail, and the ways out of them."""
 
+import os
+import signal
 import time
 
 import cluster
 import pytest
 import servers
 from checks import check
+from disks import full_disk
 from drill import case, wait_for_problem
 from sessions import NAME
 from timing import throughout, within
@@ -48,14 +51,55 @@ def test_damaged_only_copy(drill):
     drill.inserts.start("b")
 
 
+@case(disk="a", parameters={"wal_keep_size": "0", "min_wal_size": "192MB"})
+def test_damage_behind_a_full_disk(drill):
+    """A pending copy spares the intact data while a full disk and a restart hide the primary's damage."""
+    drill.inserts.stop()
+    servers.query("a", "CREATE TABLE kept AS SELECT 7")
+    # Spare WAL files keep the server running on a full disk.
+    for _ in range(10):
+        servers.query("a", "SELECT pg_logical_emit_message(true, 'test', ''), pg_switch_wal()")
+    within(30, "old WAL files are recycled", lambda: spare_wal_files("a") >= 8, interval=0.5)
+    ((oid,),) = servers.query("a", "SELECT oid FROM pg_database WHERE datname = current_database()")
+    table = corrupt_a_page("a")
+    cluster.tercet("db", "reinit", NAME, "b", "--detach")
+    wait_for_problem("the copy from the primary has failed", 30)
+    copies = drill.logged("b", "cloned from")
+    # No checksum covers this file, and it keeps its size.
+    catalog_map = servers.directory("a") / f"data/base/{oid}/pg_filenode.map"
+    catalog_map.write_bytes(bytes(catalog_map.stat().st_size))
+    wait_for_problem("on a: its data is damaged", 10)
+    # Copies would succeed from here on.
+    table.write_bytes(b"")
+    with full_disk("a", leaving=8 << 20):
+        wait_for_problem("disk is full", 15)
+        throughout(10, "b is not copied", lambda: drill.logged("b", "cloned from") == copies)
+    os.kill(servers.postmaster("a"), signal.SIGINT)
+    throughout(15, "b is not copied after the restart", lambda: drill.logged("b", "cloned from") == copies)
+    wait_for_problem(f"`tercet promote {NAME} --on b --accept-lost-commits`", 60)
+    cluster.tercet("promote", NAME, "--on", "b", "--accept-lost-commits")
+    check(servers.query("b", "SELECT * FROM kept") == [(7,)], "b has its data")
+    drill.inserts.start("b")
+
+
+def spare_wal_files(zone):
+    servers.query(zone, "CHECKPOINT")
+    ((count,),) = servers.query(
+        zone, "SELECT count(*) FROM pg_ls_waldir() WHERE name > pg_walfile_name(pg_current_wal_lsn())"
+    )
+    return count
+
+
 def corrupt_a_page(zone):
     path = servers.write_ballast(zone, 1)
     # Nothing is to write the page again.
     servers.query(zone, "VACUUM (FREEZE, ANALYZE) ballast")
     servers.query(zone, "CHECKPOINT")
-    with (servers.directory(zone) / "data" / path).open("r+b") as file:
+    table = servers.directory(zone) / "data" / path
+    with table.open("r+b") as file:
         file.seek(8192 + 4000)
         file.write(b"damage")
+    return table
 
 
 @case(parameters={"wal_keep_size": "0", "min_wal_size": "32MB"})

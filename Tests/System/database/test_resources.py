@@ -1,9 +1,7 @@
 """Servers that hang, or run out of disk space or connections."""
 
-import errno
 import json
-import os
-from contextlib import ExitStack, contextmanager, suppress
+from contextlib import ExitStack, suppress
 from time import monotonic
 
 import cluster
@@ -11,6 +9,7 @@ import lab
 import pytest
 import servers
 from checks import Failure, check
+from disks import full_disk
 from drill import case, frozen, has_problem, wait_for_problem
 from sessions import NAME, as_owner
 from timing import throughout, within
@@ -47,26 +46,6 @@ def test_stalled_disk(drill):
         lab.run("thaw", "a")
     drill.recover()
     drill.check_no_writes("a", replaced)
-
-
-@contextmanager
-def full_disk(zone):
-    directory = servers.postgres_directory(zone)
-    # Never fill the file system that holds the lab.
-    check(directory.stat().st_dev != directory.parent.stat().st_dev, f"zone {zone} has a disk of its own")
-    filler = directory / ".filler"
-    with filler.open("wb") as file:
-        for step in 1 << 26, 1 << 20, 1 << 12:
-            try:
-                while True:
-                    os.posix_fallocate(file.fileno(), os.fstat(file.fileno()).st_size, step)
-            except OSError as error:
-                if error.errno != errno.ENOSPC:
-                    raise
-    try:
-        yield monotonic()
-    finally:
-        filler.unlink()
 
 
 @pytest.mark.full

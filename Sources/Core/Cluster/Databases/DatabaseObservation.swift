@@ -102,9 +102,12 @@ public struct DatabaseObservation: Hashable, Sendable {
 }
 
 extension DatabaseObservation {
+  /// `health` has one value, and a full disk or a hung server takes precedence there.
+  public var isDamaged: Bool { health == .damaged || findings.contains { $0.kind == .damaged } }
+
   /// Why a secondary does not count as in sync although it may have every commit; nil if it can be promoted.
   public var promotionObstacle: String? {
-    if health == .damaged { return "its data is damaged" }
+    if isDamaged { return "its data is damaged" }
     if isReplayPaused { return "its WAL replay is paused" }
     return lacks(version: maintenance.version) ? "Postgres \(maintenance.version) is not installed" : nil
   }

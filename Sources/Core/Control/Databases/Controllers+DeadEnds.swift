@@ -102,7 +102,7 @@ extension Controllers {
         let seen = input.database(database.specification.name, on: other),
         case .present(let identifier, _, _, _) = seen.data
       else { return false }
-      return identifier == database.systemIdentifier && seen.health != .damaged
+      return identifier == database.systemIdentifier && !seen.isDamaged
     }
   }
 }

@@ -272,7 +272,7 @@ extension Controllers {
   private mutating func canTakeOver(
     _ name: String, on node: String, _ input: ControllerInput, _ pass: inout ControllerPass
   ) -> Bool {
-    guard let seen = input.database(name, on: node), seen.health != .hung, seen.health != .damaged else {
+    guard let seen = input.database(name, on: node), seen.health != .hung, !seen.isDamaged else {
       return false
     }
     if case .standby = seen.server { return true }

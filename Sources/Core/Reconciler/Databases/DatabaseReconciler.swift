@@ -118,7 +118,7 @@ struct DatabaseReconciler: Sendable {
     if step == .stop, awaitsHolds(name), !isReplaced(database, seen) { return }
     if case .clone = step, let failed = memory.failedCopies, now < failed.at + failed.delay { return }
     // The data here may be the only intact copy.
-    if case .clone = step, source?.health == .damaged, seen.data != .absent { return }
+    if case .clone = step, source?.isDamaged == true, seen.data != .absent { return }
     var action = action(step, of: database, state)
     if action.majorVersion == nil, primaryVersion != 0 { action.majorVersion = primaryVersion }
     action.seed = database.backups.seed?.token
@@ -375,7 +375,7 @@ struct DatabaseReconciler: Sendable {
   mutating func observe(_ seen: DatabaseObservation, at now: Instant) {
     databases[seen.database] = seen
     databaseMemories.update(seen.database) { memory in
-      if seen.server != .stopped, seen.server != .busy { memory.isDamaged = seen.health == .damaged }
+      if seen.server != .stopped, seen.server != .busy { memory.isDamaged = seen.isDamaged }
       switch seen.server {
       case .primary:
         if memory.synchronized != nil, memory.barrier == nil {

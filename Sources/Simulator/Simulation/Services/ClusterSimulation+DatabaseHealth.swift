@@ -14,6 +14,9 @@ extension ClusterSimulation {
     seen.isReplayPaused = model.isReplayPaused
     seen.needsConfiguration = model.server != .stopped && (model.hasOverride || model.isReplayPaused)
     seen.isUnpromoted = model.server == .stopped && model.isMarkedStandby && !model.wasPromoted
+    if model.server != .stopped, model.isDamaged {
+      seen.findings = [ServerFinding(.damaged, "its data is damaged")]
+    }
     if model.isDiskFull {
       seen.health = .diskFull
     } else if model.server != .stopped, let since = model.unresponsiveSince {
