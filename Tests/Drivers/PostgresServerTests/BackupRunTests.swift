@@ -3,10 +3,11 @@ import Dispatch
 import Eventually
 import Glibc
 import PostgresServer
+import Repository
 import Testing
 
 extension RealServers {
-  @Suite struct BackupRuns {
+  @Suite(.tags(.long)) struct BackupRuns {
     private static let switchWAL = "SELECT pg_walfile_name(pg_switch_wal())"
 
     @Test(

@@ -2,10 +2,11 @@ import Cluster
 import Eventually
 import Glibc
 import PostgresServer
+import Repository
 import Testing
 
 extension RealServers {
-  @Suite struct Rewind {
+  @Suite(.tags(.long)) struct Rewind {
     @Test("an old primary that was killed comes back by a rewind, without the rows that it alone had")
     func killedPrimary() async throws {
       try await Lab.run(tls: true) { lab in

@@ -1,10 +1,11 @@
 import Cluster
 import Eventually
 import PostgresServer
+import Repository
 import Testing
 
 extension RealServers {
-  @Suite struct Settings {
+  @Suite(.tags(.long)) struct Settings {
     @Test(
       "collation versions are observed, and an index's outdated collation is reported until it is refreshed")
     func collations() async throws {

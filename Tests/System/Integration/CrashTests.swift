@@ -1,3 +1,4 @@
+import Repository
 import Testing
 
 extension ThreeZones {
@@ -31,7 +32,7 @@ extension ThreeZones {
       #expect(try await Shop.Database.rows() == entries)
     }
 
-    @Test("SIGTERM ends tercetd with 0 within seconds; containers and Postgres run on")
+    @Test("SIGTERM ends tercetd with 0 within seconds; containers and Postgres run on", .tags(.long))
     func terminate() async throws {
       try await Cluster.whole()
       let containers = try await Shop.containers()

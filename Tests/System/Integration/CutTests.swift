@@ -1,9 +1,11 @@
+import Repository
 import Testing
 
 extension ThreeZones {
   @Suite struct Cuts {
     @Test(
-      "without the leader's zone another takes a scale within 3 s, and does it; the zone obeys after healing")
+      "without the leader's zone another takes a scale within 3 s, and does it; the zone obeys after healing",
+      .tags(.long))
     func cutTheLeader() async throws {
       try await Cluster.whole()
       try await Shop.scale(to: 2)

@@ -1,4 +1,5 @@
 import Foundation
+import Repository
 import Testing
 
 extension ThreeZones {
@@ -45,7 +46,9 @@ extension ThreeZones {
       """,
     ]
 
-    @Test("garbage at every port crashes no manager and changes nothing", arguments: floods.keys.sorted())
+    @Test(
+      "garbage at every port crashes no manager and changes nothing", .tags(.long),
+      arguments: floods.keys.sorted())
     func garbage(_ name: String) async throws {
       let before = try await Cluster.whole()
       let managers = try await managerProcesses()

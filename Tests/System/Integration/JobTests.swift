@@ -1,4 +1,5 @@
 import Foundation
+import Repository
 import Testing
 
 extension ThreeZones {
@@ -26,7 +27,7 @@ extension ThreeZones {
       }
     }
 
-    @Test("the same through many kills, cuts of every zone, and the loss of all managers")
+    @Test("the same through many kills, cuts of every zone, and the loss of all managers", .tags(.long))
     func manyFaults() async throws {
       try await Self.tick { zone in
         for _ in 0..<4 { try await Self.killLeader() }

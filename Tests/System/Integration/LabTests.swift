@@ -1,7 +1,8 @@
+import Repository
 import Testing
 
 extension ThreeZones {
-  @Suite struct TheLabItself {
+  @Suite(.tags(.long)) struct TheLabItself {
     /// A second lab, beside the one of the other tests.
     static let environment = [
       "TERCET_LAB_NAME": "tercet-down", "TERCET_LAB": "/var/tmp/tercet-down", "TERCET_LAB_NET": "10.212",

@@ -1,9 +1,12 @@
 import Foundation
+import Repository
 import Testing
 
 extension ThreeZones {
   @Suite struct NetworkSetup {
-    @Test("an overlapping range, a kernel without VXLAN and a blocked port are each named with their remedy")
+    @Test(
+      "an overlapping range, a kernel without VXLAN and a blocked port are each named with their remedy",
+      .tags(.long))
     func diagnostics() async throws {
       // While /run/no-vxlan exists in a zone, its kernel is asked for a device type that it really lacks.
       let directory = FileManager.default.temporaryDirectory.appending(path: "\(UUID())").path

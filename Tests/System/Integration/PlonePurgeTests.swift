@@ -1,9 +1,10 @@
 import Foundation
+import Repository
 import Testing
 
 extension ThreeZones {
   /// The real plone.cachepurging, which `deploy/install plone` installs.
-  @Suite struct PurgingAsPlone {
+  @Suite(.tags(.long)) struct PurgingAsPlone {
     private static let python =
       (ProcessInfo.processInfo.environment["TERCET_PLONE"] ?? "/opt/tercet-plone") + "/bin/python"
 

@@ -1,7 +1,8 @@
+import Repository
 import Testing
 
 extension ThreeZones {
-  @Suite struct PurgingUnderLoad {
+  @Suite(.tags(.long)) struct PurgingUnderLoad {
     @Test(
       "through partitions of every zone and a kill of each manager no purge that was answered 200 is missing at a cache",
       .timeLimit(.minutes(6)))

@@ -1,4 +1,5 @@
 import Foundation
+import Repository
 import Testing
 
 /// The output of a command that does not wait.
@@ -22,7 +23,7 @@ extension ThreeZones {
       }
     }
 
-    @Test("a Varnish that was frozen during a purge does not serve the old page afterwards")
+    @Test("a Varnish that was frozen during a purge does not serve the old page afterwards", .tags(.long))
     func purgeWhileFrozen() async throws {
       try await Cluster.whole()
       for zone in Lab.Zone.data {
@@ -44,7 +45,7 @@ extension ThreeZones {
       #expect(try await Shop.page(at: .b).isMiss)
     }
 
-    @Test("a Varnish that was killed is purged on from where the log is, once it is back")
+    @Test("a Varnish that was killed is purged on from where the log is, once it is back", .tags(.long))
     func purgeWhileDown() async throws {
       try await Cluster.whole()
       for zone in Lab.Zone.data {
@@ -65,7 +66,9 @@ extension ThreeZones {
       #expect(try await Shop.page(at: .b).isMiss, "the new process is purged as the old one was")
     }
 
-    @Test("a cache whose zone was cut off is purged in the log's order when it is back, each page once")
+    @Test(
+      "a cache whose zone was cut off is purged in the log's order when it is back, each page once",
+      .tags(.long))
     func orderAfterCut() async throws {
       try await Cluster.whole()
       let count = 2_500

@@ -1,7 +1,8 @@
+import Repository
 import Testing
 
 extension ThreeZones {
-  @Suite struct Quickstart {
+  @Suite(.tags(.long)) struct Quickstart {
     /// A lab of its own: the walk begins with none.
     static let environment = [
       "TERCET_LAB_NAME": "tercet-walk", "TERCET_LAB": "/var/tmp/tercet-walk", "TERCET_LAB_NET": "10.213",

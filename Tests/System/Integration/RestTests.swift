@@ -1,7 +1,8 @@
+import Repository
 import Testing
 
 extension ThreeZones {
-  @Suite struct AtRest {
+  @Suite(.tags(.long)) struct AtRest {
     /// `deploy/bench/idle` prints the figures, well below both bounds; these tell a manager that has grown or that
     /// never sleeps, also on a machine of half the speed. The rest of the resident memory is the program's code.
     @Test("at rest each manager uses less than 12 MiB of anonymous memory and 5 % of a core")

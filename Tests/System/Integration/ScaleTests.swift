@@ -1,3 +1,4 @@
+import Repository
 import Testing
 
 extension ThreeZones {
@@ -16,7 +17,7 @@ extension ThreeZones {
       }
     }
 
-    @Test("of a service with one container the page comes in both zones")
+    @Test("of a service with one container the page comes in both zones", .tags(.long))
     func scaleToOne() async throws {
       try await Cluster.whole()
 
@@ -33,7 +34,7 @@ extension ThreeZones {
       try await Shop.scale(to: 2)
     }
 
-    @Test("scaling down leaves the containers that stay untouched")
+    @Test("scaling down leaves the containers that stay untouched", .tags(.long))
     func scaleDown() async throws {
       try await Cluster.whole()
       try await Shop.scale(to: 4)

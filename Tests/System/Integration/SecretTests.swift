@@ -1,4 +1,5 @@
 import Foundation
+import Repository
 import Testing
 
 extension ThreeZones {
@@ -47,7 +48,7 @@ extension ThreeZones {
       }
     }
 
-    @Test("a task has its secrets again after its machine has rebooted")
+    @Test("a task has its secrets again after its machine has rebooted", .tags(.long))
     func reboot() async throws {
       try await Self.withStack {
         let old = try await Container.running("vault/app", in: .b)

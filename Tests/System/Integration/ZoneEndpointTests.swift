@@ -1,9 +1,10 @@
 import Foundation
+import Repository
 import Testing
 
 extension ThreeZones {
   @Suite struct ZoneEndpointCases {
-    @Test("of 10,000 PURGE over 64 connections at each zone endpoint none is lost")
+    @Test("of 10,000 PURGE over 64 connections at each zone endpoint none is lost", .tags(.long))
     func manyPurges() async throws {
       try await Cluster.whole()
 
@@ -32,7 +33,9 @@ extension ThreeZones {
       }
     }
 
-    @Test("an address in Zope's long form makes the page a miss in both zones, under the host that it names")
+    @Test(
+      "an address in Zope's long form makes the page a miss in both zones, under the host that it names",
+      .tags(.long))
     func longAddress() async throws {
       try await Cluster.whole()
       let path = try await Shop.cacheNewPage()
@@ -81,7 +84,8 @@ extension ThreeZones {
     }
 
     @Test(
-      "a load balancer that asks /cache leaves out a Varnish that serves and cannot be purged, for that long")
+      "a load balancer that asks /cache leaves out a Varnish that serves and cannot be purged, for that long",
+      .tags(.long))
     func outOfService() async throws {
       try await Cluster.whole()
       let path = try await Shop.cacheNewPage()

@@ -1,0 +1,4 @@
+import Repository
+import Testing
+
+@Suite(.tags(.pure)) enum WholeTarget {}
