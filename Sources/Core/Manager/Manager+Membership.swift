@@ -143,7 +143,7 @@ extension Manager {
   /// Whether a change is abandoned with the voters unchanged: it was cancelled, or it removes a manager and
   /// the remaining ones have lost their majority. Once Raft's voters have changed it can only be completed.
   private func isOver(_ begun: ManagerRoster.Begun, _ membership: Membership, at now: Instant) -> Bool {
-    guard state.featureLevel >= .endsManagerChanges else { return false }
+    guard state.featureLevel >= .abandonsManagerChanges else { return false }
     if let new = begun.change.adding {
       return begun.isTakenBack && !membership.voters.contains(new.node)
     }

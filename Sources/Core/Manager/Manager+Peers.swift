@@ -146,7 +146,7 @@ extension Manager {
       }
       if let text = levelProblem(at: now) { report.problems.append(Problem(.featureLevelHeld, text)) }
     }
-    if state.featureLevel < .passesOverUnknownFields { report.problems = report.problems.map(\.withoutCode) }
+    if state.featureLevel < .skipsUnknownFields { report.problems = report.problems.map(\.withoutCode) }
     let isChange = reporting.sentReport.map { !$0.saysTheSame(as: report) } ?? true
     guard isChange || now >= reporting.nextReport else { return }
     reporting.reportSequence += 1

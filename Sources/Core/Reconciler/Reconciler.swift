@@ -149,7 +149,7 @@ package struct Reconciler: Sendable {
     services.contribute(to: &report, &problems, state, facts)
     network.contribute(to: &report, &problems, state, facts)
     ingress.contribute(to: &report, &problems, state, facts)
-    if state.featureLevel >= .passesOverUnknownFields { report.outside = outside }
+    if state.featureLevel >= .skipsUnknownFields { report.outside = outside }
     report.holds = holds.report
     report.isShuttingDown = isShuttingDown && state.featureLevel >= .drainsAtShutdown
     report.problems = problems.all(on: report.description.name)

@@ -30,7 +30,7 @@ extension OperatorRoutes {
     let export = reader.export
     // Below this level the cluster may be downgraded to a release that reads only files sealed by an
     // operator.
-    guard request.flag("sealed"), reader.state.featureLevel >= .verifiedEffects else { return .json(export) }
+    guard request.flag("sealed"), reader.state.featureLevel >= .sealsExports else { return .json(export) }
     // Only admins get here, so the manager's seal tells `cluster import` that no other operator wrote the file.
     let credentials = configuration.credentials.current
     let sealed = try refusing { try SealedMessage(Data(JSON.text(export).utf8), from: credentials) }

@@ -70,7 +70,7 @@ struct OperatorRoutes {
       return Applied(index: state.appliedIndex, outcome: .refused(reason: reason))
     }
     // Until entries are checked when they are applied, one whose result is unknown must not reach the log.
-    if let reason = try caller.authorize(intent, in: state), state.featureLevel < .verifiedEffects {
+    if let reason = try caller.authorize(intent, in: state), state.featureLevel < .authorizesEntries {
       return Applied(index: state.appliedIndex, outcome: .refused(reason: reason))
     }
     if case .storeAuthority(let key) = request.intent { _ = try authority(key: key) }

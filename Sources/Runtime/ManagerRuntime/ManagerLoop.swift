@@ -151,7 +151,7 @@ final class ManagerLoop<Core: NodeCore> {
 
   /// Older programs cannot open an encrypted log. From this feature level on they cannot take part anyway.
   private func encryptLogIfDue() {
-    guard !hasRequestedEncryption, Self.featureLevel(of: &manager) >= .storesSecrets else { return }
+    guard !hasRequestedEncryption, Self.featureLevel(of: &manager) >= .encryptsLog else { return }
     hasRequestedEncryption = true
     handlers.store?.encrypt()
   }

@@ -17,7 +17,7 @@ struct FullFormatTests {
   @Test("a port gets the lowest free number and keeps it")
   func assigned() {
     var replica = Replica()
-    replica.accept(.raise(.fullStackFormat), .deploy(stack("other", [(30_000, 80)])))
+    replica.accept(.raise(.assignsPorts), .deploy(stack("other", [(30_000, 80)])))
     replica.accept(.deploy(stack("shop", [(0, 80), (30_001, 81)])))
     #expect(published("shop", replica) == [30_002, 30_001])
     replica.accept(.remove(stack: "other"))
@@ -32,7 +32,7 @@ struct FullFormatTests {
   func exhausted() {
     var replica = Replica()
     let many = (1...1_000).map { (published: 0, target: $0) }
-    replica.accept(.raise(.fullStackFormat), .deploy(stack("a", many)), .deploy(stack("b", many)))
+    replica.accept(.raise(.assignsPorts), .deploy(stack("a", many)), .deploy(stack("b", many)))
     #expect(
       replica.apply(.deploy(stack("c", many)))
         == .refused(reason: "too few ports from 30000 to 32767 are free; name the published ports"))

@@ -93,7 +93,7 @@ struct IngressTests {
       return Policy(forOperator: "ci", grant, in: replica.state).verdict(on: intent) == .allowed
     }
     let (deploy, move) = (Intent.deploy(Self.site("10.0.0.9")), Intent.ingress("shop", .move(to: "b")))
-    #expect(deploy.requiredLevel == .verifiedEffects)
+    #expect(deploy.requiredLevel == .runsIngresses)
     #expect(!allows(deploy) && allows(deploy, isPrivileged: true))
     replica.accept(deploy)
     #expect(allows(deploy) && !allows(.deploy(Self.site("10.0.0.8"))))

@@ -73,7 +73,7 @@ private func database(secrets: [SecretDefinition]? = nil, _ change: (inout Datab
 private let bind = [Setting("device", "/etc"), Setting("o", "bind")]
 private let withCapability = deploy { $0.template.addedCapabilities = ["SYS_ADMIN"] }
 /// Level 7 records nothing, and the policy has to hold while managers are upgraded.
-private let levels = [FeatureLevel.controlsAccess, .verifiedEffects]
+private let levels = [FeatureLevel.controlsAccess, .authorizesEntries]
 
 @Suite("What roles may do")
 struct PolicyTests {
@@ -238,7 +238,7 @@ struct PolicyTests {
     let outcome = replica.apply(named(bytes: 1_000), by: "ana")
     try #require(outcome == .accepted)
     let size = replica.state.encoded().count
-    replica.accept(.raise(.verifiedEffects))
+    replica.accept(.raise(.recordsStackVolumes))
     #expect(replica.state.encoded().count < size + 900)
     #expect(replica.apply(named(bytes: 256), by: "ana").isRefused)
     #expect(replica.apply(named(bytes: 255), by: "ana") == .accepted)

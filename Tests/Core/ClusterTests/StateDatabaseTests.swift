@@ -74,7 +74,7 @@ struct StateDatabaseTests {
     expect(replica.apply(connections(150, ["a"])), refusedWith: "leave it at 200 or more")
     expect(replica.apply(.deploy(Self.stack(Self.database(zones: ["a"])))), refusedWith: "leave it at 200")
     replica.accept(connections(300, ["a", "b"]))
-    replica.accept(.raise(.verifiedEffects), connections(50, ["a", "b"]))
+    replica.accept(.raise(.lowersDatabaseLimits), connections(50, ["a", "b"]))
   }
 
   @Test("networks are told from what is none")
@@ -256,7 +256,7 @@ struct StateDatabaseTests {
     var replica = Self.replica(after: [Self.initializing])
     var first = Self.step(Self.solo, replica)
     first.systemIdentifier = 42
-    replica.accept(.raise(.outlivesLostEntries), .database(first))
+    replica.accept(.raise(.compensatesLostEntries), .database(first))
     for mode in [Self.syncing, Self.sync] { replica.accept(.database(Self.step(mode, replica))) }
     let epoch = replica.state.databases["db"]?.epoch ?? 0
     replica.accept(.recovery(Recovery(survivor: NodeID(1), excluded: [NodeID(2)], reason: "fire")))
@@ -274,7 +274,7 @@ struct StateDatabaseTests {
     var replica = Self.replica(after: [Self.initializing])
     var first = Self.step(Self.solo, replica)
     first.systemIdentifier = 42
-    replica.accept(.raise(.namesCompleteCopies), .database(first))
+    replica.accept(.raise(.recordsLostCopies), .database(first))
     for name in ["a", "b", "d"] {
       var node = NodeDescription(name: name, zone: name, address: "10.0.0.1")
       node.runsDatabases = true

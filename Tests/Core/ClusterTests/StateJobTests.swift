@@ -90,7 +90,7 @@ struct StateJobTests {
     stack.services[0].job?.runsAfterOutageOf = ["zope"]
     stack.services[0].job?.timeLimit = .seconds(5)
     stack.services.append(Service(name: "zope", template: TaskTemplate(image: "zope:1")))
-    replica.accept(.raise(.verifiedEffects), .deploy(stack))
+    replica.accept(.raise(.runsJobsOnEvents), .deploy(stack))
     for servers in [["1"], ["2"]] {
       replica.accept(.job(shopWeb, .observe(service: "zope", servers: servers)))
     }
@@ -108,7 +108,7 @@ struct StateJobTests {
     proxy.ports = [Port(target: 80, published: 8_099)]
     stack.services.append(Service(name: "www", template: proxy))
     stack.ingress = Ingress()
-    replica.accept(.raise(.verifiedEffects), .register(described("b")), .deploy(stack))
+    replica.accept(.raise(.runsJobsOnEvents), .register(described("b")), .deploy(stack))
     replica.accept(.label(LabelChange(node: "b", set: [Setting("public-ip", "192.0.2.2")])))
     #expect(runs.isEmpty)
     for node in ["a", "b"] {

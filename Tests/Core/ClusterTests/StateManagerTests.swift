@@ -47,7 +47,7 @@ struct StateManagerTests {
   @Test("a cancelled join is removed when the leader reports that it is not a voter yet")
   func takenBack() {
     var replica = Replica()
-    replica.accept(.raise(.endsManagerChanges), replacing(1, by: 4))
+    replica.accept(.raise(.abandonsManagerChanges), replacing(1, by: 4))
     replica.accept(.managers(ManagerChange(removing: NodeID(4))))
     #expect(replica.state.managers.change?.isTakenBack == true)
     #expect(replica.state.managers.joined.keys == [NodeID(4)], "it may vote already")
@@ -59,7 +59,7 @@ struct StateManagerTests {
   @Test("a cancelled join that is a voter already is removed normally, unless it replaced a manager")
   func takenBackTooLate() {
     var replica = Replica()
-    replica.accept(.raise(.endsManagerChanges), .managers(ManagerChange(adding: member(4))))
+    replica.accept(.raise(.abandonsManagerChanges), .managers(ManagerChange(adding: member(4))))
     replica.accept(.managers(ManagerChange(removing: NodeID(4))), .managerStep(.completed(2)))
     #expect(replica.state.managers.change?.change == ManagerChange(removing: NodeID(4)))
     replica.accept(.managerStep(.completed(4)))
@@ -74,7 +74,7 @@ struct StateManagerTests {
   @Test("a removal that cannot go on is over, and the manager stays")
   func abandonedRemoval() {
     var replica = Replica()
-    replica.accept(.raise(.endsManagerChanges), .managers(ManagerChange(removing: NodeID(3))))
+    replica.accept(.raise(.abandonsManagerChanges), .managers(ManagerChange(removing: NodeID(3))))
     #expect(replica.apply(.managerStep(.abandoned(1))).isRefused)
     replica.accept(.managerStep(.abandoned(2)))
     #expect(replica.state.managers == ManagerRoster())
@@ -119,7 +119,7 @@ struct StateManagerTests {
     var node = NodeDescription(name: "a", zone: "a", address: "10.0.0.1")
     node.cache = "varnish-a"
     var replica = Replica()
-    replica.accept(.raise(.outlivesLostEntries), .register(node))
+    replica.accept(.raise(.compensatesLostEntries), .register(node))
     replica.accept(.cachePositions([CachePosition(cache: "varnish-a", position: 2)]))
     #expect(replica.state.caches["varnish-a"]?.isNew == false)
     replica.accept(.recovery(Recovery(survivor: NodeID(1), excluded: [NodeID(2)], reason: "fire")))

@@ -26,7 +26,7 @@ struct StateTaskTests {
 
   @Test(
     "the identity of a task that was lost with its entry is not given again, once all understand that",
-    arguments: [(FeatureLevel.countsRecoveries, true), (.outlivesLostEntries, false)])
+    arguments: [(FeatureLevel.countsRecoveries, true), (.compensatesLostEntries, false)])
   func identityAfterRecovery(level: FeatureLevel, differs: Bool) throws {
     var survivor = prepared()
     survivor.accept(.raise(level))

@@ -258,7 +258,7 @@ struct DatabaseTests {
   @Test("after a recovery the log learns from both servers that they are in step")
   func recovered() {
     var scene = synchronous()
-    scene.accept(.raise(.outlivesLostEntries))
+    scene.accept(.raise(.compensatesLostEntries))
     scene.accept(.recovery(Recovery(survivor: NodeID(1), excluded: [NodeID(2)], reason: "fire")))
     let follower = scene.databases["b"]
     scene.databases["b"] = observed(.busy(.unknown))
@@ -272,7 +272,7 @@ struct DatabaseTests {
   func inDoubt() {
     for mode in [Self.sync, Self.switching] {
       var scene = scene(mode == Self.sync ? Self.toSync : Self.toSync + [mode])
-      scene.accept(.raise(.outlivesLostEntries))
+      scene.accept(.raise(.compensatesLostEntries))
       scene.accept(.recovery(Recovery(survivor: NodeID(1), excluded: [NodeID(2)], reason: "fire")))
       scene.databases["b"] = standby()
       scene.silence("a")

@@ -13,7 +13,7 @@ struct JobEventTests {
   private var phases: [JobRun.Phase] { runs.map(\.phase) }
   private var running: [Task] { scene.state.tasks(of: Self.job).filter { !$0.isDone } }
 
-  init() { scene.accept(.raise(.verifiedEffects)) }
+  init() { scene.accept(.raise(.runsJobsOnEvents)) }
 
   /// The job observes `web`, whose one task is on a1.
   private static func stack(
@@ -227,6 +227,6 @@ struct JobEventTests {
       let outcome = scene.apply(.deploy(Self.stack(image: "web:1", order: .stopFirst, change)))
       #expect(outcome.isRefused)
     }
-    #expect(Intent.deploy(Self.stack()).requiredLevel == .verifiedEffects)
+    #expect(Intent.deploy(Self.stack()).requiredLevel == .runsJobsOnEvents)
   }
 }

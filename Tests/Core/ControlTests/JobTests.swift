@@ -153,7 +153,7 @@ struct JobTests {
 
   @Test("a task is stopped at its time limit, which a new leader does not extend; the schedule goes on")
   mutating func timeLimit() {
-    scene.accept(.raise(.verifiedEffects))
+    scene.accept(.raise(.limitsJobTime))
     scene.stampsProposals = true
     deploy(skips: true) { $0.job?.timeLimit = .seconds(12) }
     pass(12)
@@ -169,7 +169,7 @@ struct JobTests {
 
   @Test("the time limit holds when the clock goes back, and waits for a lost node")
   mutating func timeLimitOnLostNode() {
-    scene.accept(.raise(.verifiedEffects))
+    scene.accept(.raise(.limitsJobTime))
     scene.stampsProposals = true
     deploy(schedule: nil) { $0.job?.timeLimit = .seconds(5) }
     scene.wallClockOrigin -= 3_600_000

@@ -233,7 +233,7 @@ struct RestartTests {
   private func done(_ change: (inout Service) -> Void = { _ in }) -> Scene {
     var scene = Scene(nodes: ["a1", "b1"])
     scene.accept(
-      .raise(.remembersWork),
+      .raise(.recordsCompletedTasks),
       .deploy(.replicated(1)) {
         $0.restart = RestartPolicy(condition: .onFailure)
         change(&$0)
@@ -262,7 +262,7 @@ struct RestartTests {
   func failedForGood() {
     var scene = Scene(nodes: ["a1", "b1"])
     scene.accept(
-      .raise(.remembersFailures), .deploy(.replicated(1)) { $0.restart = RestartPolicy(condition: .none) })
+      .raise(.recordsFailedTasks), .deploy(.replicated(1)) { $0.restart = RestartPolicy(condition: .none) })
     scene.settle()
     let job = scene.task(1)
     scene.phases[job.id] = .ended(succeeded: false, message: "code 3")
@@ -314,7 +314,7 @@ struct RestartTests {
   func doneWhileDrained() {
     var scene = Scene(nodes: ["a1", "b1"])
     scene.accept(
-      .raise(.remembersWork),
+      .raise(.recordsCompletedTasks),
       .deploy(.replicated(1)) { $0.restart = RestartPolicy(condition: .onFailure) })
     scene.settle()
     let job = scene.task(1)

@@ -399,7 +399,7 @@ struct RolloutTests {
   @Test("stop-first: what serves goes on until its node has the new image")
   func image() {
     var scene = updating(UpdatePolicy())
-    scene.accept(.raise(.fetchesImages))
+    scene.accept(.raise(.prefetchesImages))
     #expect(scene.reconcile() == [])
     scene.images["b1"] = [ImageReport(image: "web:2", failure: nil)]
     #expect(scene.reconcile().removed == [scene.tasks.first { $0.node == "b1" }!.id])
@@ -408,7 +408,7 @@ struct RolloutTests {
   @Test("…and nothing stops for one that cannot be had")
   func missingImage() {
     var scene = updating(UpdatePolicy(failureAction: .rollBack))
-    scene.accept(.raise(.fetchesImages))
+    scene.accept(.raise(.prefetchesImages))
     scene.images["a1"] = [ImageReport(image: "web:2", failure: "no such image")]
     let intents = scene.act()
     #expect(intents.events == [.rollBack(reason: "no such image")] && intents.removed == [])
@@ -421,7 +421,7 @@ struct RolloutTests {
     ])
   func imageElsewhere(replicas: Int, action: UpdatePolicy.FailureAction, goesOn: Bool) {
     var scene = updating(replicas: replicas, UpdatePolicy(failureAction: action))
-    scene.accept(.raise(.fetchesImages))
+    scene.accept(.raise(.prefetchesImages))
     scene.images["a1"] = [ImageReport(image: "web:2", failure: "no space left")]
     scene.images["b1"] = [ImageReport(image: "web:2", failure: nil)]
     for _ in 0..<10 {
@@ -439,7 +439,7 @@ struct RolloutTests {
     let update = UpdatePolicy(parallelism: 0, failureAction: .proceed)
     var scene = updating(replicas: 3, update)
     scene.accept(
-      .raise(.fetchesImages),
+      .raise(.prefetchesImages),
       .deploy(image: "web:3", .replicated(3), update: update) { $0.placement.maximumPerNode = 2 })
     scene.images["a1"] = [ImageReport(image: "web:3", failure: "no space left")]
     scene.images["b1"] = [ImageReport(image: "web:3", failure: nil)]
@@ -468,7 +468,7 @@ struct RolloutTests {
     let update = UpdatePolicy(parallelism: 0)
     var scene = updating(replicas: 2, update)
     let serving = Set(scene.tasks.map(\.id))
-    scene.accept(.raise(.fetchesImages), .deploy(image: "web:3", .replicated(60), update: update))
+    scene.accept(.raise(.prefetchesImages), .deploy(image: "web:3", .replicated(60), update: update))
     for node in ["a1", "b1"] { scene.images[node] = [ImageReport(image: "web:3", failure: nil)] }
 
     #expect(scene.act().removed == [], "one pass starts fifty")
@@ -482,7 +482,7 @@ struct RolloutTests {
   func noRoomForNewRevision() {
     var scene = updating(UpdatePolicy())
     scene.accept(
-      .raise(.fetchesImages),
+      .raise(.prefetchesImages),
       .deploy(image: "web:3") { $0.template.resources.reservedMemoryBytes = 64 << 30 })
     #expect(scene.reconcile() == [])
     #expect(scene.controllers.problems.count == 1)

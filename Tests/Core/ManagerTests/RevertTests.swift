@@ -9,7 +9,7 @@ struct RevertTests {
   @Test("watermarks, which older programs cannot read, begin only at their feature level")
   func waitsForLevel() {
     var subject = Subject(understanding: .current)
-    subject.commit(.raise(.verifiedEffects))
+    subject.commit(.raise(FeatureLevel(rawValue: 8)))
     subject.pass(.seconds(2))
     #expect(subject.admission?.recognizesReverts != true && !subject.hasSentStanding)
     subject.commit(.raise(.recognizesReverts))
@@ -21,7 +21,7 @@ struct RevertTests {
   func olderProgram() {
     var subject = Subject(understanding: .current)
     subject.commit(.raise(.recognizesReverts))
-    subject.receive(.understands(.verifiedEffects), from: 2)
+    subject.receive(.understands(FeatureLevel(rawValue: 8)), from: 2)
     let status = subject.manager.view(at: subject.now).managers[1]
     #expect(status.isReverted && status.diagnostic?.hasSuffix("upgrade it") == true)
   }

@@ -124,11 +124,11 @@ struct RoleTests {
     }
   }
 
-  @Test("a manager seals an export from level 8", arguments: [FeatureLevel.controlsAccess, .verifiedEffects])
+  @Test("a manager seals an export from level 8", arguments: [FeatureLevel.controlsAccess, .sealsExports])
   func sealedExport(level: FeatureLevel) async throws {
     try await OperatorServerTests.withOperator(Self.manager(.admin, level: level)) { client async throws in
       let answer = try await client.ask("/v1/export?sealed=true")
-      #expect(answer.status == 200 && answer.text.contains("ciphertext") == (level == .verifiedEffects))
+      #expect(answer.status == 200 && answer.text.contains("ciphertext") == (level == .sealsExports))
     }
   }
 

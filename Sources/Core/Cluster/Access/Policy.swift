@@ -197,7 +197,9 @@ extension State {
   /// The operator's rights, or the stack, may have changed since a manager accepted the request.
   func refusal(ofAuthorOf proposal: Proposal) -> String? {
     let prefix = "operator/"
-    guard featureLevel >= .verifiedEffects, proposal.origin.utf8.starts(with: prefix.utf8) else { return nil }
+    guard featureLevel >= .authorizesEntries, proposal.origin.utf8.starts(with: prefix.utf8) else {
+      return nil
+    }
     let name = String(proposal.origin.dropFirst(prefix.count))
     let record = access.operators[name]
     guard record?.isRevoked != true else { return "operator \(name) was revoked meanwhile" }

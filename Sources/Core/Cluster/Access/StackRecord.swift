@@ -43,17 +43,19 @@ extension State {
   /// The deployed stacks, and the removed ones that still have records.
   var knownStacks: [String] { Set(stacks + stackRecords.keys + volumeRecords.keys.map(\.stack)).sorted() }
 
-  /// Below `FeatureLevel.verifiedEffects` nothing is recorded, so the record is derived from the rest of the
+  /// Below `FeatureLevel.recordsStackVolumes` nothing is recorded, so the record is derived from the rest of the
   /// state.
   func record(ofStack stack: String) -> StackRecord {
     var record = stackRecords[stack] ?? StackRecord()
-    if featureLevel < .verifiedEffects { record.add(pinnedVolumes(of: stack) + mountedVolumes(of: stack)) }
+    if featureLevel < .recordsStackVolumes {
+      record.add(pinnedVolumes(of: stack) + mountedVolumes(of: stack))
+    }
     return record
   }
 
   /// Why a service's volumes cannot be recorded; nil if they can.
   func volumeNameRefusal(of service: Service, inStack stack: String) -> String? {
-    guard featureLevel >= .verifiedEffects else { return nil }
+    guard featureLevel >= .recordsStackVolumes else { return nil }
     let name = ServiceName(stack: stack, service: service.name)
     for mount in service.template.mounts {
       guard case .volume = mount.kind else { continue }
@@ -69,7 +71,7 @@ extension State {
 
   /// Updates the records after an intent that was not refused.
   mutating func recordStacks(after intent: Intent) {
-    guard featureLevel >= .verifiedEffects else { return }
+    guard featureLevel >= .recordsStackVolumes else { return }
     switch intent {
     case .deploy(let stack): add(mountedVolumes(of: stack.name), toRecordOf: stack.name)
     case .edit(let edit):

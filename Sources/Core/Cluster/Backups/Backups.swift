@@ -150,7 +150,7 @@ public struct BackupOutcome: Hashable, Sendable {
   public var message: String
   /// The stanzas of earlier generations have been deleted.
   public var hasExpiredFormer = false
-  /// Of a restore that succeeded, from `FeatureLevel.namesBackupHistories`.
+  /// Of a restore that succeeded, from `FeatureLevel.recordsBackupOrigins`.
   public var origin: RestoreOrigin?
 
   public init(_ verdict: Verdict, _ message: String) {
@@ -209,9 +209,9 @@ public enum BackupChange: Hashable, Sendable {
 
   var requiredLevel: FeatureLevel {
     switch self {
-    case .inherit, .diverge: .namesBackupHistories
-    case .begin(let request) where request.history != nil: .namesBackupHistories
-    case .finish(_, let outcome) where outcome.origin != nil: .namesBackupHistories
+    case .inherit, .diverge: .recordsBackupOrigins
+    case .begin(let request) where request.history != nil: .recordsBackupOrigins
+    case .finish(_, let outcome) where outcome.origin != nil: .recordsBackupOrigins
     case .begin, .cancel, .finish, .replace: .backsUpDatabases
     }
   }

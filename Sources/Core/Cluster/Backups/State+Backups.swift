@@ -73,7 +73,7 @@ extension State {
     if let reason = refusal(of: request, of: database, on: node) { return reason }
     endRun(of: name, BackupOutcome(.cancelled, "a restore took its place"), time: time)
     // A cluster that was reverted to a snapshot uses its indexes again.
-    let salt = featureLevel >= .namesBackupHistories ? " \(time)" : ""
+    let salt = featureLevel >= .recordsBackupOrigins ? " \(time)" : ""
     let suffix = String(Self.hash("\(cluster) \(recoveries) \(index)\(salt)") >> 32 | 1 << 32, radix: 16)
       .dropFirst()
     var run = BackupRun(

@@ -85,7 +85,7 @@ extension State {
     }
     let epoch = (removedDatabases[specification.name]?.epoch ?? 0) + 1
     var copy = Database(specification: specification, stack: database.stack, epoch: epoch, mode: .waiting)
-    if featureLevel >= .verifiedEffects {
+    if featureLevel >= .disablesWorkersInCopies {
       // Background workers, such as a scheduler's, would act on other systems as if the copy were the live database.
       let others = specification.parameters.filter { $0.name != "max_worker_processes" }
       copy.specification.parameters = (others + [Setting("max_worker_processes", "0")]).sortedByName()

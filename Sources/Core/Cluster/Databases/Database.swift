@@ -171,9 +171,9 @@ public struct DatabaseStep: Hashable, Sendable {
   public var expectedEpoch: UInt64
   public var mode: Database.Mode
   public var systemIdentifier: UInt64?
-  /// Nil below `FeatureLevel.operatesDatabases`.
+  /// Nil below `FeatureLevel.recordsTransitions`.
   public var reason: DatabaseTransition.Reason?
-  /// The position that every primary from this step on has to reach. Nil below `FeatureLevel.provesPositions`.
+  /// The position that every primary from this step on has to reach. Nil below `FeatureLevel.recordsCommitPositions`.
   public var acknowledged: WALPosition?
   /// For a step to `solo`: the copy that the primary could not be compared with. For one to `syncing`: that copy, if
   /// it has turned out to hold more.

@@ -35,9 +35,10 @@ public struct DatabaseTransition: Hashable, Sendable {
     /// The level from which a step may carry this reason.
     public var requiredLevel: FeatureLevel {
       switch self {
-      case .primaryBehind: .provesPositions
-      case .primaryDamaged, .secondaryDamaged, .promotionAbandoned: .verifiedEffects
-      default: .operatesDatabases
+      case .primaryBehind: .recordsCommitPositions
+      case .primaryDamaged, .secondaryDamaged: .reportsDamagedCopies
+      case .promotionAbandoned: .abandonsPromotions
+      default: .recordsTransitions
       }
     }
   }
@@ -65,7 +66,7 @@ public struct DatabaseTransition: Hashable, Sendable {
 extension State {
   /// Records the mode that an accepted intent has left its database in.
   mutating func recordTransition(after proposal: Proposal, at index: Index) {
-    guard featureLevel >= .operatesDatabases else { return }
+    guard featureLevel >= .recordsTransitions else { return }
     let name: String
     var reason: DatabaseTransition.Reason? = .requested
     switch proposal.intent {

@@ -3,7 +3,7 @@ public import WireFormat
 /// The record that a copy of a database is checked against before it serves: disks return from snapshots.
 public struct Lineage: Hashable, Sendable {
   /// Acknowledged commits reach at least this far. It only rises, until an operator or an upgrade replaces the history.
-  /// Nil below `FeatureLevel.provesPositions`, and until the new history's first report.
+  /// Nil below `FeatureLevel.recordsCommitPositions`, and until the new history's first report.
   public var acknowledged: WALPosition?
   /// The epoch at which the history was last begun or chosen. Positions and copies from earlier epochs may be another's.
   public var since: UInt64 = 0

@@ -9,7 +9,7 @@ extension State {
     var database = known ?? Database(specification: specification, stack: stack, epoch: epoch, mode: .waiting)
     let (inForce, desired) = (known?.specification.parameters ?? [], specification.parameters)
     database.specification = specification
-    if featureLevel < .operatesDatabases || desired == inForce || desired.isEmpty {
+    if featureLevel < .validatesParameters || desired == inForce || desired.isEmpty {
       database.parameterChange = nil
     } else {
       database.specification.parameters = inForce
@@ -47,7 +47,7 @@ extension State {
       return .accepted
     }
     if let refusal { return .refused(reason: "database \(name): \(refusal)") }
-    if database.systemIdentifier != before.systemIdentifier, featureLevel >= .provesPositions {
+    if database.systemIdentifier != before.systemIdentifier, featureLevel >= .recordsCommitPositions {
       database.lineage.begin(at: database.epoch)
     }
     databases[name] = database

@@ -15,7 +15,7 @@ extension State {
       guard known.stack == stack else { return "database \(name) belongs to stack \(known.stack)" }
       guard known.specification.port == specification.port, known.specification.owner == specification.owner
       else { return "database \(name): its port and owner cannot be changed" }
-      if featureLevel < .verifiedEffects,
+      if featureLevel < .lowersDatabaseLimits,
         let diagnostic = specification.diagnostic(asSuccessorOf: known.specification)
       {
         return "database \(name): \(diagnostic)"
@@ -70,9 +70,9 @@ extension State {
   mutating func takeOver(_ name: String, on node: String) -> Outcome {
     guard var database = databases[name] else { return .refused(reason: "there is no database \(name)") }
     if let reason = database.refusalWhilePaused { return .refused(reason: "database \(name): \(reason)") }
-    let provesPositions = featureLevel >= .provesPositions
+    let recordsCommitPositions = featureLevel >= .recordsCommitPositions
     // The primary's own copy may be the one that lacks commits.
-    guard database.members.first != node || provesPositions && database.condition != .normal,
+    guard database.members.first != node || recordsCommitPositions && database.condition != .normal,
       database.systemIdentifier != nil
     else { return .refused(reason: "database \(name) is \(database.mode.summary)") }
     let reachableCopy = database.completeCopies.first { $0 != node && nodes[$0]?.health == .ready }
@@ -84,16 +84,16 @@ extension State {
     }
     var abandoned = database.completeCopies.contains(node) ? [] : database.completeCopies
     // The mode does not show which copies are complete once one has been reverted.
-    if provesPositions { abandoned = possibleCopies(of: database).filter { $0 != node } }
-    if provesPositions, database.isInDoubt { database.lineage.completeness = .complete }
-    if featureLevel >= .namesCompleteCopies {
+    if recordsCommitPositions { abandoned = possibleCopies(of: database).filter { $0 != node } }
+    if recordsCommitPositions, database.isInDoubt { database.lineage.completeness = .complete }
+    if featureLevel >= .recordsLostCopies {
       database.lineage.giveUp(abandoned, for: node)
     } else {
       database.lineage.completeness = abandoned.isEmpty ? .complete : .inDoubt
     }
     // The other copy may have seen epochs that this log has lost, and would refuse its steps.
     if case .conflict = database.condition { database.epoch += 1_000 } else { database.epoch += 1 }
-    if provesPositions { database.lineage.begin(at: database.epoch) }
+    if recordsCommitPositions { database.lineage.begin(at: database.epoch) }
     database.mode = .solo(primary: node)
     databases[name] = database
     return .accepted
@@ -134,7 +134,7 @@ extension State {
     }
     database.epoch += 1
     if case .syncing = step.mode { database.incarnation = database.epoch }
-    if featureLevel >= .provesPositions { database.recordHistory(of: step) }
+    if featureLevel >= .recordsCommitPositions { database.recordHistory(of: step) }
     // An abandoned switchover does not prove that the secondary has caught up.
     if case .sync(_, let secondary) = step.mode, database.primary != nil {
       database.lineage.completeness = .init(

@@ -32,7 +32,7 @@ extension State {
   /// Whether two services cannot both have these ports. The scheduler keeps host ports apart.
   func conflicts(_ port: Port, with other: Port) -> Bool {
     port.isSameListener(other)
-      && !(featureLevel >= .verifiedEffects && port.mode == .host && other.mode == .host)
+      && !(featureLevel >= .sharesHostPorts && port.mode == .host && other.mode == .host)
   }
 
   /// The other services that publish one of a service's host ports, each with such a port.

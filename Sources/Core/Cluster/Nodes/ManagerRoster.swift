@@ -91,7 +91,7 @@ extension State {
         return .refused(
           reason: "\(begun.change.summary) is under way since entry \(begun.index): one change at a time")
       }
-      guard featureLevel < .endsManagerChanges else {
+      guard featureLevel < .abandonsManagerChanges else {
         managers.change?.isTakenBack = true
         return .accepted
       }

@@ -26,7 +26,7 @@ extension State {
     for id in recovery.excluded + [joining].compactMap(\.self) where id != recovery.survivor {
       managers.exclude(id)
     }
-    if featureLevel >= .outlivesLostEntries { outliveLostEntries() }
+    if featureLevel >= .compensatesLostEntries { compensateLostEntries() }
     abandonRunsAfterRecovery()
     if featureLevel >= .countsRecoveries { recoveries &+= 1 }
     return .accepted
@@ -35,14 +35,14 @@ extension State {
   /// Entries that only the lost managers had may have taken effect. A lost purge will not be repeated, so all
   /// caches are flushed. Database servers may have seen later epochs and would refuse this log's steps, so
   /// the epochs jump ahead. A server that was promoted meanwhile has commits that this log's primary lacks.
-  private mutating func outliveLostEntries() {
+  private mutating func compensateLostEntries() {
     for name in caches.keys { caches.update(name) { ($0.position, $0.isNew) = (appliedIndex, true) } }
-    let provesPositions = featureLevel >= .provesPositions
+    let recordsCommitPositions = featureLevel >= .recordsCommitPositions
     for (name, database) in databases where database.systemIdentifier != nil {
       databases.update(name) {
         $0.epoch += 1_000
         $0.lineage.completeness = .inDoubt
-        if provesPositions { $0.lineage.since = $0.epoch }
+        if recordsCommitPositions { $0.lineage.since = $0.epoch }
         // The server identifies a promotion by its epoch, which has just changed.
         switch $0.mode {
         case .promoting(let primary, _), .abandoning(let primary, _): $0.mode = .solo(primary: primary)

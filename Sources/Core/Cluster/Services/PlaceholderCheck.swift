@@ -24,7 +24,7 @@ public struct PlaceholderCheck {
   }
 
   /// Why a stack's placeholders are too large; nil if they are not. The operator API asks at every feature level,
-  /// before anything fills them in. Entries in the log have the limit only from `FeatureLevel.verifiedEffects`.
+  /// before anything fills them in. Entries in the log have the limit only from `FeatureLevel.limitsPlaceholders`.
   public static func sizeRefusal(of stack: Stack) -> String? {
     let service = stack.services.first { $0.template.checkPlaceholders(serviceLabels: $0.labels).isTooLarge }
     return service.map { tooLarge($0) }
@@ -38,7 +38,7 @@ public struct PlaceholderCheck {
 extension State {
   /// Why a service's placeholders cannot be filled in, by the rules of the cluster's level; nil if they can.
   func placeholderRefusal(of service: Service) -> String? {
-    let limit = featureLevel >= .verifiedEffects ? PlaceholderCheck.maximumBytes : .max
+    let limit = featureLevel >= .limitsPlaceholders ? PlaceholderCheck.maximumBytes : .max
     let unknown: [String]
     if featureLevel >= .fullStackFormat {
       let check = service.template.checkPlaceholders(serviceLabels: service.labels, limit: limit)

@@ -28,7 +28,7 @@ extension Stack {
 extension State {
   /// The stack with a published number for every port; nil when too few are free.
   func assigningPorts(in stack: Stack) -> Stack? {
-    guard featureLevel >= .fullStackFormat,
+    guard featureLevel >= .assignsPorts,
       stack.services.contains(where: { $0.template.ports.contains { $0.published == 0 } })
     else { return stack }
     var stack = stack.keepingAssignedPorts(

@@ -10,7 +10,7 @@ extension State {
     guard var stack = assigningPorts(in: stack) else {
       return .refused(reason: "too few ports from 30000 to 32767 are free; name the published ports")
     }
-    if featureLevel >= .verifiedEffects, network?.isActive != true { stack = stack.withUDPOnHosts }
+    if featureLevel >= .balancesUDP, network?.isActive != true { stack = stack.withUDPOnHosts }
     if let reason = refusal(of: stack) { return .refused(reason: reason) }
     if let reason = imageRefusal(of: stack) { return .refused(reason: reason) }
     if let reason = ingressRefusal(of: stack) { return .refused(reason: reason) }
@@ -318,7 +318,7 @@ extension State {
       guard let template = service.template(of: rollout.from) else {
         return .refused(reason: "\(name) has no revision to roll back to")
       }
-      if featureLevel >= .keepsPortsApart, let holder = holder(ofPortsOf: rollout.from, of: name) {
+      if featureLevel >= .checksPortsOnRollback, let holder = holder(ofPortsOf: rollout.from, of: name) {
         return .refused(reason: holder)
       }
       service.revision = rollout.from

@@ -19,7 +19,7 @@ extension Controllers {
         subject: name,
         node: primary)
     }
-    guard input.state.featureLevel >= .verifiedEffects else { return nil }
+    guard input.state.featureLevel >= .abandonsPromotions else { return nil }
     let canResume = copies.canResume(on: from)
     if case .abandoning = database.mode {
       guard let seen, seen.epoch == database.epoch, seen.server == .stopped else { return nil }
@@ -68,7 +68,7 @@ extension Controllers {
     let other = copies.best(besides: ownLack == nil ? only : nil)
     guard let other, !database.isPaused || ownLack != nil else { return }
     guard isLost || database.condition == .failed else {
-      guard input.state.featureLevel >= .verifiedEffects else { return }
+      guard input.state.featureLevel >= .recordsDatabaseFailures else { return }
       // A secondary that is still starting may yet take over.
       let isFinal = ownLack != nil && partner.map(copies.mayYetSucceed) != true
       let failing = Condition.onlyCopyFailing(database: name, node: only)

@@ -12,7 +12,7 @@ extension Controllers {
     of copies: DatabaseCopies, _ input: ControllerInput, _ pass: inout ControllerPass
   ) {
     let (database, moved) = (copies.database, Condition.positionMoved(database: copies.name))
-    guard input.state.featureLevel >= .provesPositions, let primary = database.primary,
+    guard input.state.featureLevel >= .recordsCommitPositions, let primary = database.primary,
       let heard = copies.acknowledged, heard != database.lineage.acknowledged
     else { return }
     if let logged = database.lineage.acknowledged, logged.timeline == heard.timeline,

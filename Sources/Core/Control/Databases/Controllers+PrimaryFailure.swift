@@ -36,7 +36,7 @@ extension Controllers {
     case (.hung?, _): return .primaryHung
     case (.diskFull?, _): reason = .primaryDiskFull
     case (.damaged?, _):
-      reason = input.state.featureLevel >= .verifiedEffects ? .primaryDamaged : .primaryDown
+      reason = input.state.featureLevel >= .reportsDamagedCopies ? .primaryDamaged : .primaryDown
     case (_, .primary?): return nil
     case (.overloaded?, _): return nil
     default: reason = .primaryDown
@@ -54,7 +54,7 @@ extension Controllers {
     case (.sync(let primary, let secondary), .promoting):
       failure(of: primary, copies, secondary, input, &pass) ?? .outsideUnreachable
     case (.sync(_, let secondary), .solo)
-    where input.state.featureLevel >= .verifiedEffects && copies[secondary]?.health == .damaged:
+    where input.state.featureLevel >= .reportsDamagedCopies && copies[secondary]?.health == .damaged:
       .secondaryDamaged
     case (_, .abandoning): .promotionAbandoned
     case (.abandoning(_, let from), .solo(let primary)) where primary == from: .promotionAbandoned

@@ -27,10 +27,10 @@ extension Controllers {
       if case .initializing(let node) = database.mode {
         step.systemIdentifier = copies[node]?.systemIdentifier
       }
-      if input.state.featureLevel >= .operatesDatabases {
+      if input.state.featureLevel >= .recordsTransitions {
         step.reason = reason(for: next, of: copies, input, &pass)
       }
-      if input.state.featureLevel >= .provesPositions { copies.addEvidence(to: &step) }
+      if input.state.featureLevel >= .recordsCommitPositions { copies.addEvidence(to: &step) }
       check(step, of: database, input, &pass)
       pass.propose(.database(step))
     }

@@ -90,7 +90,7 @@ extension ServicePlan {
   }
 
   private var awaitedImage: String? {
-    input.state.featureLevel >= .fetchesImages ? input.state.awaitedImage(of: name) : nil
+    input.state.featureLevel >= .prefetchesImages ? input.state.awaitedImage(of: name) : nil
   }
 
   /// Up to `limit` places whose tasks may stop now. Their successors must fit on nodes that have the new

@@ -134,9 +134,9 @@ extension ServicePlan {
   /// clean-up. It waits for `doneAfter`: a container that is stopped by a shutdown may also exit with
   /// success.
   func recordFinishedTasks(_ timers: inout Timers, _ pass: inout ControllerPass) {
-    let done = over(succeeded: true, since: .remembersWork, &timers, &pass)
+    let done = over(succeeded: true, since: .recordsCompletedTasks, &timers, &pass)
     if !done.isEmpty { pass.propose(.done(done)) }
-    let failed = over(succeeded: false, since: .remembersFailures, &timers, &pass)
+    let failed = over(succeeded: false, since: .recordsFailedTasks, &timers, &pass)
     if !failed.isEmpty { pass.propose(.failed(failed)) }
   }
 

@@ -40,7 +40,7 @@ extension ServicePlan {
   ) {
     let older = place.tasks.dropLast()
     // A task that has finished meanwhile needs no successor, once that is committed.
-    if input.state.featureLevel >= .remembersWork,
+    if input.state.featureLevel >= .recordsCompletedTasks,
       let finished = older.first(where: { $0.standing == .finished })
     {
       guard finished.task.isDone else { return }

@@ -25,8 +25,8 @@ extension Database {
     (work.formerStanzas, work.ownsRepository) = (backups.formerStanzas, backups.ownsRepository)
     (work.owners, work.restoredFrom) = (backups.owners(in: state.cluster), backups.restoredFrom)
     // The primary's manager may be of a release that makes none.
-    work.awaitsTestCommit = run.request.kind == .drill && state.featureLevel >= .verifiedEffects
-    work.reportsOrigin = state.featureLevel >= .namesBackupHistories
+    work.awaitsTestCommit = run.request.kind == .drill && state.featureLevel >= .drillsTestCommit
+    work.reportsOrigin = state.featureLevel >= .recordsBackupOrigins
     // In every release, the message begins with `backup LABEL`.
     work.provenLabel = backups.lastGoodDrill?.outcome.message.split(separator: " ").dropFirst().first.map(
       String.init)

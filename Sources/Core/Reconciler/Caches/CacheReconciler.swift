@@ -231,7 +231,7 @@ package struct CacheReconciler: Sendable {
       guard let memory = cacheMemories[cache.name], let seen = memory.observation else { return nil }
       let hasBegun = !(cache.isNew && (memory.mustForget || memory.gap != nil))
       let limit = hasBegun ? memory.gap?.after ?? .max : 0
-      let tells = state.featureLevel >= .passesOverUnknownFields
+      let tells = state.featureLevel >= .skipsUnknownFields
       return CacheReport(
         cache: cache.name, isReachable: seen.isReachable, position: min(memory.position ?? 0, limit),
         settled: tells ? memory.settled.map { min($0, limit) } : nil, bans: seen.bans, counts: seen.counts)

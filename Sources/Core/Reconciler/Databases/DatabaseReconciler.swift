@@ -105,7 +105,7 @@ struct DatabaseReconciler: Sendable {
     let name = database.specification.name
     var (memory, copies) = (databaseMemories[name] ?? DatabaseMemory(), DatabaseCopies(database))
     defer { databaseMemories[name] = memory }
-    if state.featureLevel >= .provesPositions, database.mayServe(on: node),
+    if state.featureLevel >= .recordsCommitPositions, database.mayServe(on: node),
       seen.systemIdentifier == database.systemIdentifier, let position = seen.acknowledgedPosition
     {
       remember(AcknowledgedPosition(database: name, epoch: database.epoch, position: position), state)
@@ -226,7 +226,7 @@ struct DatabaseReconciler: Sendable {
   private func report(_ seen: DatabaseObservation, _ state: State) -> DatabaseObservation {
     let memory = databaseMemories[seen.database] ?? DatabaseMemory()
     var reported = seen
-    reported.isUnproven = memory.proof != .given && state.featureLevel >= .provesPositions
+    reported.isUnproven = memory.proof != .given && state.featureLevel >= .recordsCommitPositions
     reported.verdict = memory.verdict
     if let warning = stopWarnings[seen.database] { reported.warnings.append(warning.message) }
     reported.maintenance.verdict = memory.maintenance.verdict
@@ -245,7 +245,7 @@ struct DatabaseReconciler: Sendable {
     report.acknowledged = acknowledged.values.filter { state.databases[$0.database, $0.isNews] == true }
     report.databases = databases.values.map {
       let seen = self.report($0, state)
-      return state.featureLevel >= .passesOverUnknownFields ? seen : seen.atFirstLevel
+      return state.featureLevel >= .skipsUnknownFields ? seen : seen.atFirstLevel
     }
   }
 }

@@ -180,7 +180,7 @@ extension ServiceReconciler: ResourceReconciler {
   func fill(_ report: inout Report, _ state: State, _ facts: LocalFacts) {
     report.tasks = taskReports(state)
     report.images = fetched.values
-    if state.featureLevel >= .passesOverUnknownFields {
+    if state.featureLevel >= .skipsUnknownFields {
       (report.refusedImages, report.oneOffs) = (faults.keys, oneOffs)
     }
     report.lacksEngine = isUnavailable("containers")

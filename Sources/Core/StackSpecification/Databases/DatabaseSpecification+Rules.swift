@@ -31,7 +31,7 @@ extension DatabaseSpecification {
   }
 
   /// Why it cannot replace an earlier specification; nil if no limit is lower than before. The rule applies
-  /// below `FeatureLevel.verifiedEffects`: older managers do not raise a standby's limits to its primary's.
+  /// below `FeatureLevel.lowersDatabaseLimits`: older managers do not raise a standby's limits to its primary's.
   package func diagnostic(asSuccessorOf old: DatabaseSpecification) -> String? {
     for limit in DatabaseParameters.standbyLimits {
       func value(_ specification: DatabaseSpecification) -> Int {

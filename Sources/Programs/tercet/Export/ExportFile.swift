@@ -24,7 +24,7 @@ struct ExportFile: Codable {
       )
       return
     }
-    // Managers seal it only from `FeatureLevel.verifiedEffects`.
+    // Managers seal it only from `FeatureLevel.sealsExports`.
     tercetExport = 1
     do {
       sealed = try SealedMessage(Data(JSON.text(export).utf8), from: credentials)

@@ -16,7 +16,7 @@ extension Stack {
     }
     guard onHosts != self else { return self }
     let level = try await client.nodes()?.featureLevel ?? 0
-    let isUpgraded = level >= FeatureLevel.verifiedEffects.rawValue
+    let isUpgraded = level >= FeatureLevel.balancesUDP.rawValue
     if isUpgraded, network?.active == true { return self }
     StandardError.line(
       "warning: UDP ports are published only on the nodes that run a task; "

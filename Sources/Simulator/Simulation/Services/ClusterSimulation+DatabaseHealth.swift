@@ -54,7 +54,7 @@ extension ClusterSimulation {
 
   mutating func operate(_ operation: DatabaseOperation, via index: Int) -> [UInt64] {
     let name = ExampleStack.database
-    guard let state = newestState, state.featureLevel >= .operatesDatabases,
+    guard let state = newestState, state.featureLevel >= .databaseCommands,
       let database = state.databases[name]
     else { return [] }
     let intent: Intent

@@ -18,7 +18,7 @@ extension ClusterSimulation {
     outage.nextCheck = now + .seconds(1)
     let name = ExampleStack.database
     guard !machines.indices.contains(where: { takesWrites(name, on: $0) }), let leader,
-      let state = machines[leader].process?.manager.state, state.featureLevel >= .verifiedEffects,
+      let state = machines[leader].process?.manager.state, state.featureLevel >= .abandonsPromotions,
       let database = state.databases[name], hasQuorum(leader),
       machines.indices.contains(where: {
         hasIntactCopy(of: database, on: $0) && isReachable($0, from: leader)

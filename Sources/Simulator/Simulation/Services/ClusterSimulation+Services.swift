@@ -339,6 +339,6 @@ extension ClusterSimulation {
 extension Manager {
   /// Mutating only to avoid a copy of the manager, like `Manager.live`.
   fileprivate mutating func tellsWhatIsSettled() -> Bool {
-    state.featureLevel >= .passesOverUnknownFields
+    state.featureLevel >= .skipsUnknownFields
   }
 }

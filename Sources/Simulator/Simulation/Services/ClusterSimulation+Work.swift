@@ -31,13 +31,15 @@ extension ClusterSimulation {
     changed(index)
   }
 
-  /// Whether every task of the work has finished. Below `remembersWork` the log does not record that, so
+  /// Whether every task of the work has finished. Below `recordsCompletedTasks` the log does not record that, so
   /// exited containers count instead.
   func hasDoneWork(_ state: State) -> Bool {
     guard let work = state.services[ExampleStack.work] else { return true }
     let tasks = state.tasks(of: ExampleStack.work)
     return tasks.count == state.desiredTasks(of: work)
-      && tasks.allSatisfy { $0.isDone || state.featureLevel < .remembersWork && finishedWork.contains($0.id) }
+      && tasks.allSatisfy {
+        $0.isDone || state.featureLevel < .recordsCompletedTasks && finishedWork.contains($0.id)
+      }
   }
 }
 

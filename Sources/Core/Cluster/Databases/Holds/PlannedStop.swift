@@ -77,5 +77,5 @@ public struct HoldReport: Hashable, Sendable {
 
 extension State {
   /// Whether planned stops are announced.
-  public var holdsRequests: Bool { featureLevel >= .verifiedEffects && network?.isActive == true }
+  public var holdsRequests: Bool { featureLevel >= .holdsRequests && network?.isActive == true }
 }

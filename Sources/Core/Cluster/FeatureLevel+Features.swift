@@ -1,0 +1,139 @@
+/// The table of features and their levels. Code names the feature that it depends on, never a number or another
+/// feature of the same level. A new feature gets a new name at the level that is not released yet.
+///
+/// No release stops below level 6, but the gates of levels 2 to 6 stay. Every cluster begins at level 1 and remains
+/// there until its leader has heard all managers. So the releases' logs hold entries that were applied by the rules
+/// of level 1 and must replay to the same state, and controllers must not propose an intent that is refused there.
+extension FeatureLevel {
+  // MARK: Level 2
+
+  /// Permanently lost nodes can be removed: `Intent.forget`.
+  public static let forgetsNodes = FeatureLevel(rawValue: 2)
+  /// The purge queue is bounded by bytes as well as by count: `PurgeQueue.maximumBytes`.
+  public static let boundsPurgeBytes = FeatureLevel(rawValue: 2)
+  /// Reports may hold fields that their reader does not know. Only the simulator's `older` program lacks it.
+  public static let skipsUnknownFields = FeatureLevel(rawValue: 2)
+
+  // MARK: Level 3
+
+  /// The log records that a task has completed: `Intent.done`.
+  public static let recordsCompletedTasks = FeatureLevel(rawValue: 3)
+  /// A rollout does not roll back to a port that another service has taken meanwhile.
+  public static let checksPortsOnRollback = FeatureLevel(rawValue: 3)
+  /// Deploying the same file again retries a paused rollout.
+  public static let retriesRollouts = FeatureLevel(rawValue: 3)
+  /// Nodes report the images that they have pulled, and a stop-first update waits for them.
+  public static let prefetchesImages = FeatureLevel(rawValue: 3)
+
+  // MARK: Level 4
+
+  /// The log records that a task has failed and is not to run again: `Intent.failed`.
+  public static let recordsFailedTasks = FeatureLevel(rawValue: 4)
+  /// An operator can make an incomplete copy the primary: `Intent.takeOver`.
+  public static let forcesTakeovers = FeatureLevel(rawValue: 4)
+
+  // MARK: Level 5
+
+  /// The leader ends a membership change that was cancelled or cannot continue: `ManagerStep.abandoned`.
+  public static let abandonsManagerChanges = FeatureLevel(rawValue: 5)
+  /// After a forced takeover, each lost complete copy is recorded until it follows again.
+  public static let recordsLostCopies = FeatureLevel(rawValue: 5)
+  /// A recovery compensates for entries that only the lost managers had: `State.recover`.
+  public static let compensatesLostEntries = FeatureLevel(rawValue: 5)
+
+  // MARK: Level 6, the release 4c5eb1a
+
+  /// Tasks after a recovery never reuse an ID that only the lost managers knew: `State.recoveries`.
+  public static let countsRecoveries = FeatureLevel(rawValue: 6)
+
+  // MARK: Level 7, the release fad56e5
+
+  /// The cluster network, and the stack fields that rely on it: `Intent.network`.
+  public static let clusterNetwork = FeatureLevel(rawValue: 7)
+  /// Databases are backed up and restored: `Intent.backup`, `DatabaseSpecification.backup`.
+  public static let backsUpDatabases = FeatureLevel(rawValue: 7)
+  /// The state records which node holds a service's local volumes: `VolumeRecord`, `Intent.release`.
+  public static let pinsVolumes = FeatureLevel(rawValue: 7)
+  /// Templates pin their images and stacks keep registry logins: `ImagePin`, `StackImages`.
+  public static let pinsImages = FeatureLevel(rawValue: 7)
+  /// An operator can return a service to its previous version: `Intent.rollBack`.
+  public static let rollsBackServices = FeatureLevel(rawValue: 7)
+  /// An operator can replace a service's tasks: `Intent.restart`.
+  public static let restartsServices = FeatureLevel(rawValue: 7)
+  /// An operator can change a node's labels: `Intent.label`.
+  public static let labelsNodes = FeatureLevel(rawValue: 7)
+  /// An operator can restart, reinitialize, pause and remove a database: `Intent.databaseChange`.
+  public static let databaseCommands = FeatureLevel(rawValue: 7)
+  /// Postgres validates a database's parameters before they are in force: `ParameterChange`.
+  public static let validatesParameters = FeatureLevel(rawValue: 7)
+  /// A database's steps carry a reason, and it keeps a history of them: `DatabaseTransition`.
+  public static let recordsTransitions = FeatureLevel(rawValue: 7)
+  /// Upgrades, profiles and scheduled vacuums of databases: `MaintenanceChange`.
+  public static let maintainsDatabases = FeatureLevel(rawValue: 7)
+  /// Secrets and configs: `Intent.secret`.
+  public static let storesSecrets = FeatureLevel(rawValue: 7)
+  /// Managers encrypt their logs, which older programs cannot open.
+  public static let encryptsLog = FeatureLevel(rawValue: 7)
+  /// The cluster chooses a published port that the stack leaves open: `State.assigningPorts`.
+  public static let assignsPorts = FeatureLevel(rawValue: 7)
+  /// SCTP, mount and container options, `node.ip`, and template actions: `Stack.needsFullFormat`.
+  public static let fullStackFormat = FeatureLevel(rawValue: 7)
+  /// Services may be jobs: `Service.job`, `Intent.job`.
+  public static let runsJobs = FeatureLevel(rawValue: 7)
+  /// Roles, revocation, join tokens, workers, and the authority's key in the log: `Intent.access`.
+  public static let controlsAccess = FeatureLevel(rawValue: 7)
+  /// A node that shuts down is drained until it starts again: `Intent.shutdown`.
+  public static let drainsAtShutdown = FeatureLevel(rawValue: 7)
+
+  // MARK: Level 8, the release b186140c
+
+  /// An operator's role is checked again when the entry is applied: `State.refusal(ofAuthorOf:)`.
+  public static let authorizesEntries = FeatureLevel(rawValue: 8)
+  /// The state records the volumes that each stack has mounted: `StackRecord`.
+  public static let recordsStackVolumes = FeatureLevel(rawValue: 8)
+  /// The log refuses placeholders that expand beyond `PlaceholderCheck.maximumBytes`.
+  public static let limitsPlaceholders = FeatureLevel(rawValue: 8)
+  /// A manager seals an export with its own key.
+  public static let sealsExports = FeatureLevel(rawValue: 8)
+  /// An operator can end a reinitialization: `DatabaseChange.cancelReinit`.
+  public static let cancelsReinits = FeatureLevel(rawValue: 8)
+  /// The leader abandons a promotion that cannot finish: `Database.Mode.abandoning`.
+  public static let abandonsPromotions = FeatureLevel(rawValue: 8)
+  /// The log records that the only complete copy does not serve: `DatabaseChange.failed`, `.recovered`.
+  public static let recordsDatabaseFailures = FeatureLevel(rawValue: 8)
+  /// A database's step may give a damaged copy as its reason.
+  public static let reportsDamagedCopies = FeatureLevel(rawValue: 8)
+  /// A deployment may lower `max_connections` and the other `DatabaseParameters.standbyLimits`.
+  public static let lowersDatabaseLimits = FeatureLevel(rawValue: 8)
+  /// A planned stop of a primary is announced, and balancers hold requests meanwhile: `PlannedStop`.
+  public static let holdsRequests = FeatureLevel(rawValue: 8)
+  /// A drill waits for a test commit to arrive through the archive: `BackupWork.awaitsTestCommit`.
+  public static let drillsTestCommit = FeatureLevel(rawValue: 8)
+  /// A database that is restored as a copy runs no background workers.
+  public static let disablesWorkersInCopies = FeatureLevel(rawValue: 8)
+  /// A stack may have an ingress: `Stack.ingress`, `Intent.ingress`.
+  public static let runsIngresses = FeatureLevel(rawValue: 8)
+  /// A stack may have certificates: `Stack.certificates`, `Intent.certificate`.
+  public static let obtainsCertificates = FeatureLevel(rawValue: 8)
+  /// Services may publish the same host port, on different nodes.
+  public static let sharesHostPorts = FeatureLevel(rawValue: 8)
+  /// UDP ports are balanced over the cluster network.
+  public static let balancesUDP = FeatureLevel(rawValue: 8)
+  /// One-off containers: `Intent.oneOff`.
+  public static let runsOneOffs = FeatureLevel(rawValue: 8)
+  /// The Swarm API changes single objects: `Intent.edit`.
+  public static let editsObjects = FeatureLevel(rawValue: 8)
+  /// A job may run after an outage or a move of the ingress: `JobChange.observe`, `.repeatElsewhere`.
+  public static let runsJobsOnEvents = FeatureLevel(rawValue: 8)
+  /// A job may have a time limit: `Job.timeLimit`.
+  public static let limitsJobTime = FeatureLevel(rawValue: 8)
+
+  // MARK: Level 9
+
+  /// The log records how far a database's acknowledged commits reach, and copies are compared with that.
+  public static let recordsCommitPositions = FeatureLevel(rawValue: 9)
+  /// Managers exchange and store watermarks, which older programs cannot read: `Admission.recognizesReverts`.
+  public static let recognizesReverts = FeatureLevel(rawValue: 9)
+  /// The state records whose backups a database may restore, and where its data came from: `Backups.ancestors`.
+  public static let recordsBackupOrigins = FeatureLevel(rawValue: 9)
+}
