@@ -62,11 +62,12 @@ extension Manager {
   /// change of leader resets the controllers' timers.
   @inline(never)  // See `anchor`.
   private var transferAfter: Duration {
+    let policy = RetryPolicy(first: configuration.transferAfter, limit: Self.longestTransferWait)
     guard let last = leaderBackoff.handOver, let since = leading?.since, since - last.at < Self.provenAfter
     else {
-      return configuration.transferAfter
+      return policy.first
     }
-    return min(last.after * 2, Self.longestTransferWait)
+    return policy.delay(following: last.after)
   }
 
   private func betterLeader(at now: Instant) -> NodeID? {

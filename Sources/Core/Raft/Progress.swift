@@ -172,11 +172,11 @@ struct SnapshotTransfer: Hashable, Sendable {
   var heartbeats = 0
   var patience = 1
 
-  private static let longestPatience = 16
+  private static let repetition = RetryPolicy(first: 1, limit: 16)
 
   mutating func passHeartbeat(repeating: Bool) {
     heartbeats = mayRepeat && !repeating ? heartbeats + 1 : 0
-    if repeating { patience = min(patience * 2, Self.longestPatience) }
+    if repeating { patience = Self.repetition.delay(following: patience) }
     mayRepeat = true
   }
 }

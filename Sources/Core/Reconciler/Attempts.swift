@@ -122,10 +122,10 @@ struct Attempts: Sendable {
     of action: Action, _ message: String, isDoneInPart: Bool, at now: Instant
   ) {
     let count = failureCount(of: action) + 1
-    // 100 ms, 200 ms … 6.4 s, then 10 s. The load balancer has a lower cap, because it may be routing to
-    // removed containers.
-    let doubled = count > 7 ? Duration.seconds(10) : Duration.milliseconds(50 << count)
-    let wait = isDoneInPart ? doubled : min(doubled, action.retryKey.longestRetryDelay ?? doubled)
+    let delay = RetryPolicy<Duration>(first: .milliseconds(100), limit: .seconds(10)).delay(
+      afterFailures: count)
+    // The load balancer has a lower limit, because it may be routing to removed containers.
+    let wait = isDoneInPart ? delay : min(delay, action.retryKey.longestRetryDelay ?? delay)
     failures[action.retryKey] = Failure(
       count: count, retryAt: now + wait, doneInPart: isDoneInPart ? action : nil)
     diagnostics[action.retryKey.target] = message

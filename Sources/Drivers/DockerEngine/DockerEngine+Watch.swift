@@ -11,15 +11,14 @@ extension DockerEngine {
   private static let debounce = Duration.milliseconds(20)
   /// The engine drops events for a slow reader; a periodic full scan catches up.
   private static let fullScanInterval = Duration.seconds(10)
-  private static let shortestPause = Duration.milliseconds(100)
-  private static let longestPause = Duration.seconds(2)
+  private static let reconnection = RetryPolicy<Swift.Duration>(first: .milliseconds(100), limit: .seconds(2))
 
   /// Reports all containers of the cluster at the start and after each change. An unavailable engine is
   /// reported once for each reason. Runs until the calling task is cancelled.
   ///
   /// - Parameter report: called from one task at a time.
   public func run(_ report: @escaping @Sendable (Observation) -> Void) async {
-    var pause = Self.shortestPause
+    var failures = 0
     var lastReason: String?
     while !_Concurrency.Task.isCancelled {
       let inventory = Inventory(engine: self)
@@ -28,7 +27,7 @@ extension DockerEngine {
       } catch {
         if _Concurrency.Task.isCancelled { return }
         client.forgetVersion()
-        if await inventory.hasReported { (pause, lastReason) = (Self.shortestPause, nil) }
+        if await inventory.hasReported { (failures, lastReason) = (0, nil) }
         let reason = "\(error)"
         if reason != lastReason {
           logger.warning("cannot observe containers", metadata: ["reason": "\(reason)"])
@@ -36,8 +35,8 @@ extension DockerEngine {
           lastReason = reason
         }
       }
-      try? await sleep(pause)
-      pause = min(pause * 2, Self.longestPause)
+      failures += 1
+      try? await _Concurrency.Task.sleep(for: Self.reconnection.delay(afterFailures: failures))
     }
   }
 

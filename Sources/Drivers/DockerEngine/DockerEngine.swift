@@ -49,7 +49,8 @@ public final class DockerEngine: Sendable {
     credentials = RegistryCredentials(file: credentialsFile)
     ledger = ImageLedger(file: imagesFile, logger: logger)
     archive = tasks.map { TaskArchive(directory: $0.directory, secret: $0.secret, logger: logger) }
-    pullPauses = retriesPulls ? [.seconds(1), .seconds(2), .seconds(4), .seconds(8)] : []
+    let pulls = RetryPolicy<Duration>(first: .seconds(1), limit: .seconds(8))
+    pullPauses = retriesPulls ? (1...4).map(pulls.delay(afterFailures:)) : []
   }
 
   /// Closes all connections. Must be called once, after everything else has ended.

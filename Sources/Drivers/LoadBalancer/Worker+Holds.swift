@@ -28,7 +28,7 @@ extension Worker {
       for address in DatabaseProxy.Address.allCases {
         let table = try await ask("show table \(DatabaseProxy.backendPrefix)\(database):\(address)")
         for word in table.split(separator: " ") where word.hasPrefix("key=") {
-          guard let client = IPv4(String(word.dropFirst("key=".count))) else { continue }
+          guard let client = IPAddress(ipv4: String(word.dropFirst("key=".count))) else { continue }
           seen.clients.append(.init(database: database, address: client, usesReplica: address == .replica))
         }
       }

@@ -35,7 +35,7 @@ struct HostNetwork {
     var gateway: String?
 
     /// Nil for the default route.
-    var subnet: Subnet? { Subnet(dst) ?? Subnet(dst + "/32") }
+    var subnet: IPPrefix? { IPPrefix(ipv4Network: dst) ?? IPPrefix(ipv4Network: dst + "/32") }
   }
 
   var interfaces: [Interface]
@@ -51,9 +51,9 @@ struct HostNetwork {
   }
 
   /// Throws if the range holds a name server or a connected machine, such as the operator's behind the default route.
-  static func checkContacts(_ range: Subnet) async throws(NetworkError) {
-    func addresses(_ line: Substring) -> [IPv4] {
-      line.split { !$0.isNumber && $0 != "." }.compactMap { IPv4(String($0)) }
+  static func checkContacts(_ range: IPPrefix) async throws(NetworkError) {
+    func addresses(_ line: Substring) -> [IPAddress] {
+      line.split { !$0.isNumber && $0 != "." }.compactMap { IPAddress(ipv4: String($0)) }
     }
     // With systemd-resolved the first file names only the local stub.
     let servers = ["/etc/resolv.conf", "/run/systemd/resolve/resolv.conf"]

@@ -54,7 +54,7 @@ extension PacketFilter {
   /// The answer has to come back through this node.
   var portCheckSource: String { "ct original zone \(Self.zones) snat ip to \(gateway)" }
 
-  private var checks: [(address: IPv4, check: NetworkPlan.PortCheck)] {
+  private var checks: [(address: IPAddress, check: NetworkPlan.PortCheck)] {
     plan.services.compactMap { service in service.portCheck.map { (address: service.address, check: $0) } }
   }
 

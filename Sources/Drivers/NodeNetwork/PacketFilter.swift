@@ -12,9 +12,9 @@ struct PacketFilter {
   init(_ plan: NetworkPlan) { self.plan = plan }
 
   var topology: NetworkPlan.Topology { plan.topology }
-  var gateway: IPv4 { topology.local.subnet.gateway }
+  var gateway: IPAddress { topology.local.subnet.gateway }
   private var gateways: String { list([gateway] + topology.peers.map(\.subnet.gateway)) }
-  private var probe: IPv4 { topology.local.subnet.probeAddress }
+  private var probe: IPAddress { topology.local.subnet.probeAddress }
   private var probes: String { list([probe] + topology.peers.map(\.subnet.probeAddress)) }
   private var nodes: String { list(([topology.local] + topology.peers).map(\.address)) }
   private var underlay: String { topology.isOverIPv6 ? "ip6" : "ip" }

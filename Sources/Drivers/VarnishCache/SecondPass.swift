@@ -41,9 +41,8 @@ actor SecondPass {
   /// The maximum number of pending addresses while all connections are blocked. Beyond it the oldest are
   /// dropped.
   private static let capacity = 50_000
-  /// The backoff after a lost connection or when a page keeps reappearing. It doubles up to the longest.
-  private static let pause = Swift.Duration.seconds(1)
-  private static let longestPause = Swift.Duration.seconds(16)
+  /// The backoff after a lost connection or when a page keeps reappearing.
+  private static let retries = RetryPolicy<Swift.Duration>(first: .seconds(1), limit: .seconds(16))
 
   /// An address that was first purged in the log step after `previous`.
   private struct Entry {
@@ -52,7 +51,7 @@ actor SecondPass {
     var deadline: ContinuousClock.Instant?
     /// It, or another address in its batch, timed out.
     var isSlow = false
-    var pause = SecondPass.pause
+    var pause = SecondPass.retries.first
     /// The number of the backoff pause that it is waiting in.
     var rest: Int?
 
@@ -84,7 +83,7 @@ actor SecondPass {
       var entry = pending[target] ?? Entry(previous: previous)
       let isQueued = pending[target] != nil && entry.rest == nil
       // A new purge resets the deadline and the backoff.
-      (entry.deadline, entry.pause, entry.rest) = (nil, Self.pause, nil)
+      (entry.deadline, entry.pause, entry.rest) = (nil, Self.retries.first, nil)
       if !isQueued { entry.isSlow = entry.isSlow || isUnderWay(target) }
       pending[target] = entry
       if !isQueued { enqueue(target, entry) }
@@ -242,7 +241,7 @@ actor SecondPass {
       let number = pauses
       for (target, entry) in group {
         var entry = entry
-        entry.pause = min(pause * 2, Self.longestPause)
+        entry.pause = Self.retries.delay(following: pause)
         entry.rest = number
         pending[target] = entry
       }
@@ -250,7 +249,7 @@ actor SecondPass {
       let end = group.compactMap(\.value.deadline).max() ?? .now
       let targets = group.map(\.key)
       _Concurrency.Task {
-        try? await _Concurrency.Task.sleep(for: min(pause, max(end - .now, Self.pause)))
+        try? await _Concurrency.Task.sleep(for: min(pause, max(end - .now, Self.retries.first)))
         wake(targets, from: number)
       }
     }

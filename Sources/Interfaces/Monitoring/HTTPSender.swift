@@ -119,18 +119,5 @@ struct HTTPSender: Sendable {
   }
 }
 
-/// The delay before the next attempt: it doubles from a second to half a minute, unless the receiver names one.
-/// Jitter keeps the managers from retrying in step.
-struct Backoff {
-  private var seconds = 0
-
-  mutating func wait(atLeast retryAfter: Duration?) async {
-    seconds = min(max(1, seconds * 2), 30)
-    await pause(retryAfter ?? .milliseconds(seconds * .random(in: 1_000...1_250)))
-  }
-
-  mutating func reset() { seconds = 0 }
-}
-
 /// Returns early when the task is cancelled; the caller's loop then ends.
 func pause(_ duration: Duration) async { try? await Task.sleep(for: duration) }

@@ -30,7 +30,7 @@ extension DeployReader {
       return nil
     }
     if attribute == .role { value = value.lowercased() }
-    if attribute == .address, !EngineRules.isAddress(value), Subnet(value) == nil {
+    if attribute == .address, !EngineRules.isAddress(value), IPPrefix(ipv4Network: value) == nil {
       element.error("`\(value)` is neither an IP address nor an IPv4 subnet such as 10.0.1.0/24")
     }
     warnOfEngineLabel(name, at: element)

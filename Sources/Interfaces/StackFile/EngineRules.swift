@@ -8,11 +8,7 @@ enum EngineRules {
   /// The kernel's smallest quota is 1 ms, and Docker's period is 100 ms.
   static let minimumNanoCPUs: Int64 = 10_000_000
 
-  static func isAddress(_ text: String) -> Bool {
-    guard let colon = text.lastIndex(of: ":") else { return IPv4(text) != nil }
-    let endsInIPv4 = IPv4(String(text[colon...].dropFirst())) != nil
-    return isNetwork((endsInIPv4 ? text[...colon] + "0:0" : text) + "/128")
-  }
+  static func isAddress(_ text: String) -> Bool { IPAddress(text) != nil }
 
   static func withoutBrackets(_ text: String) -> String {
     text.first == "[" && text.last == "]" ? String(text.dropFirst().dropLast()) : text

@@ -26,7 +26,7 @@ enum IngressReader {
     var ingress = Ingress()
     for item in settings["address"]?.oneOrMore ?? [] {
       guard let text = item.nonEmptyText() else { return nil }
-      ingress.addresses.append(InterfaceAddress(text)?.description ?? text)
+      ingress.addresses.append(IPPrefix(text)?.description ?? text)
       guard let error = ingress.error else { continue }
       item.error(error, remedy: "give unused addresses such as 203.0.113.10/24 or 2001:db8::10/64")
       return nil

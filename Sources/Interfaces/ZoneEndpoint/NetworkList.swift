@@ -1,4 +1,4 @@
-import Glibc
+import Cluster
 public import NIOCore
 
 /// The networks that may use the zone endpoint.
@@ -18,8 +18,8 @@ public struct NetworkList: Hashable, Sendable {
 
   /// Whether a peer with this address is allowed. A Unix socket is guarded by its file's mode.
   public func allows(_ address: SocketAddress) -> Bool {
-    guard let bytes = Network.bytes(of: address) else { return true }
-    return networks.contains { $0.contains(bytes) }
+    guard let host = Network.host(of: address) else { return true }
+    return networks.contains { $0.contains(host) }
   }
 }
 
@@ -32,9 +32,8 @@ extension NetworkList {
 
 /// Addresses that share a prefix, such as `10.0.0.0/8`, `fd00::/8`, or a single `10.0.0.4`.
 public struct Network: Hashable, Sendable, CustomStringConvertible {
-  /// In network order: 4 bytes or 16. Bits beyond the prefix are zero.
-  private let address: [UInt8]
-  private let prefixLength: Int
+  /// Bits beyond the prefix are zero.
+  private let prefix: IPPrefix
   public let description: String
 
   /// Reads CIDR form. Without a slash, the network is a single address.
@@ -43,10 +42,10 @@ public struct Network: Hashable, Sendable, CustomStringConvertible {
   ///   is usually a typing error.
   public init(_ text: String) throws(NetworkError) {
     let parts = text.split(separator: "/", maxSplits: 1, omittingEmptySubsequences: false)
-    guard let first = parts.first, let bytes = Network.bytes(ofIP: String(first)) else {
+    guard let first = parts.first, let address = IPAddress(String(first)) else {
       throw NetworkError(text: text, reason: "it is not an IP address")
     }
-    let bits = bytes.count * 8
+    let bits = address.bitWidth
     var length = bits
     if parts.count == 2 {
       guard let given = Int(parts[1]), parts[1].allSatisfy(\.isNumber), (0...bits).contains(given) else {
@@ -54,44 +53,25 @@ public struct Network: Hashable, Sendable, CustomStringConvertible {
       }
       length = given
     }
-    let masked = Network.masked(bytes, to: length)
-    guard masked == bytes else {
+    prefix = IPPrefix(address, prefixLength: length)
+    guard prefix.network == prefix else {
       throw NetworkError(text: text, reason: "bits beyond the prefix are set")
     }
-    address = bytes
-    prefixLength = length
     description = parts.count == 2 ? text : "\(text)/\(bits)"
   }
 
   func contains(_ other: Network) -> Bool {
-    other.prefixLength >= prefixLength && contains(other.address)
+    other.prefix.prefixLength >= prefix.prefixLength && contains(other.prefix.address)
   }
 
-  func contains(_ bytes: [UInt8]) -> Bool {
-    bytes.count == address.count && Network.masked(bytes, to: prefixLength) == address
-  }
+  func contains(_ host: IPAddress) -> Bool { prefix.contains(host) }
 
-  private static func masked(_ bytes: [UInt8], to length: Int) -> [UInt8] {
-    bytes.enumerated().map { place, byte in
-      let kept = min(8, max(0, length - place * 8))
-      return byte & UInt8(truncatingIfNeeded: 0xff00 >> kept)
-    }
-  }
-
-  /// The address in network order; an IPv4 address inside IPv6 (`::ffff:10.0.0.4`, as a socket that listens
-  /// on both sees it) as the IPv4 address it is. Nil for a Unix socket.
-  static func bytes(of address: SocketAddress) -> [UInt8]? {
-    guard let text = address.ipAddress, let bytes = bytes(ofIP: text) else { return nil }
+  /// A socket that listens on both versions sees an IPv4 peer as `::ffff:10.0.0.4`; this returns the IPv4 address.
+  /// Nil for a Unix socket.
+  static func host(of address: SocketAddress) -> IPAddress? {
+    guard let text = address.ipAddress, let host = IPAddress(text) else { return nil }
     let mapped: [UInt8] = [0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff]
-    return bytes.count == 16 && bytes.starts(with: mapped) ? Array(bytes[12...]) : bytes
-  }
-
-  private static func bytes(ofIP text: String) -> [UInt8]? {
-    for (family, count) in [(AF_INET, 4), (AF_INET6, 16)] {
-      var bytes = [UInt8](repeating: 0, count: count)
-      if inet_pton(family, text, &bytes) == 1 { return bytes }
-    }
-    return nil
+    return host.bytes.starts(with: mapped) ? IPAddress(bytes: Array(host.bytes[12...])) : host
   }
 }
 

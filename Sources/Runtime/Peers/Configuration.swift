@@ -84,6 +84,15 @@ extension Peers {
     public var silence = Duration.seconds(2)
 
     public init() {}
+
+    /// Drawn from the upper half of the backoff, so that managers that lost each other at once do not dial in step.
+    package func redialDelay(afterFailures failures: Int, using generator: inout some RandomNumberGenerator)
+      -> Duration
+    {
+      let whole = RetryPolicy(first: shortestRedial, limit: longestRedial).delay(afterFailures: failures)
+        .nanoseconds
+      return Duration(nanoseconds: Int64.random(in: whole / 2...whole, using: &generator))
+    }
   }
 }
 

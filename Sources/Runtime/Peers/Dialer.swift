@@ -23,7 +23,7 @@ final class Dialer: LinkOwner {
   private let mailbox: Mailbox
   private var member: Peers.Member
   private var state = State.waiting(nil)
-  private var backoff: Backoff
+  private var failures = 0
   private var attemptStarted = NIODeadline.now()
   private var attempt = 0
   private var measuring: RepeatedTask?
@@ -33,7 +33,6 @@ final class Dialer: LinkOwner {
     self.member = member
     self.mailbox = mailbox
     self.board = board
-    self.backoff = Backoff(from: board.timings.shortestRedial, to: board.timings.longestRedial)
   }
 
   var members: MemberTable { board.members }
@@ -52,7 +51,7 @@ final class Dialer: LinkOwner {
     guard member != self.member else { return }
     self.member = member
     abandon(because: .moved)
-    backoff.reset()
+    failures = 0
     dialNow()
   }
 
@@ -96,7 +95,7 @@ final class Dialer: LinkOwner {
     case .greeting(let current) where current === link:
       failed(failure)
     case .open(let current, let since) where current === link:
-      if NIODeadline.now() - since >= Self.provenAfter { backoff.reset() }
+      if NIODeadline.now() - since >= Self.provenAfter { failures = 0 }
       failed(failure)
       board.disconnected(member.node)
     default:
@@ -159,7 +158,8 @@ final class Dialer: LinkOwner {
     mailbox.closed(because: failure)
     log(failure)
     if case .dismissed = failure { board.emit(.dismissed(by: member.node)) }
-    let wait = backoff.next(using: &board.random)
+    failures += 1
+    let wait = board.timings.redialDelay(afterFailures: failures, using: &board.random)
     let due = attemptStarted + TimeAmount(wait)
     state = .waiting(
       board.eventLoop.assumeIsolated().scheduleTask(deadline: due) {

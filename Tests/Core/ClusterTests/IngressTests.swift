@@ -30,7 +30,7 @@ struct IngressTests {
       ("::1", "::1/128"), ("2001:db8::", "2001:db8::/128"), ("1:2:3:4:5:6::8", "1:2:3:4:5:6:0:8/128"),
     ])
   func canonical(text: String, expected: String) {
-    #expect(InterfaceAddress(text)?.description == expected)
+    #expect(IPPrefix(text)?.description == expected)
   }
 
   @Test(

@@ -46,7 +46,7 @@ final class StateNetworkTests {
     #expect(run() == .refused(reason: "node a has used all 253 addresses of its subnet"))
     replica.accept(.network(.release([gone, running])))
     #expect(run() == .accepted)
-    #expect(network.attachments.values.last?.address == IPv4("172.16.1.7"))
+    #expect(network.attachments.values.last?.address == IPAddress(ipv4: "172.16.1.7"))
     #expect(replica.apply(.network(.disable)).isRefused)
     #expect(replica.apply(.network(.enable(NetworkSettings()))).isRefused)
   }
@@ -90,7 +90,7 @@ final class StateNetworkTests {
     activate()
     replica.accept(.deploy(withDatabase(shop())))
     #expect(run(on: "a") == .accepted && run(on: "b") == .accepted)
-    let (near, far) = (IPv4("172.16.1.2")!, IPv4("172.16.2.2")!)
+    let (near, far) = (IPAddress(ipv4: "172.16.1.2")!, IPAddress(ipv4: "172.16.2.2")!)
     let healthy = try #require(replica.state.networkPlan(for: "a") { _, _ in true })
     #expect(healthy.views[0].records["tasks.shop_web"] == [near, far])
     #expect(healthy.services[0].datagramTargets == [near])

@@ -18,7 +18,7 @@ import Testing
     var launch = TaskLaunch(task: task, template: template, networks: [], cluster: "c")
     #expect(try engine.substitutingSwarmSocket(in: launch) == launch)
 
-    let subnet = try #require(Subnet("172.16.4.0/22"))
+    let subnet = try #require(IPPrefix(ipv4Network: "172.16.4.0/22"))
     launch.network = TaskInterface(address: subnet[2], subnet: subnet, mtu: 1_450)
     #expect(throws: DockerError.swarmSocketMissing) { try engine.substitutingSwarmSocket(in: launch) }
 

@@ -28,7 +28,7 @@ struct RequestHolderTests {
     func hold(_ routes: [String], exempt: [String] = []) async throws {
       var plan = HoldPlan()
       plan.stops = [PlannedStop(id: .init(database: "shop", epoch: 1), phase: .draining)]
-      (plan.databases, plan.routes, plan.exempt) = (["db"], routes, exempt.compactMap { IPv4($0) })
+      (plan.databases, plan.routes, plan.exempt) = (["db"], routes, exempt.compactMap { IPAddress(ipv4: $0) })
       holder.hold(plan)
       try await eventually("the hold is in force") { [plan] in seen?.plan == plan }
     }

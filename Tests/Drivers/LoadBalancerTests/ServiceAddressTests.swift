@@ -12,8 +12,8 @@ struct ServiceAddressTests {
     try await ProxyNode.run(1) { nodes in
       let node = nodes[0]
       let server = try await node.startTask(1, port: 4568)
-      let address = try #require(IPv4(node.serviceAddress(9)))
-      node.routing.probe = .init(address: address, server: try #require(IPv4(server.task.address)))
+      let address = try #require(IPAddress(ipv4: node.serviceAddress(9)))
+      node.routing.probe = .init(address: address, server: try #require(IPAddress(ipv4: server.task.address)))
       try await node.apply()
       #expect(try await node.connect(4568, address: 9).request("POST /")["server"] == "1_0")
       #expect(try await node.balancer.servers().isEmpty)

@@ -3,10 +3,10 @@ import Testing
 
 /// A network namespace on the node's bridge, as Docker would attach a task.
 struct Container {
-  let address: IPv4
-  private let gateway: IPv4
+  let address: IPAddress
+  private let gateway: IPAddress
 
-  private var name: String { "task\(address.rawValue & 255)" }
+  private var name: String { "task\(address.ipv4Bits & 255)" }
 
   /// The prefix that runs a command inside.
   var enter: String { "nsenter --net=/run/netns/\(name)" }
@@ -31,7 +31,7 @@ struct Container {
   }
 
   /// Whether the web server there answers. A dropped connection costs the whole time limit.
-  func fetches(from host: IPv4, port: Int, seconds: Int = 20) async throws -> Bool {
+  func fetches(from host: IPAddress, port: Int, seconds: Int = 20) async throws -> Bool {
     try await attempt("\(enter) curl --silent --noproxy '*' --max-time \(seconds) http://\(host):\(port)/")
       .output == "page"
   }

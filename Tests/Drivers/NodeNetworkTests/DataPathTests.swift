@@ -42,9 +42,9 @@ struct DataPathTests {
     }
 
     func configure(_ steps: [DataPathStep: [String]]) throws {
-      var addresses = SortedMap<DataPathStep, [IPv4]>()
-      for (step, texts) in steps { addresses[step] = texts.compactMap { IPv4($0) } }
-      let subnet = try #require(Subnet("172.16.4.0/22"))
+      var addresses = SortedMap<DataPathStep, [IPAddress]>()
+      for (step, texts) in steps { addresses[step] = texts.compactMap { IPAddress(ipv4: $0) } }
+      let subnet = try #require(IPPrefix(ipv4Network: "172.16.4.0/22"))
       probe.configure(DataPathTargets(subnet: subnet, mtu: 1450, addresses: addresses))
     }
 

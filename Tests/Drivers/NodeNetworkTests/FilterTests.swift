@@ -37,7 +37,7 @@ struct FilterTests {
       #expect(try await blog.fetches(from: try site.address(of: "blog", "web"), port: 80))
       #expect(try await !blog.fetches(from: api, port: 8080, seconds: 1))
       #expect(try await !web.fetches(from: gateway, port: ClusterNetwork.proxyPort, seconds: 1))
-      let node = try #require(IPv4(Machine.address))
+      let node = try #require(IPAddress(ipv4: Machine.address))
       #expect(try await !web.fetches(from: node, port: ClusterNetwork.proxyPort, seconds: 1))
 
       try site.commit(.deploy(Stack(name: "shop", services: [service("web")])))

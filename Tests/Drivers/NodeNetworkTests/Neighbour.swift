@@ -3,7 +3,7 @@ import Testing
 
 /// The machine at the other end of `Machine`'s link, which has the address of node b.
 enum Neighbour {
-  static let address = IPv4(rawValue: 0x0A00_0002)
+  static let address = IPAddress(ipv4Bits: 0x0A00_0002)
   /// The prefix that runs a command there.
   static let enter = "nsenter --net=/run/netns/neighbour"
 

@@ -4,7 +4,7 @@ import Testing
 
 @Suite("Ports in the packet filter", .serialized)
 struct PortTests {
-  private func connects(_ client: Container, to address: IPv4, _ port: Int) async throws -> Bool {
+  private func connects(_ client: Container, to address: IPAddress, _ port: Int) async throws -> Bool {
     let (succeeded, output) = try await attempt(
       "LC_ALL=C timeout 20 \(client.enter) bash -c 'exec 3<>/dev/tcp/\(address)/\(port)'")
     #expect(succeeded || output.contains("refused"), "\(output)")

@@ -53,7 +53,7 @@ struct Site {
     try #require(result == .done, sourceLocation: sourceLocation)
   }
 
-  func address(of stack: String, _ service: String) throws -> IPv4 {
+  func address(of stack: String, _ service: String) throws -> IPAddress {
     try #require(state.network?.serviceAddresses[ServiceName(stack: stack, service: service)])
   }
 

@@ -14,7 +14,7 @@ import Testing
     let given = try request(
       #"{"Image": "i", "Labels": {"a": "1"}, "HostConfig": {"NetworkMode": "n", "Dns": null, "AutoRemove": true}}"#
     )
-    let subnet = try #require(Subnet("172.16.4.0/22"))
+    let subnet = try #require(IPPrefix(ipv4Network: "172.16.4.0/22"))
     let body = given.body(
       on: TaskInterface(address: subnet[9], subnet: subnet, mtu: 1450), labels: ["b": "2"])
     #expect(given.networks == ["n"] && given.refusal(stackNetworks: 1) == nil)

@@ -57,16 +57,13 @@ struct QueueTests {
     #expect(queue.bytes == 10)
   }
 
-  @Test("waits double up to the longest, in their upper half, and begin anew after a success")
+  @Test("waits double up to the longest, in their upper half")
   func backoff() {
     var random = SplitMix64(seed: 1)
-    var backoff = Backoff(from: .milliseconds(50), to: .milliseconds(500))
-    for whole in [50, 100, 200, 400, 500, 500] {
-      let wait = backoff.next(using: &random)
+    for (place, whole) in [50, 100, 200, 400, 500, 500].enumerated() {
+      let wait = Peers.Timings().redialDelay(afterFailures: place + 1, using: &random)
       #expect(wait >= .milliseconds(whole / 2) && wait <= .milliseconds(whole))
     }
-    backoff.reset()
-    #expect(backoff.next(using: &random) <= .milliseconds(50))
   }
 
   @Test("an incarnation has 16 bytes and reads as 32 digits")

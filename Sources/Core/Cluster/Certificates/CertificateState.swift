@@ -1,3 +1,5 @@
+import Raft
+
 /// The replicated state of a certificate from `x-certificates`.
 ///
 /// Its chain and key are two secrets with a single version. Mounts of them name no version, so a task gets the current
@@ -56,7 +58,7 @@ public struct CertificateState: Hashable, Sendable {
   /// attempts in its last third.
   public var retryDelayMilliseconds: Int64 {
     guard failures > 0 else { return 0 }
-    let delay = min(Int64(30_000) << Int64(2 * min(failures - 1, 5)), 14_400_000)
+    let delay = Int64(RetryPolicy(first: 30_000, limit: 14_400_000, factor: 4).delay(afterFailures: failures))
     guard let issued, issued.directory == specification.directory else { return delay }
     return min(delay, max(issued.lifetimeMilliseconds / 12, 2_000))
   }

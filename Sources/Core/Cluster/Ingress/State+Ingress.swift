@@ -39,25 +39,25 @@ extension State {
     return nil
   }
 
-  private func owner(of address: InterfaceAddress, besides stack: String) -> String? {
-    for node in nodes.values where InterfaceAddress(node.description.address)?.bytes == address.bytes {
+  private func owner(of address: IPPrefix, besides stack: String) -> String? {
+    for node in nodes.values where IPPrefix(node.description.address)?.address == address.address {
       return "node \(node.name)"
     }
-    if let range = network?.range, let host = IPv4(address.host), range.contains(host) {
+    if let range = network?.range, range.contains(address.address) {
       return "the cluster network's range, \(range)"
     }
     for (other, ingress) in ingresses where other != stack {
-      if ingress.specification.interfaceAddresses.contains(where: { $0.bytes == address.bytes }) {
+      if ingress.specification.interfaceAddresses.contains(where: { $0.address == address.address }) {
         return "stack \(other)"
       }
     }
     return nil
   }
 
-  func ingressConflict(with range: Subnet) -> String? {
+  func ingressConflict(with range: IPPrefix) -> String? {
     for (stack, ingress) in ingresses {
       for address in ingress.specification.interfaceAddresses
-      where IPv4(address.host).map(range.contains) == true {
+      where range.contains(address.address) {
         return "the range \(range) contains \(address.host), the ingress of stack \(stack); "
           + "choose another with `tercet network enable --range`"
       }

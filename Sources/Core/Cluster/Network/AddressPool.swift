@@ -1,7 +1,7 @@
 /// Hands out the addresses of a subnet in rotation, so that a released address is reused as late as possible:
 /// clients may have cached it.
 public struct AddressPool: Hashable, Sendable {
-  public let subnet: Subnet
+  public let subnet: IPPrefix
   /// Where the next search begins, from 0 to below `capacity`.
   var cursor = 0
 
@@ -9,7 +9,7 @@ public struct AddressPool: Hashable, Sendable {
   public var capacity: Int { subnet.count - 3 }
 
   /// Nil when all addresses are in use.
-  mutating func next(besides used: some Sequence<IPv4>) -> IPv4? {
+  mutating func next(besides used: some Sequence<IPAddress>) -> IPAddress? {
     // Looked up only, never iterated.
     let taken = Set(used)
     for _ in 0..<capacity {

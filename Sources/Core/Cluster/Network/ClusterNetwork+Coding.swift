@@ -31,7 +31,7 @@ extension NetworkAttachment: WireCodable {
 
   public init(from reader: inout WireReader) throws(WireError) {
     self.init(
-      address: IPv4(rawValue: 0), node: "", service: ServiceName(stack: "", service: ""), networks: [],
+      address: IPAddress(ipv4Bits: 0), node: "", service: ServiceName(stack: "", service: ""), networks: [],
       isTransitional: false)
     while let field = try reader.next() {
       switch field {
@@ -86,14 +86,14 @@ extension WireGuardKey: WireCodable {
   }
 }
 
-extension IPv4: WireCodable {
-  public func encode(into writer: inout WireWriter) { writer.present(1, UInt64(rawValue)) }
+extension IPAddress: WireCodable {
+  public func encode(into writer: inout WireWriter) { writer.present(1, UInt64(ipv4Bits)) }
 
   public init(from reader: inout WireReader) throws(WireError) {
     guard try reader.next() == 1, let value = UInt32(exactly: try reader.uint()) else {
       throw .malformed("an IPv4 address is missing or too large")
     }
-    self.init(rawValue: value)
+    self.init(ipv4Bits: value)
     try reader.end()
   }
 }
@@ -105,7 +105,9 @@ extension AddressPool: WireCodable {
   }
 
   public init(from reader: inout WireReader) throws(WireError) {
-    guard try reader.next() == 1, let subnet = Subnet(try reader.string()), try reader.next() == 2 else {
+    guard try reader.next() == 1, let subnet = IPPrefix(ipv4Network: try reader.string()),
+      try reader.next() == 2
+    else {
       throw .malformed("an address pool without its subnet")
     }
     self.init(subnet: subnet, cursor: try reader.int())

@@ -16,11 +16,13 @@ public struct NetworkSettings: Hashable, Codable, Sendable {
 
   /// Why the settings are invalid; nil if they are valid.
   public var error: String? {
-    guard let subnet = Subnet(range), (12...18).contains(subnet.prefixLength) else {
+    guard let subnet = IPPrefix(ipv4Network: range), (12...18).contains(subnet.prefixLength) else {
       return "the range must be an IPv4 network from /12 to /18, such as 10.200.0.0/16"
     }
-    let usable = ["10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "100.64.0.0/10"].compactMap { Subnet($0) }
-    guard usable.contains(where: { $0.contains(subnet.base) && $0.count >= subnet.count }) else {
+    let usable = ["10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "100.64.0.0/10"].compactMap {
+      IPPrefix(ipv4Network: $0)
+    }
+    guard usable.contains(where: { $0.contains(subnet.address) && $0.count >= subnet.count }) else {
       return "the range must lie within one of " + usable.map(\.description).joined(separator: ", ")
     }
     guard (1...65_535).contains(port) else { return "the port must be from 1 to 65535" }
@@ -45,7 +47,7 @@ public struct ClusterNetwork: Hashable, Sendable {
   public static let maximumNodes = 63
 
   public let settings: NetworkSettings
-  public let range: Subnet
+  public let range: IPPrefix
   /// Every node has set the network up and reached the others. Tasks get addresses only from then on.
   public internal(set) var isActive = false
   public internal(set) var encryption = Encryption.off
@@ -55,24 +57,25 @@ public struct ClusterNetwork: Hashable, Sendable {
   public internal(set) var nodes = SortedMap<String, AddressPool>()
   public internal(set) var servicePool: AddressPool
   /// Of services, and of the names that databases and purgers provide. Stable for as long as the name exists.
-  public internal(set) var serviceAddresses = SortedMap<ServiceName, IPv4>()
+  public internal(set) var serviceAddresses = SortedMap<ServiceName, IPAddress>()
   /// An attachment outlives its task until the node confirms that the container is gone: a draining container
   /// still needs its database, and no other container may have its address.
   public internal(set) var attachments = SortedMap<TaskID, NetworkAttachment>()
 
   /// Nil if the settings are invalid.
   init?(_ settings: NetworkSettings) {
-    guard settings.error == nil, let range = Subnet(settings.range) else { return nil }
+    guard settings.error == nil, let range = IPPrefix(ipv4Network: settings.range) else { return nil }
     self.settings = settings
     self.range = range
-    servicePool = AddressPool(subnet: Subnet(containing: range.base, prefixLength: range.prefixLength + 6))
+    servicePool = AddressPool(
+      subnet: IPPrefix(containing: range.address, prefixLength: range.prefixLength + 6))
   }
 
   /// The first block that no node has.
-  var freeSubnet: Subnet? {
+  var freeSubnet: IPPrefix? {
     let first = servicePool.subnet
     return (1...Self.maximumNodes).lazy
-      .map { Subnet(containing: range[$0 * first.count], prefixLength: first.prefixLength) }
+      .map { IPPrefix(containing: range[$0 * first.count], prefixLength: first.prefixLength) }
       .first { subnet in !nodes.values.contains { $0.subnet == subnet } }
   }
 }
@@ -106,7 +109,7 @@ public struct WireGuardKey: Hashable, Sendable {
 
 /// A task's place on the cluster network.
 public struct NetworkAttachment: Hashable, Sendable {
-  public var address: IPv4
+  public var address: IPAddress
   public var node: String
   public var service: ServiceName
   /// The stack networks that it is a member of, by full name.

@@ -14,12 +14,12 @@ public enum DataPathStep: Hashable, Comparable, Sendable {
 /// failure is the path's. The probe forgets the results of a step that leaves the list.
 public struct DataPathTargets: Hashable, Sendable {
   /// The node's own.
-  public var subnet: Subnet
+  public var subnet: IPPrefix
   public var mtu: Int
   /// One address that answers is enough. For `name`, the address that the resolver must return.
-  public var addresses: SortedMap<DataPathStep, [IPv4]>
+  public var addresses: SortedMap<DataPathStep, [IPAddress]>
 
-  public init(subnet: Subnet, mtu: Int, addresses: SortedMap<DataPathStep, [IPv4]>) {
+  public init(subnet: IPPrefix, mtu: Int, addresses: SortedMap<DataPathStep, [IPAddress]>) {
     (self.subnet, self.mtu, self.addresses) = (subnet, mtu, addresses)
   }
 }
@@ -69,11 +69,11 @@ extension ClusterNetwork {
 }
 
 // No `AddressPool` hands out the first two addresses of its subnet.
-extension Subnet {
+extension IPPrefix {
   /// In a node's subnet: the address of its probe.
-  public var probeAddress: IPv4 { base }
+  public var probeAddress: IPAddress { address }
   /// In the subnet of service addresses: the one that leads to the asking node's probe.
-  public var probeServiceAddress: IPv4 { gateway }
+  public var probeServiceAddress: IPAddress { gateway }
 }
 
 extension DatabaseObservation {

@@ -5,26 +5,26 @@ public struct NetworkPlan: Hashable, Sendable {
     public var name: String
     /// Outside the cluster network.
     public var address: String
-    public var subnet: Subnet
+    public var subnet: IPPrefix
     public var publicKey: WireGuardKey?
   }
 
   /// The tunnels between the nodes; changes rarely.
   public struct Topology: Hashable, Sendable {
     public var settings: NetworkSettings
-    public var range: Subnet
-    public var serviceRange: Subnet
+    public var range: IPPrefix
+    public var serviceRange: IPPrefix
     public var local: Host
     public var peers: [Host]
     public var encryption = ClusterNetwork.Encryption.off
   }
 
   public struct ServiceAddress: Hashable, Sendable {
-    public var address: IPv4
+    public var address: IPAddress
     /// The node's containers that may use it.
-    public var clients: [IPv4]
+    public var clients: [IPAddress]
     /// The tasks that get its UDP traffic.
-    public var datagramTargets: [IPv4]
+    public var datagramTargets: [IPAddress]
     /// Nil for a database or a purger, whose address takes clients at any time, and for a service with tasks
     /// that have yet to join the network.
     public var portCheck: PortCheck?
@@ -33,7 +33,7 @@ public struct NetworkPlan: Hashable, Sendable {
   /// The tasks that decide whether a TCP port of a service address is open.
   public struct PortCheck: Hashable, Sendable {
     /// Those that the load balancer prefers, the likeliest to listen first. Without any, all ports are closed.
-    public var targets: [IPv4]
+    public var targets: [IPAddress]
     /// None is known to be healthy, so a port is closed unless a task answers.
     public var refusesSilence: Bool
   }
@@ -41,7 +41,7 @@ public struct NetworkPlan: Hashable, Sendable {
   /// A UDP port that every node publishes.
   public struct DatagramPort: Hashable, Sendable {
     public struct Target: Hashable, Sendable {
-      public var address: IPv4
+      public var address: IPAddress
       public var port: Int
     }
 
@@ -51,36 +51,36 @@ public struct NetworkPlan: Hashable, Sendable {
 
   /// The names that some of the node's containers see.
   public struct NameView: Hashable, Sendable {
-    public var clients: [IPv4]
+    public var clients: [IPAddress]
     /// In lower case. A name without addresses exists, and is not looked up outside.
-    public var records: SortedMap<String, [IPv4]>
+    public var records: SortedMap<String, [IPAddress]>
     /// The names of tasks' addresses, for reverse look-ups.
-    public var pointers = SortedMap<IPv4, String>()
+    public var pointers = SortedMap<IPAddress, String>()
   }
 
   public var topology: Topology
   /// The node's attached tasks, draining ones included.
   public var tasks: [TaskID]
   /// For each stack network with a member on this node, the addresses of all its members.
-  public var segments: [[IPv4]]
+  public var segments: [[IPAddress]]
   public var services: [ServiceAddress]
   public var datagramPorts: [DatagramPort]
   public var views: [NameView]
   /// Containers with name servers of their own (`dns:`), which answer all other names.
-  public var clientsWithNameServers: [IPv4]
+  public var clientsWithNameServers: [IPAddress]
 
   public var isEncrypted: Bool { topology.encryption == .on }
 }
 
 /// A container's interface on the cluster network.
 public struct TaskInterface: Hashable, Sendable {
-  public var address: IPv4
-  public var subnet: Subnet
+  public var address: IPAddress
+  public var subnet: IPPrefix
   public var mtu: Int
   /// See `NetworkAttachment.isTransitional`.
   public var isTransitional: Bool
 
-  public init(address: IPv4, subnet: Subnet, mtu: Int, isTransitional: Bool = false) {
+  public init(address: IPAddress, subnet: IPPrefix, mtu: Int, isTransitional: Bool = false) {
     self.address = address
     self.subnet = subnet
     self.mtu = mtu

@@ -10,7 +10,7 @@ struct NetworkPlanner {
   /// Anything with a service address.
   private struct Target {
     var name: ServiceName
-    var address: IPv4
+    var address: IPAddress
     /// Empty: its own stack.
     var networks: [String]
     var aliases: [NetworkAlias]
@@ -37,8 +37,8 @@ struct NetworkPlanner {
     let clients = local.map(\.1)
     let targets = targets
     // Most services have the same networks, and so the same clients.
-    var admitted: [[String]: [IPv4]] = [:]
-    func admittedClients(of target: Target) -> [IPv4] {
+    var admitted: [[String]: [IPAddress]] = [:]
+    func admittedClients(of target: Target) -> [IPAddress] {
       let key = [target.name.stack] + target.networks
       if admitted[key] == nil { admitted[key] = clients.filter(target.admits).map(\.address) }
       return admitted[key] ?? []
@@ -122,8 +122,8 @@ struct NetworkPlanner {
     }
   }
 
-  private func segments(of clients: [NetworkAttachment]) -> [[IPv4]] {
-    var members = SortedMap<String, [IPv4]>()
+  private func segments(of clients: [NetworkAttachment]) -> [[IPAddress]] {
+    var members = SortedMap<String, [IPAddress]>()
     for name in clients.flatMap(\.networks) { members[name] = [] }
     for attachment in network.attachments.values {
       for name in attachment.networks { members.update(name) { $0.append(attachment.address) } }
@@ -186,7 +186,7 @@ struct NetworkPlanner {
   private func records(
     for client: NetworkAttachment, _ targets: [Target],
     _ hostNames: [(name: String, attachment: NetworkAttachment)]
-  ) -> SortedMap<String, [IPv4]> {
+  ) -> SortedMap<String, [IPAddress]> {
     var table = NameTable()
     for target in targets where target.admits(client) {
       let isOwn = target.name.stack == client.service.stack
@@ -218,8 +218,8 @@ struct NetworkPlanner {
   /// `CONTAINER.NETWORK`, as in Docker. A task's container name precedes its `hostname`.
   private func pointers(
     for client: NetworkAttachment, _ hostNames: [(name: String, attachment: NetworkAttachment)]
-  ) -> SortedMap<IPv4, String> {
-    var pointers: [IPv4: String] = [:]
+  ) -> SortedMap<IPAddress, String> {
+    var pointers: [IPAddress: String] = [:]
     for (name, task) in hostNames where pointers[task.address] == nil {
       guard let shared = task.networks.first(where: client.networks.contains) else { continue }
       pointers[task.address] = canonicalHostName("\(name).\(shared)")
@@ -233,11 +233,11 @@ private struct NameTable {
   /// Earlier cases win. Entries of equal precedence share the name.
   enum Precedence: Comparable { case ownService, ownHost, service, host }
 
-  private var entries: [String: (precedence: Precedence, addresses: [IPv4])] = [:]
+  private var entries: [String: (precedence: Precedence, addresses: [IPAddress])] = [:]
 
-  var records: SortedMap<String, [IPv4]> { SortedMap(sorting: entries.mapValues { $0.addresses }) }
+  var records: SortedMap<String, [IPAddress]> { SortedMap(sorting: entries.mapValues { $0.addresses }) }
 
-  mutating func add(_ name: String, _ addresses: [IPv4], as precedence: Precedence) {
+  mutating func add(_ name: String, _ addresses: [IPAddress], as precedence: Precedence) {
     guard let name = canonicalHostName(name) else { return }
     if let known = entries[name], known.precedence <= precedence {
       guard known.precedence == precedence else { return }

@@ -77,11 +77,11 @@ public struct ServiceRouting: Hashable, Sendable {
 
   /// The service address of the node's data path probe.
   public struct ProbeRoute: Hashable, Sendable {
-    public var address: IPv4
+    public var address: IPAddress
     /// The probe's own address on the bridge.
-    public var server: IPv4
+    public var server: IPAddress
 
-    public init(address: IPv4, server: IPv4) {
+    public init(address: IPAddress, server: IPAddress) {
       self.address = address
       self.server = server
     }

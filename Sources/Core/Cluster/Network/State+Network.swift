@@ -58,7 +58,7 @@ extension State {
   }
 
   private func conflict(with new: ClusterNetwork) -> String? {
-    for node in nodes.values where IPv4(node.description.address).map(new.range.contains) == true {
+    for node in nodes.values where IPAddress(ipv4: node.description.address).map(new.range.contains) == true {
       return "the range \(new.range) overlaps the address of node \(node.name), \(node.description.address); "
         + "choose another with `tercet network enable --range`"
     }

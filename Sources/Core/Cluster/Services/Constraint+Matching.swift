@@ -1,7 +1,9 @@
 extension Constraint {
   /// Whether a node's attribute equals the value. As in Swarm, case does not matter, and `node.ip` may name a subnet.
   func matches(_ actual: String) -> Bool {
-    if attribute == .address, let subnet = Subnet(value) { return IPv4(actual).map(subnet.contains) ?? false }
+    if attribute == .address, let subnet = IPPrefix(ipv4Network: value) {
+      return IPAddress(ipv4: actual).map(subnet.contains) ?? false
+    }
     return actual.utf8.elementsEqual(value.utf8) { Self.lowercased($0) == Self.lowercased($1) }
   }
 

@@ -106,10 +106,11 @@ extension Controllers {
 }
 
 extension Backups {
-  /// After a failure the delay doubles from a minute to about an hour.
+  private static let retries = RetryPolicy<Duration>(first: .seconds(60), limit: .seconds(64 * 60))
+
   func mayRetry(at milliseconds: Int64) -> Bool {
     guard failures > 0, let ended = lastBackup?.endedMilliseconds else { return true }
-    return abs(milliseconds - ended) >= 60_000 << min(failures - 1, 6)
+    return abs(milliseconds - ended) >= Self.retries.delay(afterFailures: failures).milliseconds
   }
 }
 

@@ -23,7 +23,7 @@ struct OutsideMoves: Hashable, Sendable {
 
   /// The configured delay, doubled for each recent move.
   func delay(_ first: Duration, at now: Instant) -> Duration {
-    max(first, min(first * (1 << min(recent(at: now), 10)), Self.longestDelay))
+    RetryPolicy(first: first, limit: max(first, Self.longestDelay)).delay(afterFailures: recent(at: now) + 1)
   }
 
   private func recent(at now: Instant) -> Int { now - last < Self.forgottenAfter ? count : 0 }

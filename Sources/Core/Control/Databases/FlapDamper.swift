@@ -36,8 +36,8 @@ struct FlapDamper: Hashable, Sendable {
   /// When the node may rejoin, and how often it has dropped out; nil if it may rejoin now.
   func hold(of node: String, limit: Duration, at now: Instant) -> (until: Instant, dropOuts: Int)? {
     guard let known = dropOuts[node], known.count > Self.toleratedDropOuts else { return nil }
-    let doublings = min(known.count - Self.toleratedDropOuts - 1, 10)
-    let until = known.last + min(Duration(nanoseconds: Self.firstHold.nanoseconds << doublings), limit)
+    let policy = RetryPolicy(first: Self.firstHold, limit: limit)
+    let until = known.last + policy.delay(afterFailures: known.count - Self.toleratedDropOuts)
     return until > now ? (until, known.count) : nil
   }
 }

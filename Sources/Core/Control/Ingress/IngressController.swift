@@ -48,7 +48,7 @@ extension Controllers {
     if fitness < .degraded, ingress.handover != nil { return nil }
     func assign(_ node: String, _ reason: String) -> IngressChange {
       let reported = input.reports[holder]?.ingress(of: stack)?.nextHops ?? []
-      let nextHops = reported.prefix(Ingress.maximumAddresses).map { InterfaceAddress($0)?.host ?? "" }
+      let nextHops = reported.prefix(Ingress.maximumAddresses).map { IPPrefix($0)?.host ?? "" }
       return .assign(
         node, after: ingress.generation, reason: reason,
         handover: isPlanned ? IngressState.Handover(node: holder, nextHops: nextHops) : nil)

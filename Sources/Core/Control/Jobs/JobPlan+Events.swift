@@ -22,7 +22,8 @@ extension JobPlan {
   func retryDelay(after task: JobTask, of run: JobRun) -> Duration {
     let delay = service.specification.restart.delay
     guard run.trigger.isEvent, delay < Self.longestRetryDelay else { return delay }
-    return min(max(delay, .seconds(1)) * (1 << min(task.attempt, 6)), Self.longestRetryDelay)
+    let policy = RetryPolicy(first: max(delay, .seconds(1)), limit: Self.longestRetryDelay)
+    return policy.delay(afterFailures: task.attempt + 1)
   }
 
   /// The holder of the ingress is known to reach the outside, so its run goes there first.

@@ -95,7 +95,7 @@ struct Joining: Hashable, Sendable {
     /// An operator asked for the copy, and can cancel it.
     var isRequested: Bool
 
-    var delay: Duration { min(.seconds(1 << min(count - 1, 9)), .seconds(300)) }
+    var delay: Duration { RetryPolicy(first: .seconds(1), limit: .seconds(300)).delay(afterFailures: count) }
   }
 
   mutating func restart() {
@@ -118,23 +118,22 @@ struct Joining: Hashable, Sendable {
 /// Tells when a standby has stalled, so that its driver should find the cause. Time alone never leads to a
 /// copy.
 struct StandbyProgress: Hashable, Sendable {
-  private static let firstPatience = Duration.seconds(1)
-  private static let longestPatience = Duration.seconds(8)
+  private static let examinations = RetryPolicy<Duration>(first: .seconds(1), limit: .seconds(8))
 
   /// For how long the server could have followed its primary and did not.
   private var apart = Duration.zero
-  private var patience = Self.firstPatience
+  private var patience = Self.examinations.first
   private var judgedAt = Instant.origin
   private var received = LSN(0)
   private var replayed = LSN(0)
 
   var isStalled: Bool { apart >= patience }
 
-  mutating func restart() { (apart, patience) = (.zero, Self.firstPatience) }
+  mutating func restart() { (apart, patience) = (.zero, Self.examinations.first) }
 
   /// The driver has examined the data and found no fault.
   mutating func didExamine() {
-    if isStalled { patience = min(patience * 2, Self.longestPatience) }
+    if isStalled { patience = Self.examinations.delay(following: patience) }
     apart = .zero
   }
 

@@ -9,7 +9,7 @@ extension NetworkReconciler {
       topology.settings == cluster.settings
     else { return nil }
     let service = topology.serviceRange.probeServiceAddress
-    var addresses = SortedMap<DataPathStep, [IPv4]>()
+    var addresses = SortedMap<DataPathStep, [IPAddress]>()
     addresses[.name] = [service]
     if facts.routing != nil || facts.isBalancerDown { addresses[.service] = [service] }
     for (name, database) in state.databases {
@@ -22,7 +22,8 @@ extension NetworkReconciler {
   }
 
   /// Nil unless the node's HAProxy leads to a primary that takes connections.
-  private func address(of database: Database, _ state: State, others: [Report], _ facts: LocalFacts) -> IPv4?
+  private func address(of database: Database, _ state: State, others: [Report], _ facts: LocalFacts)
+    -> IPAddress?
   {
     guard let service = database.specification.service, let primary = database.primary,
       let address = state.network?.serviceAddresses[
@@ -38,7 +39,9 @@ extension NetworkReconciler {
   /// Real tasks are preferred to the peer's probe, because Docker has firewall rules for each container's address.
   ///
   /// - Returns: nil for a peer that runs no probe, such as one of an older release, whose filter drops ours.
-  private func taskAddresses(in report: Report, _ topology: NetworkPlan.Topology, _ state: State) -> [IPv4]? {
+  private func taskAddresses(in report: Report, _ topology: NetworkPlan.Topology, _ state: State)
+    -> [IPAddress]?
+  {
     guard let peer = topology.peers.first(where: { $0.name == report.description.name }),
       state.nodes[peer.name, \.health] == .ready, let theirs = report.network,
       theirs.settings == topology.settings, theirs.isEncrypted == (topology.encryption == .on),

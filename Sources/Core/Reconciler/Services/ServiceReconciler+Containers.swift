@@ -112,7 +112,7 @@ extension ServiceReconciler {
   func isDetached(_ container: ContainerObservation, _ state: State) -> Bool {
     guard let cluster = state.network, cluster.isActive, !cluster.attachments.has(container.task),
       !state.tasks.has(container.task), !container.hasExited,
-      let address = container.address.flatMap(IPv4.init)
+      let address = container.address.flatMap(IPAddress.init(ipv4:))
     else { return false }
     return cluster.range.contains(address)
   }

@@ -47,47 +47,19 @@ extension DatabaseSpecification {
 }
 
 /// Whether a text is a network of IPv4 or IPv6 addresses with the length of its prefix, such as `10.0.0.0/8`.
+///
+/// Stored stacks may have leading zeros and `-0`, which `IPPrefix` refuses. They are rewritten first, so that a
+/// log replays as it was applied.
 public func isNetwork(_ text: String) -> Bool {
+  func decimal(_ number: Substring) -> String {
+    number.utf8.count <= 3 && number.allSatisfy(\.isNumber) ? Int(number).map { String($0) } ?? "" : ""
+  }
+  func group(_ group: Substring) -> String { ["-0", "-00", "-000"].contains(group) ? "0" : String(group) }
   let parts = text.split(separator: "/", omittingEmptySubsequences: false)
-  guard parts.count == 2, (1...3).contains(parts[1].utf8.count), parts[1].utf8.allSatisfy(isDigit),
-    let bits = Int(parts[1])
-  else { return false }
-  return isIPv4(parts[0]) ? bits <= 32 : isIPv6(parts[0]) && bits <= 128
-}
-
-private func isDigit(_ byte: UInt8) -> Bool { UInt8(ascii: "0")...UInt8(ascii: "9") ~= byte }
-
-private func isIPv4(_ text: Substring) -> Bool {
-  let numbers = text.split(separator: ".", omittingEmptySubsequences: false)
-  return numbers.count == 4
-    && numbers.allSatisfy {
-      (1...3).contains($0.utf8.count) && $0.utf8.allSatisfy(isDigit) && UInt8($0) != nil
-    }
-}
-
-/// Does not accept an embedded IPv4 address.
-private func isIPv6(_ text: Substring) -> Bool {
-  func groups(_ half: Substring) -> Int? {
-    guard !half.isEmpty else { return 0 }
-    let groups = half.split(separator: ":", omittingEmptySubsequences: false)
-    let areSound = groups.allSatisfy {
-      (1...4).contains($0.utf8.count) && $0.first != "+" && UInt16($0, radix: 16) != nil
-    }
-    return areSound ? groups.count : nil
-  }
-  guard let gap = text.firstDoubleColon else { return groups(text) == 8 }
-  guard let left = groups(text[..<gap.lowerBound]), let right = groups(text[gap.upperBound...]) else {
-    return false
-  }
-  return left + right < 8
-}
-
-extension Substring {
-  fileprivate var firstDoubleColon: Range<Index>? {
-    for place in indices where self[place] == ":" {
-      let next = index(after: place)
-      if next < endIndex, self[next] == ":" { return place..<index(after: next) }
-    }
-    return nil
-  }
+  guard parts.count == 2 else { return false }
+  let isIPv6 = parts[0].contains(":")
+  let separator: Character = isIPv6 ? ":" : "."
+  let numbers = parts[0].split(separator: separator, omittingEmptySubsequences: false)
+  let host = numbers.map { isIPv6 ? group($0) : decimal($0) }.joined(separator: String(separator))
+  return IPPrefix(host + "/" + decimal(parts[1])) != nil
 }

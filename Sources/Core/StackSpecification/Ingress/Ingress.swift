@@ -4,7 +4,7 @@ public import WireFormat
 public struct Ingress: Hashable, Codable, Sendable {
   public static let maximumAddresses = 16
 
-  /// As `InterfaceAddress` writes them. Empty if only a job follows the holder.
+  /// As `IPPrefix` writes them. Empty if only a job follows the holder.
   public var addresses: [String]
   /// Nil for the interface through which each node reaches the address's network.
   public var interface: String?
@@ -14,20 +14,20 @@ public struct Ingress: Hashable, Codable, Sendable {
     self.interface = interface
   }
 
-  public var interfaceAddresses: [InterfaceAddress] { addresses.compactMap { InterfaceAddress($0) } }
+  public var interfaceAddresses: [IPPrefix] { addresses.compactMap { IPPrefix($0) } }
 
   /// Describes the first invalid value; nil if there is none.
   public var error: String? {
     guard addresses.count <= Self.maximumAddresses else {
       return "it has more than \(Self.maximumAddresses) addresses"
     }
-    var seen: [[UInt8]] = []
+    var seen: [IPAddress] = []
     for text in addresses {
-      guard let address = InterfaceAddress(text) else { return "`\(text.prefix(60))` is not an IP address" }
+      guard let address = IPPrefix(text) else { return "`\(text.prefix(60))` is not an IP address" }
       guard address.isRoutableHost else { return "\(address) is not an address that visitors can reach" }
       guard address.prefixLength >= 8 else { return "the prefix of \(address) is shorter than 8 bits" }
-      guard !seen.contains(address.bytes) else { return "\(address.host) appears twice" }
-      seen.append(address.bytes)
+      guard !seen.contains(address.address) else { return "\(address.host) appears twice" }
+      seen.append(address.address)
     }
     guard let interface else { return nil }
     guard Self.isValid(interface: interface) else {

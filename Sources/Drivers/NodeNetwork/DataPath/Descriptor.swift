@@ -14,12 +14,12 @@ final class Descriptor {
   deinit { close(number) }
 
   /// Calls `connect` or `bind`. Returns 0 or `errno`.
-  func call(_ function: (Int32, UnsafePointer<sockaddr>, socklen_t) -> Int32, _ host: IPv4, port: Int)
+  func call(_ function: (Int32, UnsafePointer<sockaddr>, socklen_t) -> Int32, _ host: IPAddress, port: Int)
     -> Int32
   {
     var address = sockaddr_in()
     address.sin_family = sa_family_t(AF_INET)
-    (address.sin_addr.s_addr, address.sin_port) = (host.rawValue.bigEndian, UInt16(port).bigEndian)
+    (address.sin_addr.s_addr, address.sin_port) = (host.ipv4Bits.bigEndian, UInt16(port).bigEndian)
     return withUnsafePointer(to: address) {
       $0.withMemoryRebound(to: sockaddr.self, capacity: 1) {
         function(number, $0, socklen_t(MemoryLayout<sockaddr_in>.size)) == 0 ? 0 : errno

@@ -4,7 +4,7 @@ import Glibc
 /// One try of a step, on a non-blocking socket. The kernel keeps its answer until `advance` is called, however late.
 struct ProbeAttempt {
   private let step: DataPathStep
-  private let address: IPv4
+  private let address: IPAddress
   private let socket: Descriptor
   private var hasSent = false
   /// Nil while nothing has come back.
@@ -12,7 +12,7 @@ struct ProbeAttempt {
   /// In rounds.
   var age = 0
 
-  init(_ step: DataPathStep, to address: IPv4, gateway: IPv4, in namespace: ProbeNamespace)
+  init(_ step: DataPathStep, to address: IPAddress, gateway: IPAddress, in namespace: ProbeNamespace)
     throws(NetworkError)
   {
     (self.step, self.address) = (step, address)
@@ -68,7 +68,7 @@ struct ProbeAttempt {
 
   private func outcome(ofAnswer answer: ArraySlice<UInt8>) -> StepHistory.Outcome {
     switch step {
-    case .name: answer.suffix(4).elementsEqual(address.octets) ? .passed : .failed(.wrongAnswer)
+    case .name: answer.suffix(4).elementsEqual(address.bytes) ? .passed : .failed(.wrongAnswer)
     // A request that arrives gets no answer, so this one is HAProxy's error page.
     case .service: .failed(answer.isEmpty ? .closed : .wrongAnswer)
     case .database, .peer: answer.isEmpty ? .failed(.closed) : .passed

@@ -11,7 +11,7 @@ struct ProbeNamespace {
   /// Docker makes the bridge for the node's first task.
   static var hasBridge: Bool { if_nametoindex(bridge) != 0 }
 
-  private let subnet: Subnet
+  private let subnet: IPPrefix
   private let mtu: Int
   private let bridgeIndex = if_nametoindex(bridge)
   private let host: Descriptor
@@ -19,13 +19,13 @@ struct ProbeNamespace {
   /// Stands for a task: HAProxy forwards the probe's requests to it.
   private let listener: Descriptor
 
-  init(subnet: Subnet, mtu: Int) async throws(NetworkError) {
+  init(subnet: IPPrefix, mtu: Int) async throws(NetworkError) {
     (self.subnet, self.mtu) = (subnet, mtu)
     host = try Descriptor(tercet_open_network_namespace(), from: "opening the network namespace")
     namespace = try Descriptor(
       tercet_new_network_namespace(host.number), from: "creating a network namespace")
     listener = try Descriptor(tercet_socket_in(namespace.number, host.number, 1), from: "socket")
-    guard listener.call(bind, IPv4(rawValue: 0), port: ClusterNetwork.probeServicePort) == 0,
+    guard listener.call(bind, IPAddress(ipv4Bits: 0), port: ClusterNetwork.probeServicePort) == 0,
       listen(listener.number, 16) == 0
     else { throw .lastError(of: "listen") }
 
@@ -47,7 +47,7 @@ struct ProbeNamespace {
   }
 
   /// Idempotent.
-  static func attach(in subnet: Subnet) async throws(NetworkError) {
+  static func attach(in subnet: IPPrefix) async throws(NetworkError) {
     try await Tool.ip.run(["link", "set", device, "master", bridge, "up"])
     // Before Linux 5.14 a subnet's first address is a broadcast address.
     _ = await Tool.ip.succeeds([

@@ -16,7 +16,8 @@ struct StepProbe {
   init(_ step: DataPathStep) { self.step = step }
 
   /// Records what has become of the earlier attempts, and starts the next.
-  mutating func round(to addresses: [IPv4], gateway: IPv4, in namespace: ProbeNamespace) throws(NetworkError)
+  mutating func round(to addresses: [IPAddress], gateway: IPAddress, in namespace: ProbeNamespace)
+    throws(NetworkError)
   {
     if let outcome = collect(in: namespace) {
       history.record(outcome)

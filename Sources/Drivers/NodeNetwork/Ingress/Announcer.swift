@@ -6,7 +6,7 @@ struct Announcer {
   /// Kept open, because closing a packet socket takes the kernel several milliseconds.
   private var packetSocket: Descriptor?
 
-  mutating func announce(_ address: InterfaceAddress, on interface: HostInterfaces.Interface)
+  mutating func announce(_ address: IPAddress, on interface: HostInterfaces.Interface)
     throws(NetworkError)
   {
     guard let hardware = interface.hardwareAddress else { return }
@@ -24,7 +24,7 @@ struct Announcer {
 
   /// RFC 4861, 7.2.6: an unsolicited neighbour advertisement with the override flag. The kernel adds the
   /// checksum.
-  private func advertise(_ address: InterfaceAddress, from hardware: [UInt8], on index: UInt32)
+  private func advertise(_ address: IPAddress, from hardware: [UInt8], on index: UInt32)
     throws(NetworkError)
   {
     let socket = try Descriptor.socket(AF_INET6, isRaw: true, protocol: Int32(IPPROTO_ICMPV6))
@@ -32,7 +32,7 @@ struct Announcer {
     setsockopt(socket.number, Int32(IPPROTO_IPV6), IPV6_MULTICAST_HOPS, &hops, 4)
     var packet: [UInt8] = [136, 0, 0, 0, 0x20, 0, 0, 0]
     for part in [address.bytes, [2, 1], hardware] { packet += part }
-    let allNodes = InterfaceAddress(bytes: [0xFF, 2, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1])
+    let allNodes = IPAddress(bytes: [0xFF, 2, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1])
     guard RawSocketAddress(address).bind(socket),
       RawSocketAddress(allNodes, interface: index).send(packet, through: socket)
     else { throw .lastError(of: "sending a neighbour advertisement") }

@@ -10,7 +10,7 @@ struct HandoverRules: Equatable, Sendable {
   private var ipv6: [String] = []
   private var quiet: [String] = []
 
-  mutating func relay(_ address: InterfaceAddress, on device: String, to nextHop: InterfaceAddress) {
+  mutating func relay(_ address: IPPrefix, on device: String, to nextHop: IPPrefix) {
     guard address.isIPv6 == nextHop.isIPv6 else { return }
     let rule =
       "daddr \(address.host) iifname \"\(device)\" tcp flags & syn == 0 ct state new,invalid "
@@ -19,7 +19,7 @@ struct HandoverRules: Equatable, Sendable {
   }
 
   /// IPv6 needs no rule: a link does not see an address of the loopback interface.
-  mutating func silence(_ address: InterfaceAddress) {
+  mutating func silence(_ address: IPPrefix) {
     if !address.isIPv6 { quiet.append(address.host) }
   }
 

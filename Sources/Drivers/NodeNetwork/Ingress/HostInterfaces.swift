@@ -8,13 +8,13 @@ struct HostInterfaces: Sendable {
     var isRunning = false
     /// Nil on a link without address resolution.
     var hardwareAddress: [UInt8]?
-    var addresses: [InterfaceAddress] = []
+    var addresses: [IPPrefix] = []
 
-    func has(_ address: InterfaceAddress) -> Bool { addresses.contains { $0.bytes == address.bytes } }
+    func has(_ address: IPPrefix) -> Bool { addresses.contains { $0.address == address.address } }
 
     /// Whether it has an address of its own in the network of `address`.
-    func isInNetwork(with address: InterfaceAddress) -> Bool {
-      addresses.contains { $0.bytes != address.bytes && address.isInNetwork(of: $0) }
+    func isInNetwork(with address: IPPrefix) -> Bool {
+      addresses.contains { $0.address != address.address && $0.contains(address.address) }
     }
   }
 
@@ -50,17 +50,17 @@ struct HostInterfaces: Sendable {
       if link[0] == 6, !hasNoResolution { interfaces[place].hardwareAddress = Array(link[1...]) }
     } else if let bytes = RawSocketAddress.host(of: address), let mask = entry.ifa_netmask {
       let length = RawSocketAddress.host(of: mask)?.reduce(0) { $0 + $1.nonzeroBitCount }
-      interfaces[place].addresses.append(InterfaceAddress(bytes: bytes, prefixLength: length))
+      interfaces[place].addresses.append(IPPrefix(IPAddress(bytes: bytes), prefixLength: length))
     }
   }
 
   /// The interface in the address's network, else that of the default route, else that of the node's own
   /// address.
-  func interface(for address: InterfaceAddress, node: InterfaceAddress?) -> Interface? {
+  func interface(for address: IPPrefix, node: IPAddress?) -> Interface? {
     let links = interfaces.filter { $0.name != Self.loopback }
     if let link = links.first(where: { $0.isInNetwork(with: address) }) { return link }
     if let name = Self.defaultRoute(isIPv6: address.isIPv6), let link = self[name] { return link }
-    return node.flatMap { own in links.first { $0.has(own) } }
+    return node.flatMap { own in links.first { $0.has(IPPrefix(own)) } }
   }
 
   /// The interface of the default route with the lowest metric.

@@ -75,7 +75,7 @@ public actor IngressDriver {
     var plan = plan
     // A worker may report any text.
     for place in plan.peers.indices {
-      plan.peers[place].address = InterfaceAddress(plan.peers[place].address)?.host ?? "unknown"
+      plan.peers[place].address = IPPrefix(plan.peers[place].address)?.host ?? "unknown"
     }
     let (old, host) = (record, try HostInterfaces.read())
     let layout = IngressLayout(plan, on: host, after: old, hasLease: hasLease)
@@ -167,7 +167,7 @@ public actor IngressDriver {
 
   private func announce(_ bindings: [Binding], on host: HostInterfaces) throws(NetworkError) {
     for binding in bindings where binding.device != HostInterfaces.loopback {
-      if let link = host[binding.device] { try announcer.announce(binding.address, on: link) }
+      if let link = host[binding.device] { try announcer.announce(binding.address.address, on: link) }
     }
   }
 

@@ -17,7 +17,7 @@ public struct IngressGuard {
   private var record = IngressRecord()
   private var fence = IngressFence(at: Self.now)
   private var socket: Descriptor?
-  private var socketAddress: InterfaceAddress?
+  private var socketAddress: IPAddress?
   private var lastStatus: String?
 
   private static var now: Instant { Instant(nanoseconds: GuardProcess.nanosecondsSinceBoot) }
@@ -62,7 +62,7 @@ public struct IngressGuard {
     guard let own = record.address(of: record.node), socket == nil || own != socketAddress else { return }
     (socket, socketAddress) = (nil, own)
     guard let new = try? Descriptor.socket(own.isIPv6 ? AF_INET6 : AF_INET) else { return }
-    let wildcard = InterfaceAddress(bytes: [UInt8](repeating: 0, count: own.bytes.count))
+    let wildcard = IPAddress(bytes: [UInt8](repeating: 0, count: own.bytes.count))
     if [own, wildcard].contains(where: { RawSocketAddress($0, port: IngressPlan.guardPort).bind(new) }) {
       socket = new
     }

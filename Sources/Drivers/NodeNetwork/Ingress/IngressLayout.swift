@@ -18,14 +18,14 @@ struct IngressLayout {
     for entry in plan.entries where entry.role != .standby {
       let mayTake = entry.mayTake && hasLease && obstacle(to: entry) == nil
       for (place, address) in entry.specification.interfaceAddresses.enumerated() {
-        let nextHop = entry.nextHops.dropFirst(place).first.flatMap { InterfaceAddress($0) }
+        let nextHop = entry.nextHops.dropFirst(place).first.flatMap { IPPrefix($0) }
         add(address, of: entry, mayTake: mayTake, nextHop: nextHop)
       }
     }
   }
 
   private mutating func add(
-    _ address: InterfaceAddress, of entry: IngressPlan.Entry, mayTake: Bool, nextHop: InterfaceAddress?
+    _ address: IPPrefix, of entry: IngressPlan.Entry, mayTake: Bool, nextHop: IPPrefix?
   ) {
     let present = bindings(of: address)
     guard mayTake || !present.isEmpty else { return }
@@ -38,18 +38,18 @@ struct IngressLayout {
       rules.silence(address)
     }
     record.addresses.append(Binding(stack: entry.stack, address: address, device: device))
-    guard let link, address.prefixLength < address.bytes.count * 8, !link.isInNetwork(with: address) else {
+    guard let link, address.prefixLength < address.address.bitWidth, !link.isInNetwork(with: address) else {
       return
     }
     record.routes.append(Binding(stack: entry.stack, address: address.network, device: link.name))
   }
 
   /// Where the host has the address because of Tercet.
-  private func bindings(of address: InterfaceAddress) -> [Binding] {
-    old.addresses.filter { $0.address.bytes == address.bytes && $0.exists(on: host) }
+  private func bindings(of address: IPPrefix) -> [Binding] {
+    old.addresses.filter { $0.address.address == address.address && $0.exists(on: host) }
   }
 
-  private func interface(for address: InterfaceAddress, of entry: IngressPlan.Entry) -> HostInterfaces
+  private func interface(for address: IPPrefix, of entry: IngressPlan.Entry) -> HostInterfaces
     .Interface?
   {
     if let name = entry.specification.interface { return host[name] }
@@ -97,7 +97,7 @@ struct IngressLayout {
         $0.isIPv6 == address.isIPv6 && bindings(of: $0).isEmpty
       }
       // Linux answers ARP for any of its addresses on every link.
-      return (own ?? record.address(of: record.node))?.host ?? ""
+      return (own?.address ?? record.address(of: record.node))?.description ?? ""
     }
     return report
   }

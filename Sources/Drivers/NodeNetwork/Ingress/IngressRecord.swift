@@ -9,12 +9,12 @@ struct IngressRecord: Equatable, Sendable {
   /// An address or a route that Tercet has added, or is about to add.
   struct Binding: Equatable, Sendable {
     let stack: String
-    let address: InterfaceAddress
+    let address: IPPrefix
     let device: String
 
     /// An address is added alone, without its network. So it is neither a subnet's primary address, which the
     /// others would vanish with, nor a route's source.
-    var target: String { "\(InterfaceAddress(bytes: address.bytes)) dev \(device)" }
+    var target: String { "\(IPPrefix(address.address)) dev \(device)" }
 
     func exists(on host: HostInterfaces) -> Bool { host[device]?.has(address) == true }
   }
@@ -37,7 +37,7 @@ struct IngressRecord: Equatable, Sendable {
       case "peer" where words.count >= 4:
         peers.append(IngressPlan.Peer(name: words[1], address: words[2], isManager: words[3] == "manager"))
       case "address", "route":
-        guard words.count >= 4, let address = InterfaceAddress(words[2]) else { continue }
+        guard words.count >= 4, let address = IPPrefix(words[2]) else { continue }
         let binding = Binding(stack: words[1], address: address, device: words[3])
         if words[0] == "route" { routes.append(binding) } else { addresses.append(binding) }
       case "table": tables.append(words[1])
@@ -62,8 +62,8 @@ struct IngressRecord: Equatable, Sendable {
     }
   }
 
-  func address(of name: String) -> InterfaceAddress? {
-    peers.first { $0.name == name }.flatMap { InterfaceAddress($0.address) }
+  func address(of name: String) -> IPAddress? {
+    peers.first { $0.name == name }.flatMap { IPPrefix($0.address)?.address }
   }
 }
 

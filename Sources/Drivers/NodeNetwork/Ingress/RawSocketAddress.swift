@@ -8,7 +8,7 @@ struct RawSocketAddress {
   private let bytes: [UInt8]
 
   /// - Parameter interface: the index of the link, for an IPv6 address that needs one.
-  init(_ address: InterfaceAddress, port: Int = 0, interface: UInt32 = 0) {
+  init(_ address: IPAddress, port: Int = 0, interface: UInt32 = 0) {
     var bytes = Self.native(UInt16(address.isIPv6 ? AF_INET6 : AF_INET))
     bytes += Self.native(UInt16(port).bigEndian)
     if address.isIPv6 { bytes += [0, 0, 0, 0] }

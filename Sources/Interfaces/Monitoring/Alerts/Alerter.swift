@@ -82,10 +82,10 @@ actor Alerter {
   /// Sends one receiver its notices in order, until the task is cancelled.
   func deliver(to receiver: AlertReceiver, _ counters: Instruments.Destination, by sender: HTTPSender) async {
     let warning = RareNotice(logger)
-    var backoff = Backoff()
+    var failures = 0
     while !_Concurrency.Task.isCancelled {
       guard let notice = next(for: receiver) else {
-        backoff.reset()
+        failures = 0
         await pause(.milliseconds(250))
         continue
       }
@@ -105,10 +105,11 @@ actor Alerter {
         logger.error("an alert was dropped: \(reason); check monitoring.\(receiver.name)")
       case .postponed(let reason):
         warning.tell("cannot send an alert to monitoring.\(receiver.name), retrying: \(reason)")
-        await backoff.wait(atLeast: delivery.delay)
+        failures += 1
+        await pause(delivery.delay ?? retryDelay(afterFailures: failures))
         continue
       }
-      backoff.reset()
+      failures = 0
       ledger.markSent(notice)
       if let delay = delivery.delay { await pause(delay) }
     }

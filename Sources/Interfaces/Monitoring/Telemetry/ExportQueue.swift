@@ -74,7 +74,7 @@ final class ExportQueue: Sendable {
     while !Task.isCancelled {
       if waiting.withLock({ $0.full.isEmpty }) { await pause(.seconds(1)) }
       guard !Task.isCancelled, let batch = take() else { continue }
-      var backoff = Backoff()
+      var failures = 0
       while !Task.isCancelled {
         let delivery = await send(batch, to: collector, by: sender)
         switch delivery.outcome {
@@ -88,7 +88,8 @@ final class ExportQueue: Sendable {
           notice.tell("the collector rejects \(signal): \(reason); check monitoring.otlp")
         case .postponed(let reason):
           if !Task.isCancelled { notice.tell("cannot send \(signal) to the collector, retrying: \(reason)") }
-          await backoff.wait(atLeast: delivery.delay)
+          failures += 1
+          await pause(delivery.delay ?? retryDelay(afterFailures: failures))
           continue
         }
         break

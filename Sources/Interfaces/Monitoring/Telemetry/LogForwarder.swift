@@ -30,7 +30,7 @@ actor LogForwarder {
     // The container keeps its secrets when the cluster has replaced or removed them.
     let atStart = telemetry.redactor
     var since = startNanoseconds
-    var backoff = Backoff()
+    var failures = 0
     repeat {
       do {
         for try await line in engine.logs(
@@ -48,7 +48,8 @@ actor LogForwarder {
         // The engine is unreachable, or the container's log driver cannot be read. `tercet logs` reports
         // both.
       }
-      await backoff.wait(atLeast: nil)
+      failures += 1
+      await pause(retryDelay(afterFailures: failures))
     } while await running.contains(container) && !_Concurrency.Task.isCancelled
   }
 }

@@ -1,6 +1,5 @@
 import ArgumentParser
 import Cluster
-import Glibc
 
 /// `--manager NAME@ZONE=ADDRESS`.
 struct ManagerArgument: ExpressibleByArgument, Equatable {
@@ -35,9 +34,6 @@ struct ManagerArgument: ExpressibleByArgument, Equatable {
 
   /// Host names are not accepted: DNS may fail with a zone, and the managers could then not reach each other.
   private static func isAddress(_ text: String) -> Bool {
-    [AF_INET, AF_INET6].contains { family in
-      var bytes = [UInt8](repeating: 0, count: 16)
-      return inet_pton(family, text, &bytes) == 1
-    }
+    IPAddress(text) != nil
   }
 }

@@ -11,7 +11,7 @@ extension Stack {
       return self
     }
     let network = try await client.status(isCurrent: true).network
-    if let range = network.flatMap({ Subnet($0.range) }) {
+    if let range = network.flatMap({ IPPrefix(ipv4Network: $0.range) }) {
       for warning in nameServerWarnings(range: range) { StandardError.line("warning: \(warning)") }
     }
     guard onHosts != self else { return self }
@@ -24,9 +24,9 @@ extension Stack {
     return onHosts
   }
 
-  private func nameServerWarnings(range: Subnet) -> [String] {
+  private func nameServerWarnings(range: IPPrefix) -> [String] {
     services.flatMap { service in
-      service.template.nameServers.compactMap { IPv4($0) }.filter(range.contains).map { server in
+      service.template.nameServers.compactMap { IPAddress(ipv4: $0) }.filter(range.contains).map { server in
         "service \(service.name): the `dns` server \(server) is inside the cluster network \(range), so queries "
           + "do not leave the cluster; name another server, or give the cluster network another `--range`"
       }

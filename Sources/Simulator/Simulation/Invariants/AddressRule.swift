@@ -4,10 +4,10 @@ package import Cluster
 package struct AddressRule: Sendable {
   /// A state's addresses, by the name of their holder.
   package struct Allocation: Equatable, Sendable {
-    package var subnets = SortedMap<String, Subnet>()
-    package var services = SortedMap<ServiceName, IPv4>()
+    package var subnets = SortedMap<String, IPPrefix>()
+    package var services = SortedMap<ServiceName, IPAddress>()
     package var tasks = SortedMap<TaskID, NetworkAttachment>()
-    let serviceRange: Subnet
+    let serviceRange: IPPrefix
 
     package init(_ network: ClusterNetwork) {
       for (node, pool) in network.nodes { subnets[node] = pool.subnet }
@@ -42,10 +42,10 @@ extension AddressRule.Allocation {
   }
 
   fileprivate var sharedAddress: String? {
-    let holders: [(String, IPv4, Subnet?)] =
+    let holders: [(String, IPAddress, IPPrefix?)] =
       services.map { ("\($0)", $1, serviceRange) }
       + tasks.map { ("task \($0)", $1.address, subnets[$1.node]) }
-    var seen: [IPv4: String] = [:]
+    var seen: [IPAddress: String] = [:]
     for (holder, address, subnet) in holders {
       guard let subnet, address > subnet.gateway, address < subnet[subnet.count - 1] else {
         return "\(holder) has \(address), which is not a host address of its subnet"

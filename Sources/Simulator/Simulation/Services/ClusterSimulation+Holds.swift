@@ -110,9 +110,9 @@ extension ClusterSimulation {
   }
 
   /// Of the containers on the cluster network.
-  private func webAddresses(on index: Int) -> [IPv4] {
+  private func webAddresses(on index: Int) -> [IPAddress] {
     let range = newestState?.network?.range
     return machines[index].containers.running.filter { $0.isHealthy && $0.name.hasPrefix("example_web.") }
-      .compactMap { $0.address.flatMap { IPv4($0) } }.filter { range?.contains($0) == true }
+      .compactMap { $0.address.flatMap { IPAddress(ipv4: $0) } }.filter { range?.contains($0) == true }
   }
 }

@@ -11,7 +11,7 @@ public struct HoldPlan: Hashable, Sendable {
   /// The names of the held service routes and published ports, sorted.
   public var routes: [String] = []
   /// Clients whose requests pass, because they may be part of a running request; sorted.
-  public var exempt: [IPv4] = []
+  public var exempt: [IPAddress] = []
 
   public init() {}
 
@@ -25,10 +25,10 @@ public struct HoldObservation: Hashable, Sendable {
   public struct Client: Hashable, Sendable {
     /// The name of the database's route.
     public var database: String
-    public var address: IPv4
+    public var address: IPAddress
     public var usesReplica: Bool
 
-    public init(database: String, address: IPv4, usesReplica: Bool = false) {
+    public init(database: String, address: IPAddress, usesReplica: Bool = false) {
       self.database = database
       self.address = address
       self.usesReplica = usesReplica

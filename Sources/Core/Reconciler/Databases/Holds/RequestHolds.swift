@@ -91,7 +91,7 @@ struct RequestHolds: Sendable {
   private mutating func makePlan(_ pass: Pass, _ state: State, _ balancing: Balancing?) {
     var next = HoldPlan()
     var routes: [[String]] = []
-    var exempt: Set<IPv4> = []
+    var exempt: Set<IPAddress> = []
     let attachments = state.network?.attachments.values ?? []
     let local = attachments.filter { $0.node == node }
     report.holds = []
