@@ -261,7 +261,8 @@ struct DatabaseStepTests {
     }
   }
 
-  /// The primary's node is silent while eight steps fail, and is heard again right after the last.
+  /// The primary's node is silent while eight steps fail, and is heard again right after the last. The
+  /// reconciler then gets one pass, and no time: a step that still has any delay is not taken.
   private mutating func failWhileApart() {
     subject.hears = nil
     subject.pass(.seconds(5))
@@ -272,9 +273,9 @@ struct DatabaseStepTests {
       subject.finishActions(.failed("the primary does not answer"))
     }
     #expect(failures == 8)
-    subject.hears = 2
     hearPrimary()
-    subject.pass(.seconds(1))
+    // A report does not cause a pass, but any change of the state does.
+    subject.commit(.register(Subject.described("c")))
   }
 
   @Test("after a long cut a former primary is examined, rewound and started without a delay")
@@ -292,7 +293,7 @@ struct DatabaseStepTests {
     #expect(databaseSteps().map(\.step) == [examination.step])
   }
 
-  @Test("a copy that failed during a cut is retried as soon as the primary's node is heard again")
+  @Test("a copy that failed during a cut is retried in the first pass that hears the primary's node")
   mutating func copiesAfterCut() throws {
     beSecondary()
     try findDivergence()
