@@ -24,8 +24,16 @@ struct GrowthTests {
     #expect(
       Self.problem(.memory, from: 50 << 20, to: 56 << 20)
         == "the manager's memory in b grew from 50.0 MiB to 56.0 MiB")
-    #expect(Self.problem(.managerDirectory, from: 100, to: 4_000) == nil)
-    #expect(Self.problem(.managerDirectory, from: 100, to: 2 << 20) != nil)
+    #expect(Self.problem(.managerDirectory, from: 400, to: 440) == nil)
+    #expect(
+      Self.problem(.managerDirectory, from: 400, to: 441)
+        == "the manager's directory in b grew from 400 bytes to 441 bytes")
+  }
+
+  @Test("a database's directory may change its role, but not keep a second configuration file")
+  func databaseMargin() {
+    #expect(Self.problem(.databaseDirectory, from: 4_700, to: 5_200) == nil)
+    #expect(Self.problem(.databaseDirectory, from: 4_700, to: 4_700 + 1_600) != nil)
   }
 
   @Test("the baseline is the largest value of the first ten minutes, and no later one")
@@ -57,7 +65,8 @@ struct GrowthTests {
       "tercet/raft.sqlite-wal": 1, "tercet/tasks-c/x": 2, "tercet/images.json": 4,
       "postgres/shop/log/x": 1, "postgres/shop/data/pg_wal/x": 2, "postgres/shop/data/base/5/x": 4,
       "postgres/shop/kept-3-2/base/5/x": 8, "postgres/shop/kept-2-1/base/5/x": 16,
-      "postgres/shop/copy/base/5/x": 32, "postgres/shop/data/global/x": 64,
+      "postgres/shop/copy/base/5/x": 32, "postgres/shop/data/pg_replslot/x/state": 64,
+      "postgres/shop/data/pg_subtrans/0000": 128, "postgres/shop/data/backup_manifest": 256,
     ]
     for (path, size) in sizes {
       let file = root.appending(path: path)

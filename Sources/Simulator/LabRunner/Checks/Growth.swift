@@ -9,8 +9,6 @@ struct Growth {
     case oldWorkers = "HAProxy's old workers"
     case managerDirectory = "manager's directory"
     case databaseDirectory = "database's directory"
-
-    var isBytes: Bool { self != .openFiles && self != .oldWorkers }
   }
 
   struct Item: Hashable {
@@ -25,8 +23,8 @@ struct Growth {
   }
 
   static let warmUpSeconds = 600.0
-  /// The minimum tolerance for directory sizes: in a nearly empty directory, one new file exceeds 10%.
-  private static let leastDirectoryMargin = 1 << 20
+  /// A database's measured files have about 5 KiB, and a standby's configuration is 0.4 KiB longer than a primary's.
+  private static let leastDatabaseMargin = 1 << 10
 
   /// The largest values, because a manager that a scenario has just restarted is smaller than usual.
   private var baseline: Footprint = [:]
@@ -49,8 +47,8 @@ struct Growth {
       guard let first = baseline[item], let last = end[item] else {
         return Finding(.noGrowth, "\(name) cannot be read")
       }
-      let isDirectory = [.managerDirectory, .databaseDirectory].contains(item.resource)
-      guard last > first + max(first / 10, isDirectory ? Self.leastDirectoryMargin : 0) else { return nil }
+      let margin = max(first / 10, item.resource == .databaseDirectory ? Self.leastDatabaseMargin : 0)
+      guard last > first + margin else { return nil }
       return Finding(.noGrowth, "\(name) grew from \(text(first, of: item)) to \(text(last, of: item))")
     }
   }
@@ -67,6 +65,10 @@ struct Growth {
   }
 
   private func text(_ value: Int, of item: Item) -> String {
-    item.resource.isBytes ? "\((Double(value) / Double(1 << 20)).tenths) MiB" : "\(value)"
+    switch item.resource {
+    case .memory: "\((Double(value) / Double(1 << 20)).tenths) MiB"
+    case .managerDirectory, .databaseDirectory: "\(value) bytes"
+    case .openFiles, .oldWorkers: "\(value)"
+    }
   }
 }

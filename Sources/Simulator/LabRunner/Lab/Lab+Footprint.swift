@@ -34,12 +34,19 @@ extension Lab {
     bytes(in: directory) { $0[0].hasPrefix("raft.sqlite") || $0[0].hasPrefix("tasks-") }
   }
 
-  /// Without each server's WAL, log and tables, to which the clients add, and without the one `kept-` directory
-  /// that a database may have.
+  /// Postgres sizes these itself, by the clients' work and by the last copy.
+  private static let ownedByPostgres = [
+    "base", "global", "pg_wal", "pg_xact", "pg_subtrans", "pg_multixact", "pg_stat", "pg_stat_tmp",
+    "backup_manifest", "backup_label.old",
+  ]
+
+  /// Without each server's log and `ownedByPostgres`, and without the one `kept-` directory that a database may
+  /// have.
   static func databaseBytes(in directory: String) -> Int? {
     let leftOut = names(in: directory).flatMap { database in
       let kept = names(in: "\(directory)/\(database)").filter { $0.hasPrefix("kept-") }.sorted().suffix(1)
-      return (["log", "data/pg_wal", "data/base"] + kept).map { "\(database)/\($0)".split(separator: "/") }
+      let paths = ["log"] + ownedByPostgres.map { "data/\($0)" } + kept
+      return paths.map { "\(database)/\($0)".split(separator: "/") }
     }
     return bytes(in: directory) { path in leftOut.contains { path.starts(with: $0) } }
   }
