@@ -63,9 +63,26 @@ struct OperatorClientTests {
     try await Self.withThree([FakeManager(), manager], cluster: cluster) { ports async throws in
       try await Self.using(try cluster.client([("a", dead), ("b", ports[1].port)])) { client async throws in
         #expect(try await client.status().answeredBy == "b")
-        let start = ContinuousClock.now
+      }
+    }
+  }
+
+  @Test("the manager that answered last is asked first, also when an earlier one is able again")
+  func staysWithTheLast() async throws {
+    let cluster = try TestCluster()
+    let (first, second) = (FakeManager(), FakeManager(node: "b"))
+    first.registerNodes()
+    second.registerNodes()
+    first.fail(with: .noQuorum)
+    try await Self.withThree([first, second], cluster: cluster) { ports async throws in
+      try await Self.using(try cluster.client(ports)) { client async throws in
+        _ = try await client.submit(.drain(node: "a"))
+        first.fail(with: nil)
         #expect(try await client.status().answeredBy == "b")
-        #expect(ContinuousClock.now - start < .seconds(5), "the one that answered is asked first")
+      }
+      try await Self.using(try cluster.client(ports)) { client async throws in
+        let answeredBy = try await client.status().answeredBy
+        #expect(answeredBy == "a", "a new client begins with the first")
       }
     }
   }
