@@ -361,12 +361,12 @@ let package = Package(
         "OperatorServer", "Raft", "StackFile", "ReleaseFixtures",
         "YAMLReader", subprocess, system, arguments, httpClient, nio, nioHTTP1, nioPosix,
       ]),
-    // Links every module that has JSON types.
+    // Links every module that has JSON types or stored types.
     testTarget(
       "JSONKeyTests",
       [
         "tercet", "tercet-sim", "ManagerRuntime", "OperatorServer", "ZoneEndpoint", "SwarmAPI", "Monitoring",
-        "Cluster", arguments,
+        "Cluster", "WireFormat", arguments,
       ],
       in: "Interfaces", exclude: ["json-keys.txt"]),
     // Runs the program, and is not linked with it.

@@ -1,337 +1,124 @@
 public import WireFormat
 
-extension Proposal: WireCodable {
-  /// The version of the encoding of the log's commands. It rises when an old program could misread a command
-  /// that it does not refuse anyway for an unknown field or kind.
-  static let formatVersion: UInt64 = 1
+extension Proposal: WireRecord {
+  public static let blank = Self(request: nil, origin: "", wallClockMilliseconds: 0, intent: .blank)
 
-  public func encode(into writer: inout WireWriter) {
-    writer.field(1, Self.formatVersion)
-    writer.field(2, request)
-    writer.field(3, origin)
-    writer.field(4, wallClockMilliseconds)
-    writer.field(5, intent)
-    writer.field(6, isShared)
-  }
-
-  public init(from reader: inout WireReader) throws(WireError) {
-    try Self.checkVersion(&reader)
-    var request: RequestID?
-    var origin = ""
-    var wallClockMilliseconds: Int64 = 0
-    var intent: Intent?
-    var isShared = false
-    while let field = try reader.next() {
-      switch field {
-      case 2: request = try reader.record()
-      case 3: origin = try reader.string()
-      case 4: wallClockMilliseconds = try reader.int64()
-      case 5: intent = try reader.record()
-      case 6: isShared = try reader.bool()
-      default: throw reader.unknown(field)
-      }
-    }
-    self.init(
-      request: request, origin: origin, wallClockMilliseconds: wallClockMilliseconds,
-      intent: try intent.required("a proposal's intent"), isShared: isShared)
-  }
-
-  /// The version comes first, so that no other field of a newer format is read.
-  private static func checkVersion(_ reader: inout WireReader) throws(WireError) {
-    guard try reader.next() == 1 else { throw .malformed("a proposal's format version is missing") }
-    let version = try reader.uint()
-    guard version == formatVersion else { throw .unsupportedVersion(version) }
+  public mutating func describe(to coder: inout WireCoder) {
+    // It rises when an old program could misread a command that it does not refuse for an unknown field or kind.
+    coder.version(1, of: "a proposal")
+    coder.field(2, &request)
+    coder.field(3, &origin)
+    coder.field(4, &wallClockMilliseconds)
+    coder.field(5, &intent, required: "a proposal's intent")
+    coder.field(6, &isShared)
   }
 }
 
-extension Intent: WireCodable {
-  public func encode(into writer: inout WireWriter) {
-    switch self {
-    case .deploy(let stack): writer.field(1, stack)
-    case .remove(let stack): writer.present(2, stack)
-    case .scale(let service, let replicas):
-      writer.record(3) {
-        $0.field(1, service)
-        $0.field(2, replicas)
-      }
-    case .promote(let database): writer.present(4, database)
-    case .rollBack(let service): writer.field(40, service)
-    case .restart(let service): writer.field(41, service)
-    case .oneOff(let change): writer.field(120, change)
-    case .label(let change): writer.field(42, change)
-    case .edit(let edit): writer.field(130, edit)
-    case .purge(let purges): writer.field(5, PurgeList(purges))
-    case .drain(let node): writer.present(6, node)
-    case .activate(let node): writer.present(7, node)
-    case .register(let description): writer.field(8, description)
-    case .health(let node, let health):
-      writer.record(9) {
-        $0.field(1, node)
-        $0.field(2, health)
-      }
-    case .assign(let remove, let add):
-      writer.record(10) {
-        $0.packed(1, remove.lazy.map(\.rawValue))
-        $0.repeated(2, add)
-      }
-    case .rollout(let service, let revision, let event):
-      writer.record(11) {
-        $0.field(1, service)
-        $0.field(2, revision)
-        $0.field(3, event)
-      }
-    case .database(let step): writer.field(12, step)
-    case .cachePositions(let positions): writer.record(13) { $0.repeated(1, positions) }
-    case .managers(let change): writer.field(14, change)
-    case .managerStep(let step): writer.field(15, step)
-    case .recovery(let recovery): writer.field(16, recovery)
-    case .raise(let level): writer.present(17, level.rawValue)
-    case .forget(let node): writer.present(18, node)
-    case .done(let tasks): writer.record(19) { $0.packed(1, tasks.lazy.map(\.rawValue)) }
-    case .failed(let tasks): writer.record(20) { $0.packed(1, tasks.lazy.map(\.rawValue)) }
-    case .network(let change): writer.field(22, change)
-    case .ingress(let stack, let change):
-      writer.record(105) { Self.encode(ingress: stack, change, into: &$0) }
-    case .secret(let change): writer.field(30, change)
-    case .certificate(let name, let change):
-      writer.record(110) {
-        $0.field(1, name)
-        $0.field(2, change)
-      }
-    case .access(let change): writer.field(64, change)
-    case .shutdown(let node, let isShuttingDown): writer.present(isShuttingDown ? 65 : 66, node)
-    case .job(let name, let change): writer.record(34) { Self.encode(job: name, change, into: &$0) }
-    case .takeOver(let database, let node):
-      writer.record(21) {
-        $0.field(1, database)
-        $0.field(2, node)
-      }
-    case .databaseChange(let database, let change):
-      writer.record(24) {
-        $0.field(1, database)
-        $0.field(2, change)
-      }
-    case .backup(let database, let change):
-      writer.record(52) {
-        $0.field(1, database)
-        $0.field(2, change)
-      }
-    case .release(let service, let node):
-      writer.record(23) {
-        $0.field(1, service)
-        $0.field(2, node)
-      }
-    }
-  }
+extension Intent: WireRecord {
+  public static let blank = remove(stack: "")
 
-  public init(from reader: inout WireReader) throws(WireError) {
-    switch try reader.kind(of: "an intent") {
-    case 1: self = .deploy(try reader.record())
-    case 2: self = .remove(stack: try reader.string())
-    case 3: self = try Self.scale(reader.nested())
-    case 4: self = .promote(database: try reader.string())
-    case 40: self = .rollBack(try reader.record())
-    case 41: self = .restart(try reader.record())
-    case 120: self = .oneOff(try reader.record())
-    case 42: self = .label(try reader.record())
-    case 130: self = .edit(try reader.record())
-    case 5: self = .purge(try reader.record(PurgeList.self).purges)
-    case 6: self = .drain(node: try reader.string())
-    case 7: self = .activate(node: try reader.string())
-    case 8: self = .register(try reader.record())
-    case 9: self = try Self.health(reader.nested())
-    case 10: self = try Self.assign(reader.nested())
-    case 11: self = try Self.rollout(reader.nested())
-    case 12: self = .database(try reader.record())
-    case 13: self = try Self.cachePositions(reader.nested())
-    case 14: self = .managers(try reader.record())
-    case 15: self = .managerStep(try reader.record())
-    case 16: self = .recovery(try reader.record())
-    case 17: self = .raise(FeatureLevel(rawValue: try reader.uint()))
-    case 18: self = .forget(node: try reader.string())
-    case 19: self = .done(try Self.tasks(reader.nested()))
-    case 20: self = .failed(try Self.tasks(reader.nested()))
-    case 21: self = try Self.takeOver(reader.nested())
-    case 22: self = .network(try reader.record())
-    case 105: self = try Self.ingress(reading: reader.nested())
-    case 30: self = .secret(try reader.record())
-    case 110: self = try Self.certificateChange(reader.nested())
-    case 64: self = .access(try reader.record())
-    case 65: self = .shutdown(node: try reader.string(), isShuttingDown: true)
-    case 66: self = .shutdown(node: try reader.string(), isShuttingDown: false)
-    case 34: self = try Self.job(reading: reader.nested())
-    case 52: self = try Self.backup(reader.nested())
-    case 23: self = try Self.release(reader.nested())
-    case 24: self = try Self.databaseChange(reader.nested())
-    case let other: throw reader.unknownKind(other)
-    }
-    try reader.end()
-  }
-
-  private static func scale(_ reader: consuming WireReader) throws(WireError) -> Intent {
-    var service: ServiceName?
-    var replicas = 0
-    while let field = try reader.next() {
-      switch field {
-      case 1: service = try reader.record()
-      case 2: replicas = try reader.int()
-      default: throw reader.unknown(field)
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.oneOf(&self, "an intent") {
+      $0.add(1, Self.deploy) { if case .deploy(let stack) = $0 { stack } else { nil } }
+      $0.add(2, Self.remove) { if case .remove(let stack) = $0 { stack } else { nil } }
+      $0.add(3, at: 1, 2, Self.scale) {
+        if case .scale(let service, let count) = $0 { (service, count) } else { nil }
       }
-    }
-    return .scale(try service.required("the service to scale"), replicas: replicas)
-  }
-
-  private static func databaseChange(_ reader: consuming WireReader) throws(WireError) -> Intent {
-    var database = ""
-    var change: DatabaseChange?
-    while let field = try reader.next() {
-      switch field {
-      case 1: database = try reader.string()
-      case 2: change = try reader.record()
-      default: throw reader.unknown(field)
+      $0.add(4, Self.promote) { if case .promote(let database) = $0 { database } else { nil } }
+      $0.add(5, { .purge($0.purges) }) { if case .purge(let purges) = $0 { PurgeList(purges) } else { nil } }
+      $0.add(6, Self.drain) { if case .drain(let node) = $0 { node } else { nil } }
+      $0.add(7, Self.activate) { if case .activate(let node) = $0 { node } else { nil } }
+      $0.add(8, Self.register) { if case .register(let node) = $0 { node } else { nil } }
+      $0.add(9, at: 1, 2, { $0.isEmpty ? nil : .health(node: $0, $1) }) {
+        if case .health(let node, let health) = $0 { (node, health) } else { nil }
       }
-    }
-    return .databaseChange(database, try change.required("a database change"))
-  }
-
-  private static func release(_ reader: consuming WireReader) throws(WireError) -> Intent {
-    var service: ServiceName?
-    var node = ""
-    while let field = try reader.next() {
-      switch field {
-      case 1: service = try reader.record()
-      case 2: node = try reader.string()
-      default: throw reader.unknown(field)
+      $0.add(10, at: 1, 2, Self.assign) {
+        if case .assign(let remove, let add) = $0 { (remove, add) } else { nil }
       }
-    }
-    return .release(try service.required("the service to release"), from: node)
-  }
-
-  private static func health(_ reader: consuming WireReader) throws(WireError) -> Intent {
-    var node = ""
-    var health = Node.Health.ready
-    while let field = try reader.next() {
-      switch field {
-      case 1: node = try reader.string()
-      case 2: health = try reader.enumeration()
-      default: throw reader.unknown(field)
+      $0.add(11, at: 1, 2, 3, Self.rollout) {
+        if case .rollout(let service, let revision, let event) = $0 {
+          (service, revision, event)
+        } else {
+          nil
+        }
       }
-    }
-    return .health(node: try node.required("the node whose health changed"), health)
-  }
-
-  private static func assign(_ reader: consuming WireReader) throws(WireError) -> Intent {
-    var remove: [TaskID] = []
-    var add: [Assignment] = []
-    while let field = try reader.next() {
-      switch field {
-      case 1: for id in try reader.packed() { remove.append(try TaskID(reading: id)) }
-      case 2: add.append(try reader.record())
-      default: throw reader.unknown(field)
+      $0.add(12, Self.database) { if case .database(let step) = $0 { step } else { nil } }
+      $0.add(13, at: 1, Self.cachePositions) {
+        if case .cachePositions(let positions) = $0 { positions } else { nil }
       }
-    }
-    return .assign(remove: remove, add: add)
-  }
-
-  private static func takeOver(_ reader: consuming WireReader) throws(WireError) -> Intent {
-    var (database, node) = ("", "")
-    while let field = try reader.next() {
-      switch field {
-      case 1: database = try reader.string()
-      case 2: node = try reader.string()
-      default: throw reader.unknown(field)
+      $0.add(14, Self.managers) { if case .managers(let change) = $0 { change } else { nil } }
+      $0.add(15, Self.managerStep) { if case .managerStep(let step) = $0 { step } else { nil } }
+      $0.add(16, Self.recovery) { if case .recovery(let recovery) = $0 { recovery } else { nil } }
+      $0.add(17, Self.raise) { if case .raise(let level) = $0 { level } else { nil } }
+      $0.add(18, Self.forget) { if case .forget(let node) = $0 { node } else { nil } }
+      $0.add(19, at: 1, Self.done) { if case .done(let tasks) = $0 { tasks } else { nil } }
+      $0.add(20, at: 1, Self.failed) { if case .failed(let tasks) = $0 { tasks } else { nil } }
+      $0.add(21, at: 1, 2, Self.takeOver) {
+        if case .takeOver(let database, let node) = $0 { (database, node) } else { nil }
       }
-    }
-    return .takeOver(database: database, on: node)
-  }
-
-  static func tasks(_ reader: consuming WireReader) throws(WireError) -> [TaskID] {
-    var tasks: [TaskID] = []
-    while let field = try reader.next() {
-      switch field {
-      case 1: for id in try reader.packed() { tasks.append(try TaskID(reading: id)) }
-      default: throw reader.unknown(field)
+      $0.add(22, Self.network) { if case .network(let change) = $0 { change } else { nil } }
+      $0.add(23, at: 1, 2, Self.release) {
+        if case .release(let service, let node) = $0 { (service, node) } else { nil }
       }
-    }
-    return tasks
-  }
-
-  private static func rollout(_ reader: consuming WireReader) throws(WireError) -> Intent {
-    var service: ServiceName?
-    var revision: UInt64 = 0
-    var event: RolloutEvent?
-    while let field = try reader.next() {
-      switch field {
-      case 1: service = try reader.record()
-      case 2: revision = try reader.uint()
-      case 3: event = try reader.record()
-      default: throw reader.unknown(field)
+      $0.add(24, at: 1, 2, Self.databaseChange) {
+        if case .databaseChange(let database, let change) = $0 { (database, change) } else { nil }
       }
-    }
-    return .rollout(
-      try service.required("a rollout's service"), revision: revision,
-      try event.required("a rollout's event"))
-  }
-
-  private static func cachePositions(_ reader: consuming WireReader) throws(WireError) -> Intent {
-    var positions: [CachePosition] = []
-    while let field = try reader.next() {
-      switch field {
-      case 1: positions.append(try reader.record())
-      default: throw reader.unknown(field)
+      $0.add(30, Self.secret) { if case .secret(let change) = $0 { change } else { nil } }
+      $0.add(34, { .job($0.name, $0.change) }) {
+        if case .job(let name, let change) = $0 { JobIntent(name: name, change: change) } else { nil }
       }
+      $0.add(40, Self.rollBack) { if case .rollBack(let service) = $0 { service } else { nil } }
+      $0.add(41, Self.restart) { if case .restart(let service) = $0 { service } else { nil } }
+      $0.add(42, Self.label) { if case .label(let change) = $0 { change } else { nil } }
+      $0.add(52, at: 1, 2, Self.backup) {
+        if case .backup(let database, let change) = $0 { (database, change) } else { nil }
+      }
+      $0.add(64, Self.access) { if case .access(let change) = $0 { change } else { nil } }
+      $0.add(65, { .shutdown(node: $0, isShuttingDown: true) }) {
+        if case .shutdown(let node, true) = $0 { node } else { nil }
+      }
+      $0.add(66, { .shutdown(node: $0, isShuttingDown: false) }) {
+        if case .shutdown(let node, false) = $0 { node } else { nil }
+      }
+      $0.add(105, { .ingress($0.stack, $0.change) }) {
+        if case .ingress(let stack, let change) = $0 {
+          IngressIntent(stack: stack, change: change)
+        } else {
+          nil
+        }
+      }
+      $0.add(110, at: 1, 2, Self.certificate) {
+        if case .certificate(let name, let change) = $0 { (name, change) } else { nil }
+      }
+      $0.add(120, Self.oneOff) { if case .oneOff(let change) = $0 { change } else { nil } }
+      $0.add(130, Self.edit) { if case .edit(let edit) = $0 { edit } else { nil } }
     }
-    return .cachePositions(positions)
   }
 }
 
-extension Outcome: WireCodable {
-  public func encode(into writer: inout WireWriter) {
-    switch self {
-    case .accepted: writer.bare(1)
-    case .unchanged: writer.bare(2)
-    case .refused(let reason): writer.present(3, reason)
-    }
-  }
+extension FeatureLevel: WireRepresentable {}
 
-  public init(from reader: inout WireReader) throws(WireError) {
-    switch try reader.kind(of: "an outcome") {
-    case 1: self = try reader.bare(.accepted)
-    case 2: self = try reader.bare(.unchanged)
-    case 3: self = .refused(reason: try reader.string())
-    case let other: throw reader.unknownKind(other)
+extension Outcome: WireRecord {
+  public static let blank = accepted
+
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.oneOf(&self, "an outcome") {
+      $0.add(1, .accepted)
+      $0.add(2, .unchanged)
+      $0.add(3, Self.refused) { if case .refused(let reason) = $0 { reason } else { nil } }
     }
-    try reader.end()
   }
 }
 
-extension HistoryRecord: WireCodable {
-  public func encode(into writer: inout WireWriter) {
-    writer.field(1, index)
-    writer.field(2, wallClockMilliseconds)
-    writer.field(3, origin)
-    writer.field(4, summary)
-    writer.field(5, outcome)
-  }
+extension HistoryRecord: WireRecord {
+  public static let blank = Self(
+    index: 0, wallClockMilliseconds: 0, origin: "", summary: "", outcome: .accepted)
 
-  public init(from reader: inout WireReader) throws(WireError) {
-    var index: UInt64 = 0
-    var wallClockMilliseconds: Int64 = 0
-    var origin = ""
-    var summary = ""
-    var outcome: Outcome?
-    while let field = try reader.next() {
-      switch field {
-      case 1: index = try reader.uint()
-      case 2: wallClockMilliseconds = try reader.int64()
-      case 3: origin = try reader.string()
-      case 4: summary = try reader.string()
-      case 5: outcome = try reader.record()
-      default: throw reader.unknown(field)
-      }
-    }
-    self.init(
-      index: index, wallClockMilliseconds: wallClockMilliseconds, origin: origin, summary: summary,
-      outcome: try outcome.required("a history record's outcome"))
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.field(1, &index)
+    coder.field(2, &wallClockMilliseconds)
+    coder.field(3, &origin)
+    coder.field(4, &summary)
+    coder.field(5, &outcome, required: "a history record's outcome")
   }
 }

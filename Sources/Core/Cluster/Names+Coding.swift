@@ -1,19 +1,20 @@
 public import WireFormat
 
-extension RequestID: WireCodable {
-  public func encode(into writer: inout WireWriter) {
-    writer.field(1, high)
-    writer.field(2, low)
-  }
+extension RequestID: WireRecord {
+  public static let blank = Self(high: 0, low: 0)
 
-  public init(from reader: inout WireReader) throws(WireError) {
-    self.init(high: 0, low: 0)
-    while let field = try reader.next() {
-      switch field {
-      case 1: high = try reader.uint()
-      case 2: low = try reader.uint()
-      default: throw reader.unknown(field)
-      }
-    }
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.field(1, &high)
+    coder.field(2, &low)
+  }
+}
+
+extension TaskID: WireRepresentable {
+  public var stored: UInt64 { rawValue }
+
+  /// There is no task 0.
+  public static func restoring(_ stored: UInt64) throws(WireError) -> Self {
+    guard stored != 0 else { throw .malformed("a task's identity is missing") }
+    return Self(stored)
   }
 }

@@ -1,29 +1,20 @@
 import WireFormat
 
-// A map is one record an entry: the key in field 1, the value in field 2.
-
-extension WireWriter {
-  mutating func entries<Key, Value: WireEncodable>(
-    _ number: Int, _ map: SortedMap<Key, Value>, key write: (inout WireWriter, Key) -> Void
+extension WireCoder {
+  /// One record for each entry: the key in field 1, even if it is empty, and the value in field 2.
+  mutating func field<Key: WireValue, Value: WireValue>(
+    _ number: Int, entries map: inout SortedMap<Key, Value>
   ) {
-    for (key, value) in map {
-      record(number) {
-        write(&$0, key)
-        $0.field(2, value)
-      }
+    for entry in value(number, map.map { WirePair(Optional($0), $1) }) where isReading {
+      guard let key = entry.first else { return refuse(.malformed("a map entry without its key")) }
+      map[key] = entry.second
     }
   }
-}
 
-extension WireReader {
-  mutating func entry<Key, Value: WireDecodable>(
-    into map: inout SortedMap<Key, Value>, key read: (inout WireReader) throws(WireError) -> Key
-  ) throws(WireError) {
-    var entry = try nested()
-    guard try entry.next() == 1 else { throw .malformed("a map entry without its key") }
-    let key = try read(&entry)
-    guard try entry.next() == 2 else { throw .malformed("a map entry without its value") }
-    map[key] = try entry.record(Value.self)
-    try entry.end()
+  /// Only the values, each of which holds its key.
+  mutating func field<Key, Value: WireValue>(
+    _ number: Int, _ map: inout SortedMap<Key, Value>, by key: (Value) -> Key
+  ) {
+    for value in value(number, map.values) where isReading { map[key(value)] = value }
   }
 }

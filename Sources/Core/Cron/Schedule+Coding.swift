@@ -2,50 +2,28 @@ public import WireFormat
 
 // Both encodings hold the texts and are parsed again, so a decoded schedule is always valid.
 
-extension Schedule: WireCodable {
-  public func encode(into writer: inout WireWriter) {
-    writer.field(1, expression)
-    if zone != .utc { writer.field(2, zone) }
-  }
+extension Schedule: WireRecord {
+  public static let blank = try! Self("@daily")
 
-  public init(from reader: inout WireReader) throws(WireError) {
-    var (expression, zone) = ("", TimeZoneRules.utc)
-    while let field = try reader.next() {
-      switch field {
-      case 1: expression = try reader.string()
-      case 2: zone = try reader.record()
-      default: throw reader.unknown(field)
-      }
-    }
-    do { try self.init(expression, defaultZone: zone) } catch { throw .malformed(error.message) }
+  public mutating func describe(to coder: inout WireCoder) {
+    var (expression, zone) = (expression, zone)
+    coder.field(1, &expression)
+    coder.field(2, &zone, unless: .utc)
+    guard coder.isReading else { return }
+    do { self = try Self(expression, defaultZone: zone) } catch { coder.refuse(.malformed(error.message)) }
   }
 }
 
-extension TimeZoneRules: WireCodable {
-  public func encode(into writer: inout WireWriter) {
-    writer.field(1, name)
-    writer.field(2, ruleText)
-    for exception in exceptions {
-      writer.present(3, exception.until)
-      writer.present(4, exception.offset)
-    }
-  }
+extension TimeZoneRules: WireRecord {
+  public static let blank = utc
 
-  public init(from reader: inout WireReader) throws(WireError) {
-    var (name, rule, ends, offsets) = ("", "", [Int64](), [Int64]())
-    while let field = try reader.next() {
-      switch field {
-      case 1: name = try reader.string()
-      case 2: rule = try reader.string()
-      case 3: ends.append(try reader.int64())
-      case 4: offsets.append(try reader.int64())
-      default: throw reader.unknown(field)
-      }
-    }
-    guard ends.count == offsets.count,
-      let zone = Self(name: name, rule: rule, exceptions: zip(ends, offsets).map(Exception.init))
-    else { throw .malformed("the rules of a time zone are invalid") }
-    self = zone
+  public mutating func describe(to coder: inout WireCoder) {
+    let (name, rule) = (coder.value(1, name), coder.value(2, ruleText))
+    let shifts = coder.alternating(3, 4, exceptions.map { ($0.until, $0.offset) })
+    guard coder.isReading else { return }
+    let zone = Self(name: name, rule: rule, exceptions: shifts.map(Exception.init))
+    coder.require(zone != nil, "the rules of a time zone are invalid")
+    self = zone ?? .utc
   }
 }
 

@@ -33,30 +33,18 @@ public struct Identity: Hashable, Sendable {
   }
 }
 
-extension Identity: WireCodable {
-  public func encode(into writer: inout WireWriter) {
-    writer.field(1, isAdmitted)
-    writer.field(2, known?.bytes ?? [])
-    writer.field(3, wantsAnswer)
-    writer.field(4, isExclusion)
-    if let lastReport { writer.packed(5, [lastReport.process, lastReport.sequence]) }
-  }
+extension Identity: WireRecord {
+  public static let blank = Self(isAdmitted: false, known: nil, wantsAnswer: false)
 
-  public init(from reader: inout WireReader) throws(WireError) {
-    self.init(isAdmitted: false, known: nil, wantsAnswer: false)
-    while let field = try reader.next() {
-      switch field {
-      case 1: isAdmitted = try reader.bool()
-      case 2: known = try reader.incarnation()
-      case 3: wantsAnswer = try reader.bool()
-      case 4: isExclusion = try reader.bool()
-      case 5:
-        let numbers = try reader.packed()
-        guard numbers.count == 2 else { throw .malformed("a report's process and sequence") }
-        lastReport = LastReport(process: numbers[0], sequence: numbers[1])
-      default: try reader.skip()
-      }
-    }
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.field(1, &isAdmitted)
+    coder.field(2, &known)
+    coder.field(3, &wantsAnswer)
+    coder.field(4, &isExclusion)
+    let numbers = coder.value(5, lastReport.map { [$0.process, $0.sequence] } ?? [])
+    coder.require(numbers.isEmpty || numbers.count == 2, "a report's process and sequence")
+    if numbers.count == 2 { lastReport = LastReport(process: numbers[0], sequence: numbers[1]) }
+    coder.skipUnknownFields()
   }
 }
 

@@ -17,26 +17,14 @@ public struct Introduction: Hashable, Sendable {
   }
 }
 
-extension Introduction: WireCodable {
-  public func encode(into writer: inout WireWriter) {
-    writer.field(1, member)
-    writer.field(2, applied.index)
-    writer.field(3, applied.term)
-  }
+extension Introduction: WireRecord {
+  public static let blank = Self(member: .blank, applied: .zero)
 
-  public init(from reader: inout WireReader) throws(WireError) {
-    var member: ManagerMember?
-    var applied = Position.zero
-    while let field = try reader.next() {
-      switch field {
-      case 1: member = try reader.record()
-      case 2: applied.index = try reader.uint()
-      case 3: applied.term = try reader.uint()
-      default: try reader.skip()
-      }
-    }
-    guard let member else { throw .malformed("a manager that does not say who it is") }
-    self.init(member: member, applied: applied)
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.field(1, &member, required: "the manager of an introduction")
+    coder.field(2, &applied.index)
+    coder.field(3, &applied.term)
+    coder.skipUnknownFields()
   }
 }
 

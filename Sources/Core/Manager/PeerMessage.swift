@@ -31,51 +31,24 @@ extension PeerMessage {
   }
 }
 
-extension PeerMessage: WireCodable {
-  public func encode(into writer: inout WireWriter) {
-    switch self {
-    case .raft(let message): writer.field(1, message)
-    case .propose(let commands): writer.record(2) { for command in commands { $0.field(1, command) } }
-    case .overloaded(let requests): writer.record(3) { $0.repeated(1, requests) }
-    case .report(let report): writer.field(4, report)
-    case .identity(let identity): writer.field(5, identity)
-    case .introduction(let introduction): writer.field(6, introduction)
-    case .understands(let level): writer.present(7, level.rawValue)
-    }
-  }
+extension PeerMessage: WireRecord {
+  public static let blank = overloaded([])
 
-  public init(from reader: inout WireReader) throws(WireError) {
-    guard let kind = try reader.next() else { throw .truncated }
-    switch kind {
-    case 1: self = .raft(try reader.record())
-    case 2: self = .propose(try PeerMessage.commands(try reader.nested()))
-    case 3: self = .overloaded(try PeerMessage.requests(try reader.nested()))
-    case 4: self = .report(try reader.record())
-    case 5: self = .identity(try reader.record())
-    case 6: self = .introduction(try reader.record())
-    case 7: self = .understands(FeatureLevel(rawValue: try reader.uint()))
-    default: throw reader.unknown(kind)
+  public mutating func describe(to coder: inout WireCoder) {
+    let isFound = coder.anyOf(&self) {
+      $0.add(1, Self.raft) { if case .raft(let message) = $0 { message } else { nil } }
+      $0.add(2, at: 1, { .propose($0.map(\.bytes)) }) {
+        if case .propose(let commands) = $0 { commands.map(WireBytes.init) } else { nil }
+      }
+      $0.add(3, at: 1, Self.overloaded) { if case .overloaded(let requests) = $0 { requests } else { nil } }
+      $0.add(4, Self.report) { if case .report(let report) = $0 { report } else { nil } }
+      $0.add(5, Self.identity) { if case .identity(let identity) = $0 { identity } else { nil } }
+      $0.add(6, Self.introduction) {
+        if case .introduction(let introduction) = $0 { introduction } else { nil }
+      }
+      $0.add(7, Self.understands) { if case .understands(let level) = $0 { level } else { nil } }
     }
-    guard reader.isAtEnd else { throw .malformed("more than one message in a frame") }
-  }
-
-  private static func commands(_ reader: WireReader) throws(WireError) -> [[UInt8]] {
-    var reader = reader
-    var commands: [[UInt8]] = []
-    while let field = try reader.next() {
-      guard field == 1 else { throw reader.unknown(field) }
-      commands.append(try reader.data())
-    }
-    return commands
-  }
-
-  private static func requests(_ reader: WireReader) throws(WireError) -> [RequestID] {
-    var reader = reader
-    var requests: [RequestID] = []
-    while let field = try reader.next() {
-      guard field == 1 else { throw reader.unknown(field) }
-      requests.append(try reader.record())
-    }
-    return requests
+    if !isFound { return coder.refuse(.truncated) }
+    if coder.hasUnreadFields { coder.fail(.malformed("more than one message in a frame")) }
   }
 }

@@ -74,51 +74,24 @@ extension Raft {
   }
 }
 
-extension Admission: WireCodable {
-  public func encode(into writer: inout WireWriter) {
-    for other in others {
-      writer.record(1) {
-        $0.field(1, other.node.rawValue)
-        $0.field(2, other.disk.bytes)
-      }
-    }
-    writer.field(2, isWithdrawn)
-    writer.packed(3, excluded.lazy.map(\.rawValue))
-    writer.field(4, watermarks)
-  }
+extension Admission: WireRecord {
+  public static let blank = Self()
 
-  public init(from reader: inout WireReader) throws(WireError) {
-    self.init()
-    while let field = try reader.next() {
-      switch field {
-      case 1: try readAcquaintance(reader.nested())
-      case 2: isWithdrawn = try reader.bool()
-      case 3: excluded = try reader.packed().map(NodeID.init)
-      case 4: watermarks = try reader.record(Watermarks.self)
-      default: throw reader.unknown(field)
-      }
+  public mutating func describe(to coder: inout WireCoder) {
+    for other in coder.value(1, others.map { WirePair($0.node, $0.disk) }) where coder.isReading {
+      self[other.first] = other.second
     }
-  }
-
-  private mutating func readAcquaintance(_ reader: consuming WireReader) throws(WireError) {
-    var node: UInt64 = 0
-    var disk: Incarnation?
-    while let field = try reader.next() {
-      switch field {
-      case 1: node = try reader.uint()
-      case 2: disk = try reader.incarnation()
-      default: throw reader.unknown(field)
-      }
-    }
-    guard let disk else { throw .malformed("a member without its disk") }
-    self[NodeID(node)] = disk
+    coder.field(2, &isWithdrawn)
+    coder.field(3, &excluded)
+    coder.field(4, &watermarks)
   }
 }
 
-extension WireReader {
-  /// The 16 bytes of a disk's identity.
-  package mutating func incarnation() throws(WireError) -> Incarnation {
-    guard let disk = Incarnation(bytes: try data()) else { throw .malformed("a disk's identity") }
+extension Incarnation: WireRepresentable {
+  public var stored: WireBytes { WireBytes(bytes) }
+
+  public static func restoring(_ stored: WireBytes) throws(WireError) -> Self {
+    guard let disk = Self(bytes: stored.bytes) else { throw .malformed("a disk's identity") }
     return disk
   }
 }

@@ -22,3 +22,24 @@ struct HeldMessages: Hashable, Sendable {
   /// Drops the messages of the old term.
   mutating func discard() { messages.removeAll() }
 }
+
+extension Message.Body {
+  /// Equal for two bodies of the same case.
+  fileprivate var kind: Int {
+    switch self {
+    case .preVoteRequest: 0
+    case .preVoteReply: 1
+    case .voteRequest: 2
+    case .voteReply: 3
+    case .append: 4
+    case .appendAccepted: 5
+    case .appendRejected: 6
+    case .snapshotChunk: 7
+    case .snapshotReceived: 8
+    case .timeoutNow: 9
+    case .readRequest: 10
+    case .readReply: 11
+    case .standing: 12
+    }
+  }
+}

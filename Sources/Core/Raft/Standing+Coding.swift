@@ -2,108 +2,59 @@ public import WireFormat
 
 // A standing skips fields that it does not know, so that it can grow. The stored watermarks refuse them.
 
-extension Watermark: WireCodable {
-  package func encode(into writer: inout WireWriter) {
-    writer.field(1, generation)
-    writer.field(2, term)
-    writer.field(3, index)
-    writer.field(4, hasVoted)
-    writer.field(5, committed)
-  }
+extension Watermark: WireRecord {
+  package static let blank = Self()
 
-  package init(from reader: inout WireReader) throws(WireError) {
-    self.init()
-    while let field = try reader.next() {
-      switch field {
-      case 1: generation = try reader.uint()
-      case 2: term = try reader.uint()
-      case 3: index = try reader.uint()
-      case 4: hasVoted = try reader.bool()
-      case 5: committed = try reader.uint()
-      default: throw reader.unknown(field)
-      }
-    }
-    guard max(generation, term, index, committed) < Raft.limit else {
-      throw .malformed("a watermark beyond any real log")
-    }
+  package mutating func describe(to coder: inout WireCoder) {
+    coder.field(1, &generation)
+    coder.field(2, &term)
+    coder.field(3, &index)
+    coder.field(4, &hasVoted)
+    coder.field(5, &committed)
+    coder.require(max(generation, term, index, committed) < Raft.limit, "a watermark beyond any real log")
   }
 }
 
-extension Watermarks: WireCodable {
-  package func encode(into writer: inout WireWriter) {
-    writer.field(1, generation)
-    writer.field(2, isReverted)
-    writer.packed(3, others.members.lazy.map(\.rawValue))
-    writer.repeated(4, others.values)
-  }
+extension Watermarks: WireRecord {
+  package static let blank = Self()
 
-  package init(from reader: inout WireReader) throws(WireError) {
-    self.init()
-    var members: [UInt64] = []
-    var values: [Watermark] = []
-    while let field = try reader.next() {
-      switch field {
-      case 1: generation = try reader.uint()
-      case 2: isReverted = try reader.bool()
-      case 3: members = try reader.packed()
-      case 4: values.append(try reader.record())
-      default: throw reader.unknown(field)
-      }
-    }
-    guard members.count == values.count else { throw .malformed("a member without its watermark") }
-    for (member, value) in zip(members, values) { others[NodeID(member)] = value }
+  package mutating func describe(to coder: inout WireCoder) {
+    coder.field(1, &generation)
+    coder.field(2, &isReverted)
+    let (members, values) = (coder.value(3, others.members), coder.value(4, others.values))
+    guard coder.isReading else { return }
+    coder.require(members.count == values.count, "a member without its watermark")
+    for (member, value) in zip(members, values) { others[member] = value }
   }
 }
 
-extension Standing: WireCodable {
-  public func encode(into writer: inout WireWriter) {
-    writer.field(1, sender)
-    writer.field(2, length)
-    writer.field(3, receiver)
-    writer.field(4, answer)
-    switch revert {
-    case nil: break
-    case .awaitsAnswers(let voters): writer.record(5) { $0.packed(1, voters.lazy.map(\.rawValue)) }
-    case .entriesLost(let index): writer.present(6, index)
-    case .catchesUp(let position): writer.record(7) { position.encode(into: &$0) }
-    }
-  }
+extension Standing: WireRecord {
+  public static let blank = Self()
 
-  public init(from reader: inout WireReader) throws(WireError) {
-    self.init()
-    while let field = try reader.next() {
-      switch field {
-      case 1: sender = try reader.record()
-      case 2: length = try reader.uint()
-      case 3: receiver = try reader.record()
-      case 4: answer = try reader.record(Answer.self)
-      case 5:
-        var list = try reader.nested()
-        revert = .awaitsAnswers(from: try list.next() == 1 ? list.packed().map(NodeID.init) : [])
-      case 6: revert = .entriesLost(through: try reader.uint())
-      case 7: revert = .catchesUp(to: try reader.record())
-      default: try reader.skip()
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.field(1, &sender)
+    coder.field(2, &length)
+    coder.field(3, &receiver)
+    coder.field(4, &answer)
+    coder.anyOf(&revert) {
+      $0.skipsUnknownFields = true
+      $0.add(5, at: 1, Revert.awaitsAnswers) {
+        if case .awaitsAnswers(let voters) = $0 { voters } else { nil }
       }
+      $0.add(6, Revert.entriesLost) { if case .entriesLost(let index) = $0 { index } else { nil } }
+      $0.add(7, Revert.catchesUp) { if case .catchesUp(let position) = $0 { position } else { nil } }
     }
+    coder.skipUnknownFields()
   }
 }
 
-extension Standing.Answer: WireCodable {
-  func encode(into writer: inout WireWriter) {
-    writer.field(1, last)
-    writer.packed(2, voters.lazy.map(\.rawValue))
-    writer.field(3, committed)
-  }
+extension Standing.Answer: WireRecord {
+  static let blank = Self()
 
-  init(from reader: inout WireReader) throws(WireError) {
-    self.init()
-    while let field = try reader.next() {
-      switch field {
-      case 1: last = try reader.record()
-      case 2: voters = try reader.packed().map(NodeID.init)
-      case 3: committed = try reader.uint()
-      default: try reader.skip()
-      }
-    }
+  mutating func describe(to coder: inout WireCoder) {
+    coder.field(1, &last)
+    coder.field(2, &voters)
+    coder.field(3, &committed)
+    coder.skipUnknownFields()
   }
 }

@@ -4,22 +4,13 @@
 /// name: a log entry must never be unreadable, and `apply` refuses it with a reason. Values that only the
 /// program creates, such as a task or a database step, fail to decode if an ID is missing, because the
 /// program cannot have written those bytes.
-///
-/// Field numbers are never reused. A new field gets the next free number, and old programs refuse a record
-/// that has it.
-package import Raft
 package import WireFormat
 
-extension WireWriter {
-  /// A length of time in nanoseconds; zero is not written.
-  package mutating func field(_ number: Int, _ value: Duration) {
-    field(number, value.nanoseconds)
-  }
-}
-
-extension WireReader {
-  package mutating func duration() throws(WireError) -> Duration {
-    Duration(nanoseconds: try int64())
+extension WireCoder {
+  /// Settings, which are sorted by name whoever wrote them.
+  package mutating func field(_ number: Int, sorted settings: inout [Setting]) {
+    field(number, &settings)
+    if isReading { settings = settings.sortedByName() }
   }
 }
 
@@ -27,14 +18,6 @@ extension Optional {
   /// The value, or an error that says what is missing.
   package func required(_ what: StaticString) throws(WireError) -> Wrapped {
     guard let self else { throw .malformed("\(what) is missing") }
-    return self
-  }
-}
-
-extension String {
-  /// The text, or an error that says what is missing when it is empty.
-  package func required(_ what: StaticString) throws(WireError) -> String {
-    guard !isEmpty else { throw .malformed("\(what) is missing") }
     return self
   }
 }

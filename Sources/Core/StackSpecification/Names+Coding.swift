@@ -1,37 +1,19 @@
 public import WireFormat
 
-extension ServiceName: WireCodable {
-  public func encode(into writer: inout WireWriter) {
-    writer.field(1, stack)
-    writer.field(2, service)
-  }
+extension ServiceName: WireRecord {
+  public static let blank = Self(stack: "", service: "")
 
-  public init(from reader: inout WireReader) throws(WireError) {
-    self.init(stack: "", service: "")
-    while let field = try reader.next() {
-      switch field {
-      case 1: stack = try reader.string()
-      case 2: service = try reader.string()
-      default: throw reader.unknown(field)
-      }
-    }
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.field(1, &stack)
+    coder.field(2, &service)
   }
 }
 
-extension Setting: WireCodable {
-  public func encode(into writer: inout WireWriter) {
-    writer.field(1, name)
-    writer.field(2, value)
-  }
+extension Setting: WireRecord {
+  public static let blank = Self("", "")
 
-  public init(from reader: inout WireReader) throws(WireError) {
-    self.init("", "")
-    while let field = try reader.next() {
-      switch field {
-      case 1: name = try reader.string()
-      case 2: value = try reader.string()
-      default: throw reader.unknown(field)
-      }
-    }
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.field(1, &name)
+    coder.field(2, &value)
   }
 }

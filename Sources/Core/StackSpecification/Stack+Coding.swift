@@ -1,43 +1,19 @@
 public import WireFormat
 
-extension Stack: WireCodable {
-  public func encode(into writer: inout WireWriter) {
-    writer.field(1, name)
-    writer.repeated(2, services)
-    writer.repeated(3, databases)
-    writer.field(4, purger)
-    writer.field(105, ingress)
-    writer.repeated(30, secrets ?? [])
-    writer.field(40, images)
-    writer.repeated(110, certificates ?? [])
-  }
+extension Stack: WireRecord {
+  public static let blank = Self(name: "")
 
-  public init(from reader: inout WireReader) throws(WireError) {
-    var name = ""
-    var services: [Service] = []
-    var databases: [DatabaseSpecification] = []
-    var purger: Purger?
-    var ingress: Ingress?
-    var secrets: [SecretDefinition] = []
-    var certificates: [CertificateSpecification] = []
-    var images: StackImages?
-    while let field = try reader.next() {
-      switch field {
-      case 1: name = try reader.string()
-      case 2: services.append(try reader.record())
-      case 3: databases.append(try reader.record())
-      case 4: purger = try reader.record()
-      case 105: ingress = try reader.record()
-      case 30: secrets.append(try reader.record())
-      case 40: images = try reader.record()
-      case 110: certificates.append(try reader.record())
-      default: throw reader.unknown(field)
-      }
-    }
-    self.init(name: name, services: services, databases: databases, purger: purger)
-    self.ingress = ingress
-    self.secrets = secrets.isEmpty ? nil : secrets
-    self.certificates = certificates.isEmpty ? nil : certificates
-    self.images = images
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.field(1, &name)
+    coder.field(2, &services)
+    coder.field(3, &databases)
+    coder.field(4, &purger)
+    coder.field(105, &ingress)
+    coder.field(30, nonEmpty: &secrets)
+    coder.field(40, &images)
+    coder.field(110, nonEmpty: &certificates)
+    guard coder.isReading else { return }
+    services.sort { $0.name < $1.name }
+    databases.sort { $0.name < $1.name }
   }
 }

@@ -1,13 +1,5 @@
 /// Reads a record's fields one after the other. It never traps on foreign bytes: whatever does not fit is a
-/// `WireError`.
-///
-///     while let field = try reader.next() {
-///       switch field {
-///       case 1: name = try reader.string()
-///       case 2: replicas = try reader.int()
-///       default: throw reader.unknown(field)
-///       }
-///     }
+/// `WireError`. Only data whose order of fields matters is read with it directly; other types are a `WireRecord`.
 public struct WireReader: Sendable {
   private let bytes: ArraySlice<UInt8>
   private var position: Int
@@ -117,9 +109,29 @@ public struct WireReader: Sendable {
   public mutating func skip() throws(WireError) {
     switch pending?.type {
     case .varint: _ = try uint()
-    case .delimited: _ = try delimited()
+    case .delimited: _ = try delimitedRange()
     case nil: throw .malformed("value without a tag")
     }
+  }
+
+  /// The place of a field's value.
+  struct Field {
+    var number: Int
+    let type: WireType
+    let position: Int
+  }
+
+  /// Passes over the next field, and returns its place.
+  mutating func nextField() throws(WireError) -> Field? {
+    guard try next() != nil, let (number, type) = pending else { return nil }
+    let field = Field(number: number, type: type, position: position)
+    try skip()
+    return field
+  }
+
+  /// Returns to a field, whose value must be read next.
+  mutating func move(to field: Field) {
+    (position, pending) = (field.position, (field.number, field.type))
   }
 
   /// The error for a field that this program does not know.
@@ -148,24 +160,22 @@ public struct WireReader: Sendable {
 
   @usableFromInline
   mutating func delimited() throws(WireError) -> ArraySlice<UInt8> {
+    let range = try delimitedRange()
+    return bytes[range]
+  }
+
+  private mutating func delimitedRange() throws(WireError) -> Range<Int> {
     try expect(.delimited)
     let count = try varint()
     guard count <= UInt64(bytes.endIndex - position) else { throw .truncated }
     defer { position += Int(count) }
-    return bytes[position..<position + Int(count)]
+    return position..<position + Int(count)
   }
 }
 
 // MARK: Enumerations whose cases carry something
 
 /// Such an enumeration is a record with one field: its number is the case, its value what the case carries.
-///
-///     switch try reader.kind(of: "a service's mode") {
-///     case 1: self = .replicated(try reader.int())
-///     case 2: self = try reader.bare(.global)
-///     case let other: throw reader.unknownKind(other)
-///     }
-///     try reader.end()
 extension WireReader {
   /// The number of the record's one field.
   public mutating func kind(of what: StaticString) throws(WireError) -> Int {

@@ -18,7 +18,25 @@ enum Conformances {
   }
 
   /// Every non-generic enumeration with at most one payload that conforms to any protocol.
-  static func plainEnums() -> [PlainEnum] {
+  static func plainEnums() -> [PlainEnum] { descriptors().compactMap(plainEnum) }
+
+  /// Every non-generic structure and enumeration that conforms to any protocol, with the names of its stored
+  /// properties or cases.
+  static func members() -> [(type: Any.Type, names: [String])] {
+    descriptors().compactMap { descriptor in
+      guard let type = type(descriptor, ofKind: .structure) ?? type(descriptor, ofKind: .enumeration),
+        (descriptor + 16).word != 0
+      else { return nil }
+      // A field descriptor has a header of 16 bytes, and records of 12 that end with the name.
+      let fields = (descriptor + 16).relativeTarget
+      let names = (0..<Int((fields + 12).word)).map { index in
+        String(cString: (fields + 24 + 12 * index).relativeTarget.assumingMemoryBound(to: CChar.self))
+      }
+      return (type, names)
+    }
+  }
+
+  private static func descriptors() -> Set<UnsafeRawPointer> {
     var descriptors: Set<UnsafeRawPointer> = []
     withUnsafeMutablePointer(to: &descriptors) {
       enumerateSections(
@@ -28,7 +46,7 @@ enum Conformances {
           return true
         }, $0)
     }
-    return descriptors.compactMap(plainEnum)
+    return descriptors
   }
 
   /// `MetadataSections` starts with four words, followed by the range of the protocols and that of the conformances.

@@ -125,32 +125,20 @@ extension VolumeName {
   fileprivate var isTooLong: Bool { self.prefix.utf8.count > StackRecord.maximumNameBytes }
 }
 
-extension StackRecord: WireCodable {
-  func encode(into writer: inout WireWriter) { writer.repeated(1, volumes) }
+extension StackRecord: WireRecord {
+  static let blank = Self()
 
-  init(from reader: inout WireReader) throws(WireError) {
-    while let field = try reader.next() {
-      guard field == 1 else { throw reader.unknown(field) }
-      volumes.append(try reader.record())
-    }
+  mutating func describe(to coder: inout WireCoder) {
+    coder.field(1, &volumes)
   }
 }
 
-extension StackRecord.Volume: WireCodable {
-  func encode(into writer: inout WireWriter) {
-    writer.field(1, name)
-    writer.field(2, isPattern)
-    writer.field(3, hasDriver)
-  }
+extension StackRecord.Volume: WireRecord {
+  static let blank = Self()
 
-  init(from reader: inout WireReader) throws(WireError) {
-    while let field = try reader.next() {
-      switch field {
-      case 1: name = try reader.string()
-      case 2: isPattern = try reader.bool()
-      case 3: hasDriver = try reader.bool()
-      default: throw reader.unknown(field)
-      }
-    }
+  mutating func describe(to coder: inout WireCoder) {
+    coder.field(1, &name)
+    coder.field(2, &isPattern)
+    coder.field(3, &hasDriver)
   }
 }

@@ -10,10 +10,16 @@ public import WireFormat
 ///     4  a ban's expression
 ///     5  a key
 ///     6  a key to be purged softly
-struct PurgeList: WireCodable {
+struct PurgeList: WireCodable, WireValue {
   var purges: [Purge]
 
   init(_ purges: [Purge]) { self.purges = purges }
+
+  func write(value number: Int, to coder: inout WireCoder) { coder.writer.field(number, self) }
+
+  static func readValue(from coder: inout WireCoder) -> Self? {
+    coder.read { reader throws(WireError) in try reader.record() }
+  }
 
   func encode(into writer: inout WireWriter) {
     var current: String?
@@ -57,105 +63,49 @@ struct PurgeList: WireCodable {
   }
 }
 
-extension PurgeQueue: WireCodable {
-  public func encode(into writer: inout WireWriter) {
-    writer.repeated(1, batches)
-    writer.field(2, droppedThrough)
-    writer.field(3, last)
-  }
+extension PurgeQueue: WireRecord {
+  public static let blank = Self()
 
-  public init(from reader: inout WireReader) throws(WireError) {
-    self.init()
-    var droppedThrough: Index = 0
-    var last: Index = 0
-    while let field = try reader.next() {
-      switch field {
-      case 1:
-        let batch = try reader.record(Batch.self)
-        guard batch.index > self.last else { throw .malformed("purges are out of order") }
-        take(batch)
-      case 2: droppedThrough = try reader.uint()
-      case 3: last = try reader.uint()
-      default: throw reader.unknown(field)
-      }
+  public mutating func describe(to coder: inout WireCoder) {
+    let batches = coder.value(1, Array(batches))
+    let (droppedThrough, last) = (coder.value(2, droppedThrough), coder.value(3, last))
+    guard coder.isReading else { return }
+    for batch in batches {
+      coder.require(batch.index > self.last, "purges are out of order")
+      take(batch)
     }
-    self.droppedThrough = max(self.droppedThrough, droppedThrough)
-    self.last = max(self.last, last)
+    (self.droppedThrough, self.last) = (droppedThrough, max(self.last, last))
   }
 }
 
-extension PurgeQueue.Batch: WireCodable {
-  public func encode(into writer: inout WireWriter) {
-    writer.field(1, index)
-    writer.field(2, PurgeList(purges))
-    writer.field(3, wallClockMilliseconds)
-  }
+extension PurgeQueue.Batch: WireRecord {
+  public static let blank = Self(index: 0, purges: [])
 
-  public init(from reader: inout WireReader) throws(WireError) {
-    self.init(index: 0, purges: [])
-    while let field = try reader.next() {
-      switch field {
-      case 1: index = try reader.uint()
-      case 2: purges = try reader.record(PurgeList.self).purges
-      case 3: wallClockMilliseconds = try reader.int64()
-      default: throw reader.unknown(field)
-      }
-    }
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.field(1, &index)
+    purges = coder.value(2, PurgeList(purges)).purges
+    coder.field(3, &wallClockMilliseconds)
   }
 }
 
-extension Cache: WireCodable {
-  public func encode(into writer: inout WireWriter) {
-    writer.field(1, name)
-    writer.field(2, node)
-    writer.field(3, position)
-    writer.field(4, isNew)
-    if let lackingSinceMilliseconds { writer.record(5) { $0.field(1, lackingSinceMilliseconds) } }
-    if let task { writer.field(6, task) }
-  }
+extension Cache: WireRecord {
+  public static let blank = Self(name: "", node: "", position: 0)
 
-  public init(from reader: inout WireReader) throws(WireError) {
-    self.init(name: "", node: "", position: 0)
-    while let field = try reader.next() {
-      switch field {
-      case 1: name = try reader.string()
-      case 2: node = try reader.string()
-      case 3: position = try reader.uint()
-      case 4: isNew = try reader.bool()
-      case 5: lackingSinceMilliseconds = try Self.milliseconds(reader.nested())
-      case 6: task = try TaskID(reading: reader.uint())
-      default: throw reader.unknown(field)
-      }
-    }
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.field(1, &name)
+    coder.field(2, &node)
+    coder.field(3, &position)
+    coder.field(4, &isNew)
+    coder.field(5, boxed: &lackingSinceMilliseconds)
+    coder.field(6, &task)
   }
 }
 
-extension Cache {
-  /// In a record of its own, so that 0 can be told from nil.
-  private static func milliseconds(_ reader: consuming WireReader) throws(WireError) -> Int64 {
-    var value: Int64 = 0
-    while let field = try reader.next() {
-      guard field == 1 else { throw reader.unknown(field) }
-      value = try reader.int64()
-    }
-    return value
-  }
-}
+extension CachePosition: WireRecord {
+  public static let blank = Self(cache: "", position: 0)
 
-extension CachePosition: WireCodable {
-  public func encode(into writer: inout WireWriter) {
-    writer.field(1, cache)
-    writer.field(2, position)
-  }
-
-  public init(from reader: inout WireReader) throws(WireError) {
-    self.init(cache: "", position: 0)
-    while let field = try reader.next() {
-      switch field {
-      case 1: cache = try reader.string()
-      case 2: position = try reader.uint()
-      default: throw reader.unknown(field)
-      }
-    }
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.field(1, &cache)
+    coder.field(2, &position)
   }
 }

@@ -1,110 +1,70 @@
 import Raft
 public import WireFormat
 
-extension Database: WireCodable {
-  public func encode(into writer: inout WireWriter) {
-    writer.field(1, specification)
-    writer.field(2, stack)
-    writer.field(3, epoch)
-    writer.field(4, mode)
-    writer.field(5, incarnation)
-    writer.optional(6, systemIdentifier)
-    writer.field(7, lineage.completeness != .complete)
-    writer.repeated(8, lineage.formerCopies)
-    writer.field(9, isPaused)
-    writer.field(10, parameterChange)
-    writer.field(11, request)
-    writer.repeated(12, transitions)
-    writer.optional(13, condition == .failed ? epoch : nil)
-    if case .conflict(let node) = condition { writer.field(14, node) }
-    writer.field(15, lineage.acknowledged)
-    writer.field(16, lineage.since)
-    writer.field(17, lineage.uncompared)
-    writer.optional(58, majorVersion.map(Int64.init))
-    writer.field(59, upgrade)
-    writer.field(60, vacuum)
-    if backups != Backups() { writer.field(52, backups) }
-  }
+extension Database: WireRecord {
+  public static let blank = Self(specification: .blank, stack: "", epoch: 0, mode: .waiting)
 
-  public init(from reader: inout WireReader) throws(WireError) {
-    var specification: DatabaseSpecification?
-    var stack = ""
-    var epoch: UInt64 = 0
-    var mode: Mode?
-    var incarnation: UInt64 = 0
-    var systemIdentifier: UInt64?
-    var lacksCommits = false
-    var formerCopies: [String] = []
-    var isPaused = false
-    var majorVersion: Int?
-    var upgrade: DatabaseUpgrade?
-    var vacuum: VacuumRun?
-    var parameterChange: ParameterChange?
-    var request: DatabaseRequest?
-    var transitions: [DatabaseTransition] = []
-    var backups = Backups()
-    var failedEpoch: UInt64?
-    var conflict: String?
-    var lineage = Lineage()
-    while let field = try reader.next() {
-      switch field {
-      case 1: specification = try reader.record()
-      case 2: stack = try reader.string()
-      case 3: epoch = try reader.uint()
-      case 4: mode = try reader.record()
-      case 5: incarnation = try reader.uint()
-      case 6: systemIdentifier = try reader.uint()
-      case 7: lacksCommits = try reader.bool()
-      case 8: formerCopies.append(try reader.string())
-      case 9: isPaused = try reader.bool()
-      case 10: parameterChange = try reader.record()
-      case 11: request = try reader.record()
-      case 12: transitions.append(try reader.record())
-      case 13: failedEpoch = try reader.uint()
-      case 14: conflict = try reader.string()
-      case 15: lineage.acknowledged = try reader.record()
-      case 16: lineage.since = try reader.uint()
-      case 17: lineage.uncompared = try reader.record()
-      case 58: majorVersion = try reader.int()
-      case 59: upgrade = try reader.record()
-      case 60: vacuum = try reader.record()
-      case 52: backups = try reader.record()
-      default: throw reader.unknown(field)
-      }
-    }
-    self.init(
-      specification: try specification.required("a database's specification"),
-      stack: try stack.required("a database's stack"), epoch: epoch,
-      mode: try mode.required("a database's mode"))
-    self.incarnation = incarnation
-    self.systemIdentifier = systemIdentifier
+  public mutating func describe(to coder: inout WireCoder) {
+    // Setting the epoch resets the condition.
+    let current = condition
+    coder.field(1, &specification, required: "a database's specification")
+    coder.field(2, &stack, required: "a database's stack")
+    coder.field(3, &epoch)
+    coder.field(4, &mode, required: "a database's mode")
+    coder.field(5, &incarnation)
+    coder.field(6, &systemIdentifier)
+    let lacksCommits = coder.value(7, lineage.completeness != .complete)
+    let formerCopies = coder.value(8, lineage.formerCopies)
+    coder.field(9, &isPaused)
+    coder.field(10, &parameterChange)
+    coder.field(11, &request)
+    coder.field(12, &transitions)
+    let failedEpoch = coder.value(13, current == .failed ? epoch : nil)
+    var rival = if case .conflict(let node) = current { node } else { "" }
+    coder.field(14, &rival)
+    coder.field(15, &lineage.acknowledged)
+    coder.field(16, &lineage.since)
+    coder.field(17, &lineage.uncompared)
+    coder.field(58, &majorVersion)
+    coder.field(59, &upgrade)
+    coder.field(60, &vacuum)
+    coder.field(52, &backups, unless: .blank)
+    guard coder.isReading else { return }
     lineage.completeness =
       lacksCommits && formerCopies.isEmpty ? .inDoubt : .init(lackingCommitsOf: formerCopies)
-    self.lineage = lineage
-    self.isPaused = isPaused
-    (self.majorVersion, self.upgrade, self.vacuum) = (majorVersion, upgrade, vacuum)
-    self.parameterChange = parameterChange
-    self.request = request
-    self.transitions = transitions
-    self.backups = backups
-    condition = conflict.map { .conflict(with: $0) } ?? (failedEpoch == epoch ? .failed : .normal)
-    if let last = transitions.last, last.epoch == epoch { self.mode = self.mode.stored(with: last.reason) }
+    condition = !rival.isEmpty ? .conflict(with: rival) : failedEpoch == epoch ? .failed : .normal
+    if let last = transitions.last, last.epoch == epoch { mode = mode.stored(with: last.reason) }
   }
 }
 
-extension Database.Mode: WireCodable {
-  public func encode(into writer: inout WireWriter) {
-    switch self {
-    case .waiting: writer.bare(1)
-    case .initializing(let primary): writer.present(2, primary)
-    case .solo(let primary): writer.present(3, primary)
-    case .syncing(let primary, let secondary): writer.field(4, Pair(primary, secondary))
-    case .sync(let primary, let secondary): writer.field(5, Pair(primary, secondary))
-    case .switching(let from, let to): writer.field(6, Pair(from, to))
-    case .stopped(let from, let to, let position): writer.field(7, Pair(from, to, at: position))
-    case .promoting(let primary, let from), .abandoning(let primary, let from):
-      writer.field(8, Pair(primary, from))
+extension Database.Mode: WireRecord {
+  public static let blank = waiting
+
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.oneOf(&self, "a database's mode") {
+      $0.add(1, .waiting)
+      $0.add(2, Self.initializing) { if case .initializing(let primary) = $0 { primary } else { nil } }
+      $0.add(3, Self.solo) { if case .solo(let primary) = $0 { primary } else { nil } }
+      $0.add(4, at: 1, 2, Self.syncing) {
+        if case .syncing(let primary, let secondary) = $0 { (primary, secondary) } else { nil }
+      }
+      $0.add(5, at: 1, 2, Self.sync) {
+        if case .sync(let primary, let secondary) = $0 { (primary, secondary) } else { nil }
+      }
+      $0.add(6, at: 1, 2, Self.switching) {
+        if case .switching(let from, let to) = $0 { (from, to) } else { nil }
+      }
+      $0.add(7, at: 1, 2, 3, Self.stopped) {
+        if case .stopped(let from, let to, let position) = $0 { (from, to, position) } else { nil }
+      }
+      $0.add(8, at: 1, 2, Self.promoting) {
+        switch $0 {
+        case .promoting(let primary, let from), .abandoning(let primary, let from): (primary, from)
+        default: nil
+        }
+      }
     }
+    coder.require(namesItsNodes, "a database's mode lacks a node")
   }
 
   /// The mode that this decoded one stands for beside the reason of its step.
@@ -113,99 +73,28 @@ extension Database.Mode: WireCodable {
     return .abandoning(primary: primary, from: from)
   }
 
-  public init(from reader: inout WireReader) throws(WireError) {
-    switch try reader.kind(of: "a database's mode") {
-    case 1: self = try reader.bare(.waiting)
-    case 2: self = .initializing(primary: try reader.string().required("a database's primary"))
-    case 3: self = .solo(primary: try reader.string().required("a database's primary"))
-    case 4:
-      let pair = try reader.record(Pair.self)
-      self = .syncing(primary: pair.first, secondary: pair.second)
-    case 5:
-      let pair = try reader.record(Pair.self)
-      self = .sync(primary: pair.first, secondary: pair.second)
-    case 6:
-      let pair = try reader.record(Pair.self)
-      self = .switching(from: pair.first, to: pair.second)
-    case 7:
-      let pair = try reader.record(Pair.self)
-      self = .stopped(from: pair.first, to: pair.second, at: pair.position)
-    case 8:
-      let pair = try reader.record(Pair.self)
-      self = .promoting(primary: pair.first, from: pair.second)
-    case let other: throw reader.unknownKind(other)
+  private var namesItsNodes: Bool {
+    switch self {
+    case .waiting: true
+    case .initializing(let one), .solo(let one): !one.isEmpty
+    case .syncing(let one, let other), .sync(let one, let other), .switching(let one, let other),
+      .stopped(let one, let other, _), .promoting(let one, let other), .abandoning(let one, let other):
+      !one.isEmpty && !other.isEmpty
     }
-    try reader.end()
   }
 }
 
-/// The two nodes of a mode, and the position that belongs to one of the modes.
-private struct Pair: WireCodable {
-  var first: String
-  var second: String
-  var position: LSN
+extension DatabaseStep: WireRecord {
+  public static let blank = Self(database: "", expectedEpoch: 0, mode: .waiting)
 
-  init(_ first: String, _ second: String, at position: LSN = LSN(0)) {
-    self.first = first
-    self.second = second
-    self.position = position
-  }
-
-  func encode(into writer: inout WireWriter) {
-    writer.field(1, first)
-    writer.field(2, second)
-    writer.field(3, position)
-  }
-
-  init(from reader: inout WireReader) throws(WireError) {
-    self.init("", "")
-    while let field = try reader.next() {
-      switch field {
-      case 1: first = try reader.string()
-      case 2: second = try reader.string()
-      case 3: position = try reader.lsn()
-      default: throw reader.unknown(field)
-      }
-    }
-    first = try first.required("a database's first node")
-    second = try second.required("a database's second node")
-  }
-}
-
-extension DatabaseStep: WireCodable {
-  public func encode(into writer: inout WireWriter) {
-    writer.field(1, database)
-    writer.field(2, expectedEpoch)
-    writer.field(3, mode)
-    writer.optional(4, systemIdentifier)
-    writer.optional(5, reason?.rawValue)
-    writer.field(6, acknowledged)
-    writer.field(7, uncompared)
-  }
-
-  public init(from reader: inout WireReader) throws(WireError) {
-    var database = ""
-    var expectedEpoch: UInt64 = 0
-    var mode: Database.Mode?
-    var systemIdentifier: UInt64?
-    var reason: DatabaseTransition.Reason?
-    var acknowledged: WALPosition?
-    var uncompared: Lineage.Uncompared?
-    while let field = try reader.next() {
-      switch field {
-      case 1: database = try reader.string()
-      case 2: expectedEpoch = try reader.uint()
-      case 3: mode = try reader.record()
-      case 4: systemIdentifier = try reader.uint()
-      case 5: reason = try reader.enumeration(DatabaseTransition.Reason.self)
-      case 6: acknowledged = try reader.record()
-      case 7: uncompared = try reader.record()
-      default: throw reader.unknown(field)
-      }
-    }
-    self.init(
-      database: try database.required("a step's database"), expectedEpoch: expectedEpoch,
-      mode: try mode.required("a step's mode").stored(with: reason), systemIdentifier: systemIdentifier)
-    (self.reason, self.acknowledged, self.uncompared) = (reason, acknowledged, uncompared)
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.field(1, &database, required: "a step's database")
+    coder.field(2, &expectedEpoch)
+    coder.field(3, &mode, required: "a step's mode")
+    coder.field(4, &systemIdentifier)
+    coder.field(5, &reason)
+    coder.field(6, &acknowledged)
+    coder.field(7, &uncompared)
+    mode = mode.stored(with: reason)
   }
 }

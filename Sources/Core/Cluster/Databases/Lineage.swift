@@ -79,43 +79,23 @@ public struct AcknowledgedPosition: Hashable, Sendable {
   }
 }
 
-extension AcknowledgedPosition: WireCodable {
-  public func encode(into writer: inout WireWriter) {
-    writer.field(1, database)
-    writer.field(2, epoch)
-    writer.field(3, position)
-  }
+extension AcknowledgedPosition: WireRecord {
+  public static let blank = Self(database: "", epoch: 0, position: WALPosition(timeline: 0, lsn: LSN(0)))
 
-  public init(from reader: inout WireReader) throws(WireError) {
-    self.init(database: "", epoch: 0, position: WALPosition(timeline: 0, lsn: LSN(0)))
-    while let field = try reader.next() {
-      switch field {
-      case 1: database = try reader.string()
-      case 2: epoch = try reader.uint()
-      case 3: position = try reader.record()
-      default: try reader.skip()
-      }
-    }
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.field(1, &database)
+    coder.field(2, &epoch)
+    coder.field(3, &position)
+    coder.skipUnknownFields()
   }
 }
 
-extension Lineage.Uncompared: WireCodable {
-  public func encode(into writer: inout WireWriter) {
-    writer.field(1, node)
-    writer.field(2, position)
-    writer.field(3, wasPrimary)
-  }
+extension Lineage.Uncompared: WireRecord {
+  public static let blank = Self(node: "", position: .blank, wasPrimary: false)
 
-  public init(from reader: inout WireReader) throws(WireError) {
-    self.init(node: "", position: WALPosition(timeline: 0, lsn: LSN(0)), wasPrimary: false)
-    while let field = try reader.next() {
-      switch field {
-      case 1: node = try reader.string()
-      case 2: position = try reader.record()
-      case 3: wasPrimary = try reader.bool()
-      default: throw reader.unknown(field)
-      }
-    }
-    node = try node.required("an uncompared copy's node")
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.field(1, &node, required: "an uncompared copy's node")
+    coder.field(2, &position)
+    coder.field(3, &wasPrimary)
   }
 }

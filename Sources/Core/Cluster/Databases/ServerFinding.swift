@@ -27,21 +27,13 @@ public struct ServerFinding: Hashable, Sendable {
   }
 }
 
-extension ServerFinding: WireCodable {
-  public func encode(into writer: inout WireWriter) {
-    writer.field(1, kind.rawValue)
-    writer.field(2, message)
-  }
+extension ServerFinding: WireRecord {
+  public static let blank = Self(.setting, "")
 
-  public init(from reader: inout WireReader) throws(WireError) {
-    self.init(.setting, "")
-    while let field = try reader.next() {
-      switch field {
-      // A newer manager may know more kinds.
-      case 1: kind = Kind(rawValue: try reader.string()) ?? .setting
-      case 2: message = try reader.string()
-      default: try reader.skip()
-      }
-    }
+  public mutating func describe(to coder: inout WireCoder) {
+    // A newer manager may know more kinds.
+    kind = Kind(rawValue: coder.value(1, kind.rawValue)) ?? .setting
+    coder.field(2, &message)
+    coder.skipUnknownFields()
   }
 }

@@ -46,20 +46,16 @@ public struct WALPosition: Hashable, Comparable, Sendable, CustomStringConvertib
   }
 }
 
-extension WALPosition: WireCodable {
-  public func encode(into writer: inout WireWriter) {
-    writer.field(1, timeline)
-    writer.field(2, lsn)
-  }
+extension WALPosition: WireRecord {
+  public static let blank = Self(timeline: 0, lsn: LSN(0))
 
-  public init(from reader: inout WireReader) throws(WireError) {
-    self.init(timeline: 0, lsn: LSN(0))
-    while let field = try reader.next() {
-      switch field {
-      case 1: timeline = try reader.uint()
-      case 2: lsn = try reader.lsn()
-      default: throw reader.unknown(field)
-      }
-    }
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.field(1, &timeline)
+    coder.field(2, &lsn)
   }
+}
+
+extension LSN: WireRepresentable {
+  public var stored: UInt64 { rawValue }
+  public static func restoring(_ stored: UInt64) -> Self { Self(stored) }
 }

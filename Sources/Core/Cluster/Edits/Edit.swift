@@ -66,100 +66,48 @@ struct ObjectLabels: Hashable, Sendable {
 
 // MARK: Encoding
 
-extension Edit: WireCodable {
-  public func encode(into writer: inout WireWriter) {
-    writer.optional(2, version)
-    switch change {
-    case .service(let service, let stack, let login, let restarts):
-      writer.field(1, 1 as Int)
-      writer.field(3, service)
-      writer.present(4, stack)
-      writer.field(5, login)
-      writer.field(6, restarts)
-    case .rollBack(let name):
-      writer.field(1, 2 as Int)
-      writer.field(7, name)
-    case .removeService(let name):
-      writer.field(1, 3 as Int)
-      writer.field(7, name)
-    case .secret(let secret, let stack, let labels):
-      writer.field(1, 4 as Int)
-      writer.field(8, secret)
-      writer.optional(4, stack)
-      writer.repeated(9, labels)
-    case .removeSecret(let id):
-      writer.field(1, 5 as Int)
-      writer.field(10, id)
-    case .network(let name, let labels):
-      writer.field(1, 6 as Int)
-      writer.field(11, name)
-      writer.repeated(9, labels)
-    case .removeNetwork(let name):
-      writer.field(1, 7 as Int)
-      writer.field(11, name)
-    case .node(let labels, let availability):
-      writer.field(1, 8 as Int)
-      writer.field(12, labels)
-      if let availability { writer.present(13, availability.rawValue) }
-    }
-  }
+extension Edit: WireRecord {
+  public static let blank = Self(.removeNetwork(""))
 
-  public init(from reader: inout WireReader) throws(WireError) {
-    var (kind, restarts, network) = (0, false, "")
-    var version: UInt64?
-    var service: Service?
-    var stack: String?
-    var login: RegistryLogin?
-    var name: ServiceName?
-    var secret: SecretDefinition?
-    var labels: [Setting] = []
-    var id: SecretID?
-    var node: LabelChange?
-    var availability: Node.Availability?
-    while let field = try reader.next() {
-      switch field {
-      case 1: kind = try reader.int()
-      case 2: version = try reader.uint()
-      case 3: service = try reader.record()
-      case 4: stack = try reader.string()
-      case 5: login = try reader.record()
-      case 6: restarts = try reader.bool()
-      case 7: name = try reader.record()
-      case 8: secret = try reader.record()
-      case 9: labels.append(try reader.record())
-      case 10: id = try reader.record()
-      case 11: network = try reader.string()
-      case 12: node = try reader.record()
-      case 13: availability = try reader.enumeration(Node.Availability.self)
-      default: throw reader.unknown(field)
-      }
-    }
-    let change: Change
-    switch kind {
-    case 1:
-      change = .service(
-        try service.required("an edit's service"), stack: stack ?? "", login: login, restarts: restarts)
-    case 2: change = .rollBack(try name.required("the service to roll back"))
-    case 3: change = .removeService(try name.required("the service to remove"))
-    case 4: change = .secret(try secret.required("an edit's secret"), stack: stack, labels: labels)
-    case 5: change = .removeSecret(try id.required("the secret to remove"))
-    case 6: change = .network(network, labels: labels)
-    case 7: change = .removeNetwork(network)
-    case 8: change = .node(try node.required("an edit's node"), availability)
-    default: throw .malformed("an edit of an unknown kind")
-    }
-    self.init(change, version: version)
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.field(2, &version)
+    change.describe(to: &coder)
   }
 }
 
-extension ObjectLabels: WireCodable {
-  func encode(into writer: inout WireWriter) { writer.repeated(1, labels) }
+extension Edit.Change: WireRecord {
+  public static let blank = removeNetwork("")
 
-  init(from reader: inout WireReader) throws(WireError) {
-    self.init(labels: [])
-    while let field = try reader.next() {
-      guard field == 1 else { throw reader.unknown(field) }
-      labels.append(try reader.record())
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.oneOf(&self, "an edit", tag: .signed(field: 1)) {
+      $0.add(1, at: 3, 4, 5, 6, { .service($0, stack: $1 ?? "", login: $2, restarts: $3) }) {
+        if case .service(let service, let stack, let login, let restarts) = $0 {
+          (service, Optional(stack), login, restarts)
+        } else {
+          nil
+        }
+      }
+      $0.add(2, at: 7, Self.rollBack) { if case .rollBack(let name) = $0 { name } else { nil } }
+      $0.add(3, at: 7, Self.removeService) { if case .removeService(let name) = $0 { name } else { nil } }
+      $0.add(4, at: 8, 4, 9, Self.secret) {
+        if case .secret(let secret, let stack, let labels) = $0 { (secret, stack, labels) } else { nil }
+      }
+      $0.add(5, at: 10, Self.removeSecret) { if case .removeSecret(let id) = $0 { id } else { nil } }
+      $0.add(6, at: 11, 9, Self.network) {
+        if case .network(let name, let labels) = $0 { (name, labels) } else { nil }
+      }
+      $0.add(7, at: 11, Self.removeNetwork) { if case .removeNetwork(let name) = $0 { name } else { nil } }
+      $0.add(8, at: 12, 13, Self.node) {
+        if case .node(let labels, let availability) = $0 { (labels, availability) } else { nil }
+      }
     }
+  }
+}
+
+extension ObjectLabels: WireRecord {
+  static let blank = Self(labels: [])
+
+  mutating func describe(to coder: inout WireCoder) {
+    coder.field(1, &labels)
   }
 }

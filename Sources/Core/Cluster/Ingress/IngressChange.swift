@@ -1,4 +1,4 @@
-import WireFormat
+public import WireFormat
 
 /// An operator's request about a stack's ingress, or a decision of the leader.
 public enum IngressChange: Hashable, Sendable {
@@ -21,51 +21,36 @@ public enum IngressChange: Hashable, Sendable {
   }
 }
 
-extension Intent {
-  static func encode(ingress stack: String, _ change: IngressChange, into writer: inout WireWriter) {
-    writer.present(1, stack)
-    switch change {
-    case .move(let node): writer.present(2, node)
-    case .decline(let reason): writer.present(3, reason)
-    case .endHandover(let generation): writer.present(4, generation)
-    case .assign(let node, let generation, let reason, let handover):
-      writer.record(5) {
-        $0.field(1, node)
-        $0.field(2, generation)
-        $0.field(3, reason)
-        $0.field(4, handover)
+/// The payload of `Intent.ingress`.
+struct IngressIntent: WireRecord {
+  static let blank = Self(stack: "", change: .blank)
+
+  var stack: String
+  var change: IngressChange
+
+  mutating func describe(to coder: inout WireCoder) {
+    let name = coder.value(1, Optional(stack))
+    coder.require(name != nil, "an ingress change without its stack")
+    stack = name ?? ""
+    change.describe(to: &coder)
+  }
+}
+
+extension IngressChange: WireRecord {
+  public static let blank = move(to: "")
+
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.oneOf(&self, "an ingress change") {
+      $0.add(2, Self.move) { if case .move(let node) = $0 { node } else { nil } }
+      $0.add(3, Self.decline) { if case .decline(let reason) = $0 { reason } else { nil } }
+      $0.add(4, Self.endHandover) { if case .endHandover(let generation) = $0 { generation } else { nil } }
+      $0.add(5, at: 1, 2, 3, 4, Self.assign) {
+        if case .assign(let node, let generation, let reason, let handover) = $0 {
+          (node, generation, reason, handover)
+        } else {
+          nil
+        }
       }
     }
-  }
-
-  static func ingress(reading reader: consuming WireReader) throws(WireError) -> Intent {
-    guard try reader.next() == 1 else { throw .malformed("an ingress change without its stack") }
-    let stack = try reader.string()
-    let change: IngressChange
-    switch try reader.kind(of: "an ingress change") {
-    case 2: change = .move(to: try reader.string())
-    case 3: change = .decline(reason: try reader.string())
-    case 4: change = .endHandover(generation: try reader.uint())
-    case 5: change = try ingressAssignment(reader.nested())
-    case let other: throw reader.unknownKind(other)
-    }
-    try reader.end()
-    return .ingress(stack, change)
-  }
-
-  private static func ingressAssignment(_ reader: consuming WireReader) throws(WireError) -> IngressChange {
-    var (node, reason) = ("", "")
-    var generation: UInt64 = 0
-    var handover: IngressState.Handover?
-    while let field = try reader.next() {
-      switch field {
-      case 1: node = try reader.string()
-      case 2: generation = try reader.uint()
-      case 3: reason = try reader.string()
-      case 4: handover = try reader.record()
-      default: throw reader.unknown(field)
-      }
-    }
-    return .assign(node, after: generation, reason: reason, handover: handover)
   }
 }

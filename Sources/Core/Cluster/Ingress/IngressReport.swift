@@ -35,36 +35,20 @@ public struct IngressObservation: Hashable, Sendable {
   }
 }
 
-extension IngressReport: WireCodable {
-  public func encode(into writer: inout WireWriter) {
-    writer.field(1, stack)
-    writer.field(2, generation)
-    writer.field(3, isHeld)
-    writer.optional(4, obstacle)
-    writer.field(5, isInUse)
-    writer.repeated(6, nextHops)
-    writer.field(7, hasConnections)
-    writer.field(8, hearsHolder)
-    writer.field(9, isSettled)
-    writer.field(10, lacksPrimary)
-  }
+extension IngressReport: WireRecord {
+  public static let blank = Self(stack: "", generation: 0)
 
-  public init(from reader: inout WireReader) throws(WireError) {
-    self.init(stack: "", generation: 0)
-    while let field = try reader.next() {
-      switch field {
-      case 1: stack = try reader.string()
-      case 2: generation = try reader.uint()
-      case 3: isHeld = try reader.bool()
-      case 4: obstacle = try reader.string()
-      case 5: isInUse = try reader.bool()
-      case 6: nextHops.append(try reader.string())
-      case 7: hasConnections = try reader.bool()
-      case 8: hearsHolder = try reader.bool()
-      case 9: isSettled = try reader.bool()
-      case 10: lacksPrimary = try reader.bool()
-      default: try reader.skip()
-      }
-    }
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.field(1, &stack)
+    coder.field(2, &generation)
+    coder.field(3, &isHeld)
+    coder.field(4, &obstacle)
+    coder.field(5, &isInUse)
+    coder.field(6, &nextHops)
+    coder.field(7, &hasConnections)
+    coder.field(8, &hearsHolder)
+    coder.field(9, &isSettled)
+    coder.field(10, &lacksPrimary)
+    coder.skipUnknownFields()
   }
 }

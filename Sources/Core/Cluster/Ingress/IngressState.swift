@@ -28,44 +28,23 @@ public struct IngressState: Hashable, Sendable {
   }
 }
 
-extension IngressState: WireCodable {
-  public func encode(into writer: inout WireWriter) {
-    writer.field(1, specification)
-    writer.optional(2, holder)
-    writer.field(3, generation)
-    writer.field(4, handover)
-    writer.optional(5, requestedHolder)
-  }
+extension IngressState: WireRecord {
+  public static let blank = Self(specification: Ingress())
 
-  public init(from reader: inout WireReader) throws(WireError) {
-    self.init(specification: Ingress())
-    while let field = try reader.next() {
-      switch field {
-      case 1: specification = try reader.record()
-      case 2: holder = try reader.string()
-      case 3: generation = try reader.uint()
-      case 4: handover = try reader.record()
-      case 5: requestedHolder = try reader.string()
-      default: throw reader.unknown(field)
-      }
-    }
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.field(1, &specification)
+    coder.field(2, &holder)
+    coder.field(3, &generation)
+    coder.field(4, &handover)
+    coder.field(5, &requestedHolder)
   }
 }
 
-extension IngressState.Handover: WireCodable {
-  public func encode(into writer: inout WireWriter) {
-    writer.field(1, node)
-    writer.repeated(2, nextHops)
-  }
+extension IngressState.Handover: WireRecord {
+  public static let blank = Self(node: "", nextHops: [])
 
-  public init(from reader: inout WireReader) throws(WireError) {
-    self.init(node: "", nextHops: [])
-    while let field = try reader.next() {
-      switch field {
-      case 1: node = try reader.string()
-      case 2: nextHops.append(try reader.string())
-      default: throw reader.unknown(field)
-      }
-    }
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.field(1, &node)
+    coder.field(2, &nextHops)
   }
 }

@@ -1,188 +1,112 @@
 public import WireFormat
 
-extension NetworkSettings: WireCodable {
-  public func encode(into writer: inout WireWriter) {
-    writer.field(1, range)
-    writer.field(2, port)
-    writer.field(3, mtu)
-  }
+extension NetworkSettings: WireRecord {
+  public static let blank = Self(range: "", port: 0, mtu: 0)
 
-  public init(from reader: inout WireReader) throws(WireError) {
-    self.init(range: "", port: 0, mtu: 0)
-    while let field = try reader.next() {
-      switch field {
-      case 1: range = try reader.string()
-      case 2: port = try reader.int()
-      case 3: mtu = try reader.int()
-      default: throw reader.unknown(field)
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.field(1, &range)
+    coder.field(2, &port)
+    coder.field(3, &mtu)
+  }
+}
+
+extension NetworkAttachment: WireRecord {
+  public static let blank = Self(
+    address: IPAddress(ipv4Bits: 0), node: "", service: ServiceName(stack: "", service: ""), networks: [],
+    isTransitional: false)
+
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.field(1, &address)
+    coder.field(2, &node)
+    coder.field(3, &service)
+    coder.field(4, &networks)
+    coder.field(5, &isTransitional)
+  }
+}
+
+extension NetworkReport: WireRecord {
+  public static let blank = Self()
+
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.field(1, &settings)
+    coder.field(2, &reached)
+    unused = coder.value(3, unused.map(\.rawValue)).map { TaskID($0) }
+    coder.field(4, &error)
+    coder.field(5, &publicKey)
+    coder.field(6, &isEncrypted)
+    coder.field(7, &dataPath)
+    coder.skipUnknownFields()
+  }
+}
+
+extension WireGuardKey: WireRepresentable {
+  public var stored: WireBox<String> { WireBox(text) }
+
+  public static func restoring(_ stored: WireBox<String>) throws(WireError) -> Self {
+    try Self(stored.content).required("a valid WireGuard key")
+  }
+}
+
+extension IPAddress: WireRepresentable {
+  public var stored: WireBox<UInt64?> { WireBox(UInt64(ipv4Bits)) }
+
+  public static func restoring(_ stored: WireBox<UInt64?>) throws(WireError) -> Self {
+    Self(ipv4Bits: try stored.content.flatMap(UInt32.init(exactly:)).required("a valid IPv4 address"))
+  }
+}
+
+extension AddressPool: WireRepresentable {
+  public var stored: WirePair<String, Int?> { WirePair(subnet.description, cursor) }
+
+  public static func restoring(_ stored: WirePair<String, Int?>) throws(WireError) -> Self {
+    let pool = Self(
+      subnet: try IPPrefix(ipv4Network: stored.first).required("an address pool's subnet"),
+      cursor: try stored.second.required("an address pool's cursor"))
+    guard (0..<pool.capacity).contains(pool.cursor) else {
+      throw .malformed("an address pool's cursor is out of range")
+    }
+    return pool
+  }
+}
+
+extension NetworkChange: WireRecord {
+  public static let blank = disable
+
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.oneOf(&self, "a network change") {
+      $0.add(1, Self.enable) { if case .enable(let settings) = $0 { settings } else { nil } }
+      $0.add(2, .disable)
+      $0.add(3, .join)
+      $0.add(4, Self.activate) { if case .activate(let settings) = $0 { settings } else { nil } }
+      $0.add(5, at: 1, Self.release) { if case .release(let tasks) = $0 { tasks } else { nil } }
+      $0.add(6, .encrypt(true))
+      $0.add(7, .encrypt(false))
+      $0.add(8, .startEncryption)
+      $0.add(9, at: 1, 2, { node, key in node.map { .publicKey(node: $0, key) } }) {
+        if case .publicKey(let node, let key) = $0 { (Optional(node), key) } else { nil }
       }
     }
   }
 }
 
-extension NetworkAttachment: WireCodable {
-  public func encode(into writer: inout WireWriter) {
-    writer.field(1, address)
-    writer.field(2, node)
-    writer.field(3, service)
-    writer.repeated(4, networks)
-    writer.field(5, isTransitional)
-  }
+extension ClusterNetwork: WireRecord {
+  public static let blank = Self(NetworkSettings())!
 
-  public init(from reader: inout WireReader) throws(WireError) {
-    self.init(
-      address: IPAddress(ipv4Bits: 0), node: "", service: ServiceName(stack: "", service: ""), networks: [],
-      isTransitional: false)
-    while let field = try reader.next() {
-      switch field {
-      case 1: address = try reader.record()
-      case 2: node = try reader.string()
-      case 3: service = try reader.record()
-      case 4: networks.append(try reader.string())
-      case 5: isTransitional = try reader.bool()
-      default: throw reader.unknown(field)
+  public mutating func describe(to coder: inout WireCoder) {
+    if case let settings = coder.value(1, Optional(settings)), coder.isReading {
+      guard let network = settings.flatMap(Self.init) else {
+        return coder.fail(.malformed("a cluster network without valid settings"))
       }
+      self = network
     }
+    coder.field(2, &isActive)
+    coder.field(3, &servicePool)
+    coder.field(4, entries: &nodes)
+    coder.field(5, entries: &serviceAddresses)
+    coder.field(6, entries: &attachments)
+    coder.field(7, &encryption)
+    coder.field(8, entries: &publicKeys)
   }
 }
 
-extension NetworkReport: WireCodable {
-  public func encode(into writer: inout WireWriter) {
-    writer.field(1, settings)
-    writer.repeated(2, reached)
-    writer.packed(3, unused.map(\.rawValue))
-    writer.optional(4, error)
-    writer.field(5, publicKey)
-    writer.field(6, isEncrypted)
-    writer.field(7, dataPath)
-  }
-
-  public init(from reader: inout WireReader) throws(WireError) {
-    self.init()
-    while let field = try reader.next() {
-      switch field {
-      case 1: settings = try reader.record()
-      case 2: reached.append(try reader.string())
-      case 3: unused = try reader.packed().map { TaskID($0) }
-      case 4: error = try reader.string()
-      case 5: publicKey = try reader.record()
-      case 6: isEncrypted = try reader.bool()
-      case 7: dataPath = try reader.record()
-      default: try reader.skip()
-      }
-    }
-  }
-}
-
-extension WireGuardKey: WireCodable {
-  public func encode(into writer: inout WireWriter) { writer.field(1, text) }
-
-  public init(from reader: inout WireReader) throws(WireError) {
-    guard try reader.next() == 1, let key = WireGuardKey(try reader.string()) else {
-      throw .malformed("a WireGuard key is missing or invalid")
-    }
-    self = key
-    try reader.end()
-  }
-}
-
-extension IPAddress: WireCodable {
-  public func encode(into writer: inout WireWriter) { writer.present(1, UInt64(ipv4Bits)) }
-
-  public init(from reader: inout WireReader) throws(WireError) {
-    guard try reader.next() == 1, let value = UInt32(exactly: try reader.uint()) else {
-      throw .malformed("an IPv4 address is missing or too large")
-    }
-    self.init(ipv4Bits: value)
-    try reader.end()
-  }
-}
-
-extension AddressPool: WireCodable {
-  public func encode(into writer: inout WireWriter) {
-    writer.present(1, subnet.description)
-    writer.present(2, cursor)
-  }
-
-  public init(from reader: inout WireReader) throws(WireError) {
-    guard try reader.next() == 1, let subnet = IPPrefix(ipv4Network: try reader.string()),
-      try reader.next() == 2
-    else {
-      throw .malformed("an address pool without its subnet")
-    }
-    self.init(subnet: subnet, cursor: try reader.int())
-    guard cursor >= 0, cursor < capacity else { throw .malformed("an address pool's cursor is out of range") }
-    try reader.end()
-  }
-}
-
-extension NetworkChange: WireCodable {
-  public func encode(into writer: inout WireWriter) {
-    switch self {
-    case .enable(let settings): writer.field(1, settings)
-    case .disable: writer.bare(2)
-    case .join: writer.bare(3)
-    case .activate(let settings): writer.field(4, settings)
-    case .encrypt(let isOn): writer.bare(isOn ? 6 : 7)
-    case .startEncryption: writer.bare(8)
-    case .publicKey(let node, let key):
-      writer.record(9) {
-        $0.present(1, node)
-        $0.field(2, key)
-      }
-    case .release(let tasks): writer.record(5) { $0.packed(1, tasks.map(\.rawValue)) }
-    }
-  }
-
-  public init(from reader: inout WireReader) throws(WireError) {
-    switch try reader.kind(of: "a network change") {
-    case 1: self = .enable(try reader.record())
-    case 2: self = try reader.bare(.disable)
-    case 3: self = try reader.bare(.join)
-    case 4: self = .activate(try reader.record())
-    case 5: self = .release(try Intent.tasks(reader.nested()))
-    case 6: self = try reader.bare(.encrypt(true))
-    case 7: self = try reader.bare(.encrypt(false))
-    case 8: self = try reader.bare(.startEncryption)
-    case 9:
-      var keys = SortedMap<String, WireGuardKey>()
-      try reader.entry(into: &keys) { key throws(WireError) in try key.string() }
-      self = .publicKey(node: keys.keys[0], keys.values[0])
-    case let other: throw reader.unknownKind(other)
-    }
-    try reader.end()
-  }
-}
-
-extension ClusterNetwork: WireCodable {
-  public func encode(into writer: inout WireWriter) {
-    writer.field(1, settings)
-    writer.field(2, isActive)
-    writer.field(3, servicePool)
-    writer.entries(4, nodes) { $0.present(1, $1) }
-    writer.entries(5, serviceAddresses) { $0.field(1, $1) }
-    writer.entries(6, attachments) { $0.present(1, $1.rawValue) }
-    writer.field(7, encryption)
-    writer.entries(8, publicKeys) { $0.present(1, $1) }
-  }
-
-  public init(from reader: inout WireReader) throws(WireError) {
-    guard try reader.next() == 1, let network = ClusterNetwork(try reader.record()) else {
-      throw .malformed("a cluster network without valid settings")
-    }
-    self = network
-    while let field = try reader.next() {
-      switch field {
-      case 2: isActive = try reader.bool()
-      case 7: encryption = try reader.enumeration()
-      case 8: try reader.entry(into: &publicKeys) { key throws(WireError) in try key.string() }
-      case 3: servicePool = try reader.record()
-      case 4: try reader.entry(into: &nodes) { key throws(WireError) in try key.string() }
-      case 5: try reader.entry(into: &serviceAddresses) { key throws(WireError) in try key.record() }
-      case 6:
-        try reader.entry(into: &attachments) { key throws(WireError) in try TaskID(reading: key.uint()) }
-      default: throw reader.unknown(field)
-      }
-    }
-  }
-}
+extension ClusterNetwork.Encryption: WireRepresentable {}

@@ -2,60 +2,36 @@ public import WireFormat
 
 // A step or a symptom of a newer release is left out.
 
-extension DataPathReport: WireCodable {
-  public func encode(into writer: inout WireWriter) {
-    for step in passed { writer.record(1) { step.write(to: &$0) } }
-    for fault in faults {
-      writer.record(2) {
-        fault.step.write(to: &$0)
-        $0.field(5, fault.symptom)
-      }
-    }
-    writer.optional(3, error)
-  }
+extension DataPathReport: WireRecord {
+  public static let blank = Self()
 
-  public init(from reader: inout WireReader) throws(WireError) {
-    self.init()
-    while let field = try reader.next() {
-      switch field {
-      case 1:
-        if let step = try Self.result(reader.nested()).step { passed.append(step) }
-      case 2:
-        if case (let step?, let symptom?) = try Self.result(reader.nested()) {
-          faults.append(Fault(step, symptom))
-        }
-      case 3: error = try reader.string()
-      default: try reader.skip()
-      }
+  public mutating func describe(to coder: inout WireCoder) {
+    let steps = coder.value(1, passed.map { StepResult(step: $0) })
+    let failures = coder.value(2, faults.map { StepResult(step: $0.step, symptom: $0.symptom.rawValue) })
+    coder.field(3, &error)
+    coder.skipUnknownFields()
+    guard coder.isReading else { return }
+    passed = steps.compactMap(\.step)
+    faults = failures.compactMap { failure in
+      failure.step.flatMap { step in Symptom(rawValue: failure.symptom).map { Fault(step, $0) } }
     }
-  }
-
-  private static func result(_ reader: consuming WireReader) throws(WireError) -> (
-    step: DataPathStep?, symptom: Symptom?
-  ) {
-    var step: DataPathStep?
-    var symptom: Symptom?
-    while let field = try reader.next() {
-      switch field {
-      case 1: step = try reader.bare(.name)
-      case 2: step = try reader.bare(.service)
-      case 3: step = .database(try reader.string())
-      case 4: step = .peer(try reader.string())
-      case 5: symptom = Symptom(rawValue: try reader.uint())
-      default: try reader.skip()
-      }
-    }
-    return (step, symptom)
   }
 }
 
-extension DataPathStep {
-  fileprivate func write(to writer: inout WireWriter) {
-    switch self {
-    case .name: writer.bare(1)
-    case .service: writer.bare(2)
-    case .database(let name): writer.present(3, name)
-    case .peer(let name): writer.present(4, name)
+private struct StepResult: WireRecord {
+  static let blank = Self()
+
+  var step: DataPathStep?
+  var symptom: UInt64 = 0
+
+  mutating func describe(to coder: inout WireCoder) {
+    coder.anyOf(&step) {
+      $0.add(1, .name)
+      $0.add(2, .service)
+      $0.add(3, DataPathStep.database) { if case .database(let name) = $0 { name } else { nil } }
+      $0.add(4, DataPathStep.peer) { if case .peer(let name) = $0 { name } else { nil } }
     }
+    coder.field(5, &symptom)
+    coder.skipUnknownFields()
   }
 }

@@ -1,146 +1,66 @@
 import Raft
 public import WireFormat
 
-extension ManagerMember: WireCodable {
-  public func encode(into writer: inout WireWriter) {
-    writer.field(1, id)
-    writer.field(2, name)
-    writer.field(3, zone)
-    writer.field(4, address)
-    writer.field(5, peersPort)
-    writer.field(6, operatorsPort)
-  }
+extension ManagerMember: WireRecord {
+  public static let blank = Self(id: 0, name: "", zone: "", address: "", peersPort: 0, operatorsPort: 0)
 
-  public init(from reader: inout WireReader) throws(WireError) {
-    self.init(id: 0, name: "", zone: "", address: "", peersPort: 0, operatorsPort: 0)
-    while let field = try reader.next() {
-      switch field {
-      case 1: id = try reader.uint()
-      case 2: name = try reader.string()
-      case 3: zone = try reader.string()
-      case 4: address = try reader.string()
-      case 5: peersPort = try reader.int()
-      case 6: operatorsPort = try reader.int()
-      default: throw reader.unknown(field)
-      }
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.field(1, &id)
+    coder.field(2, &name)
+    coder.field(3, &zone)
+    coder.field(4, &address)
+    coder.field(5, &peersPort)
+    coder.field(6, &operatorsPort)
+  }
+}
+
+extension ManagerChange: WireRecord {
+  public static let blank = Self()
+
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.field(1, &adding)
+    coder.field(2, &removing)
+  }
+}
+
+extension ManagerStep: WireRecord {
+  public static let blank = completed(0)
+
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.oneOf(&self, "a step of a change of managers") {
+      $0.add(1, at: 1, 2, Self.disk) { if case .disk(let id, let disk) = $0 { (id, disk) } else { nil } }
+      $0.add(2, Self.completed) { if case .completed(let index) = $0 { index } else { nil } }
+      $0.add(3, Self.abandoned) { if case .abandoned(let index) = $0 { index } else { nil } }
     }
   }
 }
 
-extension ManagerChange: WireCodable {
-  public func encode(into writer: inout WireWriter) {
-    writer.field(1, adding)
-    writer.optional(2, removing?.rawValue)
-  }
+extension ManagerRoster: WireRecord {
+  public static let blank = Self()
 
-  public init(from reader: inout WireReader) throws(WireError) {
-    self.init()
-    while let field = try reader.next() {
-      switch field {
-      case 1: adding = try reader.record()
-      case 2: removing = NodeID(try reader.uint())
-      default: throw reader.unknown(field)
-      }
-    }
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.field(1, &joined, by: \.member.node)
+    coder.field(2, &removed)
+    coder.field(3, &change)
+    coder.field(4, &excluded)
   }
 }
 
-extension ManagerStep: WireCodable {
-  public func encode(into writer: inout WireWriter) {
-    switch self {
-    case .disk(let id, let disk):
-      writer.record(1) {
-        $0.field(1, id.rawValue)
-        $0.field(2, disk.bytes)
-      }
-    case .completed(let index): writer.present(2, index)
-    case .abandoned(let index): writer.present(3, index)
-    }
-  }
+extension ManagerRoster.Joined: WireRecord {
+  public static let blank = Self(member: .blank, disk: nil)
 
-  public init(from reader: inout WireReader) throws(WireError) {
-    switch try reader.kind(of: "a step of a change of managers") {
-    case 1: self = try Self.disk(reader.nested())
-    case 2: self = .completed(try reader.uint())
-    case 3: self = .abandoned(try reader.uint())
-    case let other: throw reader.unknownKind(other)
-    }
-    try reader.end()
-  }
-
-  private static func disk(_ reader: consuming WireReader) throws(WireError) -> ManagerStep {
-    var id: UInt64 = 0
-    var disk: Incarnation?
-    while let field = try reader.next() {
-      switch field {
-      case 1: id = try reader.uint()
-      case 2: disk = try reader.incarnation()
-      default: throw reader.unknown(field)
-      }
-    }
-    return .disk(NodeID(id), try disk.required("a manager's disk"))
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.field(1, &member, required: "a manager that joined")
+    coder.field(2, &disk)
   }
 }
 
-extension ManagerRoster: WireCodable {
-  public func encode(into writer: inout WireWriter) {
-    for joined in joined.values {
-      writer.record(1) {
-        $0.field(1, joined.member)
-        $0.field(2, joined.disk?.bytes ?? [])
-      }
-    }
-    writer.packed(2, removed.lazy.map(\.rawValue))
-    if let change {
-      writer.record(3) {
-        $0.field(1, change.index)
-        $0.field(2, change.change)
-        $0.field(3, change.isTakenBack)
-      }
-    }
-    writer.packed(4, excluded.lazy.map(\.rawValue))
-  }
+extension ManagerRoster.Begun: WireRecord {
+  public static let blank = Self(index: 0, change: .blank)
 
-  public init(from reader: inout WireReader) throws(WireError) {
-    self.init()
-    while let field = try reader.next() {
-      switch field {
-      case 1: try readJoined(reader.nested())
-      case 2: removed = try reader.packed().map(NodeID.init)
-      case 3: change = try Self.begun(reader.nested())
-      case 4: excluded = try reader.packed().map(NodeID.init)
-      default: throw reader.unknown(field)
-      }
-    }
-  }
-
-  private mutating func readJoined(_ reader: consuming WireReader) throws(WireError) {
-    var member: ManagerMember?
-    var disk: Incarnation?
-    while let field = try reader.next() {
-      switch field {
-      case 1: member = try reader.record()
-      case 2: disk = try reader.incarnation()
-      default: throw reader.unknown(field)
-      }
-    }
-    let found = try member.required("a manager that joined")
-    joined[found.node] = Joined(member: found, disk: disk)
-  }
-
-  private static func begun(_ reader: consuming WireReader) throws(WireError) -> Begun {
-    var index: UInt64 = 0
-    var change: ManagerChange?
-    var isTakenBack = false
-    while let field = try reader.next() {
-      switch field {
-      case 1: index = try reader.uint()
-      case 2: change = try reader.record()
-      case 3: isTakenBack = try reader.bool()
-      default: throw reader.unknown(field)
-      }
-    }
-    return Begun(
-      index: index, change: try change.required("a change of managers"), isTakenBack: isTakenBack)
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.field(1, &index)
+    coder.field(2, &change, required: "a change of managers")
+    coder.field(3, &isTakenBack)
   }
 }

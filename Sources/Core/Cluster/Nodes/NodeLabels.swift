@@ -72,22 +72,12 @@ extension State {
   }
 }
 
-extension LabelChange: WireCodable {
-  public func encode(into writer: inout WireWriter) {
-    writer.field(1, node)
-    writer.repeated(2, set)
-    writer.repeated(3, remove)
-  }
+extension LabelChange: WireRecord {
+  public static let blank = Self(node: "")
 
-  public init(from reader: inout WireReader) throws(WireError) {
-    self.init(node: "")
-    while let field = try reader.next() {
-      switch field {
-      case 1: node = try reader.string()
-      case 2: set.append(try reader.record())
-      case 3: remove.append(try reader.string())
-      default: throw reader.unknown(field)
-      }
-    }
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.field(1, &node)
+    coder.field(2, &set)
+    coder.field(3, &remove)
   }
 }

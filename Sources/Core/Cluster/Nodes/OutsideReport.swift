@@ -13,20 +13,12 @@ public struct OutsideReport: Hashable, Sendable {
   }
 }
 
-extension OutsideReport: WireCodable {
-  public func encode(into writer: inout WireWriter) {
-    writer.field(1, isReachable)
-    writer.field(2, detectionTime)
-  }
+extension OutsideReport: WireRecord {
+  public static let blank = Self(isReachable: false, detectionTime: .zero)
 
-  public init(from reader: inout WireReader) throws(WireError) {
-    self.init(isReachable: false, detectionTime: .zero)
-    while let field = try reader.next() {
-      switch field {
-      case 1: isReachable = try reader.bool()
-      case 2: detectionTime = try reader.duration()
-      default: try reader.skip()
-      }
-    }
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.field(1, &isReachable)
+    coder.field(2, &detectionTime)
+    coder.skipUnknownFields()
   }
 }

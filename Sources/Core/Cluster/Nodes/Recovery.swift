@@ -61,22 +61,12 @@ extension Recovery {
   }
 }
 
-extension Recovery: WireCodable {
-  public func encode(into writer: inout WireWriter) {
-    writer.field(1, survivor.rawValue)
-    writer.packed(2, excluded.lazy.map(\.rawValue))
-    writer.field(3, reason)
-  }
+extension Recovery: WireRecord {
+  public static let blank = Self(survivor: NodeID(0), excluded: [], reason: "")
 
-  public init(from reader: inout WireReader) throws(WireError) {
-    self.init(survivor: NodeID(0), excluded: [], reason: "")
-    while let field = try reader.next() {
-      switch field {
-      case 1: survivor = NodeID(try reader.uint())
-      case 2: excluded = try reader.packed().map(NodeID.init)
-      case 3: reason = try reader.string()
-      default: throw reader.unknown(field)
-      }
-    }
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.field(1, &survivor)
+    coder.field(2, &excluded)
+    coder.field(3, &reason)
   }
 }

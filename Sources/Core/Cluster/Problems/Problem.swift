@@ -22,28 +22,21 @@ public struct Problem: Hashable, Sendable {
 }
 
 /// A problem apart from its message, which a report carries in the field that older programs read.
-struct ProblemTag: WireCodable {
+struct ProblemTag: WireRecord {
+  static let blank = Self(Problem(.other, ""))
+
   var code = ProblemCode.other
   var subject: String?
   var node: String?
 
   init(_ problem: Problem) { (code, subject, node) = (problem.code, problem.subject, problem.node) }
 
-  func encode(into writer: inout WireWriter) {
-    writer.field(1, code.rawValue)
-    writer.field(2, subject ?? "")
-    writer.field(3, node ?? "")
-  }
-
-  init(from reader: inout WireReader) throws(WireError) {
-    while let field = try reader.next() {
-      switch field {
-      case 1: code = ProblemCode(rawValue: try reader.string())
-      case 2: subject = try reader.string()
-      case 3: node = try reader.string()
-      default: try reader.skip()
-      }
-    }
+  mutating func describe(to coder: inout WireCoder) {
+    let texts = (coder.value(1, code.rawValue), coder.value(2, subject ?? ""), coder.value(3, node ?? ""))
+    coder.skipUnknownFields()
+    guard coder.isReading else { return }
+    code = texts.0.isEmpty ? .other : ProblemCode(rawValue: texts.0)
+    (subject, node) = (texts.1.isEmpty ? nil : texts.1, texts.2.isEmpty ? nil : texts.2)
   }
 }
 

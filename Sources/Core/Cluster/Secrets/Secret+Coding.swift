@@ -1,66 +1,40 @@
 public import WireFormat
 
-extension StoredSecret: WireCodable {
-  public func encode(into writer: inout WireWriter) {
-    writer.field(1, id)
-    writer.optional(2, current)
-    writer.optional(3, stack)
-    writer.field(4, updatedMilliseconds)
-    writer.repeated(5, versions)
-  }
+extension StoredSecret: WireRecord {
+  public static let blank = Self(SecretID(.secret, ""))
 
-  public init(from reader: inout WireReader) throws(WireError) {
-    self.init(SecretID(.secret, ""))
-    while let field = try reader.next() {
-      switch field {
-      case 1: id = try reader.record()
-      case 2: current = try reader.string()
-      case 3: stack = try reader.string()
-      case 4: updatedMilliseconds = try reader.int64()
-      case 5: versions.append(try reader.record())
-      default: throw reader.unknown(field)
-      }
-    }
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.field(1, &id)
+    coder.field(2, &current)
+    coder.field(3, &stack)
+    coder.field(4, &updatedMilliseconds)
+    coder.field(5, &versions)
   }
 }
 
-extension StoredSecret.Version: WireCodable {
-  public func encode(into writer: inout WireWriter) {
-    writer.field(1, version)
-    writer.field(2, content)
-    writer.optional(3, stagedMilliseconds)
-  }
+extension StoredSecret.Version: WireRecord {
+  public static let blank = Self(version: "", content: SecretContent([]))
 
-  public init(from reader: inout WireReader) throws(WireError) {
-    self.init(version: "", content: SecretContent([]))
-    while let field = try reader.next() {
-      switch field {
-      case 1: version = try reader.string()
-      case 2: content = try reader.record()
-      case 3: stagedMilliseconds = try reader.int64()
-      default: throw reader.unknown(field)
-      }
-    }
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.field(1, &version)
+    coder.field(2, &content)
+    coder.field(3, &stagedMilliseconds)
   }
 }
 
-extension SecretChange: WireCodable {
-  public func encode(into writer: inout WireWriter) {
-    switch self {
-    case .create(let secret, let replaces): writer.field(replaces ? 2 : 1, secret)
-    case .stage(let secret): writer.field(3, secret)
-    case .remove(let id): writer.field(4, id)
-    }
-  }
+extension SecretChange: WireRecord {
+  public static let blank = remove(.blank)
 
-  public init(from reader: inout WireReader) throws(WireError) {
-    switch try reader.kind(of: "a change of a secret") {
-    case 1: self = .create(try reader.record(), replaces: false)
-    case 2: self = .create(try reader.record(), replaces: true)
-    case 3: self = .stage(try reader.record())
-    case 4: self = .remove(try reader.record())
-    case let other: throw reader.unknownKind(other)
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.oneOf(&self, "a change of a secret") {
+      $0.add(1, { .create($0, replaces: false) }) {
+        if case .create(let secret, false) = $0 { secret } else { nil }
+      }
+      $0.add(2, { .create($0, replaces: true) }) {
+        if case .create(let secret, true) = $0 { secret } else { nil }
+      }
+      $0.add(3, Self.stage) { if case .stage(let secret) = $0 { secret } else { nil } }
+      $0.add(4, Self.remove) { if case .remove(let id) = $0 { id } else { nil } }
     }
-    try reader.end()
   }
 }

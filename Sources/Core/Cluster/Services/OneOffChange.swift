@@ -23,46 +23,18 @@ public enum OneOffChange: Hashable, Sendable {
   }
 }
 
-extension OneOffChange: WireCodable {
-  public func encode(into writer: inout WireWriter) {
-    switch self {
-    case .run(let service, let node):
-      writer.record(1) {
-        $0.field(1, node)
-        $0.field(2, service)
-      }
-    case .attach(let node, let networks):
-      writer.record(2) {
-        $0.field(1, node)
-        $0.repeated(3, networks)
-      }
-    case .end(let ids): writer.record(3) { $0.packed(1, ids.map(\.rawValue)) }
-    }
-  }
+extension OneOffChange: WireRecord {
+  public static let blank = end([])
 
-  public init(from reader: inout WireReader) throws(WireError) {
-    switch try reader.kind(of: "a change of one-off containers") {
-    case 1: self = try Self.start(reader.nested(), isRun: true)
-    case 2: self = try Self.start(reader.nested(), isRun: false)
-    case 3: self = .end(try Intent.tasks(reader.nested()))
-    case let other: throw reader.unknownKind(other)
-    }
-    try reader.end()
-  }
-
-  private static func start(_ reader: consuming WireReader, isRun: Bool) throws(WireError) -> OneOffChange {
-    var node = ""
-    var service: ServiceName?
-    var networks: [String] = []
-    while let field = try reader.next() {
-      switch field {
-      case 1: node = try reader.string()
-      case 2 where isRun: service = try reader.record()
-      case 3 where !isRun: networks.append(try reader.string())
-      default: throw reader.unknown(field)
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.oneOf(&self, "a change of one-off containers") {
+      $0.add(1, at: 1, 2, { .run($1, node: $0) }) {
+        if case .run(let service, let node) = $0 { (node, service) } else { nil }
       }
+      $0.add(2, at: 1, 3, Self.attach) {
+        if case .attach(let node, let networks) = $0 { (node, networks) } else { nil }
+      }
+      $0.add(3, at: 1, Self.end) { if case .end(let tasks) = $0 { tasks } else { nil } }
     }
-    guard isRun else { return .attach(node: node, networks: networks) }
-    return .run(try service.required("the service to run"), node: node)
   }
 }

@@ -153,26 +153,14 @@ extension SortedMap {
   }
 }
 
-extension StateDelta: WireCodable {
-  public func encode(into writer: inout WireWriter) {
-    writer.field(1, changed)
-    if hasState { writer.field(2, removed) }
-    writer.field(3, hasAccess)
-    writer.field(4, isBehind)
-  }
+extension StateDelta: WireRecord {
+  public static let blank = Self(cluster: "", appliedIndex: 0)
 
-  public init(from reader: inout WireReader) throws(WireError) {
-    guard try reader.next() == 1 else { throw .malformed("a delta without its changes") }
-    let changed = try reader.record(State.self)
-    self.init(cluster: changed.cluster, appliedIndex: 0)
-    self.changed = changed
-    while let field = try reader.next() {
-      switch field {
-      case 2: (removed, hasState) = (try reader.record(), true)
-      case 3: hasAccess = try reader.bool()
-      case 4: isBehind = try reader.bool()
-      default: throw reader.unknown(field)
-      }
-    }
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.field(1, &changed, required: "a delta's list of changes")
+    let removals = coder.value(2, hasState ? removed : nil)
+    coder.field(3, &hasAccess)
+    coder.field(4, &isBehind)
+    (removed, hasState) = (removals ?? State(cluster: changed.cluster), removals != nil)
   }
 }

@@ -106,41 +106,26 @@ extension WireReader {
   }
 }
 
-extension FeedPosition: WireCodable {
-  public func encode(into writer: inout WireWriter) {
-    writer.present(1, session)
-    writer.field(2, update)
-    writer.field(3, offset)
-  }
+extension FeedPosition: WireRecord {
+  public static let blank = Self(session: 0)
 
-  public init(from reader: inout WireReader) throws(WireError) {
-    self.init(session: try reader.number(1))
-    while let field = try reader.next() {
-      switch field {
-      case 2: update = try reader.uint()
-      case 3: offset = try reader.int()
-      default: try reader.skip()
-      }
-    }
+  public mutating func describe(to coder: inout WireCoder) {
+    let found = coder.value(1, Optional(session))
+    coder.require(found != nil, "a feed's session is missing")
+    session = found ?? 0
+    coder.field(2, &update)
+    coder.field(3, &offset)
+    coder.skipUnknownFields()
   }
 }
 
-extension WorkerUpdate: WireCodable {
-  func encode(into writer: inout WireWriter) {
-    writer.field(1, delta)
-    writer.repeated(2, reports)
-    writer.repeated(3, silentNodes)
-  }
+extension WorkerUpdate: WireRecord {
+  static let blank = Self(delta: .blank)
 
-  init(from reader: inout WireReader) throws(WireError) {
-    try reader.expect(1)
-    self.init(delta: try reader.record())
-    while let field = try reader.next() {
-      switch field {
-      case 2: reports.append(try reader.record())
-      case 3: silentNodes.append(try reader.string())
-      default: try reader.skip()
-      }
-    }
+  mutating func describe(to coder: inout WireCoder) {
+    coder.field(1, &delta, required: "an update's delta")
+    coder.field(2, &reports)
+    coder.field(3, &silentNodes)
+    coder.skipUnknownFields()
   }
 }

@@ -2,56 +2,27 @@ import Cron
 import Raft
 public import WireFormat
 
-extension BackupSettings: WireCodable {
-  public func encode(into writer: inout WireWriter) {
-    writer.field(1, repository)
-    writer.field(2, endpoint)
-    writer.field(3, region)
-    writer.field(4, usesPathStyle)
-    writer.field(5, authorityFile)
-    writer.field(6, accessKey)
-    writer.field(7, secretKey)
-    writer.field(8, passphrase)
-    writer.optional(9, accessKeySecret)
-    writer.optional(10, secretKeySecret)
-    writer.optional(11, passphraseSecret)
-    writer.field(12, schedule)
-    writer.field(13, drill)
-    writer.field(14, fullEveryDays)
-    writer.field(15, retention)
-    writer.field(16, isRetentionInDays)
-    writer.field(17, queueLimitBytes)
-    writer.field(18, processes)
-  }
+extension BackupSettings: WireRecord {
+  public static let blank = Self(repository: "", schedule: .blank)
 
-  public init(from reader: inout WireReader) throws(WireError) {
-    do { self.init(repository: "", schedule: try Schedule("@daily")) } catch {
-      throw .malformed(error.message)
-    }
-    // A field that is zero is not written.
-    (fullEveryDays, retention, isRetentionInDays, queueLimitBytes, processes) = (0, 0, false, 0, 0)
-    while let field = try reader.next() {
-      switch field {
-      case 1: repository = try reader.string()
-      case 2: endpoint = try reader.string()
-      case 3: region = try reader.string()
-      case 4: usesPathStyle = try reader.bool()
-      case 5: authorityFile = try reader.string()
-      case 6: accessKey = try reader.string()
-      case 7: secretKey = try reader.string()
-      case 8: passphrase = try reader.string()
-      case 9: accessKeySecret = try reader.string()
-      case 10: secretKeySecret = try reader.string()
-      case 11: passphraseSecret = try reader.string()
-      case 12: schedule = try reader.record()
-      case 13: drill = try reader.record()
-      case 14: fullEveryDays = try reader.int()
-      case 15: retention = try reader.int()
-      case 16: isRetentionInDays = try reader.bool()
-      case 17: queueLimitBytes = try reader.int64()
-      case 18: processes = try reader.int()
-      default: throw reader.unknown(field)
-      }
-    }
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.field(1, &repository)
+    coder.field(2, &endpoint)
+    coder.field(3, &region)
+    coder.field(4, &usesPathStyle)
+    coder.field(5, &authorityFile)
+    coder.field(6, &accessKey)
+    coder.field(7, &secretKey)
+    coder.field(8, &passphrase)
+    coder.field(9, &accessKeySecret)
+    coder.field(10, &secretKeySecret)
+    coder.field(11, &passphraseSecret)
+    coder.field(12, &schedule)
+    coder.field(13, &drill)
+    coder.field(14, &fullEveryDays)
+    coder.field(15, &retention)
+    coder.field(16, &isRetentionInDays)
+    coder.field(17, &queueLimitBytes)
+    coder.field(18, &processes)
   }
 }

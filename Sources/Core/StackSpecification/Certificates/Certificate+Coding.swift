@@ -1,123 +1,60 @@
 public import WireFormat
 
-extension CertificateSpecification: WireCodable {
-  public func encode(into writer: inout WireWriter) {
-    writer.field(1, name)
-    writer.repeated(2, domains)
-    writer.field(3, email)
-    writer.optional(4, directory)
-    writer.optional(5, authority)
-    writer.field(6, dns)
-    writer.field(7, keys)
-  }
+extension CertificateSpecification: WireRecord {
+  public static let blank = Self(name: "", domains: [], email: "", directory: nil)
 
-  public init(from reader: inout WireReader) throws(WireError) {
-    self.init(name: "", domains: [], email: "", directory: nil)
-    while let field = try reader.next() {
-      switch field {
-      case 1: name = try reader.string()
-      case 2: domains.append(try reader.string())
-      case 3: email = try reader.string()
-      case 4: directory = try reader.string()
-      case 5: authority = try reader.string()
-      case 6: dns = try reader.record()
-      case 7: keys = try reader.record()
-      default: throw reader.unknown(field)
-      }
-    }
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.field(1, &name)
+    coder.field(2, &domains)
+    coder.field(3, &email)
+    coder.field(4, &directory)
+    coder.field(5, &authority)
+    coder.field(6, &dns)
+    coder.field(7, &keys)
   }
 }
 
-extension DNSChallenge: WireCodable {
-  public func encode(into writer: inout WireWriter) {
-    writer.field(1, provider)
-    writer.repeated(2, environment)
-    writer.repeated(3, secrets)
-    writer.repeated(4, resolvers)
-    writer.field(5, checksPropagation)
-  }
+extension DNSChallenge: WireRecord {
+  public static let blank = Self(provider: "")
 
-  public init(from reader: inout WireReader) throws(WireError) {
-    self.init(provider: "")
-    checksPropagation = false
-    while let field = try reader.next() {
-      switch field {
-      case 1: provider = try reader.string()
-      case 2: environment.append(try reader.record())
-      case 3: secrets.append(try reader.record())
-      case 4: resolvers.append(try reader.string())
-      case 5: checksPropagation = try reader.bool()
-      default: throw reader.unknown(field)
-      }
-    }
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.field(1, &provider)
+    coder.field(2, &environment)
+    coder.field(3, &secrets)
+    coder.field(4, &resolvers)
+    coder.field(5, &checksPropagation)
   }
 }
 
-extension CertificateKeys: WireCodable {
-  public func encode(into writer: inout WireWriter) {
-    writer.field(1, accountKey)
-    writer.field(2, thumbprint)
-    writer.field(3, bundle)
-  }
+extension CertificateKeys: WireRecord {
+  public static let blank = Self(accountKey: SecretContent([]), thumbprint: "", bundle: nil)
 
-  public init(from reader: inout WireReader) throws(WireError) {
-    self.init(accountKey: SecretContent([]), thumbprint: "", bundle: nil)
-    while let field = try reader.next() {
-      switch field {
-      case 1: accountKey = try reader.record()
-      case 2: thumbprint = try reader.string()
-      case 3: bundle = try reader.record()
-      default: throw reader.unknown(field)
-      }
-    }
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.field(1, &accountKey)
+    coder.field(2, &thumbprint)
+    coder.field(3, &bundle)
   }
 }
 
-extension CertificateBundle: WireCodable {
-  public func encode(into writer: inout WireWriter) {
-    writer.field(1, chain)
-    writer.field(2, key)
-    writer.field(3, leaf)
-  }
+extension CertificateBundle: WireRecord {
+  public static let blank = Self(chain: SecretContent([]), key: SecretContent([]), leaf: .blank)
 
-  public init(from reader: inout WireReader) throws(WireError) {
-    self.init(chain: SecretContent([]), key: SecretContent([]), leaf: .blank)
-    while let field = try reader.next() {
-      switch field {
-      case 1: chain = try reader.record()
-      case 2: key = try reader.record()
-      case 3: leaf = try reader.record()
-      default: throw reader.unknown(field)
-      }
-    }
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.field(1, &chain)
+    coder.field(2, &key)
+    coder.field(3, &leaf)
   }
 }
 
-extension LeafCertificate: WireCodable {
-  public func encode(into writer: inout WireWriter) {
-    writer.repeated(1, domains)
-    writer.optional(2, directory)
-    writer.field(3, serial)
-    writer.field(4, issuedMilliseconds)
-    writer.field(5, notAfterMilliseconds)
-  }
-
-  public init(from reader: inout WireReader) throws(WireError) {
-    self = .blank
-    while let field = try reader.next() {
-      switch field {
-      case 1: domains.append(try reader.string())
-      case 2: directory = try reader.string()
-      case 3: serial = try reader.string()
-      case 4: issuedMilliseconds = try reader.int64()
-      case 5: notAfterMilliseconds = try reader.int64()
-      default: throw reader.unknown(field)
-      }
-    }
-  }
-}
-
-extension LeafCertificate {
-  fileprivate static let blank = LeafCertificate(
+extension LeafCertificate: WireRecord {
+  public static let blank = Self(
     domains: [], directory: nil, serial: "", issuedMilliseconds: 0, notAfterMilliseconds: 0)
+
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.field(1, &domains)
+    coder.field(2, &directory)
+    coder.field(3, &serial)
+    coder.field(4, &issuedMilliseconds)
+    coder.field(5, &notAfterMilliseconds)
+  }
 }

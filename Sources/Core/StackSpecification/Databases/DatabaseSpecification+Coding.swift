@@ -2,49 +2,24 @@ import Cron
 import Raft
 public import WireFormat
 
-extension DatabaseSpecification: WireCodable {
-  public func encode(into writer: inout WireWriter) {
-    writer.field(1, name)
-    writer.repeated(2, zones)
-    writer.field(3, port)
-    writer.field(4, owner)
-    writer.field(5, password)
-    writer.repeated(6, parameters)
-    writer.repeated(7, clientNetworks)
-    writer.optional(8, relaxAfter?.nanoseconds)
-    writer.field(9, service)
-    writer.optional(30, passwordSecret)
-    writer.optional(58, profile?.rawValue)
-    writer.field(59, vacuumSchedule)
-    writer.field(52, backup)
-  }
+extension DatabaseSpecification: WireRecord {
+  public static let blank = Self(name: "", zones: [], port: 0, owner: "", relaxAfter: nil)
 
-  public init(from reader: inout WireReader) throws(WireError) {
-    self.init(name: "", zones: [], port: 0, owner: "", relaxAfter: nil)
-    while let field = try reader.next() {
-      switch field {
-      case 1: name = try reader.string()
-      case 2: zones.append(try reader.string())
-      case 3: port = try reader.int()
-      case 4: owner = try reader.string()
-      case 5: password = try reader.string()
-      case 6: parameters.append(try reader.record())
-      case 7: clientNetworks.append(try reader.string())
-      case 8: relaxAfter = try reader.duration()
-      case 9: service = try reader.record()
-      case 30: passwordSecret = try reader.string()
-      case 58: profile = try reader.profile()
-      case 59: vacuumSchedule = try reader.record()
-      case 52: backup = try reader.record()
-      default: throw reader.unknown(field)
-      }
-    }
-    parameters = parameters.sortedByName()
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.field(1, &name)
+    coder.field(2, &zones)
+    coder.field(3, &port)
+    coder.field(4, &owner)
+    coder.field(5, &password)
+    coder.field(6, sorted: &parameters)
+    coder.field(7, &clientNetworks)
+    coder.field(8, &relaxAfter)
+    coder.field(9, &service)
+    coder.field(30, &passwordSecret)
+    coder.field(58, &profile)
+    coder.field(59, &vacuumSchedule)
+    coder.field(52, &backup)
   }
 }
 
-extension WireReader {
-  fileprivate mutating func profile() throws(WireError) -> DatabaseProfile {
-    try DatabaseProfile(rawValue: try string()).required("a known database profile")
-  }
-}
+extension DatabaseProfile: WireRepresentable {}

@@ -1,82 +1,41 @@
 public import WireFormat
 
-extension ImagePin: WireCodable {
-  public func encode(into writer: inout WireWriter) {
-    writer.optional(1, digest)
-    writer.repeated(2, ids)
-    writer.field(3, isPushed)
-  }
+extension ImagePin: WireRecord {
+  public static let blank = Self(ids: [])
 
-  public init(from reader: inout WireReader) throws(WireError) {
-    self.init(ids: [])
-    while let field = try reader.next() {
-      switch field {
-      case 1: digest = try reader.string()
-      case 2: ids.append(try reader.record())
-      case 3: isPushed = try reader.bool()
-      default: throw reader.unknown(field)
-      }
-    }
-    ids = ids.sortedByName()
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.field(1, &digest)
+    coder.field(2, sorted: &ids)
+    coder.field(3, &isPushed)
   }
 }
 
-extension StackImages: WireCodable {
-  public func encode(into writer: inout WireWriter) {
-    writer.repeated(1, logins)
-    writer.repeated(2, adoptions)
-  }
+extension StackImages: WireRecord {
+  public static let blank = Self()
 
-  public init(from reader: inout WireReader) throws(WireError) {
-    self.init()
-    while let field = try reader.next() {
-      switch field {
-      case 1: logins.append(try reader.record())
-      case 2: adoptions.append(try reader.record())
-      default: throw reader.unknown(field)
-      }
-    }
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.field(1, &logins)
+    coder.field(2, &adoptions)
   }
 }
 
-extension PinAdoption: WireCodable {
-  public func encode(into writer: inout WireWriter) {
-    writer.field(1, service)
-    writer.field(2, image)
-    writer.field(3, replacing)
-    writer.field(4, pin)
-  }
+extension PinAdoption: WireRecord {
+  public static let blank = Self(service: "", image: "", replacing: nil, pin: ImagePin(ids: []))
 
-  public init(from reader: inout WireReader) throws(WireError) {
-    self.init(service: "", image: "", replacing: nil, pin: ImagePin(ids: []))
-    while let field = try reader.next() {
-      switch field {
-      case 1: service = try reader.string()
-      case 2: image = try reader.string()
-      case 3: replacing = try reader.record()
-      case 4: pin = try reader.record()
-      default: throw reader.unknown(field)
-      }
-    }
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.field(1, &service)
+    coder.field(2, &image)
+    coder.field(3, &replacing)
+    coder.field(4, &pin)
   }
 }
 
-extension RegistryLogin: WireCodable {
-  public func encode(into writer: inout WireWriter) {
-    writer.field(1, registry)
-    writer.field(2, username)
-    writer.field(3, secret)
-  }
+extension RegistryLogin: WireRecord {
+  public static let blank = Self(registry: "", username: "", secret: "")
 
-  public init(from reader: inout WireReader) throws(WireError) {
-    self.init(registry: "", username: "", secret: "")
-    while let field = try reader.next() {
-      switch field {
-      case 1: registry = try reader.string()
-      case 2: username = try reader.string()
-      case 3: secret = try reader.string()
-      default: throw reader.unknown(field)
-      }
-    }
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.field(1, &registry)
+    coder.field(2, &username)
+    coder.field(3, &secret)
   }
 }

@@ -44,20 +44,11 @@ public struct Ingress: Hashable, Codable, Sendable {
   }
 }
 
-extension Ingress: WireCodable {
-  public func encode(into writer: inout WireWriter) {
-    writer.repeated(1, addresses)
-    writer.optional(2, interface)
-  }
+extension Ingress: WireRecord {
+  public static let blank = Self()
 
-  public init(from reader: inout WireReader) throws(WireError) {
-    self.init()
-    while let field = try reader.next() {
-      switch field {
-      case 1: addresses.append(try reader.string())
-      case 2: interface = try reader.string()
-      default: throw reader.unknown(field)
-      }
-    }
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.field(1, &addresses)
+    coder.field(2, &interface)
   }
 }

@@ -20,28 +20,15 @@ extension ContainerOptions {
   public init() { hasTerminal = false }
 }
 
-extension ContainerOptions: WireCodable {
-  public func encode(into writer: inout WireWriter) {
-    writer.repeated(1, searchDomains)
-    writer.repeated(2, resolverOptions)
-    writer.repeated(3, addedGroups)
-    writer.field(4, hasTerminal)
-    writer.field(5, keepsInputOpen)
-    writer.field(6, outOfMemoryScore)
-  }
+extension ContainerOptions: WireRecord {
+  public static let blank = Self()
 
-  public init(from reader: inout WireReader) throws(WireError) {
-    self.init()
-    while let field = try reader.next() {
-      switch field {
-      case 1: searchDomains.append(try reader.string())
-      case 2: resolverOptions.append(try reader.string())
-      case 3: addedGroups.append(try reader.string())
-      case 4: hasTerminal = try reader.bool()
-      case 5: keepsInputOpen = try reader.bool()
-      case 6: outOfMemoryScore = try reader.int()
-      default: throw reader.unknown(field)
-      }
-    }
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.field(1, &searchDomains)
+    coder.field(2, &resolverOptions)
+    coder.field(3, &addedGroups)
+    coder.field(4, &hasTerminal)
+    coder.field(5, &keepsInputOpen)
+    coder.field(6, &outOfMemoryScore)
   }
 }

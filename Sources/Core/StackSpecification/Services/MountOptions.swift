@@ -20,29 +20,15 @@ extension MountOptions {
   public init() { skipsCopy = false }
 }
 
-extension MountOptions: WireCodable {
-  public func encode(into writer: inout WireWriter) {
-    writer.optional(1, driver)
-    writer.repeated(2, labels)
-    writer.field(3, skipsCopy)
-    writer.optional(4, propagation)
-    writer.field(5, sizeBytes)
-    writer.field(6, permissions)
-  }
+extension MountOptions: WireRecord {
+  public static let blank = Self()
 
-  public init(from reader: inout WireReader) throws(WireError) {
-    self.init()
-    while let field = try reader.next() {
-      switch field {
-      case 1: driver = try reader.string()
-      case 2: labels.append(try reader.record())
-      case 3: skipsCopy = try reader.bool()
-      case 4: propagation = try reader.string()
-      case 5: sizeBytes = try reader.int64()
-      case 6: permissions = try reader.int()
-      default: throw reader.unknown(field)
-      }
-    }
-    labels = labels.sortedByName()
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.field(1, &driver)
+    coder.field(2, sorted: &labels)
+    coder.field(3, &skipsCopy)
+    coder.field(4, &propagation)
+    coder.field(5, &sizeBytes)
+    coder.field(6, &permissions)
   }
 }

@@ -1,195 +1,95 @@
 import Raft
 public import WireFormat
 
-extension Service: WireCodable {
-  public func encode(into writer: inout WireWriter) {
-    writer.field(1, name)
-    writer.field(2, template)
-    writer.field(3, mode)
-    writer.field(4, placement)
-    writer.field(5, restart)
-    writer.field(6, update)
-    writer.field(7, rollback)
-    writer.repeated(8, labels)
-    writer.field(9, endpoint)
-    writer.field(34, job)
-  }
+extension Service: WireRecord {
+  public static let blank = Self(name: "", template: .blank)
 
-  public init(from reader: inout WireReader) throws(WireError) {
-    var name = ""
-    var template: TaskTemplate?
-    var mode: Mode?
-    var placement: Placement?
-    var restart: RestartPolicy?
-    var update: UpdatePolicy?
-    var rollback: UpdatePolicy?
-    var labels: [Setting] = []
-    var endpoint: ServiceEndpoint?
-    var job: Job?
-    while let field = try reader.next() {
-      switch field {
-      case 1: name = try reader.string()
-      case 2: template = try reader.record()
-      case 3: mode = try reader.record()
-      case 4: placement = try reader.record()
-      case 5: restart = try reader.record()
-      case 6: update = try reader.record()
-      case 7: rollback = try reader.record()
-      case 8: labels.append(try reader.record())
-      case 9: endpoint = try reader.record()
-      case 34: job = try reader.record()
-      default: throw reader.unknown(field)
-      }
-    }
-    self.init(
-      name: name, template: try template.required("a service's template"),
-      mode: try mode.required("a service's mode"),
-      placement: try placement.required("a service's placement"),
-      restart: try restart.required("a service's restart policy"),
-      update: try update.required("a service's update policy"),
-      rollback: try rollback.required("a service's rollback policy"),
-      labels: labels.sortedByName())
-    self.endpoint = endpoint
-    self.job = job
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.field(1, &name)
+    coder.field(2, &template, required: "a service's template")
+    coder.field(3, &mode, required: "a service's mode")
+    coder.field(4, &placement, required: "a service's placement")
+    coder.field(5, &restart, required: "a service's restart policy")
+    coder.field(6, &update, required: "a service's update policy")
+    coder.field(7, &rollback, required: "a service's rollback policy")
+    coder.field(8, sorted: &labels)
+    coder.field(9, &endpoint)
+    coder.field(34, &job)
   }
 }
 
-extension Service.Mode: WireCodable {
-  public func encode(into writer: inout WireWriter) {
-    switch self {
-    case .replicated(let count): writer.present(1, count)
-    case .global: writer.bare(2)
-    }
-  }
+extension RestartPolicy.Condition: WireRepresentable {}
+extension UpdatePolicy.FailureAction: WireRepresentable {}
+extension UpdatePolicy.Order: WireRepresentable {}
 
-  public init(from reader: inout WireReader) throws(WireError) {
-    switch try reader.kind(of: "a service's mode") {
-    case 1: self = .replicated(try reader.int())
-    case 2: self = try reader.bare(.global)
-    case let other: throw reader.unknownKind(other)
-    }
-    try reader.end()
-  }
-}
+extension Service.Mode: WireRecord {
+  public static let blank = global
 
-extension Placement: WireCodable {
-  public func encode(into writer: inout WireWriter) {
-    writer.repeated(1, constraints)
-    writer.repeated(2, spread)
-    writer.field(3, maximumPerNode)
-  }
-
-  public init(from reader: inout WireReader) throws(WireError) {
-    self.init()
-    while let field = try reader.next() {
-      switch field {
-      case 1: constraints.append(try reader.record())
-      case 2: spread.append(try reader.string())
-      case 3: maximumPerNode = try reader.int()
-      default: throw reader.unknown(field)
-      }
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.oneOf(&self, "a service's mode") {
+      $0.add(1, Self.replicated) { if case .replicated(let count) = $0 { count } else { nil } }
+      $0.add(2, .global)
     }
   }
 }
 
-extension Constraint: WireCodable {
-  public func encode(into writer: inout WireWriter) {
-    writer.field(1, attribute)
-    writer.field(2, isEqual)
-    writer.field(3, value)
-  }
+extension Placement: WireRecord {
+  public static let blank = Self()
 
-  public init(from reader: inout WireReader) throws(WireError) {
-    var attribute: Attribute?
-    var isEqual = false
-    var value = ""
-    while let field = try reader.next() {
-      switch field {
-      case 1: attribute = try reader.record()
-      case 2: isEqual = try reader.bool()
-      case 3: value = try reader.string()
-      default: throw reader.unknown(field)
-      }
-    }
-    self.init(
-      attribute: try attribute.required("a constraint's attribute"), isEqual: isEqual, value: value)
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.field(1, &constraints)
+    coder.field(2, &spread)
+    coder.field(3, &maximumPerNode)
   }
 }
 
-extension Constraint.Attribute: WireCodable {
-  public func encode(into writer: inout WireWriter) {
-    switch self {
-    case .id: writer.bare(1)
-    case .hostname: writer.bare(2)
-    case .role: writer.bare(3)
-    case .zone: writer.bare(4)
-    case .operatingSystem: writer.bare(5)
-    case .architecture: writer.bare(6)
-    case .label(let name): writer.present(7, name)
-    case .address: writer.bare(46)
-    }
-  }
+extension Constraint: WireRecord {
+  public static let blank = Self(attribute: .id, isEqual: false, value: "")
 
-  public init(from reader: inout WireReader) throws(WireError) {
-    switch try reader.kind(of: "a constraint's attribute") {
-    case 1: self = try reader.bare(.id)
-    case 2: self = try reader.bare(.hostname)
-    case 3: self = try reader.bare(.role)
-    case 4: self = try reader.bare(.zone)
-    case 5: self = try reader.bare(.operatingSystem)
-    case 6: self = try reader.bare(.architecture)
-    case 7: self = .label(try reader.string())
-    case 46: self = try reader.bare(.address)
-    case let other: throw reader.unknownKind(other)
-    }
-    try reader.end()
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.field(1, &attribute, required: "a constraint's attribute")
+    coder.field(2, &isEqual)
+    coder.field(3, &value)
   }
 }
 
-extension RestartPolicy: WireCodable {
-  public func encode(into writer: inout WireWriter) {
-    writer.field(1, condition)
-    writer.field(2, delay)
-    writer.field(3, maximumAttempts)
-    writer.field(4, window)
-  }
+extension Constraint.Attribute: WireRecord {
+  public static let blank = id
 
-  public init(from reader: inout WireReader) throws(WireError) {
-    self.init(delay: .zero, window: .zero)
-    while let field = try reader.next() {
-      switch field {
-      case 1: condition = try reader.enumeration()
-      case 2: delay = try reader.duration()
-      case 3: maximumAttempts = try reader.int()
-      case 4: window = try reader.duration()
-      default: throw reader.unknown(field)
-      }
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.oneOf(&self, "a constraint's attribute") {
+      $0.add(1, .id)
+      $0.add(2, .hostname)
+      $0.add(3, .role)
+      $0.add(4, .zone)
+      $0.add(5, .operatingSystem)
+      $0.add(6, .architecture)
+      $0.add(7, Self.label) { if case .label(let name) = $0 { name } else { nil } }
+      $0.add(46, .address)
     }
   }
 }
 
-extension UpdatePolicy: WireCodable {
-  public func encode(into writer: inout WireWriter) {
-    writer.field(1, parallelism)
-    writer.field(2, delay)
-    writer.field(3, monitor)
-    writer.field(4, failureAction)
-    writer.field(5, maximumFailurePermille)
-    writer.field(6, order)
-  }
+extension RestartPolicy: WireRecord {
+  public static let blank = Self(delay: .zero, window: .zero)
 
-  public init(from reader: inout WireReader) throws(WireError) {
-    self.init(parallelism: 0, monitor: .zero)
-    while let field = try reader.next() {
-      switch field {
-      case 1: parallelism = try reader.int()
-      case 2: delay = try reader.duration()
-      case 3: monitor = try reader.duration()
-      case 4: failureAction = try reader.enumeration()
-      case 5: maximumFailurePermille = try reader.int()
-      case 6: order = try reader.enumeration()
-      default: throw reader.unknown(field)
-      }
-    }
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.field(1, &condition)
+    coder.field(2, &delay)
+    coder.field(3, &maximumAttempts)
+    coder.field(4, &window)
+  }
+}
+
+extension UpdatePolicy: WireRecord {
+  public static let blank = Self(parallelism: 0, monitor: .zero)
+
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.field(1, &parallelism)
+    coder.field(2, &delay)
+    coder.field(3, &monitor)
+    coder.field(4, &failureAction)
+    coder.field(5, &maximumFailurePermille)
+    coder.field(6, &order)
   }
 }

@@ -1,251 +1,122 @@
 import Raft
 public import WireFormat
 
-extension TaskTemplate: WireCodable {
-  public func encode(into writer: inout WireWriter) {
-    writer.field(1, image)
-    writer.optional(2, entrypoint)
-    writer.optional(3, command)
-    writer.repeated(4, environment)
-    writer.optional(5, user)
-    writer.optional(6, workingDirectory)
-    writer.optional(7, hostname)
-    writer.repeated(8, labels)
-    writer.repeated(9, mounts)
-    writer.repeated(10, networks)
-    writer.repeated(11, ports)
-    writer.field(12, healthcheck)
-    writer.field(13, stopGracePeriod)
-    writer.optional(14, stopSignal)
-    writer.field(15, resources)
-    writer.optional(16, runsInit)
-    writer.field(17, isReadOnly)
-    writer.repeated(18, temporaryFilesystems)
-    writer.repeated(19, addedCapabilities)
-    writer.repeated(20, droppedCapabilities)
-    writer.repeated(21, sysctls)
-    writer.repeated(22, ulimits)
-    writer.repeated(23, extraHosts)
-    writer.repeated(24, nameServers)
-    writer.field(25, logging)
-    writer.optional(26, sharedMemoryBytes)
-    writer.repeated(27, securityOptions)
-    writer.repeated(30, secrets ?? [])
-    writer.field(40, imagePin)
-    writer.field(46, options)
-  }
+extension TaskTemplate: WireRecord {
+  public static let blank = Self(image: "")
 
-  public init(from reader: inout WireReader) throws(WireError) {
-    self.init(image: "")
-    stopGracePeriod = .zero
-    while let field = try reader.next() {
-      switch field {
-      case 1: image = try reader.string()
-      case 40: imagePin = try reader.record()
-      case 2: entrypoint = try reader.texts()
-      case 3: command = try reader.texts()
-      case 4: environment.append(try reader.record())
-      case 5: user = try reader.string()
-      case 6: workingDirectory = try reader.string()
-      case 7: hostname = try reader.string()
-      case 8: labels.append(try reader.record())
-      case 9: mounts.append(try reader.record())
-      case 10: networks.append(try reader.string())
-      case 11: ports.append(try reader.record())
-      case 12: healthcheck = try reader.record()
-      case 13: stopGracePeriod = try reader.duration()
-      case 14: stopSignal = try reader.string()
-      case 15: resources = try reader.record()
-      case 16: runsInit = try reader.bool()
-      case 17: isReadOnly = try reader.bool()
-      case 18: temporaryFilesystems.append(try reader.string())
-      case 19: addedCapabilities.append(try reader.string())
-      case 20: droppedCapabilities.append(try reader.string())
-      case 21: sysctls.append(try reader.record())
-      case 22: ulimits.append(try reader.record())
-      case 23: extraHosts.append(try reader.string())
-      case 24: nameServers.append(try reader.string())
-      case 25: logging = try reader.record()
-      case 26: sharedMemoryBytes = try reader.int64()
-      case 27: securityOptions.append(try reader.string())
-      case 30: secrets = (secrets ?? []) + [try reader.record(SecretMount.self)]
-      case 46: options = try reader.record()
-      default: throw reader.unknown(field)
-      }
-    }
-    environment = environment.sortedByName()
-    labels = labels.sortedByName()
-    sysctls = sysctls.sortedByName()
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.field(1, &image)
+    coder.field(2, boxed: &entrypoint)
+    coder.field(3, boxed: &command)
+    coder.field(4, sorted: &environment)
+    coder.field(5, &user)
+    coder.field(6, &workingDirectory)
+    coder.field(7, &hostname)
+    coder.field(8, sorted: &labels)
+    coder.field(9, &mounts)
+    coder.field(10, &networks)
+    coder.field(11, &ports)
+    coder.field(12, &healthcheck)
+    coder.field(13, &stopGracePeriod)
+    coder.field(14, &stopSignal)
+    coder.field(15, &resources)
+    coder.field(16, &runsInit)
+    coder.field(17, &isReadOnly)
+    coder.field(18, &temporaryFilesystems)
+    coder.field(19, &addedCapabilities)
+    coder.field(20, &droppedCapabilities)
+    coder.field(21, sorted: &sysctls)
+    coder.field(22, &ulimits)
+    coder.field(23, &extraHosts)
+    coder.field(24, &nameServers)
+    coder.field(25, &logging)
+    coder.field(26, &sharedMemoryBytes)
+    coder.field(27, &securityOptions)
+    coder.field(30, nonEmpty: &secrets)
+    coder.field(40, &imagePin)
+    coder.field(46, &options)
   }
 }
 
-extension Mount: WireCodable {
-  public func encode(into writer: inout WireWriter) {
-    writer.field(1, kind)
-    writer.field(2, source)
-    writer.field(3, target)
-    writer.field(4, isReadOnly)
-    writer.field(46, options)
-  }
+extension Port.Transport: WireRepresentable {}
+extension Port.Mode: WireRepresentable {}
 
-  public init(from reader: inout WireReader) throws(WireError) {
-    var kind: Kind?
-    var source = ""
-    var target = ""
-    var isReadOnly = false
-    var options: MountOptions?
-    while let field = try reader.next() {
-      switch field {
-      case 1: kind = try reader.record()
-      case 2: source = try reader.string()
-      case 3: target = try reader.string()
-      case 4: isReadOnly = try reader.bool()
-      case 46: options = try reader.record()
-      default: throw reader.unknown(field)
-      }
-    }
-    self.init(
-      kind: try kind.required("a mount's kind"), source: source, target: target, isReadOnly: isReadOnly)
-    self.options = options
+extension Mount: WireRecord {
+  public static let blank = Self(kind: .bind, source: "", target: "")
+
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.field(1, &kind, required: "a mount's kind")
+    coder.field(2, &source)
+    coder.field(3, &target)
+    coder.field(4, &isReadOnly)
+    coder.field(46, &options)
   }
 }
 
-extension Mount.Kind: WireCodable {
-  public func encode(into writer: inout WireWriter) {
-    switch self {
-    case .bind: writer.bare(1)
-    case .volume(let driverOptions): writer.record(2) { $0.repeated(1, driverOptions) }
-    case .temporary: writer.bare(3)
-    }
-  }
+extension Mount.Kind: WireRecord {
+  public static let blank = bind
 
-  public init(from reader: inout WireReader) throws(WireError) {
-    switch try reader.kind(of: "a mount's kind") {
-    case 1: self = try reader.bare(.bind)
-    case 2: self = .volume(driverOptions: try Self.driverOptions(reader.nested()))
-    case 3: self = try reader.bare(.temporary)
-    case let other: throw reader.unknownKind(other)
-    }
-    try reader.end()
-  }
-
-  private static func driverOptions(_ reader: consuming WireReader) throws(WireError) -> [Setting] {
-    var options: [Setting] = []
-    while let field = try reader.next() {
-      switch field {
-      case 1: options.append(try reader.record())
-      default: throw reader.unknown(field)
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.oneOf(&self, "a mount's kind") {
+      $0.add(1, .bind)
+      $0.add(2, at: 1, { .volume(driverOptions: $0.sortedByName()) }) {
+        if case .volume(let options) = $0 { options } else { nil }
       }
-    }
-    return options.sortedByName()
-  }
-}
-
-extension Port: WireCodable {
-  public func encode(into writer: inout WireWriter) {
-    writer.field(1, target)
-    writer.field(2, published)
-    writer.field(3, transport)
-    writer.field(4, mode)
-  }
-
-  public init(from reader: inout WireReader) throws(WireError) {
-    self.init(target: 0, published: 0)
-    while let field = try reader.next() {
-      switch field {
-      case 1: target = try reader.int()
-      case 2: published = try reader.int()
-      case 3: transport = try reader.enumeration()
-      case 4: mode = try reader.enumeration()
-      default: throw reader.unknown(field)
-      }
+      $0.add(3, .temporary)
     }
   }
 }
 
-extension Healthcheck: WireCodable {
-  public func encode(into writer: inout WireWriter) {
-    writer.repeated(1, test)
-    writer.field(2, interval)
-    writer.field(3, timeout)
-    writer.field(4, startPeriod)
-    writer.field(5, retries)
-  }
+extension Port: WireRecord {
+  public static let blank = Self(target: 0, published: 0)
 
-  public init(from reader: inout WireReader) throws(WireError) {
-    self.init(test: [], interval: .zero, timeout: .zero, retries: 0)
-    while let field = try reader.next() {
-      switch field {
-      case 1: test.append(try reader.string())
-      case 2: interval = try reader.duration()
-      case 3: timeout = try reader.duration()
-      case 4: startPeriod = try reader.duration()
-      case 5: retries = try reader.int()
-      default: throw reader.unknown(field)
-      }
-    }
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.field(1, &target)
+    coder.field(2, &published)
+    coder.field(3, &transport)
+    coder.field(4, &mode)
   }
 }
 
-extension Resources: WireCodable {
-  public func encode(into writer: inout WireWriter) {
-    writer.field(1, limitNanoCPUs)
-    writer.field(2, limitMemoryBytes)
-    writer.field(3, limitProcesses)
-    writer.field(4, reservedNanoCPUs)
-    writer.field(5, reservedMemoryBytes)
-  }
+extension Healthcheck: WireRecord {
+  public static let blank = Self(test: [], interval: .zero, timeout: .zero, retries: 0)
 
-  public init(from reader: inout WireReader) throws(WireError) {
-    self.init()
-    while let field = try reader.next() {
-      switch field {
-      case 1: limitNanoCPUs = try reader.int64()
-      case 2: limitMemoryBytes = try reader.int64()
-      case 3: limitProcesses = try reader.int64()
-      case 4: reservedNanoCPUs = try reader.int64()
-      case 5: reservedMemoryBytes = try reader.int64()
-      default: throw reader.unknown(field)
-      }
-    }
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.field(1, &test)
+    coder.field(2, &interval)
+    coder.field(3, &timeout)
+    coder.field(4, &startPeriod)
+    coder.field(5, &retries)
   }
 }
 
-extension Ulimit: WireCodable {
-  public func encode(into writer: inout WireWriter) {
-    writer.field(1, name)
-    writer.field(2, soft)
-    writer.field(3, hard)
-  }
+extension Resources: WireRecord {
+  public static let blank = Self()
 
-  public init(from reader: inout WireReader) throws(WireError) {
-    self.init(name: "", soft: 0, hard: 0)
-    while let field = try reader.next() {
-      switch field {
-      case 1: name = try reader.string()
-      case 2: soft = try reader.int64()
-      case 3: hard = try reader.int64()
-      default: throw reader.unknown(field)
-      }
-    }
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.field(1, &limitNanoCPUs)
+    coder.field(2, &limitMemoryBytes)
+    coder.field(3, &limitProcesses)
+    coder.field(4, &reservedNanoCPUs)
+    coder.field(5, &reservedMemoryBytes)
   }
 }
 
-extension Logging: WireCodable {
-  public func encode(into writer: inout WireWriter) {
-    writer.field(1, driver)
-    writer.repeated(2, options)
-  }
+extension Ulimit: WireRecord {
+  public static let blank = Self(name: "", soft: 0, hard: 0)
 
-  public init(from reader: inout WireReader) throws(WireError) {
-    self.init(driver: "", options: [])
-    while let field = try reader.next() {
-      switch field {
-      case 1: driver = try reader.string()
-      case 2: options.append(try reader.record())
-      default: throw reader.unknown(field)
-      }
-    }
-    options = options.sortedByName()
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.field(1, &name)
+    coder.field(2, &soft)
+    coder.field(3, &hard)
+  }
+}
+
+extension Logging: WireRecord {
+  public static let blank = Self(driver: "", options: [])
+
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.field(1, &driver)
+    coder.field(2, sorted: &options)
   }
 }

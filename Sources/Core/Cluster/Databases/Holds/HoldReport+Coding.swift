@@ -1,80 +1,45 @@
 import Raft
 public import WireFormat
 
-extension HoldReport: WireCodable {
-  public func encode(into writer: inout WireWriter) {
-    writer.repeated(1, stops)
-    writer.repeated(2, holds)
-  }
+extension HoldReport: WireRecord {
+  public static let blank = Self()
 
-  public init(from reader: inout WireReader) throws(WireError) {
-    self.init()
-    while let field = try reader.next() {
-      switch field {
-      case 1: stops.append(try reader.record())
-      case 2: holds.append(try reader.record())
-      default: try reader.skip()
-      }
-    }
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.field(1, &stops)
+    coder.field(2, &holds)
+    coder.skipUnknownFields()
   }
 }
 
-extension HoldReport.Hold: WireCodable {
-  public func encode(into writer: inout WireWriter) {
-    writer.field(1, stop)
-    writer.repeated(2, services)
-    if let running { writer.present(3, running) }
-  }
+extension HoldReport.Hold: WireRecord {
+  public static let blank = Self(stop: .blank, services: [], running: nil)
 
-  public init(from reader: inout WireReader) throws(WireError) {
-    self.init(stop: PlannedStop.ID(database: "", epoch: 0), services: [], running: nil)
-    while let field = try reader.next() {
-      switch field {
-      case 1: stop = try reader.record()
-      case 2: services.append(try reader.record())
-      case 3: running = try reader.int()
-      default: try reader.skip()
-      }
-    }
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.field(1, &stop)
+    coder.field(2, &services)
+    coder.field(3, &running)
+    coder.skipUnknownFields()
   }
 }
 
-extension PlannedStop: WireCodable {
-  public func encode(into writer: inout WireWriter) {
-    writer.field(1, id)
-    writer.field(2, phase.rawValue)
-  }
+extension PlannedStop: WireRecord {
+  public static let blank = Self(id: .blank, phase: .preparing)
 
-  public init(from reader: inout WireReader) throws(WireError) {
-    self.init(id: ID(database: "", epoch: 0), phase: .preparing)
-    while let field = try reader.next() {
-      switch field {
-      case 1: id = try reader.record()
-      case 2: phase = Phase(rawValue: try reader.uint()) ?? .stopping
-      default: try reader.skip()
-      }
-    }
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.field(1, &id)
+    phase = Phase(rawValue: coder.value(2, phase.rawValue)) ?? .stopping
+    coder.skipUnknownFields()
   }
 }
 
-extension PlannedStop.ID: WireCodable {
-  public func encode(into writer: inout WireWriter) {
-    writer.field(1, database)
-    writer.field(2, epoch)
-    writer.field(3, request)
-    writer.field(4, isPrimary)
-  }
+extension PlannedStop.ID: WireRecord {
+  public static let blank = Self(database: "", epoch: 0, isPrimary: false)
 
-  public init(from reader: inout WireReader) throws(WireError) {
-    self.init(database: "", epoch: 0, isPrimary: false)
-    while let field = try reader.next() {
-      switch field {
-      case 1: database = try reader.string()
-      case 2: epoch = try reader.uint()
-      case 3: request = try reader.uint()
-      case 4: isPrimary = try reader.bool()
-      default: try reader.skip()
-      }
-    }
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.field(1, &database)
+    coder.field(2, &epoch)
+    coder.field(3, &request)
+    coder.field(4, &isPrimary)
+    coder.skipUnknownFields()
   }
 }

@@ -5,16 +5,10 @@ struct StackLogins: Hashable, Sendable {
   var logins: [RegistryLogin]
 }
 
-extension StackLogins: WireCodable {
-  func encode(into writer: inout WireWriter) { writer.repeated(1, logins) }
+extension StackLogins: WireRecord {
+  static let blank = Self(logins: [])
 
-  init(from reader: inout WireReader) throws(WireError) {
-    self.init(logins: [])
-    while let field = try reader.next() {
-      switch field {
-      case 1: logins.append(try reader.record())
-      default: throw reader.unknown(field)
-      }
-    }
+  mutating func describe(to coder: inout WireCoder) {
+    coder.field(1, &logins)
   }
 }

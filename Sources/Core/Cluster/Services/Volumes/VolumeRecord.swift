@@ -34,50 +34,21 @@ struct VolumeRecord: Hashable, Sendable {
   }
 }
 
-extension VolumeRecord: WireCodable {
-  func encode(into writer: inout WireWriter) {
-    writer.field(1, service)
-    switch binding {
-    case .unbound: break
-    case .pinned(let node): writer.present(2, node)
-    case .scaledOut(let node): writer.present(3, node)
-    case .released(let node): writer.present(4, node)
-    }
-    writer.repeated(5, volumes)
-    for (slot, node) in slots {
-      writer.record(6) {
-        $0.field(1, slot)
-        $0.field(2, node)
-      }
-    }
-    writer.optional(7, unusedSince)
-  }
+extension VolumeRecord: WireRecord {
+  static let blank = Self(service: .blank)
 
-  init(from reader: inout WireReader) throws(WireError) {
-    guard try reader.next() == 1 else { throw .malformed("a volume record's service is missing") }
-    self.init(service: try reader.record())
-    while let field = try reader.next() {
-      switch field {
-      case 2: binding = .pinned(try reader.string())
-      case 3: binding = .scaledOut(from: try reader.string())
-      case 4: binding = .released(from: try reader.string())
-      case 5: volumes.append(try reader.string())
-      case 6: try readSlot(reader.nested())
-      case 7: unusedSince = try reader.uint()
-      default: throw reader.unknown(field)
-      }
+  mutating func describe(to coder: inout WireCoder) {
+    coder.field(1, &service, required: "a volume record's service")
+    coder.anyOf(&binding) {
+      $0.add(2, Binding.pinned) { if case .pinned(let node) = $0 { node } else { nil } }
+      $0.add(3, Binding.scaledOut) { if case .scaledOut(let node) = $0 { node } else { nil } }
+      $0.add(4, Binding.released) { if case .released(let node) = $0 { node } else { nil } }
     }
-  }
-
-  private mutating func readSlot(_ reader: consuming WireReader) throws(WireError) {
-    var (slot, node) = (0, "")
-    while let field = try reader.next() {
-      switch field {
-      case 1: slot = try reader.int()
-      case 2: node = try reader.string()
-      default: throw reader.unknown(field)
-      }
+    coder.field(5, &volumes)
+    for slot in coder.value(6, slots.map(WirePair.init)) where coder.isReading {
+      coder.require(!slot.second.isEmpty, "a slot's node is missing")
+      slots[slot.first] = slot.second
     }
-    slots[slot] = try node.required("a slot's node")
+    coder.field(7, &unusedSince)
   }
 }

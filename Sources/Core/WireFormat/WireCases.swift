@@ -1,0 +1,220 @@
+/// The cases of an enumeration with payloads. Each has a number, a function that makes it, and one that takes it
+/// apart:
+///
+///     coder.oneOf(&self, "an intent") {
+///       $0.add(1, .pause)
+///       $0.add(2, Self.drain) { if case .drain(let node) = $0 { node } else { nil } }
+///       $0.add(3, at: 1, 2, Self.scale) { if case .scale(let name, let count) = $0 { (name, count) } else { nil } }
+///     }
+///
+/// The case's number is that of a field. It holds an empty record, the payload, or a record with the payload's
+/// parts `at` these numbers.
+public struct WireCases<Choice: Equatable> {
+  /// Whether a newer program may add parts to a payload. Only for data that is not stored.
+  public var skipsUnknownFields = false
+  @usableFromInline var coder = WireCoder()
+  @usableFromInline var value: Choice
+  @usableFromInline var isDone = false
+  @usableFromInline let tag: WireTag?
+  /// The number that was read from the tag.
+  @usableFromInline var tagged = 0
+
+  @inlinable
+  init(_ value: Choice, tag: WireTag?) {
+    self.value = value
+    self.tag = tag
+  }
+
+  @inlinable
+  public mutating func add(_ number: Int, _ bare: Choice) {
+    add(number, bare) { $0 == bare }
+  }
+
+  /// A case whose payload is not written.
+  @inlinable
+  public mutating func add(_ number: Int, _ bare: Choice, _ matches: (Choice) -> Bool) {
+    if coder.isReading {
+      read(number) { _ in bare }
+    } else if !isDone, matches(value) {
+      write(number) { _ in }
+    }
+  }
+
+  /// `make` returns nil for a payload that is malformed.
+  @inlinable
+  public mutating func add<A: WireValue>(_ number: Int, _ make: (A) -> Choice?, _ match: (Choice) -> A?) {
+    guard !isDone else { return }
+    if coder.isReading {
+      var cursor = coder.firstField
+      if coder.find(number, from: &cursor) { take(A.readValue(from: &coder).flatMap(make), number) }
+    } else if var payload = match(value) {
+      payload.write(value: number, to: &coder)
+      isDone = true
+    }
+  }
+
+  @inlinable
+  public mutating func add<A: WireField>(
+    _ number: Int, at a: Int, _ make: (A) -> Choice?, _ match: (Choice) -> A?
+  ) {
+    if coder.isReading {
+      read(number) { $0.part(a).flatMap(make) }
+    } else if !isDone, var part = match(value) {
+      write(number) { part.write(field: a, to: &$0) }
+    }
+  }
+
+  @inlinable
+  public mutating func add<A: WireField, B: WireField>(
+    _ number: Int, at a: Int, _ b: Int, _ make: (A, B) -> Choice?, _ match: (Choice) -> (A, B)?
+  ) {
+    if coder.isReading {
+      read(number) {
+        guard case (let a?, let b?) = ($0.part(a) as A?, $0.part(b) as B?) else { return nil }
+        return make(a, b)
+      }
+    } else if !isDone, var parts = match(value) {
+      write(number) {
+        parts.0.write(field: a, to: &$0)
+        parts.1.write(field: b, to: &$0)
+      }
+    }
+  }
+
+  @inlinable
+  public mutating func add<A: WireField, B: WireField, C: WireField>(
+    _ number: Int, at a: Int, _ b: Int, _ c: Int, _ make: (A, B, C) -> Choice?,
+    _ match: (Choice) -> (A, B, C)?
+  ) {
+    if coder.isReading {
+      read(number) {
+        guard case (let a?, let b?, let c?) = ($0.part(a) as A?, $0.part(b) as B?, $0.part(c) as C?) else {
+          return nil
+        }
+        return make(a, b, c)
+      }
+    } else if !isDone, var parts = match(value) {
+      write(number) {
+        parts.0.write(field: a, to: &$0)
+        parts.1.write(field: b, to: &$0)
+        parts.2.write(field: c, to: &$0)
+      }
+    }
+  }
+
+  @inlinable
+  public mutating func add<A: WireField, B: WireField, C: WireField, D: WireField>(
+    _ number: Int, at a: Int, _ b: Int, _ c: Int, _ d: Int, _ make: (A, B, C, D) -> Choice?,
+    _ match: (Choice) -> (A, B, C, D)?
+  ) {
+    if coder.isReading {
+      read(number) {
+        let parts = ($0.part(a) as A?, $0.part(b) as B?, $0.part(c) as C?, $0.part(d) as D?)
+        guard case (let a?, let b?, let c?, let d?) = parts else { return nil }
+        return make(a, b, c, d)
+      }
+    } else if !isDone, var parts = match(value) {
+      write(number) {
+        parts.0.write(field: a, to: &$0)
+        parts.1.write(field: b, to: &$0)
+        parts.2.write(field: c, to: &$0)
+        parts.3.write(field: d, to: &$0)
+      }
+    }
+  }
+
+  @inlinable
+  mutating func write(_ number: Int, _ parts: (inout WireCoder) -> Void) {
+    isDone = true
+    if let tag {
+      tag.write(number, to: &coder)
+      return parts(&coder)
+    }
+    let start = coder.writer.beginRecord(number)
+    parts(&coder)
+    coder.writer.setLength(ofRecordAt: start)
+  }
+
+  @inlinable
+  mutating func read(_ number: Int, _ parts: (inout WireCoder) -> Choice?) {
+    guard !isDone else { return }
+    if tag != nil {
+      if number == tagged { take(parts(&coder), number) }
+      return
+    }
+    var cursor = coder.firstField
+    guard coder.find(number, from: &cursor), let outer = coder.enterRecord() else { return }
+    take(parts(&coder), number)
+    if skipsUnknownFields { coder.skipUnknownFields() }
+    coder.leaveRecord(for: outer)
+  }
+
+  @inlinable
+  mutating func take(_ found: Choice?, _ number: Int) {
+    isDone = true
+    guard let found else { return coder.refuse(.malformed("kind \(number) lacks a value")) }
+    value = found
+  }
+}
+
+/// The field that holds a case's number, where the payload's parts are fields of the enclosing record.
+public enum WireTag: Sendable {
+  case signed(field: Int)
+  case unsigned(field: Int)
+
+  @usableFromInline
+  func write(_ number: Int, to coder: inout WireCoder) {
+    switch self {
+    case .signed(let field): coder.writer.field(field, number)
+    case .unsigned(let field): coder.writer.field(field, UInt64(number))
+    }
+  }
+
+  @usableFromInline
+  func read(from coder: inout WireCoder) -> Int {
+    switch self {
+    case .signed(let field): coder.value(field, 0)
+    case .unsigned(let field): Int(clamping: coder.value(field, 0 as UInt64))
+    }
+  }
+}
+
+extension WireCoder {
+  /// Exactly one of the cases, as the last part of a description. The error for none names `what`.
+  @inlinable
+  public mutating func oneOf<Choice>(
+    _ value: inout Choice, _ what: StaticString, tag: WireTag? = nil,
+    _ describe: (inout WireCases<Choice>) -> Void
+  ) {
+    let (isFound, tagged) = run(describe, on: &value, tag: tag)
+    guard isReading else { return precondition(isFound, "the description of \(what) lacks a case") }
+    if !isFound {
+      guard let kind = tag == nil ? nextUnread : tagged else { return lacks(what) }
+      fail(.unknownKind(UInt64(kind.magnitude)))
+    } else if tag == nil, nextUnread != nil {
+      fail(.malformed("two kinds where one belongs"))
+    }
+  }
+
+  /// At most one of the cases, among the record's other fields. Returns whether one was written or read.
+  @inlinable
+  @discardableResult
+  public mutating func anyOf<Choice>(_ value: inout Choice, _ describe: (inout WireCases<Choice>) -> Void)
+    -> Bool
+  {
+    run(describe, on: &value, tag: nil).isFound
+  }
+
+  @inlinable
+  mutating func run<Choice>(
+    _ describe: (inout WireCases<Choice>) -> Void, on value: inout Choice, tag: WireTag?
+  ) -> (isFound: Bool, tagged: Int) {
+    var cases = WireCases(value, tag: tag)
+    if isReading, let tag { cases.tagged = tag.read(from: &self) }
+    swap(&self, &cases.coder)
+    describe(&cases)
+    swap(&self, &cases.coder)
+    if isReading { value = cases.value }
+    return (cases.isDone, cases.tagged)
+  }
+}

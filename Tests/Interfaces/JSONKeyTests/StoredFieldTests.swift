@@ -1,0 +1,109 @@
+import Foundation
+import Repository
+import Testing
+import WireFormat
+
+/// The compiler does not know that a description must name every stored property and every case. This compares the
+/// program's own list of them with the descriptions' source, so a new type needs no entry here.
+@Suite("Stored fields")
+struct StoredFieldTests {
+  /// Types without a description of their own, and the record that describes their members.
+  private static let parts = [
+    "Lineage": "Database", "History": "State", "RequestLedger.Answer": "RequestLedger.Entry",
+    "Message.Body": "Message", "Revert": "Standing", "JoinToken.Purpose": "JoinToken",
+    "VolumeRecord.Binding": "VolumeRecord", "DataPathStep": "StepResult",
+    "DataPathReport.Fault": "DataPathReport",
+    "Identity.LastReport": "Identity", "Admission.Acquaintance": "Admission",
+    "DatabaseObservation.Primary": "DatabaseObservation",
+    "DatabaseObservation.Follower": "DatabaseObservation",
+  ]
+
+  private static let withoutField: Set = [
+    // Computed from other fields.
+    "PurgeQueue.count", "PurgeQueue.byteCount", "Schedule.pattern", "ClusterNetwork.range",
+    "DatabaseObservation.responsiveness",
+    // The absence of every other case.
+    "JoinToken.Purpose.worker", "VolumeRecord.Binding.unbound",
+    // Only drivers are told it.
+    "BackupSettings.stanza",
+  ]
+
+  @Test("every stored property and every case of a stored type has a field")
+  func complete() throws {
+    let descriptions = try Self.descriptions()
+    var seen: Set<String> = []
+    for (type, members) in Conformances.members() {
+      let name = Self.name(of: type)
+      guard type is any WireRecord.Type || Self.parts[name] != nil else { continue }
+      seen.insert(name)
+      let words = [name, Self.parts[name]].flatMap {
+        descriptions[Self.key($0 ?? "", in: descriptions)] ?? []
+      }
+      let missing = members.filter { !words.contains($0) && !Self.withoutField.contains("\(name).\($0)") }
+      #expect(missing.isEmpty, "\(name) does not describe \(missing)")
+    }
+    #expect(seen.count >= descriptions.count && seen.isSuperset(of: Self.parts.keys), "types were not found")
+    #expect(seen.isSuperset(of: ["State", "Intent", "Report", "Message", "PeerMessage"]))
+  }
+
+  @Test("a name counts only in the code of a description")
+  func reading() {
+    let source = """
+      extension Shape: WireRecord {
+        static let blank = Self(width: 0, height: 0)
+
+        mutating func describe(to coder: inout WireCoder) {
+          // The height is missing.
+          coder.field(1, &width, required: "a height")
+        }
+
+        var area: Int { width * height }
+      }
+      """
+    let words = Self.descriptions(in: source)["Shape"]
+    #expect(words?.contains("width") == true && words?.contains("height") == false)
+  }
+
+  /// Without the module, and without the address in a private type's name.
+  private static func name(of type: Any.Type) -> String {
+    let name = String(reflecting: type)
+      .replacing(#/\(unknown context at \$\w+\)\.|\(extension in \w+\):/#, with: "")
+    return String(name.drop { $0 != "." }.dropFirst())
+  }
+
+  /// A nested type that conforms where it is declared is named there without its parent.
+  private static func key(_ name: String, in descriptions: [String: Set<String>]) -> String {
+    descriptions[name] != nil ? name : "nested " + (name.split(separator: ".").last ?? "")
+  }
+
+  private static func descriptions() throws -> [String: Set<String>] {
+    let sources = Repository.url("Sources")
+    var all: [String: Set<String>] = [:]
+    for path in try FileManager.default.subpathsOfDirectory(atPath: sources.path)
+    where path.hasSuffix(".swift") {
+      let text = try String(contentsOf: sources.appending(path: path), encoding: .utf8)
+      if text.contains("WireRecord") { all.merge(descriptions(in: text)) { $0.union($1) } }
+    }
+    return all
+  }
+
+  /// The identifiers in each `describe(to:)`, by type.
+  private static func descriptions(in source: String) -> [String: Set<String>] {
+    var found: [String: Set<String>] = [:]
+    var type: String?
+    var end: String?
+    for line in source.split(separator: "\n") {
+      let code = line.replacing(#/"[^"]*"/#, with: "").replacing(#///.*/#, with: "")
+      if let match = code.firstMatch(of: #/^( *).*(?:extension|struct) ([\w.]+): WireRecord\b/#) {
+        type = (match.1.isEmpty ? "" : "nested ") + match.2
+      } else if code.contains("func describe(to coder") {
+        end = code.prefix { $0 == " " } + "}"
+      } else if code == end ?? "-" {
+        (type, end) = (nil, nil)
+      } else if let type, end != nil {
+        found[type, default: []].formUnion(code.split { !$0.isLetter && !$0.isNumber }.map(String.init))
+      }
+    }
+    return found
+  }
+}
