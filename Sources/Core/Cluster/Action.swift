@@ -22,6 +22,70 @@ public enum Action: Hashable, Sendable {
   case ingress(IngressPlan)
 }
 
+extension Action {
+  /// A description for the log, without secrets.
+  package var summary: String {
+    switch self {
+    case .runTask(let launch): "run \(launch.task.containerName)"
+    case .drainTask(_, let name, _): "drain \(name)"
+    case .removeTask(_, let name, _): "remove \(name)"
+    case .fetchImage(let image): "get the image \(image.key)"
+    case .database(let action):
+      "\(action.step.summary) database \(action.specification.name) (epoch \(action.epoch))"
+    case .validateParameters(let specification, _):
+      "validate the parameters of database \(specification.name)"
+    case .backups(let plan):
+      "backups: "
+        + (plan.work.first.map { "run the \($0.request.kind) of \($0.specification.name)" } ?? "none to run")
+    case .cache(let action): action.summary
+    case .network(let plan?): "configure the cluster network for \(plan.tasks.count) tasks"
+    case .network(nil): "remove the cluster network"
+    case .ingress(let plan):
+      "ingresses held here: \(plan.entries.filter { $0.role == .holder }.map(\.stack))"
+    case .balance(let balancing):
+      "balance \(balancing.frontends.reduce(0) { $0 + $1.servers.count }) servers of \(balancing.frontends.count) ports"
+    }
+  }
+
+  /// Whether logging each occurrence would flood the log.
+  package var isFrequent: Bool {
+    switch self {
+    case .cache: true
+    case .database(let action): action.step == .maintain(.tuneTables)
+    default: false
+    }
+  }
+}
+
+extension DatabaseAction.Step {
+  fileprivate var summary: String {
+    switch self {
+    case .initialize: "initialize"
+    case .startPrimary(let standby?): "start as the primary, waiting for \(standby),"
+    case .startPrimary(nil): "start as the primary"
+    case .clone(let upstream): "copy from \(upstream.address)"
+    case .follow(let upstream): "follow \(upstream.address) with"
+    case .admit(let standby): "admit \(standby) to"
+    case .configure: "configure"
+    case .synchronize(let standby?): "let commits wait for \(standby) in"
+    case .synchronize(nil): "stop waiting for a secondary in"
+    case .stop: "stop"
+    case .promote: "promote"
+    case .maintain(let step): step.description
+    case .retire: "retire"
+    }
+  }
+}
+
+extension CacheAction {
+  fileprivate var summary: String {
+    switch step {
+    case .purge(let purges, let through): "purge \(purges.count) items from \(cache) through \(through)"
+    case .flush(let through): "flush \(cache) through \(through)"
+    }
+  }
+}
+
 /// How an action ended.
 public enum ActionResult: Hashable, Sendable {
   case done

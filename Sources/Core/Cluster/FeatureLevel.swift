@@ -23,46 +23,8 @@ public struct FeatureLevel: RawRepresentable, Hashable, Comparable, Sendable {
 }
 
 extension Intent {
-  /// The lowest cluster level at which it may be appended to the log. The switch has no `default`, so that a
-  /// new intent does not compile without a level.
-  public var requiredLevel: FeatureLevel {
-    switch self {
-    case .ingress: .runsIngresses
-    case .certificate: .obtainsCertificates
-    case .forget: .forgetsNodes
-    case .job(_, .observe), .job(_, .repeatElsewhere): .runsJobsOnEvents
-    case .release: .pinsVolumes
-    case .backup(_, let change): change.requiredLevel
-    case .rollBack: .rollsBackServices
-    case .restart: .restartsServices
-    case .label: .labelsNodes
-    case .oneOff: .runsOneOffs
-    case .done: .recordsCompletedTasks
-    case .failed: .recordsFailedTasks
-    case .takeOver: .forcesTakeovers
-    case .managerStep(.abandoned): .abandonsManagerChanges
-    case .network: .clusterNetwork
-    case .job: .runsJobs
-    case .databaseChange(_, .maintenance): .maintainsDatabases
-    case .databaseChange(_, .cancelReinit): .cancelsReinits
-    case .databaseChange(_, .failed), .databaseChange(_, .recovered): .recordsDatabaseFailures
-    case .databaseChange(_, .acknowledged), .databaseChange(_, .conflict): .recordsCommitPositions
-    case .database(let step) where step.acknowledged != nil || step.uncompared != nil: .recordsCommitPositions
-    case .databaseChange(_, .validated): .validatesParameters
-    case .databaseChange: .databaseCommands
-    case .database(let step): step.reason?.requiredLevel ?? .first
-    case .secret: .storesSecrets
-    case .access: .controlsAccess
-    case .shutdown: .drainsAtShutdown
-    case .deploy(let stack): stack.requiredLevel
-    case .managerStep(.disk), .managerStep(.completed): .first
-    case .edit: .editsObjects
-    case .remove, .scale, .promote, .purge, .drain, .activate, .managers, .recovery, .register, .health,
-      .assign,
-      .rollout, .cachePositions, .raise:
-      .first
-    }
-  }
+  /// The lowest cluster level at which it may be appended to the log.
+  public var requiredLevel: FeatureLevel { rule.level() }
 
   /// The level that a program must have to apply it.
   public var understoodFrom: FeatureLevel {
@@ -88,6 +50,43 @@ extension Stack {
       (.limitsJobTime, jobs.contains { $0.timeLimit != nil }),
     ]
     return features.filter(\.isUsed).map(\.level).max() ?? .first
+  }
+}
+
+extension JobChange {
+  var requiredLevel: FeatureLevel {
+    switch self {
+    case .observe, .repeatElsewhere: .runsJobsOnEvents
+    case .run, .stop, .advance, .coverNewNodes, .wait, .start, .endTask, .finish: .runsJobs
+    }
+  }
+}
+
+extension DatabaseChange {
+  var requiredLevel: FeatureLevel {
+    switch self {
+    case .restart, .reinit, .pause, .resume, .remove, .completed: .databaseCommands
+    case .validated: .validatesParameters
+    case .maintenance: .maintainsDatabases
+    case .cancelReinit: .cancelsReinits
+    case .failed, .recovered: .recordsDatabaseFailures
+    case .acknowledged, .conflict: .recordsCommitPositions
+    }
+  }
+}
+
+extension DatabaseStep {
+  var requiredLevel: FeatureLevel {
+    acknowledged != nil || uncompared != nil ? .recordsCommitPositions : reason?.requiredLevel ?? .first
+  }
+}
+
+extension ManagerStep {
+  var requiredLevel: FeatureLevel {
+    switch self {
+    case .disk, .completed: .first
+    case .abandoned: .abandonsManagerChanges
+    }
   }
 }
 

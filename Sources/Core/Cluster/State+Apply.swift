@@ -45,47 +45,7 @@ extension State {
   }
 
   mutating func perform(_ proposal: Proposal, at index: Index) -> Outcome {
-    switch proposal.intent {
-    case .deploy(let stack): deployWithCertificates(stack, at: index, time: proposal.wallClockMilliseconds)
-    case .secret(let change): self.change(change, at: index, time: proposal.wallClockMilliseconds)
-    case .certificate(let name, let change):
-      self.change(certificate: name, change, at: index, time: proposal.wallClockMilliseconds)
-    case .access(let change): self.change(change, at: index, time: proposal.wallClockMilliseconds)
-    case .shutdown(let node, let isShuttingDown): setShutdown(node, isShuttingDown)
-    case .remove(let stack): remove(stack: stack)
-    case .scale(let service, let replicas): scale(service, to: replicas)
-    case .rollBack(let service): rollBack(service)
-    case .restart(let service): restart(service, at: index)
-    case .oneOff(let change): self.change(change, at: index)
-    case .label(let change): self.change(change)
-    case .edit(let edit): perform(edit: edit, at: index, time: proposal.wallClockMilliseconds)
-    case .promote(let database): promote(database)
-    case .takeOver(let database, let node): takeOver(database, on: node)
-    case .databaseChange(let database, let change): self.change(database: database, change, at: index)
-    case .backup(let database, let change):
-      self.change(backupsOf: database, change, proposal, at: index)
-    case .purge(let purges): purge(purges, proposedAt: proposal.wallClockMilliseconds, at: index)
-    case .drain(let node): setAvailability(node, .drained)
-    case .activate(let node): setAvailability(node, .active)
-    case .forget(let node): forget(node: node, at: index)
-    case .release(let service, let node): release(service, from: node)
-    case .register(let description): register(description, at: index)
-    case .health(let node, let health): setHealth(node, health)
-    case .assign(let remove, let add): assign(remove: remove, add: add, at: index)
-    case .done(let tasks): finish(tasks, hasFailed: false)
-    case .failed(let tasks): finish(tasks, hasFailed: true)
-    case .rollout(let service, let revision, let event): advance(service, revision: revision, event)
-    case .database(let step): take(step)
-    case .cachePositions(let positions): acknowledge(positions)
-    case .managers(let change): self.change(change, at: index)
-    case .network(let change): self.change(change, at: index)
-    case .ingress(let stack, let change): self.change(ingress: stack, change, at: index)
-    case .job(let name, let change):
-      self.change(job: name, change, proposedAt: proposal.wallClockMilliseconds, at: index)
-    case .managerStep(let step): take(step)
-    case .recovery(let recovery): recover(recovery)
-    case .raise(let level): raise(to: level)
-    }
+    proposal.intent.rule.apply(&self, IntentRule.Entry(proposal: proposal, index: index))
   }
 
   /// Positions of caches and databases, and released addresses, are bookkeeping and stay out of the history.

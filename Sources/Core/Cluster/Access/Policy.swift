@@ -17,7 +17,7 @@ public struct Policy {
   }
 
   public func verdict(on intent: Intent) -> Verdict {
-    switch (grant.role, intent.scope) {
+    switch (grant.role, intent.rule.scope) {
     case (.admin, _): refusal(ofOwnDemotion: intent).map { .forbidden(reason: $0) } ?? .allowed
     case (.viewer, _): forbid("this needs a deployer or an admin")
     case (.deployer, .cluster): forbid("this needs an admin")
@@ -159,35 +159,6 @@ public struct Policy {
       return "write access to the Swarm API is an admin's, so only an admin deploys this stack"
     case .ingress: return privilege("a new or changed ingress")
     case .unknownLabel(let label): return privilege("the unknown label \(label.name)")
-    }
-  }
-}
-
-extension Intent {
-  fileprivate enum Scope {
-    case stack(String)
-    case secret(SecretID)
-    case cluster
-  }
-
-  /// The switch has no `default`, so that a new intent does not compile without a scope.
-  fileprivate var scope: Scope {
-    switch self {
-    case .deploy(let stack): .stack(stack.name)
-    case .remove(let stack): .stack(stack)
-    case .oneOff: .cluster
-    case .scale(let service, _), .rollBack(let service), .restart(let service): .stack(service.stack)
-    case .job(let service, let change): change.isRequest ? .stack(service.stack) : .cluster
-    case .edit: .cluster
-    case .ingress(let stack, let change): change.isRequest ? .stack(stack) : .cluster
-    case .certificate(let name, let change):
-      change == .renew ? .stack(String(name.prefix { $0 != "/" })) : .cluster
-    case .secret(.stage(let secret)): .secret(secret.id)
-    case .secret, .label, .promote, .takeOver, .databaseChange, .backup, .purge, .drain, .activate, .forget,
-      .release, .managers, .network, .access, .recovery, .register, .health, .shutdown, .assign, .done,
-      .failed,
-      .rollout, .database, .cachePositions, .managerStep, .raise:
-      .cluster
     }
   }
 }

@@ -28,9 +28,7 @@ extension ClusterSimulation {
       return switch action {
       case .balance(let desired): !machine.balancer.isFailing && !desired.has(container.task)
       case .removeTask(let task, _, _): task == container.task
-      case .backups: false
-      case .runTask, .drainTask, .fetchImage, .database, .validateParameters, .cache, .network, .ingress:
-        false
+      default: false
       }
     }
     guard !taken.isEmpty else { return }
@@ -64,11 +62,11 @@ extension ClusterSimulation {
 }
 
 extension Action {
+  /// No other action changes a load balancer's servers or ends a container.
   fileprivate var mayTakeTraffic: Bool {
     switch self {
-    case .backups: false
     case .balance, .removeTask: true
-    case .runTask, .drainTask, .fetchImage, .database, .validateParameters, .cache, .network, .ingress: false
+    default: false
     }
   }
 }

@@ -53,15 +53,12 @@ extension Outcome {
 }
 
 extension Action {
-  /// A short description.
+  /// The log's text, unless a trace needs other details.
   fileprivate var words: String {
     switch self {
     case .runTask(let launch): "run \(launch.task.containerName) (\(launch.template.image))"
-    case .drainTask(_, let name, _): "drain \(name)"
-    case .removeTask(_, let name, _): "remove \(name)"
     case .network: "configure the cluster network"
     case .ingress(let plan): "ingress: \(plan.entries.map { ($0.role, $0.generation, $0.mayTake) })"
-    case .fetchImage(let image): "get the image \(image.key)"
     case .backups(let plan): "backups: runs \(plan.work.map(\.token)), restored data \(plan.seeds)"
     case .database(let action):
       "database \(action.specification.name) at epoch \(action.epoch): \(action.step.words)"
@@ -69,6 +66,7 @@ extension Action {
     case .cache(let action): action.step.words
     case .balance(let balancing):
       "balance over \(balancing.frontends.reduce(0) { $0 + $1.servers.count }) servers"
+    default: summary
     }
   }
 }

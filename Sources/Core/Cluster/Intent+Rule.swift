@@ -1,0 +1,174 @@
+import Raft
+
+/// Everything that the log needs to know about one intent.
+struct IntentRule {
+  /// The part of the cluster that it changes, which decides who may submit it: see `Policy`.
+  enum Scope {
+    case stack(String)
+    case secret(SecretID)
+    case cluster
+  }
+
+  /// The entry that carries the intent.
+  struct Entry {
+    let proposal: Proposal
+    let index: Index
+
+    var time: Int64 { proposal.wallClockMilliseconds }
+  }
+
+  /// The history's text, without secrets. It is stored, so a release's log replays to that release's snapshot
+  /// only while the wording stays.
+  let summary: () -> String
+  let scope: Scope
+  let level: () -> FeatureLevel
+  let apply: (inout State, Entry) -> Outcome
+
+  fileprivate init(
+    _ summary: @escaping @autoclosure () -> String, in scope: Scope = .cluster,
+    needs level: @escaping @autoclosure () -> FeatureLevel, apply: @escaping (inout State, Entry) -> Outcome
+  ) {
+    (self.summary, self.scope, self.level, self.apply) = (summary, scope, level, apply)
+  }
+}
+
+extension Intent {
+  /// The switch has no `default`, so that a new intent does not compile without a rule.
+  var rule: IntentRule {
+    switch self {
+    // MARK: Stacks and services
+    case .deploy(let stack):
+      IntentRule("deploy \(stack.summary)", in: .stack(stack.name), needs: stack.requiredLevel) {
+        $0.deployWithCertificates(stack, at: $1.index, time: $1.time)
+      }
+    case .remove(let stack):
+      IntentRule("remove \(stack)", in: .stack(stack), needs: .first) { state, _ in state.remove(stack: stack)
+      }
+    case .scale(let service, let replicas):
+      IntentRule("scale \(service) to \(replicas)", in: .stack(service.stack), needs: .first) { state, _ in
+        state.scale(service, to: replicas)
+      }
+    case .rollBack(let service):
+      IntentRule("roll back \(service)", in: .stack(service.stack), needs: .rollsBackServices) { state, _ in
+        state.rollBack(service)
+      }
+    case .restart(let service):
+      IntentRule("restart \(service)", in: .stack(service.stack), needs: .restartsServices) {
+        $0.restart(service, at: $1.index)
+      }
+    case .release(let service, let node):
+      IntentRule("release \(service) from its data on \(node)", needs: .pinsVolumes) { state, _ in
+        state.release(service, from: node)
+      }
+    case .oneOff(let change):
+      IntentRule(change.summary, needs: .runsOneOffs) { $0.change(change, at: $1.index) }
+    case .edit(let edit):
+      IntentRule(edit.summary, needs: .editsObjects) { $0.perform(edit: edit, at: $1.index, time: $1.time) }
+    case .assign(let remove, let add):
+      IntentRule(Self.summary(removing: remove, adding: add), needs: .first) {
+        $0.assign(remove: remove, add: add, at: $1.index)
+      }
+    case .done(let tasks):
+      IntentRule("done: " + tasks.list(\.description), needs: .recordsCompletedTasks) { state, _ in
+        state.finish(tasks, hasFailed: false)
+      }
+    case .failed(let tasks):
+      IntentRule("failed for good: " + tasks.list(\.description), needs: .recordsFailedTasks) { state, _ in
+        state.finish(tasks, hasFailed: true)
+      }
+    case .rollout(let service, let revision, let event):
+      IntentRule("rollout of \(service) to \(revision): \(event.summary)", needs: .first) { state, _ in
+        state.advance(service, revision: revision, event)
+      }
+    case .job(let name, let change):
+      IntentRule(
+        "job \(name): \(change.summary)", in: change.isRequest ? .stack(name.stack) : .cluster,
+        needs: change.requiredLevel
+      ) { $0.change(job: name, change, proposedAt: $1.time, at: $1.index) }
+    case .secret(let change):
+      IntentRule(change.summary, in: change.scope, needs: .storesSecrets) {
+        $0.change(change, at: $1.index, time: $1.time)
+      }
+    case .certificate(let name, let change):
+      IntentRule(
+        "certificate \(name): \(change.summary)",
+        in: change == .renew ? .stack(String(name.prefix { $0 != "/" })) : .cluster,
+        needs: .obtainsCertificates
+      ) { $0.change(certificate: name, change, at: $1.index, time: $1.time) }
+    case .ingress(let stack, let change):
+      IntentRule(
+        "ingress \(stack): \(change.summary)", in: change.isRequest ? .stack(stack) : .cluster,
+        needs: .runsIngresses
+      ) { $0.change(ingress: stack, change, at: $1.index) }
+
+    // MARK: Databases and caches
+    case .promote(let database):
+      IntentRule("promote database \(database)", needs: .first) { state, _ in state.promote(database) }
+    case .takeOver(let database, let node):
+      IntentRule("database \(database): \(node) takes over with what it holds", needs: .forcesTakeovers) {
+        state, _ in state.takeOver(database, on: node)
+      }
+    case .database(let step):
+      IntentRule("database \(step.database): \(step.mode.summary)", needs: step.requiredLevel) { state, _ in
+        state.take(step)
+      }
+    case .databaseChange(let database, let change):
+      IntentRule("database \(database): \(change.summary)", needs: change.requiredLevel) {
+        $0.change(database: database, change, at: $1.index)
+      }
+    case .backup(let database, let change):
+      IntentRule("database \(database): \(change.summary)", needs: change.requiredLevel) {
+        $0.change(backupsOf: database, change, $1.proposal, at: $1.index)
+      }
+    case .purge(let purges):
+      IntentRule("purge \(Self.summary(of: purges))", needs: .first) {
+        $0.purge(purges, proposedAt: $1.time, at: $1.index)
+      }
+    case .cachePositions(let positions):
+      IntentRule("caches: " + positions.list { "\($0.cache) at \($0.position)" }, needs: .first) { state, _ in
+        state.acknowledge(positions)
+      }
+
+    // MARK: Nodes and the cluster
+    case .register(let node):
+      IntentRule("register node \(node.name) in zone \(node.zone)", needs: .first) {
+        $0.register(node, at: $1.index)
+      }
+    case .health(let node, let health):
+      IntentRule("node \(node) is \(health == .ready ? "back" : "lost")", needs: .first) { state, _ in
+        state.setHealth(node, health)
+      }
+    case .shutdown(let node, let isShuttingDown):
+      IntentRule(
+        "node \(node) \(isShuttingDown ? "is shutting down" : "has started again")", needs: .drainsAtShutdown
+      ) { state, _ in state.setShutdown(node, isShuttingDown) }
+    case .drain(let node):
+      IntentRule("drain \(node)", needs: .first) { state, _ in state.setAvailability(node, .drained) }
+    case .activate(let node):
+      IntentRule("activate \(node)", needs: .first) { state, _ in state.setAvailability(node, .active) }
+    case .forget(let node):
+      IntentRule("forget node \(node)", needs: .forgetsNodes) { $0.forget(node: node, at: $1.index) }
+    case .label(let change):
+      IntentRule(change.summary, needs: .labelsNodes) { state, _ in state.change(change) }
+    case .managers(let change): IntentRule(change.summary, needs: .first) { $0.change(change, at: $1.index) }
+    case .managerStep(let step):
+      IntentRule(step.summary, needs: step.requiredLevel) { state, _ in state.take(step) }
+    case .recovery(let recovery):
+      IntentRule(recovery.summary, needs: .first) { state, _ in state.recover(recovery) }
+    case .network(let change):
+      IntentRule(change.summary, needs: .clusterNetwork) { $0.change(change, at: $1.index) }
+    case .access(let change):
+      IntentRule(change.summary, needs: .controlsAccess) { $0.change(change, at: $1.index, time: $1.time) }
+    case .raise(let level):
+      IntentRule("all managers understand feature level \(level.rawValue)", needs: .first) { state, _ in
+        state.raise(to: level)
+      }
+    }
+  }
+}
+
+extension SecretChange {
+  fileprivate var scope: IntentRule.Scope {
+    if case .stage(let secret) = self { .secret(secret.id) } else { .cluster }
+  }
+}
