@@ -173,7 +173,7 @@ let package = Package(
     module("Manager", ["Reconciler", "Control", "Cluster", "Raft", "WireFormat", collections]),
     // Standard output and standard error.
     module("StandardStreams", []),
-    // Deadlines, log limits and atomic files, for everything outside the core.
+    // Deadlines, polling, log limits, atomic files and guards, for everything outside the core.
     module("Support", [logging]),
     // Shared by the Docker driver and the command, which must get the same result.
     module("ImageFingerprint", ["Support", crypto]),
@@ -193,7 +193,7 @@ let package = Package(
       "PostgresServer", ["Cluster", "Raft", "Support", "CPostgres", "CProcess", subprocess, system, logging]),
     module(
       "VarnishCache",
-      ["Cluster", "Raft", nio, nioPosix, crypto, collections, subprocess, system, logging]),
+      ["Cluster", "Raft", "Support", nio, nioPosix, crypto, collections, subprocess, system, logging]),
     module("LoadBalancer", ["Cluster", "Raft", "Support", nio, nioPosix, subprocess, system, logging]),
     module(
       "NodeNetwork",
@@ -213,7 +213,7 @@ let package = Package(
         "Manager", "Control", "Cluster", "Raft", "LogStore", "Peers",
         "ClusterAuthority", crypto, "DockerEngine",
         "PostgresServer",
-        "VarnishCache", "LoadBalancer", "NodeNetwork", nio, nioPosix, logging, lifecycle,
+        "VarnishCache", "LoadBalancer", "NodeNetwork", "Support", nio, nioPosix, logging, lifecycle,
       ]),
     // The API. `tercet` needs only the first three; checked by `DependencyTests`.
     module("APIDocuments", ["Cluster", "Raft", nio, nioFoundation]),
@@ -221,12 +221,16 @@ let package = Package(
     module(
       "APIClient",
       [
-        "APIDocuments", "APITransport", "Cluster", httpClient, nio, nioHTTP1, nioSSL, nioPosix, nioFoundation,
+        "APIDocuments", "APITransport", "Cluster", "Support", httpClient, nio, nioHTTP1, nioSSL, nioPosix,
+        nioFoundation,
         collections, asyncAlgorithms,
       ]),
     module(
       "ServerSupport",
-      ["APIDocuments", "MonitoringLabels", "Manager", "Control", "Cluster", "Raft", collections, nio]),
+      [
+        "APIDocuments", "MonitoringLabels", "Manager", "Control", "Cluster", "Raft", "Support", collections,
+        nio,
+      ]),
     module(
       "OperatorServer",
       [
@@ -244,7 +248,8 @@ let package = Package(
     module(
       "SwarmAPI",
       [
-        "APIDocuments", "StackFile", "Manager", "Cluster", "Raft", "DockerEngine", nio, nioHTTP1, nioPosix,
+        "APIDocuments", "StackFile", "Manager", "Cluster", "Raft", "DockerEngine", "Support", nio, nioHTTP1,
+        nioPosix,
         crypto, collections, logging, lifecycle,
       ]),
     module(

@@ -3,6 +3,7 @@ internal import Foundation
 package import NIOCore
 internal import NIOPosix
 internal import Raft
+internal import Support
 
 /// A command to run in a task's container.
 package struct ExecCommand: Encodable, Sendable {
@@ -71,11 +72,10 @@ extension DockerEngine {
     try await relay(
       "/exec/\(percentEncoded(id))", "start", body: body, hasTerminal: command.hasTerminal, what: what,
       started: started, output: output)
-    while true {
+    return try await waitFor(every: .milliseconds(50)) { () -> Int? in
       let state = try await client.send(EngineRequest(.get, "/exec/\(id)/json", what: what)).decode(
         ExecState.self)
-      if state.isRunning != true, let code = state.exitCode { return code }
-      try await sleep(.milliseconds(50))
+      return state.isRunning == true ? nil : state.exitCode
     }
   }
 

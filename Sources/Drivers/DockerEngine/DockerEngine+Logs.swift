@@ -2,6 +2,7 @@ internal import AsyncHTTPClient
 public import Cluster
 internal import NIOCore
 internal import Raft
+internal import Support
 
 extension DockerEngine {
   /// How often a followed service is polled for new tasks.
@@ -58,7 +59,9 @@ extension DockerEngine {
   private static func deliver<Line: Sendable>(
     _ line: Line, to continuation: AsyncThrowingStream<Line, any Error>.Continuation
   ) async throws {
-    while case .dropped = continuation.yield(line) { try await sleep(.milliseconds(5)) }
+    try await waitUntil(every: .milliseconds(5)) {
+      if case .dropped = continuation.yield(line) { false } else { true }
+    }
   }
 
   private func collect(

@@ -1,6 +1,7 @@
 internal import Cluster
 internal import Logging
 internal import Raft
+internal import Support
 internal import Synchronization
 
 extension DockerEngine {
@@ -42,7 +43,7 @@ extension DockerEngine {
 
   /// Runs a launch while no network of its stack is removed.
   func keepingNetworks(of stack: String, _ launch: () async throws -> Void) async throws {
-    while !networkGate.beginLaunch(stack) { try await sleep(.milliseconds(50)) }
+    try await waitUntil(every: .milliseconds(50)) { networkGate.beginLaunch(stack) }
     defer { networkGate.endLaunch(stack) }
     try await launch()
   }

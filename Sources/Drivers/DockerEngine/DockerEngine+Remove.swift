@@ -1,5 +1,6 @@
 public import Cluster
 public import Raft
+import Support
 
 extension DockerEngine {
   /// Stops a task's container with its grace period and removes it with its anonymous volumes. Succeeds if
@@ -57,7 +58,7 @@ extension DockerEngine {
 
   func waitUntilGone(_ id: String, named name: String) async throws {
     try await withDeadline(.seconds(10), what: "remove the container \(name)") { [self] in
-      while try await details(of: id) != nil { try await sleep(.milliseconds(100)) }
+      try await waitUntil(every: .milliseconds(100)) { try await details(of: id) == nil }
     }
   }
 }

@@ -1,5 +1,6 @@
 public import Cluster
 internal import Raft
+internal import Support
 
 extension DockerEngine {
   /// Creating a container fills new volumes from the image, and a busy disk after a reboot delays a start.
@@ -26,14 +27,15 @@ extension DockerEngine {
   /// fail a launch, which may have spent minutes pulling.
   private func runThroughRestart(_ launch: TaskLaunch) async throws {
     var deadline: ContinuousClock.Instant?
-    while true {
+    try await waitUntil(every: .milliseconds(500)) {
       do {
-        return try await run(preparingNetworks(of: launch))
+        try await run(preparingNetworks(of: launch))
+        return true
       } catch let error as DockerError where error.isAbsence {
         let end = deadline ?? .now + .seconds(30)
         guard ContinuousClock.now < end else { throw error }
         deadline = end
-        try await sleep(.milliseconds(500))
+        return false
       }
     }
   }
@@ -62,16 +64,17 @@ extension DockerEngine {
   /// engine is still creating it for an earlier manager process.
   private func made(_ launch: TaskLaunch) async throws -> ContainerDetails {
     let name = launch.task.containerName
-    let deadline = ContinuousClock.now + .nanoseconds(Self.launchLimit.nanoseconds)
-    while true {
+    let container = try await waitFor(
+      every: .milliseconds(500), within: .nanoseconds(Self.launchLimit.nanoseconds)
+    ) {
       try await create(launch)
-      if let container = try await details(of: name, within: Self.launchLimit) { return container }
-      guard ContinuousClock.now < deadline else {
-        throw DockerError.refused(
-          what: "start the container \(name)", status: 404, reason: "it was removed meanwhile")
-      }
-      try await sleep(.milliseconds(500))
+      return try await details(of: name, within: Self.launchLimit)
     }
+    guard let container else {
+      throw DockerError.refused(
+        what: "start the container \(name)", status: 404, reason: "it was removed meanwhile")
+    }
+    return container
   }
 
   /// Starts an existing container, resuming where an earlier attempt stopped.

@@ -4,6 +4,7 @@ internal import Foundation
 internal import Logging
 internal import NIOCore
 internal import Raft
+internal import Support
 internal import Synchronization
 
 extension DockerEngine {
@@ -36,7 +37,7 @@ extension DockerEngine {
         }
       }
       failures += 1
-      try? await _Concurrency.Task.sleep(for: Self.reconnection.delay(afterFailures: failures))
+      await pause(for: Self.reconnection.delay(afterFailures: failures))
     }
   }
 

@@ -2,6 +2,7 @@ public import Cluster
 import Logging
 import NIOCore
 public import Raft
+import Support
 
 // Sessions that outlive a change, in the current worker and in replaced ones.
 
@@ -14,24 +15,26 @@ extension LoadBalancer {
   /// Waits until a task whose servers were removed has no request or TCP session left, for `limit` at most.
   /// Other changes go on meanwhile.
   public func finishRequests(of task: TaskID, within limit: Duration) async {
-    let deadline = NIODeadline.now() + .milliseconds(Int64(limit.milliseconds))
     let began = NIODeadline.now()
     var lastSeen = began
-    var pauseMilliseconds = 20
-    repeat {
+    var attempts = 0
+    let isFinished = try? await waitUntil(
+      every: .milliseconds(min(10 + 10 * attempts, 200)), within: .milliseconds(limit.milliseconds)
+    ) {
+      attempts += 1
       do throws(LoadBalancerError) {
         let current = try await worker.servers()
         lastSeen = .now()
         let rows = current + (try await master.oldWorkers().flatMap(\.busy))
         var busy = rows.filter { $0.isBusy && $0.name.hasPrefix("\(task)_") }
         if .now() > began + Self.lastTaskLimit { busy.removeAll { $0.isLastTCPServer(among: current) } }
-        if busy.isEmpty { return }
+        return busy.isEmpty
       } catch {
-        if case .unreachable = error, .now() > lastSeen + Self.longestAbsence { return }
+        guard case .unreachable = error else { return false }
+        return .now() > lastSeen + Self.longestAbsence
       }
-      await pause(milliseconds: pauseMilliseconds)
-      pauseMilliseconds = min(pauseMilliseconds + 10, 200)
-    } while .now() < deadline && !_Concurrency.Task.isCancelled
+    }
+    guard isFinished != true else { return }
     logger.warning(
       "a task may still have connections at the end of its stop_grace_period", metadata: ["task": "\(task)"])
   }

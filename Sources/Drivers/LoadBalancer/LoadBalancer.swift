@@ -178,8 +178,3 @@ extension LoadBalancer {
     try await closeStaleSessions()
   }
 }
-
-/// Returns at once if the task is cancelled; its next request fails soon enough.
-func pause(milliseconds: Int) async {
-  try? await _Concurrency.Task.sleep(for: .milliseconds(milliseconds))
-}

@@ -1,4 +1,5 @@
 import NIOCore
+import Support
 
 /// HAProxy's master process, which replaces its worker on a reload (management guide, "Master CLI").
 struct Master: Sendable {
@@ -19,16 +20,19 @@ struct Master: Sendable {
   func reload() async throws(LoadBalancerError) {
     let before = try await processesWhenReady()
     _ = try await socket.ask("reload")
-    let deadline = NIODeadline.now() + .milliseconds(Int64(socket.timeoutMilliseconds))
-    while NIODeadline.now() < deadline {
-      // The master re-executes itself and is briefly unavailable.
-      if let now = try? await processes() {
-        if now.failedReloads > before.failedReloads { throw .reloadFailed(socket: socket.path) }
-        if now.reloads > before.reloads { return }
+    // In a task of its own, because the reload goes on when the caller is cancelled.
+    let waiting = Task {
+      try await waitFor(every: .milliseconds(10), within: .milliseconds(socket.timeoutMilliseconds)) {
+        () -> Processes? in
+        // The master re-executes itself and is briefly unavailable.
+        guard let now = try? await processes() else { return nil }
+        return now.failedReloads > before.failedReloads || now.reloads > before.reloads ? now : nil
       }
-      await pause(milliseconds: 10)
     }
-    throw .timedOut(socket: socket.path, milliseconds: socket.timeoutMilliseconds)
+    guard let after = try? await waiting.value else {
+      throw .timedOut(socket: socket.path, milliseconds: socket.timeoutMilliseconds)
+    }
+    if after.failedReloads > before.failedReloads { throw .reloadFailed(socket: socket.path) }
   }
 
   /// The workers that were replaced and still have sessions, with the servers of those sessions.
@@ -48,21 +52,21 @@ struct Master: Sendable {
   /// Whether an old worker that did not answer is gone within a second. One that exits stays listed until the
   /// master has reaped it.
   func exits(_ worker: Worker) async throws(LoadBalancerError) -> Bool {
-    let deadline = NIODeadline.now() + .seconds(1)
-    while try await processesWhenReady().oldWorkers.contains(where: { $0 == worker.process }) {
-      guard .now() < deadline, !Task.isCancelled else { return false }
-      await pause(milliseconds: 10)
+    do {
+      return try await waitUntil(every: .milliseconds(10), within: .seconds(1)) {
+        try await !processesWhenReady().oldWorkers.contains { $0 == worker.process }
+      }
+    } catch let error as LoadBalancerError {
+      throw error
+    } catch {
+      return false
     }
-    return true
   }
 
   /// After a start or reload the master executes itself again, and refuses connections while its worker already serves.
   private func processesWhenReady() async throws(LoadBalancerError) -> Processes {
-    let deadline = NIODeadline.now() + .seconds(1)
-    while .now() < deadline, !Task.isCancelled {
-      if let processes = try? await processes() { return processes }
-      await pause(milliseconds: 20)
-    }
+    let ready = try? await waitFor(every: .milliseconds(20), within: .seconds(1)) { try? await processes() }
+    if let ready { return ready }
     return try await processes()
   }
 

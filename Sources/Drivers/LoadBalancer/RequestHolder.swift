@@ -2,6 +2,7 @@ public import Cluster
 import Foundation
 import Logging
 import Raft
+import Support
 import Synchronization
 
 /// Keeps a `HoldPlan` in force in HAProxy, and observes the requests that still run.
@@ -64,9 +65,9 @@ public final class RequestHolder: Sendable {
           hasFailed = true
         }
         // A new plan ends the pause.
-        let next = ContinuousClock.now + .milliseconds(plan.isDraining ? 50 : 250)
-        while self.plan == plan, ContinuousClock.now < next, !_Concurrency.Task.isCancelled {
-          await pause(milliseconds: 10)
+        _ = try? await waitUntil(every: .milliseconds(10), within: .milliseconds(plan.isDraining ? 50 : 250))
+        {
+          self.plan != plan
         }
       }
       // If this fails, the hold expires.

@@ -1,4 +1,5 @@
 import Cluster
+import Support
 
 // The changes that need no reload.
 
@@ -19,7 +20,7 @@ extension Worker {
       }
     }
     // The router waits for the next checks too, but not with an upload that fills its buffer.
-    if routes.contains(where: { $0.losesLastKnownTask(rows) }) { await pause(milliseconds: 300) }
+    if routes.contains(where: { $0.losesLastKnownTask(rows) }) { await pause(for: .milliseconds(300)) }
     for row in surplus.values.sorted(by: { $0.place > $1.place }) { try await remove(row) }
   }
 

@@ -5,6 +5,7 @@ public import Cluster
 import Foundation
 public import NIOCore
 import NIOPosix
+import Support
 
 /// The actor guards the plan that is in force. The reconciler sends one plan at a time.
 public actor NodeNetwork {
@@ -99,7 +100,7 @@ public actor NodeNetwork {
           report(.network(.drifted))
         }
       }
-      try? await _Concurrency.Task.sleep(for: .milliseconds(isSettled ? 1_500 : 500))
+      await pause(for: .milliseconds(isSettled ? 1_500 : 500))
     }
   }
 

@@ -5,6 +5,7 @@ public import NIOCore
 internal import NIOHTTP1
 internal import NIOPosix
 internal import Raft
+internal import Support
 internal import Synchronization
 
 /// Tests again and again whether this node reaches the outside. One target that answers is enough.
@@ -72,8 +73,7 @@ public struct OutsideProbe: Sendable {
         logger.info("the outside is reachable")
       }
       report(.outside(OutsideReport(isReachable: isReachable, detectionTime: .milliseconds(detection))))
-    } while (try? await _Concurrency.Task.sleep(for: .milliseconds(configuration.intervalMilliseconds)))
-      != nil
+    } while await pause(for: .milliseconds(configuration.intervalMilliseconds))
     // It fails only if it has been shut down before.
     try? await client.shutdown()
   }

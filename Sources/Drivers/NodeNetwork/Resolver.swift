@@ -1,6 +1,7 @@
 import Cluster
 import Foundation
 import NIOPosix
+import Support
 
 /// The node's own Unbound process, which outlives the manager. The actor guards its loaded configuration.
 actor Resolver {
@@ -40,11 +41,7 @@ actor Resolver {
   }
 
   private func wait(until condition: () -> Bool) async -> Bool {
-    for _ in 0..<300 {
-      if condition() { return true }
-      try? await _Concurrency.Task.sleep(for: .milliseconds(10))
-    }
-    return false
+    (try? await waitUntil(every: .milliseconds(10), within: .seconds(3)) { condition() }) == true
   }
 
   // MARK: The process

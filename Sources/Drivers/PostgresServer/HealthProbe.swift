@@ -1,4 +1,5 @@
 internal import Cluster
+internal import Support
 internal import Synchronization
 
 /// Tests whether a server can commit on a new connection. Open connections prove nothing: they outlive a frozen
@@ -90,7 +91,7 @@ actor HealthProbe {
         results.withLock { $0.glibc = version }
         if version != nil { glibcReadFor = server }
       }
-      try? await Task.sleep(for: .seconds(2))
+      await pause(for: .seconds(2))
     }
   }
 

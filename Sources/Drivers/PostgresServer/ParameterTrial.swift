@@ -1,4 +1,5 @@
 internal import Cluster
+internal import Support
 
 /// Has Postgres validate parameters by starting a scratch server with them. Reading the file is not enough: a missing
 /// library or too much shared memory fails only at start.
@@ -46,7 +47,7 @@ actor ParameterTrial {
       _ = await trial.result
       done.raise()
     }
-    while !done.isRaised { try await Task.sleep(for: .milliseconds(10)) }
+    try await waitUntil(every: .milliseconds(10)) { done.isRaised }
     do {
       return try await trial.value
     } catch {

@@ -1,6 +1,7 @@
 public import Cluster
 internal import Glibc
 public import Logging
+internal import Support
 internal import Synchronization
 
 /// PostgresServer: the driver of a node's database servers. It carries out database actions and reports
@@ -255,7 +256,7 @@ public final class PostgresServer: Sendable {
     while !Task.isCancelled {
       await observeOnce(database)
       if isHurried(database) {
-        try? await Task.sleep(for: .milliseconds(20))
+        await pause(for: .milliseconds(20))
       } else {
         // This interval limits how precisely a standby's silence is measured.
         var pause = Duration.seconds(1)
@@ -285,7 +286,7 @@ public final class PostgresServer: Sendable {
         }
       }
       var last = (health.responsiveness, health.findings)
-      while (try? await Task.sleep(for: HealthProbe.tickInterval)) != nil {
+      while await pause(for: HealthProbe.tickInterval) {
         health.tick()
         let latest = (health.responsiveness, health.findings)
         if latest != last { publish(nil, of: database) }

@@ -1,4 +1,5 @@
 package import Glibc
+import Support
 
 /// A running postmaster, known by the `postmaster.pid` of its data directory.
 package struct ServerProcess: Hashable, Sendable {
@@ -47,17 +48,16 @@ package struct ServerProcess: Hashable, Sendable {
   /// Kills all PostgreSQL processes in a directory and waits until they are gone. This blocks, normally for
   /// milliseconds, and ignores cancellation.
   package static func kill(allIn directory: String) throws {
-    let deadline = ContinuousClock.now + .seconds(10)
-    while true {
-      let left = all(in: directory)
-      if left.isEmpty { return }
-      guard ContinuousClock.now < deadline else {
-        throw PostgresError.timeout(
-          "processes \(left) of \(directory) do not end on SIGKILL: they are waiting for the disk; check it or restart the machine"
-        )
-      }
+    var left: [pid_t] = []
+    let areGone = blockUntil(every: .milliseconds(5), within: .seconds(10)) {
+      left = all(in: directory)
       for pid in left { Glibc.kill(pid, SIGKILL) }
-      usleep(5_000)
+      return left.isEmpty
+    }
+    guard areGone else {
+      throw PostgresError.timeout(
+        "processes \(left) of \(directory) do not end on SIGKILL: they are waiting for the disk; check it or restart the machine"
+      )
     }
   }
 

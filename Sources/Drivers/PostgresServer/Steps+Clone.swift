@@ -80,16 +80,13 @@ extension Steps {
 
   /// A copy may have taken hours, so a primary that is busy for a moment is asked again.
   private func confirmSiteOpens(on upstream: DatabaseAction.Upstream, _ action: DatabaseAction) async throws {
-    let deadline = ContinuousClock.now + .seconds(300)
     let progress = RareNotice(logger, level: .notice)
-    while true {
-      do {
-        return try checkSiteOpens(on: upstream, action)
-      } catch PostgresError.uncheckedPrimary(let message, _, _) where .now < deadline {
-        progress.tell(
-          "database \(database): the finished copy waits for the check of the primary: \(message)")
-        try await Task.sleep(for: .seconds(1))
-      }
+    try await retry(every: .seconds(1), within: .seconds(300)) {
+      try checkSiteOpens(on: upstream, action)
+    } while: { error in
+      guard case PostgresError.uncheckedPrimary(let message, _, _) = error else { return false }
+      progress.tell("database \(database): the finished copy waits for the check of the primary: \(message)")
+      return true
     }
   }
 

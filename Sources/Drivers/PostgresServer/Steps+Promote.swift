@@ -1,6 +1,7 @@
 internal import Cluster
 internal import Glibc
 internal import Logging
+internal import Support
 
 extension Steps {
   /// Promotes the standby without losing any WAL that it received. Once it stops receiving, the old primary
@@ -47,40 +48,35 @@ extension Steps {
   /// lost primary. It is promoted by a signal: Postgres stops receiving first, and then replays all received
   /// WAL.
   private func promoteUnreachable(_ action: DatabaseAction, _ tools: Tools) async throws {
-    let deadline = ContinuousClock.now + .seconds(5)
-    while let server = ServerProcess.running(in: directory.data), server.status == "starting",
-      directory.isMarkedAsStandby
-    {
-      guard ContinuousClock.now > deadline else {
-        try await Task.sleep(for: .milliseconds(10))
-        continue
-      }
-      logger.notice("database \(database): it takes no connections as a standby; promoting it with pg_ctl")
-      try configure(
-        directory.data, for: action, role: .standby(upstream: nil), owner: tools.owner)
-      reload(server)
-      try directory.record(promotionIn: action.epoch)
-      try await tools.run(
-        "pg_ctl", ["promote", "--no-wait", "--pgdata", directory.data], in: directory.data)
-      return
+    var unreachable: ServerProcess?
+    let hasStarted = try await waitUntil(every: .milliseconds(10), within: .seconds(5)) {
+      unreachable = ServerProcess.running(in: directory.data)
+      return unreachable?.status != "starting" || !directory.isMarkedAsStandby
     }
+    guard !hasStarted, let unreachable else { return }
+    logger.notice("database \(database): it takes no connections as a standby; promoting it with pg_ctl")
+    try configure(directory.data, for: action, role: .standby(upstream: nil), owner: tools.owner)
+    reload(unreachable)
+    try directory.record(promotionIn: action.epoch)
+    try await tools.run("pg_ctl", ["promote", "--no-wait", "--pgdata", directory.data], in: directory.data)
   }
 
   /// Ends the WAL receiver for good: without an upstream in its configuration no restart connects again.
   private func endReception(_ server: ServerProcess, _ connection: Connection) async throws {
     reload(server)
     try await awaitSetting("primary_conninfo", "", of: server)
-    let began = ContinuousClock.now
-    while let pid = try connection.walReceiver() {
-      let waited = ContinuousClock.now - began
+    var receiver: pid_t?
+    _ = try await waitUntil(every: .milliseconds(5), within: .seconds(5)) {
+      receiver = try connection.walReceiver()
+      guard let pid = receiver else { return true }
       // The startup process would stop the receiver only after replaying everything; a signal is quicker.
       // SIGCONT makes a stopped receiver handle it.
       kill(pid, SIGTERM)
       kill(pid, SIGCONT)
-      guard waited < .seconds(5) else {
-        throw PostgresError.timeout("the WAL receiver (pid \(pid)) of database \(database) does not end")
-      }
-      try await Task.sleep(for: .milliseconds(5))
+      return false
+    }
+    if let receiver {
+      throw PostgresError.timeout("the WAL receiver (pid \(receiver)) of database \(database) does not end")
     }
   }
 
@@ -90,11 +86,12 @@ extension Steps {
     var last = try connection.receivedAndReplayed()
     var progressed = ContinuousClock.now
     logger.info("database \(database): received \(last.received), replayed \(last.replayed); promoting")
-    while last.replayed < last.received, ContinuousClock.now - progressed < .milliseconds(100) {
-      try await Task.sleep(for: .milliseconds(5))
+    guard last.replayed < last.received else { return }
+    try await waitUntil(every: .milliseconds(5)) {
       let position = try connection.receivedAndReplayed()
       if position.replayed > last.replayed { progressed = .now }
       last = position
+      return last.replayed >= last.received || .now - progressed >= .milliseconds(100)
     }
   }
 
@@ -115,14 +112,14 @@ extension Steps {
 
   private func leaveRecovery(_ connection: Connection) async throws {
     _ = try connection.query("SELECT pg_promote(false)")
-    let deadline = ContinuousClock.now + .seconds(60)
-    while try connection.isInRecovery() {
+    let isPromoted = try await waitUntil(every: .milliseconds(5), within: .seconds(60)) {
+      guard try connection.isInRecovery() else { return true }
       try endBlockingReaders(connection)
-      guard ContinuousClock.now < deadline else {
-        throw PostgresError.timeout(
-          "database \(database): still in recovery 60 s after its promotion; see \(directory.log)")
-      }
-      try await Task.sleep(for: .milliseconds(5))
+      return false
+    }
+    guard isPromoted else {
+      throw PostgresError.timeout(
+        "database \(database): still in recovery 60 s after its promotion; see \(directory.log)")
     }
   }
 

@@ -1,5 +1,6 @@
 internal import Cluster
 internal import Logging
+internal import Support
 
 extension Steps {
   /// Lets a standby connect. Creates the slot that keeps its WAL, and drops those of earlier standbys, which
@@ -86,37 +87,32 @@ extension Steps {
   /// Waits until new connections have the value.
   func awaitSetting(_ name: String, _ expected: String, of server: ServerProcess) async throws {
     let deadline = ContinuousClock.now + .seconds(5)
-    while true {
+    try await waitUntil(every: .milliseconds(5)) {
       let connection = try Connection(to: server)
       let value = try connection.setting(name)
-      if value == expected { return }
-      guard ContinuousClock.now < deadline else {
-        throw PostgresError.timeout(
-          "\(name) is “\(value)” instead of “\(expected)” 5 s after the reload; set in \(try connection.source(of: name))"
-        )
-      }
-      try await Task.sleep(for: .milliseconds(5))
+      guard value != expected, .now >= deadline else { return value == expected }
+      throw PostgresError.timeout(
+        "\(name) is “\(value)” instead of “\(expected)” 5 s after the reload; set in \(try connection.source(of: name))"
+      )
     }
   }
 
   private func dropSlots(otherThan slot: String, _ connection: Connection) async throws {
-    let deadline = ContinuousClock.now + .seconds(5)
-    while true {
+    let areDropped = try await waitUntil(every: .milliseconds(10), within: .seconds(5)) {
       let others = try connection.query(
         """
         SELECT slot_name, active_pid FROM pg_replication_slots
         WHERE slot_type = 'physical' AND NOT temporary AND slot_name LIKE 'tercet\\_%' AND slot_name <> $1
         """, [slot])
-      if others.isEmpty { return }
-      guard ContinuousClock.now < deadline else {
-        throw PostgresError.timeout("the slots of former standbys of database \(database) stay in use")
-      }
       for other in others {
         if let pid = other[1] { _ = try connection.query("SELECT pg_terminate_backend($1::int)", [pid]) }
-        // The slot may be in use again already; the next iteration retries.
+        // The slot may be in use again already; the next attempt retries.
         _ = try? connection.query("SELECT pg_drop_replication_slot($1)", [other[0]])
       }
-      try await Task.sleep(for: .milliseconds(10))
+      return others.isEmpty
+    }
+    guard areDropped else {
+      throw PostgresError.timeout("the slots of former standbys of database \(database) stay in use")
     }
   }
 }

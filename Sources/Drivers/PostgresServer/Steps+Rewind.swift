@@ -72,9 +72,10 @@ extension Steps {
     from control: ControlData, _ source: [ServerSettings.ConnectionParameter]
   ) async throws -> LSN? {
     let connection = try Connection(source, within: .seconds(10))
-    let deadline = ContinuousClock.now + .seconds(300)
     let progress = RareNotice(logger, level: .info)
-    while true {
+    // Before the primary's first checkpoint, `pg_rewind` takes it for a server on the old timeline.
+    let history = try await waitFor(every: .milliseconds(100), within: .seconds(300)) {
+      [database] () -> String? in
       let row = try connection.query(
         """
         SELECT upper(lpad(to_hex(timeline_id), 8, '0')) = present,
@@ -82,22 +83,20 @@ extension Steps {
         FROM pg_control_checkpoint(), substr(pg_walfile_name(pg_current_wal_lsn()), 1, 8) AS present
         """, within: .seconds(10)
       ).first
-      // Before the primary's first checkpoint, `pg_rewind` takes it for a server on the old timeline.
-      if row?[0] == "t" {
-        guard let fork = forkPosition(of: control.timeline, history: row?[1] ?? "") else { return nil }
-        let (bytes, timeline) = (control.walSegmentBytes, control.timeline)
-        let first = segmentName(fork.rawValue / bytes, timeline: timeline, bytes: bytes).dropFirst(8)
-        let kept = try connection.query(
-          "SELECT max(name) FROM pg_ls_dir('pg_wal', true, false) AS name WHERE substr(name, 9) = '\(first)'")
-        guard let theirs = kept.first?[0] else { return nil }
-        return try sharesWAL(before: fork, control, with: theirs, connection) ? fork : nil
-      }
-      guard ContinuousClock.now < deadline else {
-        throw PostgresError.timeout("the primary has made no checkpoint since its promotion")
-      }
+      if row?[0] == "t" { return row?[1] ?? "" }
       progress.tell("database \(database): the rewind waits for the new primary's first checkpoint")
-      try await Task.sleep(for: .milliseconds(100))
+      return nil
     }
+    guard let history else {
+      throw PostgresError.timeout("the primary has made no checkpoint since its promotion")
+    }
+    guard let fork = forkPosition(of: control.timeline, history: history) else { return nil }
+    let (bytes, timeline) = (control.walSegmentBytes, control.timeline)
+    let first = segmentName(fork.rawValue / bytes, timeline: timeline, bytes: bytes).dropFirst(8)
+    let kept = try connection.query(
+      "SELECT max(name) FROM pg_ls_dir('pg_wal', true, false) AS name WHERE substr(name, 9) = '\(first)'")
+    guard let theirs = kept.first?[0] else { return nil }
+    return try sharesWAL(before: fork, control, with: theirs, connection) ? fork : nil
   }
 
   /// Data from a snapshot may end before the fork, and its recovery then adds records of its own. `pg_rewind` would take

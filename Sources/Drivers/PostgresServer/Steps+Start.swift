@@ -1,6 +1,7 @@
 internal import Cluster
 internal import Glibc
 internal import Logging
+internal import Support
 
 extension Steps {
   /// Creates an empty database. Everything, roles included, is built under another name first, so that a data
@@ -109,13 +110,10 @@ extension Steps {
   private func examineFormerPrimary(
     _ control: ControlData, end: LSN, _ action: DatabaseAction, _ upstream: DatabaseAction.Upstream
   ) async throws {
-    let deadline = ContinuousClock.now + .seconds(1)
-    while true {
-      do {
-        return try examine(control, end: end, needed: end, action, upstream)
-      } catch let error as PostgresError where error.isTransient && .now < deadline {
-        try await Task.sleep(for: .milliseconds(30))
-      }
+    try await retry(every: .milliseconds(30), within: .seconds(1)) {
+      try examine(control, end: end, needed: end, action, upstream)
+    } while: {
+      ($0 as? PostgresError)?.isTransient == true
     }
   }
 
@@ -160,9 +158,8 @@ extension Steps {
 
   /// Waits for the logging collector, which briefly outlives the server and may still write the reason.
   private func untilLogIsWritten(_ data: String) async {
-    let deadline = ContinuousClock.now + .seconds(2)
-    while !ServerProcess.all(in: data).isEmpty, ContinuousClock.now < deadline, !Task.isCancelled {
-      try? await Task.sleep(for: .milliseconds(10))
+    _ = try? await waitUntil(every: .milliseconds(10), within: .seconds(2)) {
+      ServerProcess.all(in: data).isEmpty
     }
   }
 

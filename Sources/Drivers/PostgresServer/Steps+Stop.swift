@@ -1,5 +1,6 @@
 internal import Glibc
 internal import Logging
+internal import Support
 
 extension Steps {
   /// Shuts the server down, by force if necessary. No process of it remains afterwards.
@@ -32,7 +33,8 @@ extension Steps {
   func shutDown(_ server: ServerProcess, in data: String, isUrgent: Bool = false) async throws {
     server.signal(SIGINT)
     let began = ContinuousClock.now
-    while let server = ServerProcess.running(in: data) {
+    try await waitUntil(every: .milliseconds(10)) {
+      guard let server = ServerProcess.running(in: data) else { return true }
       let waited = ContinuousClock.now - began
       if waited > .milliseconds(1_500) { interruptArchiving() }
       // A server that has not begun to stop is frozen, and its clients must not wait for the longer limit. A
@@ -48,7 +50,7 @@ extension Steps {
           reason: server.status == "stopping"
             ? "not done after \(limit)" : "no reaction within \(limit), as if frozen")
       }
-      try await Task.sleep(for: .milliseconds(10))
+      return false
     }
     try ServerProcess.kill(allIn: data)
   }
@@ -57,9 +59,8 @@ extension Steps {
     server.signal(SIGQUIT)
     // A stopped postmaster then ends its children and frees its shared memory.
     server.signal(SIGCONT)
-    let deadline = ContinuousClock.now + .seconds(2)
-    while !ServerProcess.all(in: data).isEmpty, ContinuousClock.now < deadline {
-      try await Task.sleep(for: .milliseconds(10))
+    _ = try await waitUntil(every: .milliseconds(10), within: .seconds(2)) {
+      ServerProcess.all(in: data).isEmpty
     }
     try ServerProcess.kill(allIn: data)
   }

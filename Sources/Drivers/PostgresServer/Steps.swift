@@ -1,6 +1,7 @@
 internal import Cluster
 internal import Glibc
 internal import Logging
+internal import Support
 
 /// Carries out the steps on one database, one at a time. Steps are idempotent: each may have run before,
 /// wholly or partly, in this process or a killed one, so it inspects the current state and does the rest.
@@ -115,15 +116,13 @@ actor Steps {
 
   /// The server that runs on the data, once it has come up.
   func runningServer() async throws -> ServerProcess? {
-    let deadline = ContinuousClock.now + configuration.startTimeout
-    while let server = ServerProcess.running(in: directory.data) {
-      if server.status == "ready" { return server }
-      guard ContinuousClock.now < deadline else {
-        throw PostgresError.stillStarting(database: database, directory: directory.log)
-      }
-      try await Task.sleep(for: .milliseconds(10))
+    var server: ServerProcess?
+    let isSettled = try await waitUntil(every: .milliseconds(10), within: configuration.startTimeout) {
+      server = ServerProcess.running(in: directory.data)
+      return server == nil || server?.status == "ready"
     }
-    return nil
+    guard isSettled else { throw PostgresError.stillStarting(database: database, directory: directory.log) }
+    return server
   }
 
   /// A connection to the running primary.

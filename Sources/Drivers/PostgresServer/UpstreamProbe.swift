@@ -1,4 +1,5 @@
 internal import Cluster
+internal import Support
 internal import Synchronization
 
 /// Probes a standby's primary several times a second. This distinguishes a lost zone from a lost manager
@@ -44,7 +45,7 @@ actor UpstreamProbe {
         }
       }
       if hasFailed.exchange(isFailure, ordering: .relaxed) != isFailure { changed() }
-      try? await Task.sleep(for: target == nil ? .milliseconds(500) : patience / 2)
+      await pause(for: target == nil ? .milliseconds(500) : patience / 2)
     }
   }
 }

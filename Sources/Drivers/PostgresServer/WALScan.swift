@@ -1,4 +1,5 @@
 internal import Cluster
+internal import Support
 internal import Synchronization
 
 extension Tools {
@@ -92,8 +93,6 @@ final class WALScan: Sendable {
 
   /// Returns whether the scan has ended.
   func wait(atMost limit: Duration) async throws -> Bool {
-    let deadline = ContinuousClock.now + limit
-    while endedAt == nil, ContinuousClock.now < deadline { try await Task.sleep(for: .milliseconds(2)) }
-    return endedAt != nil
+    try await waitUntil(every: .milliseconds(2), within: limit) { endedAt != nil }
   }
 }

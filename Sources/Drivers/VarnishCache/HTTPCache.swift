@@ -2,6 +2,7 @@ package import Cluster
 package import Logging
 package import NIOCore
 import Raft
+import Support
 
 /// A Varnish with a site's own VCL, driven through HTTP `PURGE` alone.
 ///
@@ -93,7 +94,7 @@ package actor HTTPCache {
   }
 
   private func repeatUntilSettled() async {
-    while !repeats.isEmpty, (try? await _Concurrency.Task.sleep(for: .milliseconds(250))) != nil {
+    while !repeats.isEmpty, await pause(for: .milliseconds(250)) {
       await sendDueRepeats()
     }
     repeating = nil

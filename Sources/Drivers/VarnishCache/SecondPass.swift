@@ -2,6 +2,7 @@ import DequeModule
 import Logging
 import NIOCore
 import Raft
+import Support
 
 /// Purges every address a second time, once no fetch of it is in progress.
 ///
@@ -159,7 +160,7 @@ actor SecondPass {
   // MARK: Workers
 
   private func work(_ number: Int) async {
-    try? await _Concurrency.Task.sleep(for: Self.batchingDelay)
+    await pause(for: Self.batchingDelay)
     let began = closings
     while closings == began {
       let batch = takeBatch(number)
@@ -236,12 +237,12 @@ actor SecondPass {
       pending[target]?.previous = min(pending[target]?.previous ?? entry.previous, entry.previous)
     }
     let left = entries.filter { pending[$0.key] == nil }
-    for (pause, group) in Dictionary(grouping: left, by: \.value.pause) {
+    for (delay, group) in Dictionary(grouping: left, by: \.value.pause) {
       pauses += 1
       let number = pauses
       for (target, entry) in group {
         var entry = entry
-        entry.pause = Self.retries.delay(following: pause)
+        entry.pause = Self.retries.delay(following: delay)
         entry.rest = number
         pending[target] = entry
       }
@@ -249,7 +250,7 @@ actor SecondPass {
       let end = group.compactMap(\.value.deadline).max() ?? .now
       let targets = group.map(\.key)
       _Concurrency.Task {
-        try? await _Concurrency.Task.sleep(for: min(pause, max(end - .now, Self.retries.first)))
+        await pause(for: min(delay, max(end - .now, Self.retries.first)))
         wake(targets, from: number)
       }
     }

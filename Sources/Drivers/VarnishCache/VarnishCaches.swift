@@ -1,6 +1,7 @@
 public import Cluster
 public import Logging
 public import NIOCore
+import Support
 import Synchronization
 
 /// All Varnish servers of a node: its own, and those in containers, which come and go.
@@ -171,7 +172,7 @@ public final class VarnishCaches: Sendable {
       guard report(seen == last ? nil : seen) else { return }
       last = seen
       // An unreachable cache is asked more often: pages are stale until it has caught up.
-      try? await _Concurrency.Task.sleep(for: .milliseconds(seen.isReachable ? 1_000 : 200))
+      await pause(for: .milliseconds(seen.isReachable ? 1_000 : 200))
     }
   }
 }

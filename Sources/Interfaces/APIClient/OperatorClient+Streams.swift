@@ -3,6 +3,7 @@ import APITransport
 import AsyncHTTPClient
 public import Cluster
 import NIOCore
+import Support
 
 // Streaming requests. A broken stream is resumed, at another manager if necessary.
 
@@ -123,14 +124,14 @@ extension OperatorClient {
   /// Retries, to outlast an election or a manager's restart.
   private func openWithRetries(_ question: Question) async throws -> HTTPClientResponse.Body {
     var failures = 0
-    while true {
+    return try await waitFor(every: Self.pause) { () -> HTTPClientResponse.Body? in
       do throws(ClientError) {
         return try await open(question)
       } catch {
         failures += 1
         guard error.attempts != nil, failures < Self.maximumAttempts else { throw error }
+        return nil
       }
-      try await _Concurrency.Task.sleep(for: Self.pause)
     }
   }
 
@@ -145,8 +146,8 @@ extension OperatorClient {
         do {
           try await body { element in
             // Retry while the buffer is full.
-            while case .dropped = continuation.yield(element) {
-              try await _Concurrency.Task.sleep(for: .milliseconds(5))
+            try await waitUntil(every: .milliseconds(5)) {
+              if case .dropped = continuation.yield(element) { false } else { true }
             }
           }
           continuation.finish()

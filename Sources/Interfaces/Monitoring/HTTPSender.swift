@@ -118,6 +118,3 @@ struct HTTPSender: Sendable {
     }
   }
 }
-
-/// Returns early when the task is cancelled; the caller's loop then ends.
-func pause(_ duration: Duration) async { try? await Task.sleep(for: duration) }

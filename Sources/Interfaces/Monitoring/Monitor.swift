@@ -12,6 +12,7 @@ import NIOSSL
 import Raft
 package import ServerSupport
 import ServiceLifecycle
+import Support
 import Synchronization
 
 /// The monitoring of one manager.
@@ -145,7 +146,8 @@ package final class Monitor: MonitoringGateway {
         }
       }
       await pause(
-        .milliseconds(receivers.hasAlertReceiver || receivers.collector != nil || hasChecks ? 500 : 1_000))
+        for: .milliseconds(
+          receivers.hasAlertReceiver || receivers.collector != nil || hasChecks ? 500 : 1_000))
     }
   }
 }

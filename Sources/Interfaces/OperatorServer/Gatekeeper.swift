@@ -135,7 +135,7 @@ final class Gatekeeper: Sendable {
         }
       }
       remember(view.state.access.withoutSecrets, notice)
-    } while (try? await _Concurrency.Task.sleep(for: .milliseconds(500))) != nil
+    } while await pause(for: .milliseconds(500))
   }
 
   private func remember(_ access: Access, _ notice: RareNotice) {

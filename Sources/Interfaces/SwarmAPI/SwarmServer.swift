@@ -7,6 +7,7 @@ internal import NIOCore
 internal import NIOHTTP1
 internal import NIOPosix
 public import ServiceLifecycle
+internal import Support
 internal import Synchronization
 
 /// Keeps the socket available. It logs and retries failures, so that they never stop the daemon.
@@ -49,7 +50,7 @@ public final class SwarmServer: Service {
     await cancelWhenGracefulShutdown { [self] in
       repeat {
         await attempt("serve the Swarm API") { try await serve() }
-      } while await pause()
+      } while await pause(for: checkInterval)
     }
   }
 
@@ -80,7 +81,7 @@ public final class SwarmServer: Service {
         await attempt("set the permissions of the Swarm API socket") {
           try file.copyAccess(from: engineSocket)
         }
-      } while await pause() && file.isIntact && listener.channel.isActive
+      } while await pause(for: checkInterval) && file.isIntact && listener.channel.isActive
       group.cancelAll()
     }
   }
@@ -108,13 +109,10 @@ public final class SwarmServer: Service {
   }
 
   private func provideToContainers() async {
-    repeat {
-      if await attempt("give containers the Swarm API socket", { try await provide(path) }) == true { return }
-    } while await pause()
+    try? await waitUntil(every: checkInterval) {
+      await attempt("give containers the Swarm API socket") { try await provide(path) } == true
+    }
   }
-
-  /// False when the task is cancelled.
-  private func pause() async -> Bool { (try? await Task.sleep(for: checkInterval)) != nil }
 
   @discardableResult
   private func attempt<Value>(_ step: String, _ body: () async throws -> Value) async -> Value? {

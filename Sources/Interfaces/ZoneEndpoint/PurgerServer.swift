@@ -4,6 +4,7 @@ public import NIOCore
 public import NIOPosix
 public import ServerSupport
 public import ServiceLifecycle
+import Support
 
 /// Takes the requests for all stacks' purgers from HAProxy, on a unix socket. It runs until graceful shutdown and never
 /// fails: while it cannot listen, HAProxy uses the other nodes.
@@ -48,14 +49,14 @@ public struct PurgerServer: Service {
   /// Nil when cancelled.
   private func listenWhenPossible(_ connections: ConnectionSet) async -> (any Channel)? {
     var lastReason: String?
-    repeat {
+    return try? await waitFor(every: .seconds(2)) { () -> (any Channel)? in
       do {
         let channel = try await listen(connections)
         grantAccess()
         logger.info("the purger is listening", metadata: ["socket": "\(path)"])
         return channel
       } catch {
-        guard "\(error)" != lastReason else { continue }
+        guard "\(error)" != lastReason else { return nil }
         lastReason = "\(error)"
         logger.error(
           "the purger cannot listen; purges go through other nodes until it can",
@@ -63,9 +64,9 @@ public struct PurgerServer: Service {
             "socket": "\(path)", "reason": "\(error)",
             "remedy": "make the directory writable for tercetd and remove any other file at this path",
           ])
+        return nil
       }
-    } while (try? await Task.sleep(for: .seconds(2))) != nil
-    return nil
+    }
   }
 
   private func listen(_ connections: ConnectionSet) async throws -> any Channel {

@@ -7,6 +7,7 @@ import Manager
 import ManagerRuntime
 import Raft
 import ServiceLifecycle
+import Support
 
 /// Carries out the orders for stacks' certificates that the log gives to this manager. On the leader it also makes a new
 /// certificate's first keys, which the core cannot.
@@ -40,7 +41,7 @@ struct CertificateOrdering: ServiceLifecycle.Service {
         for certificate in state.certificates.values where view.leadership.isLeader {
           if state.needsKeys(certificate) { await prepare(certificate) }
         }
-      } while (try? await _Concurrency.Task.sleep(for: .milliseconds(500))) != nil
+      } while await pause(for: .milliseconds(500))
       for task in running.values { task.cancel() }
       for task in running.values { await task.value }
     }
@@ -75,11 +76,10 @@ struct CertificateOrdering: ServiceLifecycle.Service {
     }
     // The issuer counts the certificate whether or not it is stored, so the result waits for a quorum.
     let request = RequestID.random()
-    repeat {
-      let applied = try? await runtime.submit(
-        .certificate(name, result), request: request, origin: "manager/\(node)")
-      if applied != nil { return }
-    } while (try? await _Concurrency.Task.sleep(for: .seconds(1))) != nil
+    try? await waitUntil(every: .seconds(1)) {
+      (try? await runtime.submit(.certificate(name, result), request: request, origin: "manager/\(node)"))
+        != nil
+    }
   }
 }
 

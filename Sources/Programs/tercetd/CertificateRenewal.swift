@@ -45,7 +45,7 @@ struct CertificateRenewal: ServiceLifecycle.Service {
           logger.warning("cannot renew the node's certificate", metadata: ["reason": "\(error)"])
           notBefore = .now + min(pause, .seconds(60))
         }
-      } while (try? await _Concurrency.Task.sleep(for: .seconds(1))) != nil
+      } while await pause(for: .seconds(1))
     }
   }
 

@@ -10,6 +10,7 @@ import OperatorServer
 import ServerSupport
 import ServiceLifecycle
 import StandardStreams
+import Support
 import SwarmAPI
 import UnixSignals
 import ZoneEndpoint
@@ -98,7 +99,7 @@ struct Daemon: AsyncParsableCommand {
       logger.critical("stopped", metadata: ["reason": "\(error)"])
       // Delay the exit until this node counts as lost. Restarted at once, as on a full disk, it would report
       // often enough to be assigned work that it cannot do.
-      if error is RuntimeService.Halt { try? await Task.sleep(for: configuration.lostAfter + .seconds(1)) }
+      if error is RuntimeService.Halt { await pause(for: configuration.lostAfter + .seconds(1)) }
       throw ExitCode(1)
     }
     logger.info("stopped")

@@ -1,4 +1,5 @@
 import CMalloc
+import Support
 
 /// Makes the allocator return unused memory. glibc's defaults favour speed: an arena for each thread, and
 /// memory that a burst has freed is kept.
@@ -20,9 +21,6 @@ enum Memory {
 
   /// Periodically returns free pages inside the heaps too, until cancelled.
   static func trimRegularly() async {
-    while !Task.isCancelled {
-      try? await Task.sleep(for: interval)
-      malloc_trim(0)
-    }
+    while await pause(for: interval) { malloc_trim(0) }
   }
 }

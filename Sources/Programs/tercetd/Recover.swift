@@ -8,6 +8,7 @@ import NIOCore
 import NIOPosix
 import Raft
 import StandardStreams
+import Support
 
 /// `tercetd recover`: rewrites a stopped manager's log after a majority of the managers is permanently lost.
 struct Recover: AsyncParsableCommand {
@@ -164,18 +165,17 @@ private struct ExcludedManagers {
 extension ExcludedManagers.Member {
   fileprivate func checkUnreachable(for probeDuration: Swift.Duration) async throws {
     guard let address else { return }
-    let deadline = ContinuousClock.now + probeDuration
-    repeat {
+    let answers = try await waitUntil(every: .milliseconds(200), within: probeDuration) {
       let client = ClientBootstrap(group: MultiThreadedEventLoopGroup.singleton).connectTimeout(.seconds(2))
-      if let channel = try? await client.connect(host: address, port: port).get() {
-        try? await channel.close()
-        throw RecoveryRefusal(
-          description:
-            "\(name) answers at \(address) port \(port), so it is not lost: with it there may be "
-            + "a majority. To exclude it anyway, stop it first")
-      }
-      try await _Concurrency.Task.sleep(for: .milliseconds(200))
-    } while ContinuousClock.now < deadline
+      guard let channel = try? await client.connect(host: address, port: port).get() else { return false }
+      try? await channel.close()
+      return true
+    }
+    guard answers else { return }
+    throw RecoveryRefusal(
+      description:
+        "\(name) answers at \(address) port \(port), so it is not lost: with it there may be "
+        + "a majority. To exclude it anyway, stop it first")
   }
 }
 

@@ -4,6 +4,7 @@ import Logging
 import Manager
 import ManagerRuntime
 import ServiceLifecycle
+import Support
 import UnixSignals
 
 /// On SIGUSR1, which the unit sends when the machine shuts down: has the node drained, and then stops the daemon.
@@ -34,7 +35,7 @@ struct ShutdownDrain: ServiceLifecycle.Service {
     runtime.announceShutdown()
     let start = ContinuousClock.now
     var lastBusy = start
-    while (try? await _Concurrency.Task.sleep(for: .milliseconds(200))) != nil {
+    while await pause(for: .milliseconds(200)) {
       let (view, now) = (await runtime.view(), ContinuousClock.now)
       let status = DrainStatus(view.drainInput(of: view.node))
       let isDrained = status.phase != .notDrained

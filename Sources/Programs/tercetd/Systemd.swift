@@ -1,6 +1,7 @@
 import Foundation
 import ManagerRuntime
 import ServiceLifecycle
+import Support
 
 /// Readiness and watchdog messages, as sd_notify(3) describes them. Without systemd nothing is sent.
 struct Systemd: Sendable {
@@ -46,7 +47,7 @@ struct Systemd: Sendable {
 
     func run() async throws {
       await cancelWhenGracefulShutdown {
-        while (try? await Task.sleep(for: systemd.watchdog.map { $0 / 4 } ?? .seconds(3_600))) != nil {
+        while await pause(for: systemd.watchdog.map { $0 / 4 } ?? .seconds(3_600)) {
           _ = await runtime.view()
           systemd.notify("WATCHDOG=1")
         }

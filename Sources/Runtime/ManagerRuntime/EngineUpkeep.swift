@@ -3,6 +3,7 @@ public import DockerEngine
 public import Logging
 internal import Manager
 public import ServiceLifecycle
+internal import Support
 
 /// Protects the services' images from Docker's pruning, and forgets the ended tasks of removed services. It only
 /// reads the state.
@@ -29,7 +30,7 @@ public struct EngineUpkeep: ServiceLifecycle.Service {
     var retained: [ImageRequest] = []
     var nextRepair = ContinuousClock.now
     var lastFailure: String?
-    while (try? await _Concurrency.Task.sleep(for: Self.interval)) != nil {
+    while await pause(for: Self.interval) {
       let view = await runtime.view()
       // After a start the state may lack services until it has caught up.
       guard view.isCurrent else { continue }

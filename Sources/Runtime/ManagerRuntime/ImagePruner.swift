@@ -4,6 +4,7 @@ public import Logging
 internal import Manager
 internal import Raft
 public import ServiceLifecycle
+internal import Support
 
 /// Regularly removes the images that Tercet fetched and no longer needs. It only reads the state.
 public struct ImagePruner: ServiceLifecycle.Service {
@@ -22,7 +23,7 @@ public struct ImagePruner: ServiceLifecycle.Service {
 
   public func run() async throws {
     await cancelWhenGracefulShutdown {
-      while (try? await _Concurrency.Task.sleep(for: .seconds(min(retentionSeconds, 600)))) != nil {
+      while await pause(for: .seconds(min(retentionSeconds, 600))) {
         await prune()
       }
     }

@@ -1,4 +1,5 @@
 public import Cluster
+import Support
 import Synchronization
 
 /// Uses the cluster network as a container does, from a namespace on the bridge, and reports which steps work.
@@ -40,7 +41,7 @@ public final class DataPathProbe: Sendable {
       // The manager has dropped the results of removed steps.
       if session.report != last || !current.removed.isEmpty { report(.network(.dataPath(session.report))) }
       last = session.report
-    } while (try? await _Concurrency.Task.sleep(for: session.isSettled ? interval * 2 : interval)) != nil
+    } while await pause(for: session.isSettled ? interval * 2 : interval)
   }
 }
 

@@ -1,5 +1,6 @@
 internal import Cluster
 internal import Glibc
+internal import Support
 
 /// A server's `archive_status` directory: the WAL files that wait for its archiver, and those that it has marked done.
 struct ArchiveQueue: Sendable {
@@ -68,7 +69,8 @@ struct ArchiveQueue: Sendable {
     var (failure, failures) = (FileState(files.failure), 0)
     let segment = try closeSegment(connection)
     var (oldest, movedAt) = ("", ContinuousClock.now)
-    while let first = waiting.first, first <= segment {
+    try await waitUntil(every: .milliseconds(40)) {
+      guard let first = waiting.first, first <= segment else { return true }
       if first != oldest { (oldest, movedAt) = (first, .now) }
       if let latest = FileState(files.failure), latest != failure {
         (failure, failures) = (latest, failures + 1)
@@ -78,7 +80,7 @@ struct ArchiveQueue: Sendable {
         let reason = DurableFile.text(files.failure).map(pgBackRest.explain) ?? "see the Postgres log"
         throw BackupError("WAL cannot be archived: \(reason)")
       }
-      try await Task.sleep(for: .milliseconds(40))
+      return false
     }
   }
 }

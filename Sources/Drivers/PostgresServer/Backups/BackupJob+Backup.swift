@@ -1,5 +1,6 @@
 internal import Cluster
 internal import Glibc
+internal import Support
 
 extension BackupJob {
   func backUp() async throws -> BackupOutcome {
@@ -86,13 +87,12 @@ extension BackupJob {
         "the server must restart to archive WAL; run `tercet db restart \(work.specification.name) --pending`"
       )
     }
-    let deadline = ContinuousClock.now + .seconds(60)
-    while try !connection.setting("archive_command").contains(" \(stanza) ") {
-      guard .now < deadline else {
-        throw BackupError(
-          "the server does not use Tercet's archive_command; undo any ALTER SYSTEM that sets it")
-      }
-      try await Task.sleep(for: .milliseconds(20))
+    let isConfigured = try await waitUntil(every: .milliseconds(20), within: .seconds(60)) {
+      try connection.setting("archive_command").contains(" \(stanza) ")
+    }
+    guard isConfigured else {
+      throw BackupError(
+        "the server does not use Tercet's archive_command; undo any ALTER SYSTEM that sets it")
     }
   }
 

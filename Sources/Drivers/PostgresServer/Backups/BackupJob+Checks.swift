@@ -1,4 +1,5 @@
 internal import Cluster
+internal import Support
 
 // The checks of restored data, made on the scratch server before anything else changes.
 
@@ -34,18 +35,18 @@ extension BackupJob {
   /// The primary's manager makes a drill's commit; this node's server shows how far that is.
   private func awaitTestCommit() async throws {
     let began = ContinuousClock.now
-    while true {
+    try await waitUntil(every: .milliseconds(250)) {
       // The server may be restarting.
       let stage = live.readyServer.flatMap {
         try? TestCommit(token: work.token).stage(on: live.connect(to: $0))
       }
-      if stage == .flushed || stage == .committed && .now - began > .seconds(1_800) { return }
+      if stage == .flushed || stage == .committed && .now - began > .seconds(1_800) { return true }
       guard stage != nil || .now - began < .seconds(120) else {
         throw BackupError(
           "the primary's test commit did not reach \(configuration.node) within 2 minutes; see `tercet db status "
             + "\(work.specification.name)`")
       }
-      try await Task.sleep(for: .milliseconds(250))
+      return false
     }
   }
 

@@ -126,8 +126,10 @@ extension BackupJob {
     -> ServerProcess?
   {
     var reportedAt: ContinuousClock.Instant?
-    while let server = ServerProcess.running(in: scratch.data) {
-      if server.status == "ready" { return server }
+    var server: ServerProcess?
+    try await waitUntil(every: .milliseconds(20)) {
+      server = ServerProcess.running(in: scratch.data)
+      if server == nil || server?.status == "ready" { return true }
       if reportedAt.map({ .now - $0 > .seconds(1) }) ?? true {
         reportedAt = .now
         try check()
@@ -137,9 +139,9 @@ extension BackupJob {
               ": \($0.filter { $0 != "\"" }.prefix(24))"
             } ?? ""))
       }
-      try await Task.sleep(for: .milliseconds(20))
+      return false
     }
-    return nil
+    return server
   }
 
   private func recoveryFailure(

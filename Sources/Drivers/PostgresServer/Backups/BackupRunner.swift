@@ -71,15 +71,16 @@ final class BackupRunner: Sendable {
         let audit = shared.audits[archive.database]?.audit
       else { continue }
       shared.commits[token] = Task {
-        repeat {
-          // The server may be starting. The drill reports a commit that never comes.
+        // The server may be starting. The drill reports a commit that never comes.
+        _ = try? await waitUntil(every: .seconds(1)) {
           do {
             _ = try await audit.archive(TestCommit(token: token))
-            return
+            return true
           } catch {
             self.logger.debug("database \(archive.database): no test commit yet: \(error)")
+            return false
           }
-        } while (try? await Task.sleep(for: .seconds(1))) != nil
+        }
       }
     }
   }

@@ -1,5 +1,6 @@
 internal import Cluster
 internal import Glibc
+internal import Support
 
 /// Restored data in `.restore-TOKEN` beside the databases' directories, and the private server that replays its WAL.
 /// That server has no TCP port, archives nothing and starts no background workers, which might act on other systems.
@@ -53,7 +54,9 @@ struct ScratchServer: Sendable {
     try DurableFile.remove(path + "/complete")
     // A killed server would leave its System V segment behind.
     ServerProcess.running(in: path + "/data")?.signal(SIGQUIT)
-    for _ in 0..<200 where ServerProcess.running(in: path + "/data") != nil { usleep(10_000) }
+    _ = blockUntil(every: .milliseconds(10), within: .seconds(2)) {
+      ServerProcess.running(in: path + "/data") == nil
+    }
     try ServerProcess.kill(allIn: path + "/data")
     try Directory.remove(path)
   }

@@ -51,7 +51,7 @@ actor SpoolArchiver {
         guard .now - progressedAt > Self.longestWait, !Task.isCancelled else { continue }
         publish(Finding(waiting: finding.waiting, failure: "\(error)"))
       }
-    } while (try? await Task.sleep(for: .seconds(2))) != nil
+    } while await pause(for: .seconds(2))
   }
 
   private var waiting: [ArchiveSpool.Segment] {

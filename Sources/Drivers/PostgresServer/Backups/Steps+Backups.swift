@@ -1,6 +1,7 @@
 internal import Cluster
 internal import Glibc
 internal import Logging
+internal import Support
 
 // The backup-related parts of a live server's steps. None touches the repository, so none can hang on it.
 
@@ -91,9 +92,8 @@ extension Steps {
         "SELECT pg_walfile_name(pg_switch_wal()) WHERE NOT pg_is_in_recovery()", within: .seconds(2)
       ).first, let segment = row[0]
     else { return }
-    let deadline = ContinuousClock.now + .seconds(10)
-    while access("\(directory.data)/pg_wal/archive_status/\(segment).ready", F_OK) == 0, .now < deadline {
-      guard (try? await Task.sleep(for: .milliseconds(20))) != nil else { return }
+    _ = try? await waitUntil(every: .milliseconds(20), within: .seconds(10)) {
+      access("\(directory.data)/pg_wal/archive_status/\(segment).ready", F_OK) != 0
     }
   }
 

@@ -86,11 +86,11 @@ actor Alerter {
     while !_Concurrency.Task.isCancelled {
       guard let notice = next(for: receiver) else {
         failures = 0
-        await pause(.milliseconds(250))
+        await pause(for: .milliseconds(250))
         continue
       }
       if !isLeader, await !isStillWithoutQuorum(reaching: receiver) {
-        await pause(.seconds(1))
+        await pause(for: .seconds(1))
         continue
       }
       let (body, headers) = receiver.request(for: notice, from: node)
@@ -106,12 +106,12 @@ actor Alerter {
       case .postponed(let reason):
         warning.tell("cannot send an alert to monitoring.\(receiver.name), retrying: \(reason)")
         failures += 1
-        await pause(delivery.delay ?? retryDelay(afterFailures: failures))
+        await pause(for: delivery.delay ?? retryDelay(afterFailures: failures))
         continue
       }
       failures = 0
       ledger.markSent(notice)
-      if let delay = delivery.delay { await pause(delay) }
+      if let delay = delivery.delay { await pause(for: delay) }
     }
   }
 

@@ -72,7 +72,7 @@ final class ExportQueue: Sendable {
   func run(to collector: Receivers.Collector, by sender: HTTPSender, logger: Logger) async {
     let notice = RareNotice(logger)
     while !Task.isCancelled {
-      if waiting.withLock({ $0.full.isEmpty }) { await pause(.seconds(1)) }
+      if waiting.withLock({ $0.full.isEmpty }) { await pause(for: .seconds(1)) }
       guard !Task.isCancelled, let batch = take() else { continue }
       var failures = 0
       while !Task.isCancelled {
@@ -89,7 +89,7 @@ final class ExportQueue: Sendable {
         case .postponed(let reason):
           if !Task.isCancelled { notice.tell("cannot send \(signal) to the collector, retrying: \(reason)") }
           failures += 1
-          await pause(delivery.delay ?? retryDelay(afterFailures: failures))
+          await pause(for: delivery.delay ?? retryDelay(afterFailures: failures))
           continue
         }
         break

@@ -1,5 +1,6 @@
 import Cluster
 import DockerEngine
+import Support
 
 /// Follows the log of each container on this node, and hands its lines to the export.
 actor LogForwarder {
@@ -49,7 +50,7 @@ actor LogForwarder {
         // both.
       }
       failures += 1
-      await pause(retryDelay(afterFailures: failures))
+      await pause(for: retryDelay(afterFailures: failures))
     } while await running.contains(container) && !_Concurrency.Task.isCancelled
   }
 }

@@ -146,9 +146,7 @@ package final class Telemetry: Sendable {
         group.addTask { await queue.run(to: queues.collector, by: sender, logger: logger) }
       }
       let start = UInt64(clamping: wallClock()) * 1_000_000
-      while (try? await _Concurrency.Task.sleep(for: .seconds(queues.collector.metricsIntervalSeconds)))
-        != nil
-      {
+      while await pause(for: .seconds(queues.collector.metricsIntervalSeconds)) {
         let text = await PrometheusText(scraping: gateway, registry: registry, version: Release.version)
         let now = UInt64(clamping: wallClock()) * 1_000_000
         for family in text.families where !family.samples.isEmpty {

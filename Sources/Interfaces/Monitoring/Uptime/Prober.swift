@@ -68,7 +68,7 @@ actor Prober {
       defer { hasFailed = failure != nil }
       // One failure may be a lost packet.
       if failure != nil, !hasFailed {
-        await pause(.seconds(1))
+        await pause(for: .seconds(1))
         continue
       }
       result.isNew = result.isNew && failure != nil && .now - startedAt < .seconds(300)
@@ -84,7 +84,7 @@ actor Prober {
         }
         running[key]?.result = result
       }
-      await pause(max(.milliseconds(100), .seconds(check.intervalSeconds) - (.now - began)))
+      await pause(for: max(.milliseconds(100), .seconds(check.intervalSeconds) - (.now - began)))
     }
   }
 

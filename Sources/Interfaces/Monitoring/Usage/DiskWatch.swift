@@ -2,6 +2,7 @@ import APIDocuments
 import Dispatch
 import DockerEngine
 import Glibc
+import Support
 import Synchronization
 
 /// Reads the free space of the node's disks every few seconds.
@@ -25,7 +26,7 @@ final class DiskWatch: Sendable {
           isReading.value.store(false, ordering: .releasing)
         }
       }
-      await pause(.seconds(3))
+      await pause(for: .seconds(3))
     }
   }
 

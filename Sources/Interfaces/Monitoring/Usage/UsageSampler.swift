@@ -4,6 +4,7 @@ import DockerEngine
 import LoadBalancer
 import Manager
 import ServerSupport
+import Support
 
 /// Counts this node's traffic and task failures, and reads its containers' resource use when someone asks.
 actor UsageSampler {
@@ -74,7 +75,7 @@ actor UsageSampler {
       await readTraffic(await gateway.view().state)
       let length = NodeUsage.Interval.milliseconds
       // Just before the end of each interval.
-      await pause(.milliseconds(length - (wallClock() + 100) % length))
+      await pause(for: .milliseconds(length - (wallClock() + 100) % length))
     }
   }
 

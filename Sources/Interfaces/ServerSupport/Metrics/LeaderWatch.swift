@@ -1,5 +1,6 @@
 import Manager
 import Raft
+import Support
 
 /// Counts how often this manager has seen the leader change.
 package struct LeaderWatch {
@@ -25,7 +26,7 @@ package struct LeaderWatch {
         changes.add()
         last = leader
       }
-      try? await _Concurrency.Task.sleep(for: Self.interval)
+      await pause(for: Self.interval)
     }
   }
 }

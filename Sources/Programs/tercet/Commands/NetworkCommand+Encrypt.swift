@@ -1,6 +1,7 @@
 import APIClient
 import APIDocuments
 import ArgumentParser
+import Support
 
 extension NetworkCommand {
   struct Encrypt: ClusterCommand {
@@ -34,8 +35,9 @@ extension NetworkCommand {
       -> NetworkStatus
     {
       _ = try await client.submit(.encryptNetwork(isOn))
-      let deadline = ContinuousClock.now + timeout.duration
-      while true {
+      var problems: [String] = []
+      let changed = try await waitFor(every: .milliseconds(200), within: timeout.duration) {
+        () -> NetworkStatus? in
         let status = try await client.status(isCurrent: true)
         guard let network = status.network else {
           throw CommandFailure(.error, "the cluster network was disabled")
@@ -46,13 +48,14 @@ extension NetworkCommand {
           (node.encrypted == true) == isOn
             && nodes.allSatisfy { $0.name == node.name || node.reaches.contains($0.name) }
         }
-        if isDone, network.encryption != .preparing { return network }
-        guard ContinuousClock.now < deadline else {
-          let lines = ["not finished within \(timeout); the nodes continue"] + status.problems
-          throw CommandFailure(.unfinished, lines.joined(separator: "\n  "))
-        }
-        try await Task.sleep(for: .milliseconds(200))
+        problems = status.problems
+        return isDone && network.encryption != .preparing ? network : nil
       }
+      guard let changed else {
+        let lines = ["not finished within \(timeout); the nodes continue"] + problems
+        throw CommandFailure(.unfinished, lines.joined(separator: "\n  "))
+      }
+      return changed
     }
   }
 }

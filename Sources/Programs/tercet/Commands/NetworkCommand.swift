@@ -2,6 +2,7 @@ import APIClient
 import APIDocuments
 import ArgumentParser
 import Cluster
+import Support
 
 struct NetworkCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
@@ -75,10 +76,10 @@ struct NetworkCommand: AsyncParsableCommand {
     static func waitUntilActive(_ client: OperatorClient, limit: TimeLimit, detach: Bool, isSilent: Bool)
       async throws -> NetworkStatus
     {
-      let deadline = ContinuousClock.now + limit.duration
       var display = ProgressDisplay(isSilent: isSilent)
       var lastWithoutError = ContinuousClock.now
-      while ContinuousClock.now < deadline {
+      let active = try await waitFor(every: .milliseconds(200), within: limit.duration) {
+        () -> NetworkStatus? in
         guard let network = try await client.status(isCurrent: true).network else {
           throw CommandFailure(.error, "the cluster network was disabled meanwhile")
         }
@@ -97,9 +98,12 @@ struct NetworkCommand: AsyncParsableCommand {
           throw CommandFailure(
             .error, (["the cluster network is not active"] + reasons).joined(separator: "\n"))
         }
-        try await _Concurrency.Task.sleep(for: .milliseconds(200))
+        return nil
       }
-      throw CommandFailure(.unfinished, "not active within \(limit); see `tercet status`")
+      guard let active else {
+        throw CommandFailure(.unfinished, "not active within \(limit); see `tercet status`")
+      }
+      return active
     }
   }
 

@@ -1,6 +1,7 @@
 import APIClient
 import APIDocuments
 import ArgumentParser
+import Support
 
 extension NodeCommand {
   struct Remove: ClusterCommand {
@@ -38,19 +39,15 @@ extension NodeCommand {
       }
       _ = try await client.submit(.removeWorker(node))
       let deadline = ContinuousClock.now + .seconds(30)
-      while true {
+      let reply = try await waitFor(every: .milliseconds(300)) { () -> IntentReply? in
         do throws(ClientError) {
-          let reply = try await forget(client, isLast: ContinuousClock.now >= deadline)
-          if let reply {
-            return Terminal.standardOutput.line(
-              cluster.json ? JSON.text(reply) : "\(node) is removed; stop its tercetd")
-          }
+          return try await forget(client, isLast: ContinuousClock.now >= deadline)
         } catch {
           throw CommandFailure(
             .unfinished, "\(node) is revoked, but not forgotten: \(error); run `tercet forget \(node)` later")
         }
-        try await Task.sleep(for: .milliseconds(300))
       }
+      Terminal.standardOutput.line(cluster.json ? JSON.text(reply) : "\(node) is removed; stop its tercetd")
     }
 
     /// Nil while the node is not lost yet, or still has tasks. Refusals would fill the log.

@@ -1,6 +1,7 @@
 import APIClient
 import APIDocuments
 import ArgumentParser
+import Support
 
 struct Promote: ClusterCommand {
   static let configuration = CommandConfiguration(
@@ -57,18 +58,16 @@ struct Promote: ClusterCommand {
 
   /// Waits up to 10 s for a secondary that cannot be promoted: a restart with higher limits takes a few.
   private func promotableStatus(_ client: OperatorClient) async throws -> DatabaseStatus? {
-    let deadline = ContinuousClock.now + .seconds(10)
+    var status: DatabaseStatus?
     var obstacle: String?
-    while true {
+    let isSettled = try await waitUntil(every: .milliseconds(250), within: .seconds(10)) {
       // A lagging manager may show the roles reversed, and the switchover would then seem abandoned.
-      let status = try await client.status(isCurrent: true).databases.first { $0.name == database }
+      status = try await client.status(isCurrent: true).databases.first { $0.name == database }
       obstacle = status?.promotionObstacle ?? obstacle
-      guard let obstacle, let status, status.mode == .sync else { return status }
-      if status.replicated, status.servers.contains(where: { $0.streaming == true }) { return status }
-      guard ContinuousClock.now < deadline else {
-        throw CommandFailure(.error, "nothing was changed: \(obstacle); see `tercet db status \(database)`")
-      }
-      try await Task.sleep(for: .milliseconds(250))
+      guard obstacle != nil, let status, status.mode == .sync else { return true }
+      return status.replicated && status.servers.contains { $0.streaming == true }
     }
+    guard !isSettled, let obstacle else { return status }
+    throw CommandFailure(.error, "nothing was changed: \(obstacle); see `tercet db status \(database)`")
   }
 }

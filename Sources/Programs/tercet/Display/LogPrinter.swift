@@ -2,6 +2,7 @@ import APIClient
 import APIDocuments
 import Cluster
 import Foundation
+import Support
 
 /// Prints the output of a service's containers, from all nodes.
 struct LogPrinter {
@@ -73,7 +74,7 @@ struct LogPrinter {
   private func followEndings() async {
     var shown: Set<TaskID> = []
     if tail == 0 { shown = Set(await endings().map(\.task)) }
-    while (try? await _Concurrency.Task.sleep(for: .seconds(2))) != nil {
+    while await pause(for: .seconds(2)) {
       for line in await endings().sorted(by: LogText.precedes) where shown.insert(line.task).inserted {
         show(line)
       }

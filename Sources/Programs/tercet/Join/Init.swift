@@ -3,6 +3,7 @@ import APIDocuments
 import ArgumentParser
 import ClusterAuthority
 import Foundation
+import Support
 
 struct Init: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
@@ -94,20 +95,20 @@ struct Init: AsyncParsableCommand {
 
   /// The new manager needs a moment to elect itself and to store the authority's key.
   private func tokens(from client: OperatorClient) async throws -> [String] {
-    let deadline = ContinuousClock.now + .seconds(60)
     var tokens: [String] = []
-    while tokens.count < 2 {
-      do throws(ClientError) {
-        tokens.append(try await client.createToken(TokenRequest(.manager, seconds: 3_600)).token)
-      } catch {
-        guard ContinuousClock.now < deadline else {
-          throw CommandFailure(
-            .unfinished,
-            "tercetd runs, but makes no tokens: \(error)\nsee `journalctl -u tercetd`, then run `tercet token create manager`"
-          )
+    do {
+      try await retry(every: .milliseconds(250), within: .seconds(60)) {
+        while tokens.count < 2 {
+          tokens.append(try await client.createToken(TokenRequest(.manager, seconds: 3_600)).token)
         }
-        try await Task.sleep(for: .milliseconds(250))
+      } while: { _ in
+        true
       }
+    } catch let error as ClientError {
+      throw CommandFailure(
+        .unfinished,
+        "tercetd runs, but makes no tokens: \(error)\nsee `journalctl -u tercetd`, then run `tercet token create manager`"
+      )
     }
     return tokens
   }

@@ -4,6 +4,7 @@ import ArgumentParser
 import Cluster
 import ClusterAuthority
 import Foundation
+import Support
 
 struct Join: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
@@ -113,22 +114,18 @@ struct Join: AsyncParsableCommand {
     let authority = try await pinnedAuthority(of: token)
     let client = try OperatorClient(.joining(token.managers, authorityPEM: authority))
     let request = JoinRequest(secret: token.secret, key: key.publicKeyPEM, node: node)
-    let deadline = ContinuousClock.now + timeout.duration
     var hasSaidWhy = false
-    while true {
-      do throws(ClientError) {
-        let reply = try await client.join(request)
-        return (
-          reply, Credentials(authorityPEM: authority, certificatePEM: reply.certificate, keyPEM: key.keyPEM)
-        )
-      } catch {
-        if case .rejected = error { throw error }
-        guard ContinuousClock.now < deadline else { throw error }
-        if !hasSaidWhy { StandardError.line("tercet: trying again for \(timeout): \(error)") }
-        hasSaidWhy = true
-      }
-      try await _Concurrency.Task.sleep(for: .seconds(1))
+    let reply = try await retry(every: .seconds(1), within: timeout.duration) {
+      try await client.join(request)
+    } while: { error in
+      if case ClientError.rejected = error { return false }
+      if !hasSaidWhy { StandardError.line("tercet: trying again for \(timeout): \(error)") }
+      hasSaidWhy = true
+      return true
     }
+    return (
+      reply, Credentials(authorityPEM: authority, certificatePEM: reply.certificate, keyPEM: key.keyPEM)
+    )
   }
 
   private func pinnedAuthority(of token: TokenText) async throws -> String {
@@ -159,16 +156,15 @@ struct Join: AsyncParsableCommand {
       .init(
         cluster: reply.cluster, managers: reply.endpoints.filter { $0.name != reply.name },
         authorityPEM: own.authorityPEM, certificatePEM: own.certificatePEM, keyPEM: own.keyPEM))
-    let deadline = ContinuousClock.now + timeout.duration
-    while (try? await client.membership())?.isMember != true {
-      guard ContinuousClock.now < deadline else {
-        throw CommandFailure(
-          .unfinished,
-          "tercetd runs, but the cluster has not taken \(reply.name) in within \(timeout); allow TCP ports 7443 and 7444 "
-            + "between this machine and the managers, in both directions, and see `journalctl -u tercetd`"
-            + (firewall.map { "\n\n" + $0.advice } ?? ""))
-      }
-      try await _Concurrency.Task.sleep(for: .milliseconds(250))
+    let isMember = try await waitUntil(every: .milliseconds(250), within: timeout.duration) {
+      (try? await client.membership())?.isMember == true
+    }
+    guard isMember else {
+      throw CommandFailure(
+        .unfinished,
+        "tercetd runs, but the cluster has not taken \(reply.name) in within \(timeout); allow TCP ports 7443 and 7444 "
+          + "between this machine and the managers, in both directions, and see `journalctl -u tercetd`"
+          + (firewall.map { "\n\n" + $0.advice } ?? ""))
     }
   }
 }

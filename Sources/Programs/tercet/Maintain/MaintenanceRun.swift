@@ -3,6 +3,7 @@ import APIDocuments
 import Cluster
 import Foundation
 import Subprocess
+import Support
 import SystemPackage
 
 /// Carries the steps of `tercet maintain` out. Each may be repeated.
@@ -142,23 +143,19 @@ struct MaintenanceRun {
   private func wait(_ goal: String, for steady: Duration = .zero, _ obstacles: () async throws -> [String])
     async throws
   {
-    let deadline = ContinuousClock.now + timeout.duration
     var lastObstacle = ContinuousClock.now
     var shown: [String] = []
     var display = ProgressDisplay(isSilent: isSilent)
-    while true {
+    let isReached = try await waitUntil(every: .milliseconds(500), within: timeout.duration) {
       var found: [String]
       do { found = try await obstacles() } catch { found = ["\(error)"] }
-      if !found.isEmpty { lastObstacle = .now }
-      if found.isEmpty, ContinuousClock.now - lastObstacle >= steady { return }
-      if !found.isEmpty {
-        shown = found
-        display.show(found.map { .init(name: "waiting until \(goal)", text: $0) })
-      }
-      guard ContinuousClock.now < deadline else {
-        throw CommandFailure(.unfinished, "waited \(timeout) until \(goal): \(shown.joined(separator: "; "))")
-      }
-      try await _Concurrency.Task.sleep(for: .milliseconds(500))
+      if found.isEmpty { return ContinuousClock.now - lastObstacle >= steady }
+      (lastObstacle, shown) = (.now, found)
+      display.show(found.map { .init(name: "waiting until \(goal)", text: $0) })
+      return false
+    }
+    guard isReached else {
+      throw CommandFailure(.unfinished, "waited \(timeout) until \(goal): \(shown.joined(separator: "; "))")
     }
   }
 

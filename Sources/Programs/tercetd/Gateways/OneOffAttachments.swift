@@ -3,6 +3,7 @@ import Cluster
 import Manager
 import ManagerRuntime
 import NodeNetwork
+import Support
 
 extension ManagerRuntime {
   /// Gives a Docker client's container on this node an address.
@@ -21,10 +22,8 @@ extension ManagerRuntime {
 extension NodeNetwork {
   /// Waits until a one-off container would find its names and neighbours.
   func waitUntilAttached(_ task: TaskID) async throws {
-    let deadline = ContinuousClock.now + .seconds(10)
-    while !isAttached(task) {
-      guard ContinuousClock.now < deadline else { throw NotAttached() }
-      try await _Concurrency.Task.sleep(for: .milliseconds(20))
+    guard try await waitUntil(every: .milliseconds(20), within: .seconds(10), { isAttached(task) }) else {
+      throw NotAttached()
     }
   }
 }

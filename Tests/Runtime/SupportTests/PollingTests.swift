@@ -1,0 +1,73 @@
+import Support
+import Testing
+
+@Suite("Polling")
+struct PollingTests {
+  private struct Failure: Error, Equatable { let attempt: Int }
+
+  @Test("the first attempt comes at once, and a value ends the wait")
+  func succeeds() async throws {
+    #expect(try await waitUntil(every: .seconds(3_600), within: .zero) { true })
+    var attempts = 0
+    let value = try await waitFor(every: .milliseconds(1), within: .seconds(60)) { () -> Int? in
+      attempts += 1
+      return attempts == 3 ? attempts : nil
+    }
+    #expect(value == 3 && attempts == 3)
+  }
+
+  @Test("a wait ends without a result when its limit has passed")
+  func timesOut() async throws {
+    var began = ContinuousClock.now
+    #expect(try await !waitUntil(every: .milliseconds(1), within: .milliseconds(20)) { false })
+    #expect(.now - began >= .milliseconds(20))
+    began = .now
+    #expect(!blockUntil(every: .milliseconds(1), within: .milliseconds(20)) { false })
+    #expect(.now - began >= .milliseconds(20))
+  }
+
+  @Test("cancellation ends a wait and a pause, but not a blocking wait")
+  func cancellation() async {
+    let task = Task {
+      #expect(await !pause(for: .seconds(3_600)))
+      var attempts = 0
+      let isMet = blockUntil(every: .milliseconds(1), within: .seconds(60)) {
+        attempts += 1
+        return attempts == 3
+      }
+      #expect(isMet)
+      return try await waitUntil(every: .seconds(3_600), within: .seconds(3_600)) { false }
+    }
+    task.cancel()
+    await #expect(throws: CancellationError.self) { try await task.value }
+  }
+
+  @Test("a retry throws the first lasting error, or the last one at its limit", arguments: [(60, 3), (0, 1)])
+  func retries(seconds: Int, expected: Int) async {
+    await #expect(throws: Failure(attempt: expected)) {
+      var attempts = 0
+      try await retry(every: .milliseconds(1), within: .seconds(seconds)) {
+        attempts += 1
+        throw Failure(attempt: attempts)
+      } while: {
+        $0 as? Failure != Failure(attempt: 3)
+      }
+    }
+  }
+
+  @Test("attempts run on the caller's actor, also if they do not mention it")
+  func isolation() async throws {
+    actor Caller {
+      func wait(_ check: @Sendable () -> Void) async throws -> Bool {
+        var attempts = 0
+        return try await waitUntil(every: .milliseconds(1), within: .seconds(60)) {
+          check()
+          attempts += 1
+          return attempts == 3
+        }
+      }
+    }
+    let caller = Caller()
+    #expect(try await caller.wait { caller.preconditionIsolated() })
+  }
+}
