@@ -50,7 +50,8 @@ let layers = [
     "BanExpressions", "Spelling", "Raft", "WireFormat",
   ],
   "System": [
-    "Support", "StandardStreams", "ImageFingerprint", "CSQLite", "CPostgres", "CMalloc", "CProcess", "CMount",
+    "Support", "Guards", "StandardStreams", "ImageFingerprint", "CSQLite", "CPostgres", "CMalloc", "CProcess",
+    "CMount",
     "CLab",
   ],
 ]
@@ -173,8 +174,10 @@ let package = Package(
     module("Manager", ["Reconciler", "Control", "Cluster", "Raft", "WireFormat", collections]),
     // Standard output and standard error.
     module("StandardStreams", []),
-    // Deadlines, polling, log limits, atomic files and guards, for everything outside the core.
+    // Deadlines, polling, log limits and atomic files, for everything outside the core.
     module("Support", [logging]),
+    // The guard processes of databases and ingresses.
+    module("Guards", [subprocess, system, logging]),
     // Shared by the Docker driver and the command, which must get the same result.
     module("ImageFingerprint", ["Support", crypto]),
     // Parsers of configuration and stack files.
@@ -190,7 +193,8 @@ let package = Package(
         nioFoundation, logging,
       ]),
     module(
-      "PostgresServer", ["Cluster", "Raft", "Support", "CPostgres", "CProcess", subprocess, system, logging]),
+      "PostgresServer",
+      ["Cluster", "Raft", "Support", "Guards", "CPostgres", "CProcess", subprocess, system, logging]),
     module(
       "VarnishCache",
       ["Cluster", "Raft", "Support", nio, nioPosix, crypto, collections, subprocess, system, logging]),
@@ -198,7 +202,8 @@ let package = Package(
     module(
       "NodeNetwork",
       [
-        "Cluster", "Raft", "Support", "CMount", httpClient, nio, nioHTTP1, nioPosix, subprocess, system,
+        "Cluster", "Raft", "Support", "Guards", "CMount", httpClient, nio, nioHTTP1, nioPosix, subprocess,
+        system,
         logging,
       ]),
     module("LegoClient", ["Cluster", "Support", x509, crypto, asn1, subprocess, system]),
@@ -312,7 +317,7 @@ let package = Package(
     testSupport("ManagerSubject", ["Manager", "Control", "Cluster", "Raft", "WireFormat"]),
     tests("WireFormat"),
     tests("Spelling"),
-    tests("Support", in: "Runtime"),
+    tests("Support", ["Guards", logging], in: "Runtime"),
     tests("LabRunner", ["Simulation", "Raft"]),
     tests("Raft", ["Simulation", "WireFormat"]),
     tests("Cluster", ["Mutation", "Raft", "WireFormat"]),

@@ -1,8 +1,8 @@
 internal import Cluster
 internal import Dispatch
 internal import Glibc
+internal import Guards
 internal import Raft
-internal import Support
 
 extension PrimaryFence {
   /// A fence whose lease has expired, also right after a boot.

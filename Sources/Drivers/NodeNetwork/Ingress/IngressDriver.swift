@@ -1,11 +1,10 @@
 public import Cluster
 import Foundation
 import Glibc
+import Guards
 public import Logging
-import Subprocess
 import Support
 import Synchronization
-import SystemPackage
 
 /// Configures and announces the node's ingress addresses. They stay when this process ends; `IngressGuard`
 /// watches over them then. The reconciler sends one plan at a time.
@@ -20,8 +19,7 @@ public actor IngressDriver {
   private static let routeMetric = 7_444
 
   private let directory: String
-  private let guardProgram: String?
-  private let logger: Logger
+  private let launcher: GuardLauncher?
   private nonisolated let renewedAt = Mutex<ContinuousClock.Instant?>(nil)
   private var record: IngressRecord
   private var applied: IngressPlan?
@@ -35,13 +33,15 @@ public actor IngressDriver {
   private var burstEnd = ContinuousClock.now
   private var nextAnnouncement = ContinuousClock.now
   private var nextInspection = ContinuousClock.now
-  private var nextGuardStart = ContinuousClock.now
 
   /// - Parameter guardProgram: calls `IngressGuard.run` when it is started with `IngressGuard.command`.
   public init(directory: String = "/run/tercet/ingress", guardProgram: String?, logger: Logger) {
     self.directory = directory
-    self.guardProgram = guardProgram
-    self.logger = logger
+    launcher = guardProgram.map {
+      GuardLauncher(
+        program: $0, command: IngressGuard.command, directory: directory,
+        risk: "two nodes may hold an ingress address", logger: logger)
+    }
     record = IngressRecord(in: directory)
   }
 
@@ -178,7 +178,7 @@ public actor IngressDriver {
     var last = IngressObservation()
     while !_Concurrency.Task.isCancelled {
       let status = record.claims.isEmpty ? nil : IngressGuard.status(in: directory)
-      if status == nil, !record.claims.isEmpty { await startGuard() }
+      if status == nil, !record.claims.isEmpty { await launcher?.startUnlessRunning() }
       if changes.isMultiple(of: 2), ContinuousClock.now >= nextInspection { await inspect() }
       if changes.isMultiple(of: 2), ContinuousClock.now >= nextAnnouncement, hasLease {
         repeatAnnouncements()
@@ -192,7 +192,7 @@ public actor IngressDriver {
       }
       if seen != last { report(.ingress(seen)) }
       last = seen
-      try? await _Concurrency.Task.sleep(for: .milliseconds(record.claims.isEmpty ? 500 : 50))
+      await pause(for: .milliseconds(record.claims.isEmpty ? 500 : 50))
     }
   }
 
@@ -238,19 +238,6 @@ public actor IngressDriver {
     for claim in record.claims where claim.isHeld {
       // A lasting fault has shown at the first announcement, or shows as an obstacle.
       try? announce(record.addresses.filter { $0.stack == claim.stack && $0.exists(on: host) }, on: host)
-    }
-  }
-
-  private func startGuard() async {
-    guard let guardProgram, ContinuousClock.now >= nextGuardStart else { return }
-    nextGuardStart = .now + .seconds(2)
-    do {
-      _ = try await Subprocess.run(
-        .path(FilePath("/usr/bin/setsid")),
-        arguments: ["--fork", guardProgram, IngressGuard.command, directory],
-        workingDirectory: FilePath("/"), output: .discarded, error: .discarded)
-    } catch {
-      logger.error("the guard of the ingress cannot be started, so two nodes may hold an address: \(error)")
     }
   }
 }

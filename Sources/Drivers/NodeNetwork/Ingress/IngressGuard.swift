@@ -1,5 +1,6 @@
 import Cluster
 import Glibc
+import Guards
 import Raft
 import Support
 

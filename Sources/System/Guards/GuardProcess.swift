@@ -1,3 +1,5 @@
+// Guards: the processes that fence a database or an ingress when tercetd cannot, and their launcher.
+
 package import Glibc
 import Synchronization
 

@@ -1,0 +1,48 @@
+import Glibc
+package import Logging
+import Subprocess
+import Synchronization
+import SystemPackage
+
+/// Starts a directory's guard as `PROGRAM COMMAND DIRECTORY`, in a session of its own. A guard that runs already is kept,
+/// whichever release has started it.
+package final class GuardLauncher: Sendable {
+  /// A new guard needs a moment to take its lock, and one that fails must not be started in a tight loop.
+  private static let startInterval = Duration.seconds(2)
+
+  private let program: String
+  private let command: String
+  private let directory: String
+  private let risk: String
+  private let logger: Logger
+  private let nextStart = Mutex(ContinuousClock.now)
+
+  /// - Parameter risk: the consequence of a missing guard, for the log.
+  package init(program: String, command: String, directory: String, risk: String, logger: Logger) {
+    self.program = program
+    self.command = command
+    self.directory = directory
+    self.risk = risk
+    self.logger = logger
+  }
+
+  /// Reads the directory on the caller's actor, because a stalled disk blocks the thread.
+  package nonisolated(nonsending) func startUnlessRunning() async {
+    guard access(directory, F_OK) == 0, GuardProcess.running(in: directory) == nil, takeTurn() else { return }
+    do {
+      _ = try await Subprocess.run(
+        .path(FilePath("/usr/bin/setsid")), arguments: ["--fork", program, command, directory],
+        workingDirectory: FilePath("/"), output: .discarded, error: .discarded)
+    } catch {
+      logger.error("the guard of \(directory) cannot be started, so \(risk): \(error)")
+    }
+  }
+
+  private func takeTurn() -> Bool {
+    nextStart.withLock { next in
+      guard ContinuousClock.now >= next else { return false }
+      next = .now + Self.startInterval
+      return true
+    }
+  }
+}

@@ -1,0 +1,48 @@
+import Foundation
+import Glibc
+import Guards
+import Logging
+import Support
+import Testing
+
+@Suite("Guard launcher")
+struct GuardLauncherTests {
+  @Test("a guard starts once, in its own session, and inherits no descriptor or blocked signal")
+  func startsAlone() async throws {
+    let directory = FileManager.default.temporaryDirectory.appending(path: "guard-\(UUID())").path
+    try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
+    defer { try? FileManager.default.removeItem(atPath: directory) }
+    let script = """
+      my $directory = shift;
+      mkdir "$directory/started-$$";
+      my @open = map { readlink } glob "/proc/self/fd/*";
+      open my $status, "<", "/proc/self/status";
+      open my $out, ">", "$directory/draft";
+      print $out "pid $$\\n", "cwd ", readlink("/proc/self/cwd"), "\\n", "@open\\n", <$status>;
+      close $out;
+      rename "$directory/draft", "$directory/seen";
+      """
+    try script.write(toFile: directory + "/script", atomically: false, encoding: .utf8)
+    let inheritable = open(directory + "/inheritable", O_CREAT | O_RDWR, 0o600)
+    defer { close(inheritable) }
+    let launcher = GuardLauncher(
+      program: "/usr/bin/perl", command: directory + "/script", directory: directory, risk: "",
+      logger: Logger(label: "test"))
+    let began = ContinuousClock.now
+    await launcher.startUnlessRunning()
+    await launcher.startUnlessRunning()
+    let allowedStarts = .now - began < .seconds(2) ? 1 : 2
+    let seen = try await waitFor(every: .milliseconds(5), within: .seconds(60)) {
+      try? String(contentsOfFile: directory + "/seen", encoding: .utf8)
+    }
+    let lines = try #require(seen).split(separator: "\n")
+    #expect(lines[1] == "cwd /")
+    #expect(lines[2].hasPrefix("/dev/null /dev/null /dev/null") && !lines[2].contains("inheritable"))
+    #expect(lines.contains("SigBlk:\t0000000000000000"))
+    #expect(lines.contains { $0.hasPrefix("NSsid:") && $0.hasSuffix("\t" + lines[0].dropFirst(4)) })
+    let starts = try FileManager.default.contentsOfDirectory(atPath: directory).count {
+      $0.hasPrefix("started-")
+    }
+    #expect(starts <= allowedStarts)
+  }
+}
