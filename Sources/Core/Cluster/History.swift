@@ -4,6 +4,7 @@ public import Raft
 /// The latest intents with their authors and times, for operators. Purges have their own list, so that a busy
 /// site's edits do not push out operators' changes.
 public struct History: Hashable, Sendable {
+  /// Invariant: both lists are in the order of the log, and within their capacity.
   public internal(set) var intents: Deque<HistoryRecord> = []
   public internal(set) var purges: Deque<HistoryRecord> = []
 
@@ -48,11 +49,14 @@ public struct RequestLedger: Hashable, Sendable {
   /// In the order they were applied.
   private(set) var order: Deque<RequestID> = []
   /// Looked up by key only, never iterated.
+  /// Invariant: one for each request in `order`, and at most `capacity`.
   private var answers: [RequestID: Answer] = [:]
 
   public init() {}
 
   public subscript(request: RequestID) -> Answer? { answers[request] }
+
+  var answerCount: Int { answers.count }
 
   mutating func record(_ request: RequestID, _ answer: Answer) {
     guard answers.updateValue(answer, forKey: request) == nil else { return }

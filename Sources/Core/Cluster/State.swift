@@ -5,41 +5,59 @@ public import Raft
 ///
 /// `apply` is total: an invalid intent is refused with a reason, and never crashes. Controllers propose from
 /// a state that may be some entries old, so every decision is checked again here against the current state.
+/// A refused intent has no effect. The fields' invariants are checked by `applyAndCheck`.
 public struct State: Hashable, Sendable {
   /// The cluster's identity, fixed at its bootstrap.
   public let cluster: String
   public internal(set) var appliedIndex: Index = 0
   /// The level that every manager understands.
+  /// Invariant: it never falls.
   public internal(set) var featureLevel = FeatureLevel.first
   public internal(set) var managers = ManagerRoster()
   /// The number of recoveries from a lost majority. Each one reuses the indices of lost entries.
+  /// Invariant: it never falls.
   var recoveries: UInt64 = 0
+  /// Invariant: each is stored under its name.
   public internal(set) var nodes = SortedMap<String, Node>()
   /// The stacks' names. Their services and databases are in the maps below.
+  /// Invariant: sorted, and it lists the stack of every service, database, secret, certificate, purger,
+  /// ingress and login.
   public internal(set) var stacks: [String] = []
+  /// Invariant: a published port has one owner among the services, the databases and the managers, unless all
+  /// its owners have it as a host port.
   public internal(set) var services = SortedMap<ServiceName, ServiceState>()
+  /// Invariant: a task's service and revision are kept, and its node is known unless it is done. It is placed
+  /// on a node that takes tasks and has its data, and changes only by ending.
   public internal(set) var tasks = SortedMap<TaskID, Task>()
   /// See `OneOffChange`.
+  /// Invariant: each has slot 0, and an ID that no task has.
   public internal(set) var oneOffs = SortedMap<TaskID, Task>()
   /// One for each service that is a job.
   public internal(set) var jobs = SortedMap<ServiceName, JobState>()
+  /// Invariant: a record names only known nodes, and has a service unless it is unused.
   var volumeRecords = SortedMap<ServiceName, VolumeRecord>()
   /// By stack, removed ones included.
+  /// Invariant: a record is never removed.
   var stackRecords = SortedMap<String, StackRecord>()
   /// By stack.
   var registryLogins = SortedMap<String, StackLogins>()
+  /// Invariant: a database's epoch is above that of a removed one of its name.
   public internal(set) var databases = SortedMap<String, Database>()
+  /// Invariant: a database that goes leaves an epoch above its last, which never falls.
   public internal(set) var removedDatabases = SortedMap<String, RemovedDatabase>()
+  /// Invariant: every version that a kept revision mounts is kept.
   public internal(set) var secrets = SortedMap<SecretID, StoredSecret>()
   /// By kind and name, such as `network public`.
   var objectLabels = SortedMap<String, ObjectLabels>()
   /// By `stack/name`.
   public internal(set) var certificates = SortedMap<String, CertificateState>()
+  /// Invariant: exactly the caches that nodes describe, and the unfinished tasks of cache services.
   public internal(set) var caches = SortedMap<String, Cache>()
   public internal(set) var purges = PurgeQueue()
   /// By stack.
   public internal(set) var purgers = SortedMap<String, Purger>()
   /// By stack.
+  /// Invariant: an address belongs to one ingress, and is outside the cluster network.
   public internal(set) var ingresses = SortedMap<String, IngressState>()
   /// Nil until an operator enables it.
   public internal(set) var network: ClusterNetwork?

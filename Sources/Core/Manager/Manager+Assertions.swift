@@ -11,6 +11,20 @@ extension Manager {
     if configuration.checksAssertions, !condition() { effects.append(.assertionFailed("\(invariant)")) }
   }
 
+  /// Applies an entry to the state. All managers reach the same state, so only the leader checks its invariants.
+  mutating func applyToState(_ proposal: Proposal, at index: Index, into effects: inout [Effect]) -> Applied {
+    guard configuration.checksAssertions, raft.isLeader else { return state.apply(proposal, at: index) }
+    let (applied, violated) = state.applyAndCheck(proposal, at: index)
+    for invariant in violated { effects.append(.assertionFailed(invariant)) }
+    return applied
+  }
+
+  @inline(never)  // See `anchor`.
+  func checkRestoredState(into effects: inout [Effect]) {
+    guard configuration.checksAssertions else { return }
+    for invariant in state.violatedInvariants { effects.append(.assertionFailed(invariant)) }
+  }
+
   /// The invariants that connect the manager's parts. They hold at the end of each step.
   func checkParts(into effects: inout [Effect]) {
     guard configuration.checksAssertions, takesPart else { return }
@@ -26,9 +40,6 @@ extension Manager {
       check(
         state.appliedIndex < awaited && awaited <= raft.lastPosition.index,
         "an awaited decision is in the log and not yet applied", into: &effects)
-    }
-    for (_, database) in state.databases {
-      if let invariant = database.violatedInvariant { effects.append(.assertionFailed(invariant)) }
     }
     check(clients.requests.isConsistent, "the request queue agrees with its pending requests", into: &effects)
   }

@@ -104,7 +104,7 @@ extension Manager {
       halt("entry \(index) cannot be applied: \(diagnostic)", into: &effects)
       return
     }
-    let applied = state.apply(proposal, at: index)
+    let applied = applyToState(proposal, at: index, into: &effects)
     if proposal.intent.changesManagers {
       adoptRoster(into: &effects)
     }
@@ -147,6 +147,8 @@ extension Manager {
       halt(
         "the snapshot at \(snapshot.position.index) holds the state after \(state.appliedIndex)",
         into: &effects)
+    } else {
+      checkRestoredState(into: &effects)
     }
     adoptRoster(into: &effects)
   }

@@ -1,5 +1,6 @@
 import Cluster
 import Raft
+import Testing
 
 /// A state with the log that made it: each intent is the next entry.
 struct Replica {
@@ -14,7 +15,9 @@ struct Replica {
 
   mutating func apply(_ proposal: Proposal) -> Applied {
     log.append(proposal)
-    return state.apply(proposal, at: state.appliedIndex + 1)
+    let (applied, violated) = state.applyAndCheck(proposal, at: state.appliedIndex + 1)
+    #expect(violated == [], "after \(proposal.intent.summary)")
+    return applied
   }
 
   /// Applies a setup intent, which must succeed.

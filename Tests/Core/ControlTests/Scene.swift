@@ -70,7 +70,9 @@ struct Scene {
   mutating func apply(_ intent: Intent) -> Outcome {
     let time = stampsProposals ? wallClockOrigin + now.nanoseconds / 1_000_000 : 0
     let proposal = Proposal(request: nil, origin: "test", wallClockMilliseconds: time, intent: intent)
-    return state.apply(proposal, at: state.appliedIndex + 1).outcome
+    let (applied, violated) = state.applyAndCheck(proposal, at: state.appliedIndex + 1)
+    #expect(violated == [], "after \(intent.summary)")
+    return applied.outcome
   }
 
   mutating func pass(_ duration: Duration) { now = now + duration }

@@ -40,10 +40,13 @@ struct ReleasedStore {
 
   func applying(through last: UInt64, to start: State) throws -> State {
     var state = start
+    #expect(state.violatedInvariants == [])
     for entry in restored.entries where entry.index > start.appliedIndex && entry.index <= last {
       switch entry.payload {
       case .empty, .membership: state.skip(entry.index)
-      case .command(let bytes): _ = state.apply(try Proposal(decoding: bytes), at: entry.index)
+      case .command(let bytes):
+        let violated = state.applyAndCheck(try Proposal(decoding: bytes), at: entry.index).violatedInvariants
+        #expect(violated == [], "after entry \(entry.index)")
       }
     }
     try #require(state.appliedIndex == last)

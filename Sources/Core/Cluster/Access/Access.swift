@@ -48,6 +48,7 @@ public struct OperatorRecord: Hashable, Sendable {
   /// The fingerprints of the public keys that were registered since the last revocation.
   public var keys: [String] = []
   /// From the first revocation on, only registered keys are accepted under this name.
+  /// Invariant: it stays set.
   public var wasRevoked = false
 
   public var isRevoked: Bool { wasRevoked && keys.isEmpty }
@@ -69,6 +70,7 @@ public struct JoinToken: Hashable, Sendable {
   /// The name of the operator who created it.
   public var creator: String
   /// The fingerprint of the request that used it, which may be repeated if its answer was lost.
+  /// Invariant: once set, it never changes.
   public var usedBy: String?
   /// The node that joined with it. A repeated request gets this identity, not that of a later node of the same name.
   public var admitted: NodeID?
@@ -108,8 +110,10 @@ public struct Access: Hashable, Sendable {
   public internal(set) var operators = SortedMap<String, OperatorRecord>()
   /// By hash.
   public internal(set) var tokens = SortedMap<String, JoinToken>()
+  /// Invariant: each has a name and an address of its own, and is not in `removedWorkers`.
   public internal(set) var workers = SortedMap<NodeID, ManagerMember>()
   /// Sorted.
+  /// Invariant: it only grows.
   public internal(set) var removedWorkers: [NodeID] = []
   /// The authority's private key in PEM; nil if the managers cannot issue certificates.
   public internal(set) var authorityKey: SecretContent?

@@ -5,11 +5,13 @@ public struct Cache: Hashable, Sendable {
   /// The configured name, or the container's name.
   public var name: String
   public var node: String
+  /// Invariant: it never falls, and is at most `State.appliedIndex`.
   public var position: Index
   /// The cache's content may have missed purges, so it begins with a flush.
   public var isNew: Bool
   /// The proposal time of the oldest purge that this cache still needs and the queue has dropped, in
   /// milliseconds since 1970; nil if the queue holds all of its pending purges.
+  /// Invariant: set while `position` is before `PurgeQueue.droppedThrough`.
   public var lackingSinceMilliseconds: Int64?
   /// The container that it runs in, when it is a task of a service; nil for the node's own Varnish.
   public var task: TaskID?

@@ -17,14 +17,20 @@ public struct PurgeQueue: Hashable, Sendable {
     }
   }
 
+  /// Invariant: in the order of the log, after `droppedThrough`, and none is empty. Only an overflow removes
+  /// one that a cache lacks, and never the newest.
   public internal(set) var batches: Deque<Batch> = []
   /// Purges in `batches`.
+  /// Invariant: their sum, and at most `capacity`.
   public internal(set) var count = 0
   /// The total size of their strings.
+  /// Invariant: their sum. After a purge it is at most `maximumBytes`, unless one batch is larger.
   public internal(set) var byteCount = 0
   /// Purges at or before this index may be missing from `batches` although a cache still needs them.
+  /// Invariant: it never falls, and is at most `last`.
   public internal(set) var droppedThrough: Index = 0
   /// The index of the newest purge of all; 0 before the first.
+  /// Invariant: it never falls, and is at most `State.appliedIndex`.
   public internal(set) var last: Index = 0
 
   /// The most purges held for unreachable caches.
@@ -136,5 +142,5 @@ public struct PurgeQueue: Hashable, Sendable {
 }
 
 extension PurgeQueue.Batch {
-  fileprivate var byteCount: Int { purges.reduce(0) { $0 + $1.byteCount } }
+  var byteCount: Int { purges.reduce(0) { $0 + $1.byteCount } }
 }

@@ -21,6 +21,7 @@ public struct CertificateState: Hashable, Sendable {
   public var accountKey: SecretContent?
   public var thumbprint: String?
   /// The certificate in the secrets. Nil while they are missing, or hold files that the stack defined before.
+  /// Invariant: its serial is the current version of both `files`.
   public var leaf: LeafCertificate?
   /// The index at which the secrets were last replaced. Tasks that were placed earlier may have the old pair.
   public var replacedAt: UInt64 = 0

@@ -4,11 +4,15 @@ public struct Database: Hashable, Sendable {
   public var specification: DatabaseSpecification
   /// The stack whose file holds it.
   public var stack: String
+  /// Invariant: it never falls. `incarnation` and `lineage.since` are at most this.
   public var epoch: UInt64 {
     didSet { condition = .normal }
   }
+  /// Invariant: it changes only with the epoch. Its nodes differ, and its primary is not among
+  /// `lineage.formerCopies`.
   public var mode: Mode
   /// Holds within one epoch.
+  /// Invariant: a conflict is between the primary and another copy.
   public var condition = Condition.normal
   /// The epoch at which the present secondary began to follow: part of its standby name.
   public var incarnation: UInt64
@@ -24,6 +28,7 @@ public struct Database: Hashable, Sendable {
   public var parameterChange: ParameterChange?
   public var request: DatabaseRequest?
   /// The latest changes of mode, oldest first.
+  /// Invariant: at most `DatabaseTransition.capacity`.
   public var transitions: [DatabaseTransition] = []
   public var backups = Backups()
 
@@ -134,23 +139,6 @@ extension Database {
 
   /// All nodes that have a part in the mode.
   public var members: [String] { mode.members }
-
-  /// The first invariant that the database violates; nil if all hold.
-  public var violatedInvariant: String? {
-    if Set(members).count < members.count { return "a node has one part in a database" }
-    if isPaused, primary == nil { return "a paused database has a primary" }
-    if incarnation > epoch || lineage.since > epoch { return "no epoch of a database is in its future" }
-    if primary != nil, lineage.formerCopies.contains(members[0]) {
-      return "a primary is not among the copies that were given up"
-    }
-    if case .conflict(let other) = condition, primary == nil || primary == other {
-      return "a conflict is between the primary and another copy"
-    }
-    if let uncompared = lineage.uncompared, members.contains(uncompared.node) {
-      return "a copy is compared before it joins"
-    }
-    return nil
-  }
 
   /// The name under which a node's server connects as a standby. It includes the epoch at which the server
   /// joined, so that no other server, and no earlier incarnation of this one, counts as the synchronous

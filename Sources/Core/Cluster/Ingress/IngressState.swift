@@ -14,11 +14,15 @@ public struct IngressState: Hashable, Sendable {
 
   public var specification: Ingress
   /// Nil until a node first qualifies. A lost holder stays until another node does.
+  /// Invariant: nil exactly in generation 0.
   public var holder: String?
   /// Rises with each change of holder; 0 before the first.
+  /// Invariant: it changes only with the holder, so no two holders share one.
   public var generation: UInt64
+  /// Invariant: there is a holder, and it is another node.
   public var handover: Handover?
   /// The node that an operator has asked for, until the leader has decided.
+  /// Invariant: it is not the holder.
   public var requestedHolder: String?
 
   public init(specification: Ingress, holder: String? = nil, generation: UInt64 = 0) {

@@ -1,7 +1,10 @@
 /// The replicated state of one job: how far its schedule has been followed, and its recent runs.
 public struct JobState: Hashable, Sendable {
   /// Oldest first: all active runs, and at most `runsKept` records in all.
+  /// Invariant: numbered in order, up to `lastNumber`. Only a running run has running tasks, and one that has
+  /// ended stays ended.
   public internal(set) var runs: [JobRun] = []
+  /// Invariant: it never falls.
   var lastNumber = 0
   /// The service's revision that was last seen, to notice a deploy.
   var revision: UInt64 = 0

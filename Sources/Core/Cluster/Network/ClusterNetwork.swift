@@ -52,14 +52,19 @@ public struct ClusterNetwork: Hashable, Sendable {
   public internal(set) var isActive = false
   public internal(set) var encryption = Encryption.off
   /// By node, from the request for encryption on.
+  /// Invariant: each known node has a key of its own, or none.
   public internal(set) var publicKeys = SortedMap<String, WireGuardKey>()
   /// By node.
+  /// Invariant: only known nodes. Each keeps a subnet of its own within `range`.
   public internal(set) var nodes = SortedMap<String, AddressPool>()
   public internal(set) var servicePool: AddressPool
   /// Of services, and of the names that databases and purgers provide. Stable for as long as the name exists.
+  /// Invariant: each is from `servicePool`, and given out once.
   public internal(set) var serviceAddresses = SortedMap<ServiceName, IPAddress>()
   /// An attachment outlives its task until the node confirms that the container is gone: a draining container
   /// still needs its database, and no other container may have its address.
+  /// Invariant: each address is from the subnet of the task's node, and given out once. A task that is placed
+  /// on an active network has one, and keeps it.
   public internal(set) var attachments = SortedMap<TaskID, NetworkAttachment>()
 
   /// Nil if the settings are invalid.

@@ -58,6 +58,7 @@ public struct ManagerRoster: Hashable, Sendable {
   public struct Joined: Hashable, Sendable {
     public var member: ManagerMember
     /// Nil until the manager first connects.
+    /// Invariant: once set, it never changes.
     public var disk: Incarnation?
   }
 
@@ -69,8 +70,10 @@ public struct ManagerRoster: Hashable, Sendable {
     public var isTakenBack = false
   }
 
+  /// Invariant: it has the manager that `change` adds, and none of `removed`.
   public internal(set) var joined = SortedMap<NodeID, Joined>()
   /// Identities that are never used again, sorted.
+  /// Invariant: it only grows.
   public internal(set) var removed: [NodeID] = []
   /// Managers that a recovery excluded after the loss of a majority, sorted. They have to be replaced or
   /// removed.

@@ -31,6 +31,7 @@ public struct StoredSecret: Hashable, Sendable {
   public var stack: String?
   /// When the current version came into force, in milliseconds since 1970.
   public var updatedMilliseconds: Int64 = 0
+  /// Invariant: not empty, each version once, and `current` among them.
   public var versions: [Version] = []
 
   package init(_ id: SecretID) { self.id = id }

@@ -11,6 +11,7 @@ public struct Task: Hashable, Sendable {
   /// How many tasks of this slot failed one after another before this one.
   public var attempt: Int
   /// It ended and is not to run again, even if its container is removed or its node is lost.
+  /// Invariant: it stays set, and `hasFailed` is set only with it.
   public var isDone = false
   /// It ended with a failure.
   public var hasFailed = false
@@ -50,13 +51,17 @@ public struct ServiceState: Hashable, Sendable {
   /// The last deployed specification; `replicas` may have been scaled since.
   public var specification: Service
   /// The index of the entry that brought the template in force.
+  /// Invariant: its template is that of `specification`.
   public var revision: UInt64
   /// The previous revision, for a rollback.
+  /// Invariant: it is in `revisions`, and so is `rollbackRevision`.
   public var previousRevision: UInt64?
   /// The revision for `tercet rollback` when it is not `previousRevision`: after a restart or a rollback.
   public var rollbackRevision: UInt64?
   /// Templates that are in use or kept for a rollback; sorted by revision.
+  /// Invariant: each number occurs once.
   public var revisions: [Revision]
+  /// Invariant: it leads to `revision`.
   public var rollout: Rollout?
 
   public struct Revision: Hashable, Sendable {

@@ -17,8 +17,20 @@ extension Controllers {
     for (stack, ingress) in input.state.ingresses {
       let change =
         nextHolder(of: stack, ingress, input, &pass) ?? endOfHandover(of: stack, ingress, input, &pass)
-      if let change { pass.propose(.ingress(stack, change)) }
+      guard let change else { continue }
+      Self.check(change, of: stack, input.state, &pass)
+      pass.propose(.ingress(stack, change))
     }
+  }
+
+  /// Asserts the invariants of a move that `State.apply` does not enforce.
+  static func check(_ change: IngressChange, of stack: String, _ state: State, _ pass: inout ControllerPass) {
+    guard case .assign(let node, _, _, let handover) = change else { return }
+    pass.check(
+      state.ingressNodes(ofStack: stack).contains { $0.name == node && $0.health == .ready },
+      "an ingress moves to a ready node that serves its ports")
+    pass.check(
+      handover == nil || handover?.node == state.ingresses[stack]?.holder, "a handover is from the last holder")
   }
 
   private struct Candidate {

@@ -2,7 +2,7 @@ import Cluster
 
 /// Which tasks are on which nodes, counted for the scheduler. No result depends on a dictionary's order.
 struct Placements {
-  struct Load {
+  struct Load: Equatable {
     var tasks = 0
     /// Reserved, not used.
     var memoryBytes: Int64 = 0
@@ -11,7 +11,8 @@ struct Placements {
 
   /// In the order of their placement.
   private var nodesByService: [ServiceName: [String]] = [:]
-  private var loads: [String: Load] = [:]
+  /// Invariant: the sums over `nodesByService`.
+  var loads: [String: Load] = [:]
   private var resources: [ServiceName: Resources] = [:]
   private var attached: [String: Int] = [:]
 
@@ -32,6 +33,16 @@ struct Placements {
   func load(of node: String) -> Load { loads[node] ?? Load() }
   /// The committed ones, those of ended tasks included.
   func attachments(on node: String) -> Int { attached[node] ?? 0 }
+
+  /// Whether `loads` has the sums that a new count gives.
+  var isConsistent: Bool {
+    var recount = self
+    recount.loads = loads.mapValues { _ in Load() }
+    for (service, nodes) in nodesByService {
+      for node in nodes { recount.count(1, of: service, on: node) }
+    }
+    return recount.loads == loads
+  }
 
   mutating func add(_ service: ServiceName, on node: String) {
     nodesByService[service, default: []].append(node)

@@ -29,9 +29,11 @@ struct Scheduler {
   let settings: ControlSettings
   /// Tasks as they will be: the committed ones without those to be removed and those that are done, and the assignments
   /// made so far.
-  private var placed: Placements
+  /// Invariant: it counts every task that a plan adds.
+  var placed: Placements
   private(set) var setbacks: Setbacks
   /// How many new tasks each node was given; each needs an address.
+  /// Invariant: at most the free addresses of the node's subnet.
   private var added = SortedMap<String, Int>()
   /// A zone that a forecast takes for lost.
   var excludedZone: String?
@@ -104,6 +106,16 @@ struct Scheduler {
     guard let best else { return .failure(Unplaceable(service: name, reasons: reasons)) }
     count(name, on: best.name)
     return .success(best.name)
+  }
+
+  /// Asserts the invariants of the counts, at the end of a pass that has placed tasks.
+  func checkCounts(_ pass: inout ControllerPass) {
+    guard pass.checksAssertions, !added.isEmpty else { return }
+    pass.check(placed.isConsistent, "a node's load is the sum over its tasks")
+    for (node, count) in added {
+      pass.check(
+        input.state.addressShortage(on: node, adding: count) == nil, "a node gets no more tasks than it has addresses")
+    }
   }
 
   /// Why a node cannot have one more task of a service; nil when it can.

@@ -22,6 +22,7 @@ extension Controllers {
       scheduler = plan.scheduler
     }
     decideJobs(input, &scheduler, &pass)
+    scheduler.checkCounts(&pass)
     decideOneOffs(input, &pass)
     setbacks = scheduler.setbacks
   }
@@ -37,7 +38,10 @@ struct ServicePlan {
   var scheduler: Scheduler
   /// By task.
   var contributions = SortedMap<TaskID, Contribution>()
+  /// Invariant: existing tasks of this service.
   var remove: [TaskID] = []
+  /// Invariant: each has a slot and a kept revision. Its node takes tasks, has the service's data if that is
+  /// pinned, and runs no other service with one of its host ports.
   var add: [Assignment] = []
   private(set) var events: [RolloutEvent] = []
   /// Tasks of the new revision that failed in this pass.
@@ -115,6 +119,13 @@ struct ServicePlan {
       pass.check(service.template(of: task.revision) != nil, "a task's revision has a template")
       pass.check(
         state.pinnedNode(of: name) ?? task.node == task.node, "a pinned service's task goes to its data")
+      pass.check(task.slot >= 1 && task.attempt >= 0, "slots count from 1, and attempts from 0")
+      pass.check(
+        scheduler.takenPort(of: name, service, on: task.node) == nil,
+        "a task goes to no node on which another service has its host port")
+      pass.check(
+        scheduler.nodes(of: name).count { $0 == task.node } >= add.count { $0.node == task.node },
+        "the scheduler counts every new task")
     }
   }
 
