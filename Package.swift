@@ -320,7 +320,7 @@ let package = Package(
     tests("Support", ["Guards", logging], in: "Runtime"),
     tests("LabRunner", ["Simulation", "Raft"]),
     tests("Raft", ["Simulation", "WireFormat"]),
-    tests("Cluster", ["Mutation", "Raft", "WireFormat"]),
+    tests("Cluster", ["Mutation", "Raft", "WireFormat", collections]),
     tests("Control", ["Reconciler", "Cluster", "Raft"]),
     tests("Reconciler", ["ManagerSubject", "Manager", "Control", "Cluster", "Raft", "WireFormat"]),
     tests("Manager", ["ManagerSubject", "Control", "Cluster", "Raft", "WireFormat"]),

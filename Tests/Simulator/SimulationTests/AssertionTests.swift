@@ -1,6 +1,7 @@
 import Raft
 import Testing
 
+@testable import Cluster
 @testable import Manager
 @testable import Simulation
 
@@ -13,5 +14,25 @@ struct AssertionTests {
     simulation.machines[leader].process?.manager.leading = nil
     simulation.run(for: .seconds(1))
     #expect(simulation.violation?.invariant == (isEnabled ? .assertionsHold : nil))
+  }
+
+  @Test(
+    "a broken state fails an assertion at the leader's next entry, and when it is restored",
+    arguments: [true, false])
+  func brokenState(isEnabled: Bool) throws {
+    let simulation = ClusterSimulation.settled(seed: 1) { $0.checksAssertions = isEnabled }
+    let leader = try #require(simulation.leader)
+    var manager = try #require(simulation.machines[leader].process?.manager)
+    manager.state.purges.count += 1
+    var effects: [Manager.Effect] = []
+    let proposal = Proposal(
+      request: nil, origin: "test", wallClockMilliseconds: 0, intent: .cachePositions([]))
+    _ = manager.applyToState(proposal, at: manager.state.appliedIndex + 1, into: &effects)
+    manager.checkRestoredState(into: &effects)
+    let failed = effects.compactMap {
+      if case .assertionFailed(let text) = $0 { text } else { nil as String? }
+    }
+    let invariant = "the purge queue's counts are the sums over its batches"
+    #expect(failed == (isEnabled ? [invariant, invariant] : []))
   }
 }

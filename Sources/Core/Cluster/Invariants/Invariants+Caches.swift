@@ -82,7 +82,8 @@ extension PurgeQueue {
     guard since == 0 || applied.isMultiple(of: Index(max(1, count / Self.summedPerEntry))) else { return }
     check(!batches.contains { $0.purges.isEmpty }, "no batch is empty")
     check(
-      count == batches.reduce(0) { $0 + $1.purges.count } && byteCount == batches.reduce(0) { $0 + $1.byteCount },
+      count == batches.reduce(0) { $0 + $1.purges.count }
+        && byteCount == batches.reduce(0) { $0 + $1.byteCount },
       "the purge queue's counts are the sums over its batches")
   }
 }

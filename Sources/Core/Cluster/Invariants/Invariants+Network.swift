@@ -57,9 +57,11 @@ extension State {
 extension State {
   func checkIngresses(_ check: InvariantCheck) {
     for ingress in ingresses.values {
-      check((ingress.holder == nil) == (ingress.generation == 0), "an ingress has a holder from generation 1 on")
+      check(
+        (ingress.holder == nil) == (ingress.generation == 0), "an ingress has a holder from generation 1 on")
       if let former = ingress.handover?.node {
-        check(ingress.holder != nil && ingress.holder != former, "a handover is from another node to the holder")
+        check(
+          ingress.holder != nil && ingress.holder != former, "a handover is from another node to the holder")
       }
       if let requested = ingress.requestedHolder {
         check(requested != ingress.holder, "the requested holder is not the holder")

@@ -31,7 +31,8 @@ extension ServiceState {
       check((0...Service.maximumReplicas).contains(count), "a service's replicas stay within their limit")
     }
     check(revisions.lazy.map(\.number).ascends(), "a service's revisions are sorted, each number once")
-    check(template(of: revision) == specification.template, "the revision in force has the service's template")
+    check(
+      template(of: revision) == specification.template, "the revision in force has the service's template")
     check(
       keeps(previousRevision ?? revision) && keeps(rollbackRevision ?? revision),
       "a revision to roll back to is kept")
@@ -78,7 +79,8 @@ extension State {
     let declared = services.keys.filter { services[$0, { $0.specification.job != nil }] == true }
     check(jobs.keys == declared, "exactly the services that are jobs have a job's state")
     for job in jobs.values {
-      check(job.runs.lazy.map(\.number).ascends(through: job.lastNumber), "a job's runs are numbered in order")
+      check(
+        job.runs.lazy.map(\.number).ascends(through: job.lastNumber), "a job's runs are numbered in order")
       check(
         job.runs.allSatisfy { $0.phase == .running || !$0.tasks.contains { $0.phase == .running } },
         "only a running run has running tasks")

@@ -105,7 +105,8 @@ private struct ChangedParts {
     managers = old.managers != new.managers
     access = old.access != new.access
     nodes = old.nodes != new.nodes
-    stacks = old.stacks != new.stacks || old.purgers != new.purgers || old.registryLogins != new.registryLogins
+    stacks =
+      old.stacks != new.stacks || old.purgers != new.purgers || old.registryLogins != new.registryLogins
     services = old.services != new.services
     tasks = old.tasks != new.tasks || old.oneOffs != new.oneOffs
     jobs = old.jobs != new.jobs

@@ -30,7 +30,8 @@ extension Controllers {
       state.ingressNodes(ofStack: stack).contains { $0.name == node && $0.health == .ready },
       "an ingress moves to a ready node that serves its ports")
     pass.check(
-      handover == nil || handover?.node == state.ingresses[stack]?.holder, "a handover is from the last holder")
+      handover == nil || handover?.node == state.ingresses[stack]?.holder,
+      "a handover is from the last holder")
   }
 
   private struct Candidate {

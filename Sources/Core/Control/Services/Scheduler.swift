@@ -114,7 +114,8 @@ struct Scheduler {
     pass.check(placed.isConsistent, "a node's load is the sum over its tasks")
     for (node, count) in added {
       pass.check(
-        input.state.addressShortage(on: node, adding: count) == nil, "a node gets no more tasks than it has addresses")
+        input.state.addressShortage(on: node, adding: count) == nil,
+        "a node gets no more tasks than it has addresses")
     }
   }
 
