@@ -37,7 +37,8 @@ struct PlacementCheckerTests {
 
   @Test("shared, foreign and changed addresses in the log are found")
   func allocation() throws {
-    let good = AddressRule.Allocation(try #require(state.network))
+    let network = try #require(state.network)
+    let good = AddressRule.Allocation(network)
     func verdict(_ damage: (inout AddressRule.Allocation) -> Void) -> Invariant? {
       var (rule, bad) = (AddressRule(), good)
       #expect(rule.check(good) == nil)
@@ -48,8 +49,9 @@ struct PlacementCheckerTests {
     #expect(verdict { $0.services[ExampleStack.web] = good.services[ExampleStack.store] } == .addressesUnique)
     #expect(verdict { $0.tasks[tasks[0].id] = good.tasks[tasks[1].id] } == .addressesUnique)
     #expect(verdict { $0.tasks[tasks[0].id]?.node = "m2" } == .addressesUnique)
-    #expect(verdict { $0.services[ExampleStack.web]?.rawValue += 100 } == .addressesStable)
-    #expect(verdict { $0.tasks[tasks[0].id]?.address.rawValue += 100 } == .addressesStable)
+    let unused = (service: network.servicePool.subnet[100], task: try #require(good.subnets["m1"])[100])
+    #expect(verdict { $0.services[ExampleStack.web] = unused.service } == .addressesStable)
+    #expect(verdict { $0.tasks[tasks[0].id]?.address = unused.task } == .addressesStable)
   }
 
   @Test(
