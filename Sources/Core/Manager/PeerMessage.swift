@@ -9,7 +9,7 @@ public enum PeerMessage: Hashable, Sendable {
   case propose([[UInt8]])
   /// From the leader: these requests were refused, because too many are pending.
   case overloaded([RequestID])
-  case report(Report)
+  indirect case report(Report)
   case identity(Identity)
   case introduction(Introduction)
   /// The sender's highest feature level, sent with its reports. It is separate because a program that

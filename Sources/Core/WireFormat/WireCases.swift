@@ -9,20 +9,29 @@
 ///
 /// The case's number is that of a field. It holds an empty record, the payload, or a record with the payload's
 /// parts `at` these numbers.
-public struct WireCases<Choice: Equatable> {
+public struct WireCases<Choice: Equatable>: ~Copyable {
   /// Whether a newer program may add parts to a payload. Only for data that is not stored.
   public var skipsUnknownFields = false
-  @usableFromInline var coder = WireCoder()
-  @usableFromInline var value: Choice
+  // Both are valid only while `WireCoder.run` lends this out, which cannot be copied to outlive that. Moving
+  // large enumerations in and out instead would double the time that a heartbeat takes.
+  @usableFromInline let lentCoder: UnsafeMutablePointer<WireCoder>
+  @usableFromInline let value: UnsafeMutablePointer<Choice>
   @usableFromInline var isDone = false
   @usableFromInline let tag: WireTag?
   /// The number that was read from the tag.
   @usableFromInline var tagged = 0
 
   @inlinable
-  init(_ value: Choice, tag: WireTag?) {
+  init(_ value: UnsafeMutablePointer<Choice>, coder: UnsafeMutablePointer<WireCoder>, tag: WireTag?) {
     self.value = value
+    lentCoder = coder
     self.tag = tag
+  }
+
+  @inlinable
+  var coder: WireCoder {
+    unsafeAddress { UnsafePointer(lentCoder) }
+    nonmutating unsafeMutableAddress { lentCoder }
   }
 
   @inlinable
@@ -33,9 +42,10 @@ public struct WireCases<Choice: Equatable> {
   /// A case whose payload is not written.
   @inlinable
   public mutating func add(_ number: Int, _ bare: Choice, _ matches: (Choice) -> Bool) {
+    guard !isDone else { return }
     if coder.isReading {
       read(number) { _ in bare }
-    } else if !isDone, matches(value) {
+    } else if matches(value.pointee) {
       write(number) { _ in }
     }
   }
@@ -47,7 +57,7 @@ public struct WireCases<Choice: Equatable> {
     if coder.isReading {
       var cursor = coder.firstField
       if coder.find(number, from: &cursor) { take(A.readValue(from: &coder).flatMap(make), number) }
-    } else if var payload = match(value) {
+    } else if var payload = match(value.pointee) {
       payload.write(value: number, to: &coder)
       isDone = true
     }
@@ -57,9 +67,10 @@ public struct WireCases<Choice: Equatable> {
   public mutating func add<A: WireField>(
     _ number: Int, at a: Int, _ make: (A) -> Choice?, _ match: (Choice) -> A?
   ) {
+    guard !isDone else { return }
     if coder.isReading {
       read(number) { $0.part(a).flatMap(make) }
-    } else if !isDone, var part = match(value) {
+    } else if var part = match(value.pointee) {
       write(number) { part.write(field: a, to: &$0) }
     }
   }
@@ -68,12 +79,13 @@ public struct WireCases<Choice: Equatable> {
   public mutating func add<A: WireField, B: WireField>(
     _ number: Int, at a: Int, _ b: Int, _ make: (A, B) -> Choice?, _ match: (Choice) -> (A, B)?
   ) {
+    guard !isDone else { return }
     if coder.isReading {
       read(number) {
         guard case (let a?, let b?) = ($0.part(a) as A?, $0.part(b) as B?) else { return nil }
         return make(a, b)
       }
-    } else if !isDone, var parts = match(value) {
+    } else if var parts = match(value.pointee) {
       write(number) {
         parts.0.write(field: a, to: &$0)
         parts.1.write(field: b, to: &$0)
@@ -86,6 +98,7 @@ public struct WireCases<Choice: Equatable> {
     _ number: Int, at a: Int, _ b: Int, _ c: Int, _ make: (A, B, C) -> Choice?,
     _ match: (Choice) -> (A, B, C)?
   ) {
+    guard !isDone else { return }
     if coder.isReading {
       read(number) {
         guard case (let a?, let b?, let c?) = ($0.part(a) as A?, $0.part(b) as B?, $0.part(c) as C?) else {
@@ -93,7 +106,7 @@ public struct WireCases<Choice: Equatable> {
         }
         return make(a, b, c)
       }
-    } else if !isDone, var parts = match(value) {
+    } else if var parts = match(value.pointee) {
       write(number) {
         parts.0.write(field: a, to: &$0)
         parts.1.write(field: b, to: &$0)
@@ -107,13 +120,14 @@ public struct WireCases<Choice: Equatable> {
     _ number: Int, at a: Int, _ b: Int, _ c: Int, _ d: Int, _ make: (A, B, C, D) -> Choice?,
     _ match: (Choice) -> (A, B, C, D)?
   ) {
+    guard !isDone else { return }
     if coder.isReading {
       read(number) {
         let parts = ($0.part(a) as A?, $0.part(b) as B?, $0.part(c) as C?, $0.part(d) as D?)
         guard case (let a?, let b?, let c?, let d?) = parts else { return nil }
         return make(a, b, c, d)
       }
-    } else if !isDone, var parts = match(value) {
+    } else if var parts = match(value.pointee) {
       write(number) {
         parts.0.write(field: a, to: &$0)
         parts.1.write(field: b, to: &$0)
@@ -137,7 +151,6 @@ public struct WireCases<Choice: Equatable> {
 
   @inlinable
   mutating func read(_ number: Int, _ parts: (inout WireCoder) -> Choice?) {
-    guard !isDone else { return }
     if tag != nil {
       if number == tagged { take(parts(&coder), number) }
       return
@@ -150,10 +163,10 @@ public struct WireCases<Choice: Equatable> {
   }
 
   @inlinable
-  mutating func take(_ found: Choice?, _ number: Int) {
+  mutating func take(_ found: consuming Choice?, _ number: Int) {
     isDone = true
     guard let found else { return coder.refuse(.malformed("kind \(number) lacks a value")) }
-    value = found
+    value.pointee = found
   }
 }
 
@@ -209,12 +222,14 @@ extension WireCoder {
   mutating func run<Choice>(
     _ describe: (inout WireCases<Choice>) -> Void, on value: inout Choice, tag: WireTag?
   ) -> (isFound: Bool, tagged: Int) {
-    var cases = WireCases(value, tag: tag)
-    if isReading, let tag { cases.tagged = tag.read(from: &self) }
-    swap(&self, &cases.coder)
-    describe(&cases)
-    swap(&self, &cases.coder)
-    if isReading { value = cases.value }
-    return (cases.isDone, cases.tagged)
+    let tagged = isReading ? tag?.read(from: &self) ?? 0 : 0
+    return withUnsafeMutablePointer(to: &self) { coder in
+      withUnsafeMutablePointer(to: &value) { value in
+        var cases = WireCases(value, coder: coder, tag: tag)
+        cases.tagged = tagged
+        describe(&cases)
+        return (cases.isDone, tagged)
+      }
+    }
   }
 }
