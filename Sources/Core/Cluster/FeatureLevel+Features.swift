@@ -136,4 +136,6 @@ extension FeatureLevel {
   public static let recognizesReverts = FeatureLevel(rawValue: 9)
   /// The state records whose backups a database may restore, and where its data came from: `Backups.ancestors`.
   public static let recordsBackupOrigins = FeatureLevel(rawValue: 9)
+  /// An entry that changes a service twice gives it one revision. Before, tasks got only the first change.
+  public static let mergesRevisions = FeatureLevel(rawValue: 9)
 }

@@ -73,9 +73,9 @@ struct InvariantTests {
     user.secrets = ids.map { SecretMount($0, target: "/\($0.name)") }
     var replica = Replica()
     replica.accept(.raise(.current), keys("1"), .deploy(shop(user)))
-    withKnownIssue("each secret adds a revision of the same number, and tasks get the first") {
-      replica.accept(keys("2"))
-    }
+    replica.accept(keys("2"))
+    let service = replica.state.services.values[0]
+    #expect(service.template(of: service.revision)?.secrets?.map(\.version) == ["2", "2"])
   }
 }
 
