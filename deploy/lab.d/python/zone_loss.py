@@ -1,6 +1,7 @@
 """The loss of a data zone under readers and editors who know only the site's name, and its return."""
 
 import json
+import re
 import time
 from collections.abc import Callable
 from dataclasses import dataclass
@@ -17,8 +18,11 @@ from walkthrough import public_on_follower, wait_until_cached, wait_until_served
 FAULTS = {"cut": lab.cut, "crash": lab.crash, "internet": lab.cut_internet}
 REPAIR_SECONDS = 90
 PURGE_REPEAT_SECONDS = 5.5
-# Each move of the primary out of a zone without internet doubles the delay of the next, up to 10 minutes.
-MOVE_SECONDS = 630
+# The delay before a primary leaves a zone without internet, as deploy/docs/databases.md gives it.
+FIRST_DELAY_SECONDS, LONGEST_DELAY_SECONDS, DELAY_RESET_SECONDS = 10, 600, 1800
+# Beside the delay: 2 s until the leader knows of the failed probe, 5 s for the switchover, and 1 s to see it. Less than
+# the first delay, so a move that waits twice as long as it should is late.
+MOVE_SECONDS = 8
 
 
 @dataclass
@@ -50,6 +54,32 @@ def ask_leader(query: str, *options: str) -> Any:
     return json.loads(lab.docker(zone, "exec", *stack.containers(zone, "solr-leader"), "wget", "-qO-", *options, url))
 
 
+def recent_moves() -> int:
+    """The primary's moves for lack of internet since the last pause that has reset the delay."""
+    count, later = 0, time.time()
+    for entry in map(json.loads, reversed(lab.tercet("db", "history", "plone", "--json").splitlines())):
+        if "outside" in entry.get("reason", ""):
+            if later - entry["wallClockMilliseconds"] / 1000 >= DELAY_RESET_SECONDS:
+                break
+            count, later = count + 1, entry["wallClockMilliseconds"] / 1000
+    return count
+
+
+def wait_for_move(zone: str, lost_at: float, earlier_moves: int) -> None:
+    """The status announces a delay that the earlier moves justify, and the primary is in the zone right after it."""
+    announced: list[str] = []
+
+    def is_announced() -> bool:
+        announced.extend(re.findall(r"without the outside for (\d+) s", " ".join(lab.status()["problems"])))
+        return bool(announced)
+
+    within(FIRST_DELAY_SECONDS, "the status announces the move", is_announced, lost_at, 0.5)
+    # A new leader has forgotten the earlier moves.
+    delay, longest = int(announced[0]), min(FIRST_DELAY_SECONDS << earlier_moves, LONGEST_DELAY_SECONDS)
+    check(delay <= longest, f"after {earlier_moves} moves the delay is at most {longest} s ({delay} s)")
+    within(delay + MOVE_SECONDS, "the primary has left", lambda: stack.database().get("primary") == zone, lost_at, 0.5)
+
+
 class ZoneLoss:
     """The zone holds the ingress when it is lost."""
 
@@ -71,6 +101,7 @@ class ZoneLoss:
         (backend,) = stack.containers(survivor, "backend")
         process = ("inspect", "--format", "{{.State.Pid}} {{.State.StartedAt}}", backend)
         before = lab.docker(survivor, *process)
+        earlier_moves = recent_moves()
         # Its first requests after a start are slow.
         load.add_page(Editor(survivor))
         with load:
@@ -83,7 +114,8 @@ class ZoneLoss:
             lost_at = self.fault(zone)
             say(f"zone {zone} is lost")
             if self.fault is lab.cut_internet:
-                wait_until("the primary has left", lambda: stack.database().get("primary") == survivor, MOVE_SECONDS)
+                if stack.database().get("primary") != survivor:
+                    wait_for_move(survivor, lost_at, earlier_moves)
                 load.wait_for_requests(3)
             else:
                 self.wait_with_stranded_editor(users)
