@@ -18,6 +18,7 @@ from timing import within
 
 SITE, SITE_PORT = "site", PORT + 1
 SOURCE_PORT, SOURCE_PASSWORD = 5999, "source-password"
+SOURCE = f"postgresql://legacy@127.0.0.1:{SOURCE_PORT}/old"
 
 
 def site(zone):
@@ -52,25 +53,55 @@ def db(*arguments, exit_code=0):
     return text
 
 
+def deploy_site():
+    cluster.tercet("deploy", "--stack", SITE, stack_file(SITE, SITE_PORT))
+    wait_until_replicated()
+
+
+def wait_until_replicated():
+    within(60, "both databases are replicated", lambda: all(d["replicated"] for d in cluster.status()["databases"]))
+
+
 def check_site(expected):
     content.check_content(expected, "a", site("a"))
     within(10, "the secondary has the same", lambda: content.check_content(expected, "b", site("b")) or True)
+
+
+@case(shared=True, upgrades=True)
+def test_import_dump_upgrade():
+    """Rows and large objects come from a plain server into both copies, return from a dump, and survive an upgrade."""
+    deploy_site()
+    expected = start_source()
+    db("import", SITE, "--from", SOURCE)
+    check_site(expected)
+    dump = lab.DIRECTORY / "site.dump"
+    db("dump", SITE, dump)
+    with site("a") as session:
+        session.query("DELETE FROM blob_chunk")
+    db("import", SITE, dump, "--replace", "--confirm", SITE)
+    check_site(expected)
+    db("upgrade", SITE, "--to", "18")
+    wait_until_replicated()
+    for zone in lab.DATA_ZONES:
+        with site(zone) as session:
+            check(session.value("SHOW server_version_num").startswith("18"), f"{zone} runs Postgres 18")
+    check_site(expected)
+    db("upgrade", SITE, "--finish", "--confirm", SITE)
+    db("remove", SITE, "--confirm", SITE)
 
 
 @pytest.mark.full
 @case()
 def test_import():
     """An import from a plain server, a dump, and imports of that dump keep every row and large object."""
-    cluster.tercet("deploy", "--stack", SITE, stack_file(SITE, SITE_PORT))
-    within(60, "the new database is replicated", lambda: all(d["replicated"] for d in cluster.status()["databases"]))
+    deploy_site()
     expected = start_source()
-    source = f"postgresql://legacy@127.0.0.1:{SOURCE_PORT}/old"
-    check("PGPASSWORD" in db("import", SITE, "--from", source.replace("@", ":x@"), exit_code=64), "it names the remedy")
-    db("import", SITE, "--from", f"{source}-missing", exit_code=1)
-    summary = json.loads(db("import", SITE, "--from", source, "--json"))
+    check("PGPASSWORD" in db("import", SITE, "--from", SOURCE.replace("@", ":x@"), exit_code=64), "it names the remedy")
+    db("import", SITE, "--from", f"{SOURCE}-missing", exit_code=1)
+    summary = json.loads(db("import", SITE, "--from", SOURCE, "--json"))
     check(summary == {"database": SITE, "tables": 2, "largeObjects": content.LARGE_OBJECTS}, f"it says {summary}")
     check_site(expected)
-    check("not empty" in db("import", SITE, "--from", source, exit_code=1), "a second import is refused")
+    check("not empty" in db("import", SITE, "--from", SOURCE, exit_code=1), "a second import is refused")
 
     replace = ["--replace", "--confirm", SITE]
     for kind in "custom", "plain":

@@ -62,6 +62,16 @@ def check_guards(url):
     check(fetch(url + "cluster", b"{}")[0] == 405, "nothing can be posted")
 
 
+@pytest.mark.lab(shop.Shop())
+def test_served():
+    """The command serves the page and the cluster's state, only with the token."""
+    with ExitStack() as stack:
+        url = start_server(stack)
+        check_guards(url)
+        check('id="verdict"' in fetch(url)[1], "the page is served")
+        wait_until("the state has the shop", lambda: "shop/web" in str(json.loads(fetch(url + "cluster")[1])))
+
+
 @pytest.mark.full
 @pytest.mark.lab(shop.Shop())
 def test_dashboard(receivers):

@@ -37,6 +37,12 @@ def wait_until_healthy():
     wait_until("the shop is healthy", is_healthy, seconds=120)
 
 
+def remove(stack):
+    """Leaves the shared lab with the shop alone."""
+    lab.tercet("remove", "--yes", stack)
+    wait_until_healthy()
+
+
 def tercet(*arguments, home=ADMIN, on="c"):
     """Returns the exit code, and both outputs."""
     command = [lab.SCRIPT, "exec", on, "tercet", *arguments, "--home", str(home)]

@@ -16,7 +16,7 @@ import lab
 import pytest
 from checks import Failure, check, step, wait_until
 from labs import Flavour
-from shop_cluster import fetch, logs, new_path, refused, repeating, stack_file, tercet
+from shop_cluster import Shop, fetch, logs, new_path, refused, remove, repeating, stack_file, tercet
 
 # Its last third is the time for an order and a rollout, also on a busy machine.
 LIFETIME = 240
@@ -55,22 +55,26 @@ x-certificates:
 """
 
 
+def deploy_proxy():
+    lab.run("issuer", "up", "--lifetime", str(LIFETIME))
+    with tempfile.TemporaryDirectory() as directory:
+        program = shutil.which("haproxy", path="/usr/sbin:/usr/local/sbin")
+        libraries = re.findall(r"/\S+", subprocess.run(["ldd", program], capture_output=True, text=True).stdout)
+        archive = f"{directory}/image.tar"
+        files = [each[1:] for each in [program, *libraries]]
+        subprocess.run(["tar", "-chf", archive, "-C", "/", *files], check=True)
+        for zone in lab.DATA_ZONES:
+            lab.docker(zone, "import", "--change", f"ENV PATH={Path(program).parent}", archive, "example/tls:1")
+    deploy(stack(ports="['443:443']"))
+    check(certificate()["state"] != "pending", "the service has started without waiting for the issuer")
+    wait_until_current()
+
+
 class Issuer(Flavour):
     def create(self, resources):
         lab.run("up")
-        lab.run("issuer", "up", "--lifetime", str(LIFETIME))
         lab.join_network("net")
-        with tempfile.TemporaryDirectory() as directory:
-            program = shutil.which("haproxy", path="/usr/sbin:/usr/local/sbin")
-            libraries = re.findall(r"/\S+", subprocess.run(["ldd", program], capture_output=True, text=True).stdout)
-            archive = f"{directory}/image.tar"
-            files = [each[1:] for each in [program, *libraries]]
-            subprocess.run(["tar", "-chf", archive, "-C", "/", *files], check=True)
-            for zone in lab.DATA_ZONES:
-                lab.docker(zone, "import", "--change", f"ENV PATH={Path(program).parent}", archive, "example/tls:1")
-        deploy(stack(ports="['443:443']"))
-        check(certificate()["state"] != "pending", "the service has started without waiting for the issuer")
-        wait_until_current()
+        deploy_proxy()
 
     def begin(self, created, resources):
         """No renewal is due during the test's first 100 s."""
@@ -78,7 +82,7 @@ class Issuer(Flavour):
             renew()
 
 
-pytestmark = [pytest.mark.full, pytest.mark.lab(Issuer())]
+pytestmark = pytest.mark.lab(Issuer())
 
 
 def issuer(name):
@@ -91,10 +95,10 @@ def stack(ports="['80:80', '443:443']", more=""):
 
 
 def deploy(file):
-    return json.loads(lab.tercet("deploy", "--stack", "shop", file, "--json", "--timeout", "90s"))
+    return json.loads(lab.tercet("deploy", "--stack", "edge", file, "--json", "--timeout", "90s"))
 
 
-def certificate(name="shop/site"):
+def certificate(name="edge/site"):
     listed = json.loads(lab.tercet_outside("certificate", "ls", "--json", "--manager", "a"))["certificates"]
     return next(each for each in listed if each["name"] == name)
 
@@ -154,7 +158,7 @@ def wait_until_current(zones=lab.DATA_ZONES, after=None, seconds=60):
     wait_until(f"{' and '.join(zones)}: the cluster's newest certificate is served", is_current, seconds)
 
 
-def renew(*options, name="shop/site"):
+def renew(*options, name="edge/site"):
     lab.tercet_outside("certificate", "renew", name, "--timeout", "60s", *options)
 
 
@@ -173,6 +177,18 @@ def challenge(zone, host, token="token"):
         connection.close()
 
 
+@pytest.mark.lab(Shop())
+def test_issued_and_replaced():
+    """Both zones serve a certificate that the issuer's root vouches for, and then its successor."""
+    deploy_proxy()
+    before = certificate()["serial"]
+    with visitors():
+        renew()
+        wait_until_current(after=before)
+    remove("edge")
+
+
+@pytest.mark.full
 def test_renewal():
     """Port 80 is unpublished for the first order, and redirects for the renewal, which fails no request."""
     check(challenge("b", "other.test")[0] == 404, "an unpublished port 80 serves only challenges")
@@ -184,15 +200,16 @@ def test_renewal():
     with visitors():
         wait_until_current(after=certificate()["serial"], seconds=LIFETIME)
         check(deploy(stack())["outcome"] == "unchanged", "an identical deploy changes nothing")
-        check(tercet("plan", "--stack", "shop", stack())[0] == 0, "its plan is empty")
+        check(tercet("plan", "--stack", "edge", stack())[0] == 0, "its plan is empty")
         step("A rollback keeps the new certificate")
-        lab.tercet("rollback", "shop/proxy")
+        lab.tercet("rollback", "edge/proxy")
         wait_until_current(seconds=0)
-    expiry = re.search(r'stack_certificate_expiry\S+"shop/site"} (\S+)', fetch("a", 7480, "/metrics")[1])
+    expiry = re.search(r'stack_certificate_expiry\S+"edge/site"} (\S+)', fetch("a", 7480, "/metrics")[1])
     check(float(expiry[1]) * 1000 == certificate()["notAfterMilliseconds"], "a metric gives the expiry")
     check("lego 4." in tercet("doctor")[1], "the doctor lists lego")
 
 
+@pytest.mark.full
 def test_leader_killed_during_order():
     """Another manager repeats the order."""
     before = certificate()["serial"]
@@ -213,6 +230,7 @@ def test_leader_killed_during_order():
     check(f"node {leader} was lost during the order" in lab.tercet("log"), "the history has the lost order")
 
 
+@pytest.mark.full
 def test_zone_cut():
     """The other zone renews, and the zone that returns follows."""
     with visitors("a"):
@@ -224,13 +242,14 @@ def test_zone_cut():
         wait_until_current()
 
 
+@pytest.mark.full
 def test_issuer_down():
     """Nothing that is served changes, the failure is a problem, and the order is repeated by itself."""
     before = certificate()["serial"]
     tasks = [lab.docker(zone, "ps", "--quiet") for zone in lab.DATA_ZONES]
     with visitors():
         lab.run("issuer", "block")
-        refused("connection refused", "certificate", "renew", "shop/site")
+        refused("connection refused", "certificate", "renew", "edge/site")
         check("certificate_order_failed" in problems(), "status has the problem")
         check(Visitor("a").get() == int(before, 16), "the certificate is the same")
         check(tasks == [lab.docker(zone, "ps", "--quiet") for zone in lab.DATA_ZONES], "no task was replaced")
@@ -239,6 +258,7 @@ def test_issuer_down():
     check("certificate_order_failed" not in problems(), "the problem has ended")
 
 
+@pytest.mark.full
 def test_dns_challenge_and_export():
     """A wildcard is issued by RFC 2136. Keys and credentials are in the export, and in no other output."""
     server, tsig = issuer("ACME_NAME_SERVER"), Path(issuer("ACME_TSIG_FILE")).read_text().strip()
@@ -257,17 +277,17 @@ secrets:
   tsig: {{file: {issuer("ACME_TSIG_FILE")}}}
 """
     deploy(stack(more=wildcard, ports="['443:443']"))
-    renew(name="shop/any")
-    check(certificate("shop/any")["state"] == "issued", "the wildcard is issued")
+    renew(name="edge/any")
+    check(certificate("edge/any")["state"] == "issued", "the wildcard is issued")
     outputs = logs() + lab.tercet("log") + lab.tercet("status", "--json") + lab.tercet("secret", "ls", "--json")
     check(tsig not in outputs and "PRIVATE KEY" not in outputs, "no output has a credential or a key")
-    refused("belongs to certificate shop/site", "deploy", "--stack", "blog", stack(ports="[]"))
+    refused("belongs to certificate edge/site", "deploy", "--stack", "blog", stack(ports="[]"))
 
     step("An import brings the certificates back without an order")
     before, export = certificate()["serial"], str(new_path("export"))
     lab.tercet("cluster", "export", export)
     lab.run("issuer", "block")
-    lab.tercet("remove", "shop", "-y")
+    lab.tercet("remove", "edge", "-y")
     lab.tercet("cluster", "import", export, "--authority", str(lab.DIRECTORY / "cluster/authority"))
     wait_until_current()
     check(certificate()["serial"] == before, "it is the exported certificate")

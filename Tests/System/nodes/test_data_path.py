@@ -210,15 +210,15 @@ def test_overload():
 @pytest.mark.lab(Shop(), reusable=False)
 def test_worker_with_wireguard():
     """A worker proves every step too, and as a third node it shows whose fault a dropped packet is."""
-    join_worker("d", "a")
+    join_worker("e", "a")
     # Enough for a new task in zone a, wherever earlier cases have left the first two.
     lab.tercet("scale", "shop/web=6")
     lab.tercet("network", "encrypt")
     steps = {"name", "service", "database:shop", "peer:a", "peer:b"}
-    wait_until("d has proven every step", lambda: set(paths()["d"].get("passed", [])) == steps)
+    wait_until("e has proven every step", lambda: set(paths()["e"].get("passed", [])) == steps)
     wait_until_healthy()
-    with noticed(dropped_queries("d"), "node d: containers resolve no names"):
-        wait_until("d takes no visitors", lambda: fetch("d", 7480, "/serving")[0] == 503, seconds=5)
+    with noticed(dropped_queries("e"), "node e: containers resolve no names"):
+        wait_until("e takes no visitors", lambda: fetch("e", 7480, "/serving")[0] == 503, seconds=5)
     with noticed(raw_table("b"), "no task address on b", "raw table"):
         wait_until("b alone takes no visitors", lambda: serving() == "a", seconds=10)
-        check(fetch("d", 7480, "/serving")[0] == 200, "d is not blamed")
+        check(fetch("e", 7480, "/serving")[0] == 200, "e is not blamed")

@@ -13,7 +13,7 @@ import pytest
 from checks import Failure, check, wait_until
 from labs import Flavour
 from resolver import resolve
-from shop_cluster import new_path, stack_file
+from shop_cluster import Shop, new_path, remove, stack_file
 from timing import throughout, within
 
 IMAGE = "example/nsupdate:1"
@@ -72,25 +72,29 @@ def import_image():
         lab.run("exec", zone, "sh", "-c", f"tar -C {root} -c . | docker import -c 'ENV PATH=/bin:/usr/bin' - {IMAGE}")
 
 
+def deploy_site():
+    lab.run("issuer", "up")
+    import_image()
+    issuer = dict(line.split("=", 1) for line in lab.run("issuer", "env").splitlines())
+    secret = Path(issuer["ACME_TSIG_FILE"]).read_text().strip()
+    key = stack_file(f'key "lab" {{ algorithm hmac-sha256; secret "{secret}"; }};\n')
+    os.environ.update(SITE=SITE, NAME_SERVER=issuer["ACME_NAME_SERVER"].replace(":", " "), TSIG_KEY_FILE=key)
+    for zone, address in PUBLIC.items():
+        lab.tercet("node", "label", zone, f"public-ip={address}")
+    manual = (lab.ROOT / "deploy/docs/ingress.md").read_text()
+    (example,) = [each for each in re.findall(r"```yaml\n(.*?)```", manual, re.DOTALL) if "nsupdate" in each]
+    lab.show("exec", "c", "tercet", "deploy", "-c", stack_file(STACK), "-c", stack_file(example), "site")
+    wait_until("the record names the first holder", is_settled)
+
+
 class DNSFailover(Flavour):
     def create(self, resources):
         lab.run("up")
-        lab.run("issuer", "up")
         lab.join_network("net")
-        import_image()
-        issuer = dict(line.split("=", 1) for line in lab.run("issuer", "env").splitlines())
-        secret = Path(issuer["ACME_TSIG_FILE"]).read_text().strip()
-        key = stack_file(f'key "lab" {{ algorithm hmac-sha256; secret "{secret}"; }};\n')
-        os.environ.update(SITE=SITE, NAME_SERVER=issuer["ACME_NAME_SERVER"].replace(":", " "), TSIG_KEY_FILE=key)
-        for zone, address in PUBLIC.items():
-            lab.tercet("node", "label", zone, f"public-ip={address}")
-        manual = (lab.ROOT / "deploy/docs/ingress.md").read_text()
-        (example,) = [each for each in re.findall(r"```yaml\n(.*?)```", manual, re.DOTALL) if "nsupdate" in each]
-        lab.show("exec", "c", "tercet", "deploy", "-c", stack_file(STACK), "-c", stack_file(example), "site")
-        wait_until("the record names the first holder", is_settled)
+        deploy_site()
 
 
-pytestmark = [pytest.mark.full, pytest.mark.lab(DNSFailover())]
+pytestmark = pytest.mark.lab(DNSFailover())
 
 
 def holder():
@@ -113,6 +117,23 @@ def is_settled():
     return is_idle and all(each["converged"] for each in status["services"]) and resolve(SITE) == PUBLIC.get(holder())
 
 
+@pytest.mark.lab(Shop())
+def test_both_triggers():
+    """A move of the ingress updates the record, and a service's outage is followed by its repair."""
+    deploy_site()
+    target = lab.other(holder())
+    lab.tercet("ingress", "move", "site", target, "--detach")
+    within(10, f"the record names {target}", lambda: resolve(SITE) == PUBLIC[target])
+    check(history("site/dns")[-1]["trigger"] == "ingress", "the move has started the run")
+    wait_until("the cluster has settled", is_settled)
+    before = len(repairs())
+    restart_service()
+    wait_until("a run has followed the outage", lambda: len(repairs()) > before)
+    wait_until("the job knows its trigger", lambda: "after outage" in lab.tercet("job", "logs", "site/repair"))
+    remove("site")
+
+
+@pytest.mark.full
 def test_record_follows_the_holder():
     """After a cut of either zone, the record names the other."""
     for _ in range(2):
@@ -128,6 +149,7 @@ def test_record_follows_the_holder():
     lab.show("exec", "c", "tercet", "job", "history", "site/dns")
 
 
+@pytest.mark.full
 def test_name_server_down():
     """The run is retried, is a problem meanwhile, and succeeds for the newest holder."""
     lab.run("issuer", "down")
@@ -163,6 +185,7 @@ def restart_service():
     lab.tercet("restart", "site/index")
 
 
+@pytest.mark.full
 def test_outages():
     """Each kind of outage is followed by a run; the loss of the other zone is not."""
     for outage in cut_between_data_zones, cut_without_quorum, crash_task, restart_service:
@@ -180,6 +203,7 @@ def test_outages():
     lab.show("exec", "c", "tercet", "job", "history", "site/repair")
 
 
+@pytest.mark.full
 def test_hung_job():
     """A run that makes others be skipped is reported; a time limit ends it, and the schedule goes on."""
     lab.tercet("deploy", "-c", stack_file(HUNG.format(image=IMAGE, limit="1h")), "hung")

@@ -11,7 +11,7 @@ import lab
 import pytest
 from checks import Failure, check, wait_until
 from labs import Flavour
-from shop_cluster import SHOP, fetch, refused, repeating, stack_file, wait_until_healthy
+from shop_cluster import SHOP, Shop, fetch, refused, repeating, stack_file, wait_until_healthy
 from timing import throughout, within
 
 IPV4, IPV6 = ADDRESSES = (lab.host(80), "fd00:7e::80")
@@ -38,7 +38,7 @@ class ShopWithIngress(Flavour):
         settle()
 
 
-pytestmark = [pytest.mark.lab(ShopWithIngress()), pytest.mark.usefixtures("running_lab"), pytest.mark.full]
+pytestmark = pytest.mark.lab(ShopWithIngress())
 
 
 def ingress():
@@ -137,6 +137,26 @@ def check_stays_away(old, new):
     throughout(5, f"{old} does not take it back", lambda: not configured(old) and neighbours() == {new}, interval=0.3)
 
 
+@pytest.mark.lab(Shop())
+def test_failover():
+    """The addresses serve from one zone, and from the other when that is cut off."""
+    lab.tercet(*deployment(INGRESS))
+    settle()
+    holder, standby = roles()
+    check(configured(holder) == set(ADDRESSES) and not configured(standby), f"only {holder} has the addresses")
+    with outage_of_at_most(5):
+        cut = lab.cut(holder)
+        within(3, f"{holder} drops the addresses", lambda: not configured(holder), since=cut)
+        check_moved(holder, standby)
+    lab.run("heal")
+    lab.tercet(*deployment(""))
+    within(15, "the addresses go with the key", lambda: not configured(standby))
+    wait_until_healthy()
+    # The following tests need a task in each zone.
+    lab.tercet("restart", "shop/web")
+
+
+@pytest.mark.full
 def test_shown_and_checked():
     """One node has both addresses and does not send from them. Conflicts are refused."""
     holder, standby = roles()
@@ -156,6 +176,7 @@ def test_shown_and_checked():
     within(3, "an address that somebody removes comes back", lambda: IPV4 in configured(holder))
 
 
+@pytest.mark.full
 def test_planned_moves():
     """A move and a drain fail no request, not even one that is half sent when the address moves."""
     holder, standby = roles()
@@ -181,6 +202,7 @@ def test_planned_moves():
         check_stays_away(standby, holder)
 
 
+@pytest.mark.full
 def test_managers_restart_and_die():
     """The address neither moves nor goes down."""
     before = ingress()
@@ -198,6 +220,7 @@ def test_managers_restart_and_die():
     check(ingress()["generation"] == before["generation"], "it has not moved")
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("is_manager_dead", [False, True])
 def test_zone_cut(is_manager_dead):
     """The holder drops the addresses by itself."""
@@ -213,6 +236,7 @@ def test_zone_cut(is_manager_dead):
     check_stays_away(holder, standby)
 
 
+@pytest.mark.full
 def test_outside_cut():
     holder, standby = roles()
     with outage_of_at_most(5):
@@ -222,6 +246,7 @@ def test_outside_cut():
     check_stays_away(holder, standby)
 
 
+@pytest.mark.full
 def test_zone_crash():
     holder, standby = roles()
     with outage_of_at_most(5):
@@ -231,6 +256,7 @@ def test_zone_crash():
     check_stays_away(holder, standby)
 
 
+@pytest.mark.full
 def test_cannot_be_configured_and_removed():
     """The status says why no node holds it. Without the key, nothing of it is left."""
     lab.tercet(*deployment(f"x-ingress: {{address: {IPV4}/24, interface: eth9}}"), "--detach")

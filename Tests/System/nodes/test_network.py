@@ -12,7 +12,7 @@ import network_peer as visitor
 import pytest
 from checks import check, say, wait_until
 from labs import Flavour
-from shop_cluster import containers, stack_file, tercet
+from shop_cluster import Shop, containers, remove, stack_file, tercet
 from timing import within
 
 PEER = ["/usr/bin/python3", "-S", "/peer/network_peer.py"]
@@ -46,19 +46,23 @@ def deploy_site(version):
     deploy("net", client=service("a"), web=web, far=far, idle=service(replicas=0))
 
 
+def build_image():
+    (lab.DIRECTORY / "peer").mkdir()
+    shutil.copy(visitor.__file__, lab.DIRECTORY / "peer")
+    for zone in lab.DATA_ZONES:
+        lab.run("exec", zone, str(lab.ROOT / "deploy/lab.d/probe/build-image"), "peer:1")
+
+
 class Peers(Flavour):
     def create(self, resources):
         lab.run("up")
         lab.join_network("net")
-        (lab.DIRECTORY / "peer").mkdir()
-        shutil.copy(visitor.__file__, lab.DIRECTORY / "peer")
-        for zone in lab.DATA_ZONES:
-            lab.run("exec", zone, str(lab.ROOT / "deploy/lab.d/probe/build-image"), "peer:1")
+        build_image()
         deploy_site("1")
         wait_until("the client reaches the far task", lambda: inside("ask", "far", 8000) == "200b")
 
 
-pytestmark = [pytest.mark.full, pytest.mark.lab(Peers()), pytest.mark.usefixtures("running_lab")]
+pytestmark = pytest.mark.lab(Peers())
 
 
 def command(*arguments, task="net_client", zone="a"):
@@ -92,12 +96,25 @@ def check_spilling():
         check(found == {"200a": 30}, f"{name}: light load stays on its node: {found}")
 
 
+@pytest.mark.lab(Shop())
+def test_udp_and_host_port():
+    """A task in zone b answers at its UDP port on both nodes, and at its host port only on its own."""
+    build_image()
+    deploy("ports", far=service("b", ports=["5353:5300/udp", {"target": 8000, "published": 8100, "mode": "host"}]))
+    for zone in lab.DATA_ZONES:
+        within(10, f"UDP answers on {zone}", lambda zone=zone: visitor.datagram(lab.address(zone), 5353) == "b")
+    check([visitor.ask(lab.address(zone), 8100) for zone in "ab"] == [REFUSED, "200b"], "only b has the host port")
+    remove("ports")
+
+
+@pytest.mark.full
 def test_spilling():
     """A busy node shares its requests."""
     say(f"median latency of an idle service: {inside('latency', 'web', 8000)} ms")
     check_spilling()
 
 
+@pytest.mark.full
 def test_irregular_http():
     """An unescaped URL and an early 413 pass a service address and a published port, on one node or two."""
     clients = {
@@ -113,6 +130,7 @@ def test_irregular_http():
             check(found == {"413": 15}, f"{name}: all uploads of {size} bytes to {path} get 413: {found}")
 
 
+@pytest.mark.full
 def test_refusal():
     """A port is refused unless a task listens on it."""
     for host, port in [("idle", 8000), ("web", 9), ("far", 9), ("client", 9)]:
@@ -122,6 +140,7 @@ def test_refusal():
     within(10, "the port is refused again", lambda: inside("connect", "far", 9) == REFUSED)
 
 
+@pytest.mark.full
 def test_names():
     """Names take their network as a domain, and short ones resolve with `dns` on a node with ndots:2."""
     short = ["far", "net_far", "remote", "tasks.far", "tasks.net_web"]
@@ -142,6 +161,7 @@ def test_names():
     lab.tercet("remove", "dns", "--yes")
 
 
+@pytest.mark.full
 def test_name_server_in_range():
     """`plan` warns about a name server that the cluster network hides."""
     for server, warns in [("172.16.200.2", True), (lab.address("c"), False)]:
@@ -150,6 +170,7 @@ def test_name_server_in_range():
         check((f"{server} is inside the cluster network" in output) == warns, f"a warning for {server}: {warns}")
 
 
+@pytest.mark.full
 def test_ports():
     """Two services share a host port on different nodes, and a UDP port answers on every node."""
     for zone in lab.DATA_ZONES:
@@ -161,6 +182,7 @@ def test_ports():
     lab.tercet("remove", "hosts", "--yes")
 
 
+@pytest.mark.full
 def test_rolling_update():
     """No new connection fails while the tasks are replaced."""
     with requests_to("web"):
@@ -171,6 +193,7 @@ def wait_until_healthy():
     wait_until("the cluster is healthy", lambda: not lab.status()["problems"])
 
 
+@pytest.mark.full
 def test_without_tercetd():
     """The tasks of a node that counts as lost still serve, and no part of the data path needs tercetd."""
     with requests_to("far"):
@@ -187,6 +210,7 @@ def test_without_tercetd():
     wait_until_healthy()
 
 
+@pytest.mark.full
 @pytest.mark.lab(Peers(), reusable=False)
 def test_zone_loss():
     """Requests that have spilled into a lost zone are answered by the surviving one."""

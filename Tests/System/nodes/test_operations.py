@@ -25,8 +25,6 @@ from shop_cluster import (
     wait_until_healthy,
 )
 
-pytestmark = pytest.mark.full
-
 
 def served_certificate(machine):
     tls = ssl.create_default_context(cafile=ADMIN / "authority.pem")
@@ -36,6 +34,15 @@ def served_certificate(machine):
         return ssl.cert_time_to_seconds(connection.getpeercert()["notAfter"])
 
 
+@pytest.mark.lab(Shop())
+def test_new_lifetime():
+    """Each manager renews its certificate and serves the new one."""
+    lab.tercet("authority", "lifetime", "30d")
+    wait_until("all serve one for 30 days", lambda: max(map(served_certificate, "abc")) < time.time() + 31 * 86400)
+    wait_until_healthy()
+
+
+@pytest.mark.full
 @pytest.mark.lab(Shop(), reusable=False)
 def test_renewal():
     """Certificates of two minutes' life renew under load, without an election."""
@@ -92,6 +99,17 @@ def is_readable_between_zones():
     return any(word in frame for frame in frames)
 
 
+@pytest.mark.lab(Shop())
+def test_encryption():
+    """Traffic between containers is unreadable with WireGuard, and readable again without it."""
+    lab.tercet("network", "encrypt")
+    check(not is_readable_between_zones(), "with WireGuard the text is not readable between the zones")
+    lab.tercet("network", "encrypt", "--off")
+    check(is_readable_between_zones(), "with VXLAN it is")
+    wait_until_healthy()
+
+
+@pytest.mark.full
 @pytest.mark.lab(Shop(), reusable=False)
 def test_wireguard():
     """Traffic between containers is encrypted on a running cluster, for a new worker too, and after a reboot."""
@@ -165,6 +183,7 @@ def test_maintain():
     check(not lab.status()["problems"] and not (ADMIN / "maintain.json").exists(), "all nodes are active again")
 
 
+@pytest.mark.full
 @pytest.mark.lab(Shop())
 def test_shutdown():
     """SIGUSR1 drains the primary's node before the daemon ends, and its next start activates it."""

@@ -1,4 +1,4 @@
-"""Docker's clients change the cluster through the Swarm API. Needs 'deploy/install swarm'."""
+"""Docker's clients change the cluster through the Swarm API. The full tests need 'deploy/install swarm'."""
 
 import http.client
 import json
@@ -16,9 +16,23 @@ import pytest
 from checks import Failure, check, say, wait_until
 from docker_clients import SOCKET, Client, services
 from labs import Flavour
+from shop_cluster import Shop, stack_file, wait_until_healthy
 
 HERE = Path(__file__).parent
 WORK = lab.DIRECTORY / "pipeline"
+NOTES = """
+version: "3.8"
+services:
+  web:
+    image: example/shop:1
+    command: [httpd, -f, -p, "8080", -h, /run/secrets]
+    ports: ["8091:8080"]
+    secrets: [{source: first, target: note}]
+    stop_grace_period: 0s
+    deploy: {update_config: {monitor: 200ms}, rollback_config: {monitor: 200ms}}
+secrets:
+  first: {external: true}
+"""
 
 
 @dataclass
@@ -44,11 +58,11 @@ class Pipeline(Flavour):
         Client("debian")("network", "create", "--driver", "overlay", "public")
 
 
-pytestmark = [pytest.mark.full, pytest.mark.lab(Pipeline())]
+pytestmark = pytest.mark.lab(Pipeline())
 
 
-def fetch(zone, path="/"):
-    connection = http.client.HTTPConnection(lab.address(zone), 8080, timeout=10)
+def fetch(zone, path="/", port=8080):
+    connection = http.client.HTTPConnection(lab.address(zone), port, timeout=10)
     try:
         connection.request("GET", path)
         response = connection.getresponse()
@@ -68,6 +82,33 @@ def create(docker, name, *options, command="echo hello from $HOSTNAME; exec http
     return docker("service", "create", "--name", name, *quick, *options, "pipeline/web", "sh", "-c", command)
 
 
+@pytest.mark.lab(Shop())
+def test_deploy_update_remove():
+    """Debian's client, at the sockets of two managers, changes the secret that a service serves."""
+
+    def docker(zone, *arguments):
+        return lab.docker(zone, "--host", SOCKET, *arguments)
+
+    def wait_until_served(text):
+        wait_until(f"both zones serve '{text}'", lambda: all(fetch(zone, "/note", 8091) == text for zone in "ab"))
+
+    for name in "first", "second":
+        docker("a", "secret", "create", name, stack_file(f"the {name} note"))
+    docker("a", "stack", "deploy", "--resolve-image", "never", "--compose-file", stack_file(NOTES), "notes")
+    wait_until_served("the first note")
+    change = ["--secret-rm", "first", "--secret-add", "source=second,target=note"]
+    docker("b", "service", "update", "--detach", *change, "notes_web")
+    wait_until_served("the second note")
+    docker("b", "service", "rollback", "--detach", "notes_web")
+    wait_until_served("the first note")
+    check("docker/b" in lab.tercet("log"), "the history names the manager")
+    docker("a", "stack", "rm", "notes")
+    check("notes_" not in docker("b", "service", "ls"), "the service is removed")
+    docker("a", "secret", "rm", "first", "second")
+    wait_until_healthy()
+
+
+@pytest.mark.full
 @pytest.mark.parametrize("version, manager", [("debian", "a"), ("29", "b")])
 def test_stack_lifecycle(version, manager):
     """The database is declared once, and outlives deployments with --prune and the stack's removal."""
@@ -94,6 +135,7 @@ def test_stack_lifecycle(version, manager):
     check(f"docker/{manager}" in lab.tercet("log"), "the history names the manager")
 
 
+@pytest.mark.full
 def test_service_commands():
     """Services outside a stack, with secrets, jobs, logs and nodes."""
     old, new = Client("debian", "a"), Client("29", "b")
@@ -132,6 +174,7 @@ def test_service_commands():
     old("config", "rm", "notes")
 
 
+@pytest.mark.full
 def test_concurrent_writers():
     """Two pipelines deploy parts of one stack through different managers."""
 
@@ -147,6 +190,7 @@ def test_concurrent_writers():
     Client("29")("stack", "rm", "--detach=false", "both")
 
 
+@pytest.mark.full
 def test_containers_only_read():
     """Root in a container may not write until its service has the label."""
     docker = Client("29")
@@ -174,6 +218,7 @@ def test_containers_only_read():
     docker("service", "rm", "panel")
 
 
+@pytest.mark.full
 def test_python_sdk():
     check(lab.run("exec", "a", "/usr/bin/python3", str(HERE / "sdk_client.py")) == "done\n", "the SDK has finished")
 
@@ -229,6 +274,7 @@ def public_stacks(pytestconfig):
     return shutil.copytree(pytestconfig.option.public_stacks, WORK / "public/stacks")
 
 
+@pytest.mark.full
 @pytest.mark.lab(Pipeline(), reusable=False)
 def test_same_services(public_stacks):
     """Both commands store the same services for each file. The nodes are drained, so nothing is pulled or run."""

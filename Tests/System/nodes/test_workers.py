@@ -22,8 +22,7 @@ from shop_cluster import (
     wait_until_healthy,
 )
 
-# Both tests leave another set of machines.
-pytestmark = pytest.mark.lab(Shop(), reusable=False)
+pytestmark = pytest.mark.lab(Shop())
 
 
 def memory_holds(machine, text):
@@ -57,7 +56,7 @@ def check_secrets():
 
 
 def test_worker():
-    """A worker joins, serves, is lost, returns and is removed."""
+    """A worker joins, serves, is lost, returns and is removed. No other test uses its machine."""
     join_worker("d", "a")
     directory = lab.DIRECTORY / "cluster/d"
     check(len(lab.status()["managers"]) == 3, "it is no manager")
@@ -103,7 +102,7 @@ def test_worker():
     wait_until_healthy()
 
 
-@pytest.mark.full
+@pytest.mark.lab(Shop(), reusable=False)
 def test_replacement():
     """A token replaces a manager at a new address, and the client learns it."""
     lab.run("machine", "f")

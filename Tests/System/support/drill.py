@@ -37,7 +37,7 @@ class Postgres(Flavour):
     # Whether the managers probe a host that stands for the internet.
     has_outside: bool = False
     # It begins on Debian's Postgres whatever is asked for, and needs 18 too.
-    upgrades: bool = False
+    upgrades: bool = field(default=False, compare=False)
     # With --full it runs on both versions.
     also_on_18: bool = False
     # Other tests may have used the lab before.
@@ -50,9 +50,12 @@ class Postgres(Flavour):
             versions.append(18)
         return {f"postgres{version}": replace(self, version=version) for version in versions}
 
-    def create(self, resources):
+    def check_programs(self):
         if (self.upgrades or self.version == 18) and not Path(cluster.BINARIES[18]).exists():
             raise Failure("Postgres 18 is missing; run: deploy/install postgres18")
+
+    def create(self, resources):
+        self.check_programs()
         # The clean-up of Tests/run must find a stalled disk's image after the sandbox's mounts are gone.
         cluster.create_zones(self.round_trip_milliseconds, self.in_memory and not self.disk)
         if self.disk:
@@ -62,6 +65,7 @@ class Postgres(Flavour):
         cluster.start_managers(self.version, self.timings)
 
     def begin(self, created, resources):
+        self.check_programs()
         drill = resources.enter_context(Drill(self))
         drill.begin()
         return drill
