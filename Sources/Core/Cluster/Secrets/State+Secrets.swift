@@ -170,8 +170,9 @@ extension State {
     for specification in try resolvedDatabases(using: secret.id, besides: stack) {
       databases.update(specification.name) { $0.specification = specification }
     }
+    let mergesRevisions = featureLevel >= .mergesRevisions
     for name in services(using: secret.id) where name.stack != stack {
-      services.update(name) { $0.mount(secret, at: index) }
+      services.update(name) { $0.mount(secret, at: index, mergesRevisions: mergesRevisions) }
     }
   }
 
@@ -249,7 +250,7 @@ extension State {
 
 extension ServiceState {
   /// Rolls a secret's new version out.
-  fileprivate mutating func mount(_ secret: SecretDefinition, at index: Index) {
+  fileprivate mutating func mount(_ secret: SecretDefinition, at index: Index, mergesRevisions: Bool) {
     var template = specification.template
     template.secrets = template.secrets?.map { mount in
       var mount = mount
@@ -258,7 +259,9 @@ extension ServiceState {
     }
     guard template != specification.template else { return }
     specification.template = template
-    begin(template, at: index)
+    guard mergesRevisions, revision == index else { return begin(template, at: index) }
+    // The same entry has changed another of its secrets.
+    revisions[revisions.count - 1].template = template
   }
 }
 

@@ -126,12 +126,7 @@ extension State {
     let isRetry = featureLevel >= .retriesRollouts && state.rollout?.isPaused == true
     let changed = isRetry || state.specification.template != service.template
     state.specification = service
-    if state.revision == index, featureLevel >= .mergesRevisions {
-      // One entry changes the service again, as a deploy of two of its secrets does.
-      state.revisions[state.revisions.count - 1].template = service.template
-    } else if changed {
-      state.begin(service.template, at: index)
-    }
+    if changed { state.begin(service.template, at: index) }
     services[name] = state
   }
 
