@@ -98,18 +98,20 @@ extension Steps {
   }
 
   private func dropSlots(otherThan slot: String, _ connection: Connection) async throws {
-    let areDropped = try await waitUntil(every: .milliseconds(10), within: .seconds(5)) {
-      let others = try connection.query(
+    func others() throws -> [[String?]] {
+      try connection.query(
         """
         SELECT slot_name, active_pid FROM pg_replication_slots
         WHERE slot_type = 'physical' AND NOT temporary AND slot_name LIKE 'tercet\\_%' AND slot_name <> $1
         """, [slot])
-      for other in others {
+    }
+    let areDropped = try await waitUntil(every: .milliseconds(10), within: .seconds(5)) {
+      for other in try others() {
         if let pid = other[1] { _ = try connection.query("SELECT pg_terminate_backend($1::int)", [pid]) }
         // The slot may be in use again already; the next attempt retries.
         _ = try? connection.query("SELECT pg_drop_replication_slot($1)", [other[0]])
       }
-      return others.isEmpty
+      return try others().isEmpty
     }
     guard areDropped else {
       throw PostgresError.timeout("the slots of former standbys of database \(database) stay in use")

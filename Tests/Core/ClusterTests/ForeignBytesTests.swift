@@ -70,6 +70,20 @@ struct ForeignBytesTests {
     }
   }
 
+  @Test("a pool without room for an address is refused", arguments: ["10.0.0.0/31", "10.0.0.0/32"])
+  func emptyPool(_ subnet: String) {
+    let network = bytes {
+      $0.field(1, NetworkSettings())
+      $0.record(3) {
+        $0.field(1, subnet)
+        $0.present(2, 0)
+      }
+    }
+    #expect(throws: malformed("an address pool's cursor is out of range")) {
+      try ClusterNetwork(decoding: network)
+    }
+  }
+
   @Test("two kinds in one record are refused")
   func twoKinds() {
     let two = bytes {

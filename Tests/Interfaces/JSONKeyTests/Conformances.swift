@@ -22,7 +22,7 @@ enum Conformances {
 
   /// Every non-generic structure and enumeration that conforms to any protocol, with the names of its stored
   /// properties or cases.
-  static func members() -> [(type: Any.Type, names: [String])] {
+  static func members() -> [(type: Any.Type, isEnumeration: Bool, names: [String])] {
     descriptors().compactMap { descriptor in
       guard let type = type(descriptor, ofKind: .structure) ?? type(descriptor, ofKind: .enumeration),
         (descriptor + 16).word != 0
@@ -32,7 +32,7 @@ enum Conformances {
       let names = (0..<Int((fields + 12).word)).map { index in
         String(cString: (fields + 24 + 12 * index).relativeTarget.assumingMemoryBound(to: CChar.self))
       }
-      return (type, names)
+      return (type, Kind(descriptor) == .enumeration, names)
     }
   }
 

@@ -32,14 +32,18 @@ struct StoredFieldTests {
   func complete() throws {
     let descriptions = try Self.descriptions()
     var seen: Set<String> = []
-    for (type, members) in Conformances.members() {
+    for (type, isEnumeration, members) in Conformances.members() {
       let name = Self.name(of: type)
       guard type is any WireRecord.Type || Self.parts[name] != nil else { continue }
       seen.insert(name)
       let words = [name, Self.parts[name]].flatMap {
         descriptions[Self.key($0 ?? "", in: descriptions)] ?? []
       }
-      let missing = members.filter { !words.contains($0) && !Self.withoutField.contains("\(name).\($0)") }
+      let isPart = Self.parts[name] != nil
+      let missing = members.filter { member in
+        let forms = isEnumeration ? ["case ." + member] : isPart ? [member, "." + member] : [member]
+        return !forms.contains(where: words.contains) && !Self.withoutField.contains("\(name).\(member)")
+      }
       #expect(missing.isEmpty, "\(name) does not describe \(missing)")
     }
     #expect(seen.count >= descriptions.count && seen.isSuperset(of: Self.parts.keys), "types were not found")
@@ -55,13 +59,19 @@ struct StoredFieldTests {
         mutating func describe(to coder: inout WireCoder) {
           // The height is missing.
           coder.field(1, &width, required: "a height")
+          coder.field(2, entries: &corners, by: \\.name)
+          coder.anyOf(&style) {
+            $0.add(3, .plain)
+            $0.add(4, Style.filled) { if case .filled(let dotted) = $0 { dotted } else { nil } }
+          }
         }
 
         var area: Int { width * height }
       }
       """
-    let words = Self.descriptions(in: source)["Shape"]
-    #expect(words?.contains("width") == true && words?.contains("height") == false)
+    let words = Self.descriptions(in: source)["Shape"] ?? []
+    #expect(words.isSuperset(of: ["width", "corners", "case .plain", "case .filled"]))
+    #expect(words.isDisjoint(with: ["height", "field", "entries", "name", "case .dotted", "case .name"]))
   }
 
   /// Without the module, and without the address in a private type's name.
@@ -87,12 +97,13 @@ struct StoredFieldTests {
     return all
   }
 
-  /// The identifiers in each `describe(to:)`, by type.
+  /// The names in each `describe(to:)`, by type: a property as `name`, a member of something else as `.name`, and
+  /// a case that is matched or added as `case .name`. Labels do not count.
   private static func descriptions(in source: String) -> [String: Set<String>] {
     var found: [String: Set<String>] = [:]
     var type: String?
     var end: String?
-    for line in source.split(separator: "\n") {
+    for line in source.split(separator: "\n") where type != nil || line.contains(": WireRecord") {
       let code = line.replacing(#/"[^"]*"/#, with: "").replacing(#///.*/#, with: "")
       if let match = code.firstMatch(of: #/^( *).*(?:extension|struct) ([\w.]+): WireRecord\b/#) {
         type = (match.1.isEmpty ? "" : "nested ") + match.2
@@ -101,7 +112,9 @@ struct StoredFieldTests {
       } else if code == end ?? "-" {
         (type, end) = (nil, nil)
       } else if let type, end != nil {
-        found[type, default: []].formUnion(code.split { !$0.isLetter && !$0.isNumber }.map(String.init))
+        let names = code.replacing(#/\w+:|\bself\./#, with: "").matches(of: #/\.?\w+/#).map { String($0.0) }
+        let cases = code.matches(of: #/(?:case |add\(\d+, |\), )(\.\w+)/#).map { "case \($0.1)" }
+        found[type, default: []].formUnion(names + cases)
       }
     }
     return found

@@ -62,7 +62,7 @@ extension AddressPool: WireRepresentable {
     let pool = Self(
       subnet: try IPPrefix(ipv4Network: stored.first).required("an address pool's subnet"),
       cursor: try stored.second.required("an address pool's cursor"))
-    guard (0..<pool.capacity).contains(pool.cursor) else {
+    guard pool.cursor >= 0, pool.cursor < pool.capacity else {
       throw .malformed("an address pool's cursor is out of range")
     }
     return pool
