@@ -32,21 +32,22 @@ struct ServerState: Hashable, Sendable {
       current_setting('synchronous_standby_names'),
       current_setting('primary_conninfo'),
       name, streams, is_synchronous, flush_lsn, reply_time, pg_conf_load_time(),
-      EXISTS (SELECT FROM pg_replication_slots WHERE slot_name LIKE 'tercet\\_%\\_%' AND wal_status = 'lost'),
-      CASE WHEN pg_is_in_recovery() THEN pg_is_wal_replay_paused() END
+      EXISTS (SELECT FROM pg_replication_slots WHERE slot_name ~ '\(ownSlotPattern)' AND slot_name <> 'tercet_former'
+        AND wal_status = 'lost'),
+      CASE WHEN pg_is_in_recovery() THEN pg_is_wal_replay_paused() END, replay_lsn
     FROM (SELECT) AS one LEFT JOIN (
       SELECT application_name, state = 'streaming' AND flush_lsn <= sent_lsn, sync_state IN ('sync', 'quorum'), flush_lsn,
-        reply_time
+        reply_time, replay_lsn
       FROM pg_stat_replication WHERE application_name LIKE 'tercet\\_%\\_%'
-      UNION SELECT application_name, false, false, NULL, NULL
+      UNION SELECT application_name, false, false, NULL, NULL, NULL
       FROM pg_stat_activity WHERE application_name = '\(Database.copyName)'
-    ) AS standbys (name, streams, is_synchronous, flush_lsn, reply_time) ON true
+    ) AS standbys (name, streams, is_synchronous, flush_lsn, reply_time, replay_lsn) ON true
     ORDER BY name
     """
 
   /// - Parameter hasPassedBarrier: whether every commit is known to wait for the standby of that name.
   init(_ rows: [Connection.Row], hasPassedBarrier: (String) -> Bool) throws {
-    guard let row = rows.first, row.count == 16, let identifier = row[1].flatMap({ UInt64($0) }),
+    guard let row = rows.first, row.count == 17, let identifier = row[1].flatMap({ UInt64($0) }),
       let timeline = row[2].flatMap({ UInt64($0) })
     else { throw PostgresError.connectionFailed("an answer in an unexpected format") }
     systemIdentifier = identifier
@@ -75,7 +76,7 @@ struct ServerState: Hashable, Sendable {
       row[8].map { name in
         DatabaseObservation.Standby(
           name: name, isStreaming: row[9] == "t", isSynchronous: row[10] == "t",
-          flushed: row[11].flatMap { LSN($0) } ?? LSN(0))
+          flushed: row[11].flatMap { LSN($0) } ?? LSN(0), replayed: row[16].flatMap { LSN($0) })
       }
     }
     server = .primary(

@@ -46,11 +46,16 @@ extension DatabaseObservation {
     copy.backup?.spooledSegments = 0
     if var primary {
       (primary.position, primary.standbySilence) = (LSN(0), primary.standbySilence.map { _ in .zero })
-      for index in primary.standbys.indices { primary.standbys[index].flushed = LSN(0) }
+      for index in primary.standbys.indices {
+        (primary.standbys[index].flushed, primary.standbys[index].replayed) = (LSN(0), nil)
+      }
       copy.primary = primary
     }
     copy.follower?.received = LSN(0)
     copy.follower?.replayed = LSN(0)
+    copy.follower?.replayDelay = nil
+    // Some hold figures that grow.
+    copy.findings = findings.map { ServerFinding($0.kind, "") }
     return copy
   }
 }

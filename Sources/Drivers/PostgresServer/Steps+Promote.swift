@@ -123,21 +123,9 @@ extension Steps {
     }
   }
 
-  /// Terminates queries that block replay. It would wait `max_standby_streaming_delay` for them, and does not
-  /// see a reload meanwhile.
-  private func endBlockingReaders(_ connection: Connection) throws {
-    let ended = try connection.query(
-      """
-      SELECT pg_terminate_backend(pid) FROM pg_stat_activity
-      WHERE backend_type = 'client backend' AND state IS DISTINCT FROM 'idle' AND pg_is_in_recovery()
-        AND NOT (usename = 'postgres' AND application_name = 'tercetd')
-        AND EXISTS (
-          SELECT FROM pg_stat_activity WHERE backend_type = 'startup'
-            AND (wait_event LIKE 'RecoveryConflict%' OR wait_event_type IN ('Lock', 'BufferPin', 'Buffer')))
-      """)
-    if !ended.isEmpty {
-      logger.notice("database \(database): ended \(ended.count) sessions that delayed the promotion")
-    }
+  nonisolated func endBlockingReaders(_ connection: Connection) throws {
+    let count = try connection.endBlockingReaders()
+    if count > 0 { logger.notice("database \(database): ended \(count) sessions that delayed the promotion") }
   }
 
   private func settleAsPrimary(_ action: DatabaseAction, _ server: ServerProcess, _ tools: Tools) async throws

@@ -59,6 +59,7 @@ extension RandomValues {
     seen.backupWithBadPages = optional { $0.text() }
     seen.conflict = optional { ArchiveConflict(stanza: $0.text(), file: $0.text()) }
     (seen.spooledSegments, seen.spoolFailure) = (int(), optional { $0.text() })
+    (seen.mark, seen.sharingFailure) = (optional { $0.text() }, optional { $0.text() })
     return seen
   }
 

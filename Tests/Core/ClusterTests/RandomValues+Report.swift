@@ -64,6 +64,7 @@ extension RandomValues {
     seen.primary?.standbySilence = optional { .milliseconds($0.below(10_000)) }
     seen.follower?.link = [.closed, .unconfirmed, .confirmed][below(3)]
     seen.follower?.isReplayPaused = bool()
+    seen.overrides = optional { $0.list { Setting($0.text(), $0.text()) } }
     (seen.pendingRestart, seen.warnings) = (texts(), texts())
     seen.maintenance = maintenanceObservation()
     seen.completedRequest = uint()
@@ -94,14 +95,22 @@ extension RandomValues {
     case 2:
       .primary(
         position: lsn(), synchronousStandby: optional { $0.text() }, standbys: list { $0.standby() })
-    default:
-      .standby(received: lsn(), replayed: lsn(), streaming: bool(), name: text(), upstream: text())
+    default: .standby(follower())
     }
+  }
+
+  private mutating func follower() -> DatabaseObservation.Follower {
+    var follower = DatabaseObservation.Follower(
+      received: lsn(), replayed: lsn(), link: bool() ? .unconfirmed : .closed, name: text(), upstream: text())
+    follower.replayDelay = optional { .milliseconds($0.below(10_000)) }
+    follower.isBlockedByReaders = bool()
+    return follower
   }
 
   mutating func standby() -> DatabaseObservation.Standby {
     DatabaseObservation.Standby(
-      name: text(), isStreaming: bool(), isSynchronous: bool(), flushed: lsn())
+      name: text(), isStreaming: bool(), isSynchronous: bool(), flushed: lsn(),
+      replayed: optional { $0.lsn() })
   }
 
   mutating func cacheReport() -> CacheReport {

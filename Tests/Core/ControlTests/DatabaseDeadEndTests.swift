@@ -40,6 +40,24 @@ struct DatabaseDeadEndTests {
     #expect(modes(afterSeconds: 5) == [])
   }
 
+  @Test("a drained primary waits for a lagging replay, unless only readers hold that up")
+  mutating func laggingReplay() {
+    scene.databases["b"]?.follower?.replayDelay = .seconds(4)
+    scene.accept(.drain(node: "a"))
+    #expect(modes(afterSeconds: 60) == [])
+    scene.databases["b"]?.follower?.isBlockedByReaders = true
+    #expect(scene.act().modes == [.switching(from: "a", to: "b")])
+  }
+
+  @Test("a switchover is abandoned when its secondary lags for ten seconds, and a failover is not delayed")
+  mutating func laggingSwitchover() {
+    scene.databases["b"]?.follower?.replayDelay = .seconds(4)
+    scene.accept(.promote(database: "db"))
+    #expect(modes(afterSeconds: 10) == [Self.sync])
+    scene.databases["a"]?.health = .hung
+    #expect(scene.act().modes == [Self.promoting])
+  }
+
   @Test(
     "an unfinished promotion returns to the old primary only if the new one has stopped without a commit",
     arguments: [true, false])

@@ -142,6 +142,29 @@ struct RequestHoldTests {
   }
 
   @Test(
+    "a switchover holds and stops nothing until the secondary has replayed the WAL that it had at its start")
+  mutating func replay() throws {
+    try start()
+    let name = try #require(state.databases["shop"]).standbyName(of: "b")
+    func primary(flushed: UInt64, replayed: UInt64) -> DatabaseObservation.Server {
+      let standby = DatabaseObservation.Standby(
+        name: name, isStreaming: true, isSynchronous: true, flushed: LSN(flushed), replayed: LSN(replayed))
+      return .primary(position: LSN(flushed), synchronousStandby: name, standbys: [standby])
+    }
+    see(primary(flushed: 50, replayed: 10), on: 0)
+    try commit(.promote(database: "shop"))
+    settle(after: .seconds(20))
+    #expect(hosts.allSatisfy { $0.report.holds.holds.isEmpty } && !hasStopped)
+    see(.standby(received: LSN(50), replayed: LSN(10), streaming: true, name: "", upstream: ""), on: 1) {
+      $0.follower?.isBlockedByReaders = true
+    }
+    #expect(hosts[1].steps.contains(.maintain(.endBlockingReaders)))
+    see(primary(flushed: 90, replayed: 50), on: 0)
+    for host in 0..<2 { confirm(on: host) }
+    #expect(held == [["web"], ["web"]] && hasStopped)
+  }
+
+  @Test(
     "a switchover waits for every node's running requests, and each node releases once its route has changed")
   mutating func switchover() throws {
     try start()

@@ -8,6 +8,7 @@ public struct BackupPlan: Hashable, Sendable {
   public var databases: [String] = []
   public var archives: [ArchiveWork] = []
   public var spools: [SpoolWork] = []
+  public var repositories: [RepositoryWork] = []
 
   public init() {}
 }
@@ -42,6 +43,21 @@ public struct SpoolWork: Hashable, Sendable {
     self.settings = settings
     self.stanzas = stanzas
     self.isIdle = isIdle
+  }
+}
+
+/// A node's proof that it shares a database's repository with the other node: it writes a mark, and finds the other's.
+public struct RepositoryWork: Hashable, Sendable {
+  public var database: String
+  /// Always with a stanza.
+  public var settings: BackupSettings
+  /// The marks that the other members have reported, by node.
+  public var marks: [Setting]
+
+  public init(database: String, settings: BackupSettings, marks: [Setting]) {
+    self.database = database
+    self.settings = settings
+    self.marks = marks
   }
 }
 
@@ -109,6 +125,10 @@ public struct BackupObservation: Hashable, Sendable {
   public var spooledSegments = 0
   /// Why they have waited for minutes.
   public var spoolFailure: String?
+  /// The random name that this node has last written into the repository: see `RepositoryWork`.
+  public var mark: String?
+  /// Why this node cannot prove that it shares the repository.
+  public var sharingFailure: String?
 
   public init() {}
 }

@@ -147,6 +147,8 @@ extension BackupObservation: WireRecord {
     coder.field(18, &conflict)
     coder.field(19, &spooledSegments)
     coder.field(20, &spoolFailure)
+    coder.field(21, &mark)
+    coder.field(22, &sharingFailure)
     coder.skipUnknownFields()
   }
 }

@@ -29,6 +29,8 @@ extension DatabaseObservation: WireRecord {
     if coder.value(19, contents?.role == unpromoted), isMarkedAsStandby { contents?.role = unpromoted }
     coder.field(20, &findings)
     coder.field(21, &isUnproven)
+    let knownOverrides = coder.value(22, overrides ?? [])
+    if coder.value(23, overrides != nil) { overrides = knownOverrides }
     coder.field(58, &maintenance, unless: .blank)
     coder.field(52, &backup)
     coder.field(63, &collationVersions)
@@ -96,6 +98,8 @@ extension DatabaseObservation.Follower: WireRecord {
     if coder.value(3, isStreaming), coder.isReading { link = .unconfirmed }
     coder.field(4, &name)
     coder.field(5, &upstream)
+    coder.field(6, &replayDelay)
+    coder.field(7, &isBlockedByReaders)
     coder.skipUnknownFields()
   }
 }
@@ -108,6 +112,7 @@ extension DatabaseObservation.Standby: WireRecord {
     coder.field(2, &isStreaming)
     coder.field(3, &isSynchronous)
     coder.field(4, &flushed)
+    coder.field(5, &replayed)
     coder.skipUnknownFields()
   }
 }

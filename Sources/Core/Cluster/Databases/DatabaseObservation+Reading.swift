@@ -1,3 +1,5 @@
+import Raft
+
 // Conclusions from one observation.
 
 extension DatabaseObservation {
@@ -65,13 +67,16 @@ extension DatabaseObservation {
         systemIdentifier: contents.systemIdentifier, timeline: contents.timeline, standby: isMarkedAsStandby,
         shutdown: contents.shutdown)
     }
-    if let primary {
+    if var primary {
+      for index in primary.standbys.indices { primary.standbys[index].replayed = nil }
       plain.server = .primary(
         position: primary.position, synchronousStandby: primary.synchronousStandby, standbys: primary.standbys
       )
     }
     if reachesPrimary { plain.follower?.link = .unconfirmed }
     plain.follower?.isReplayPaused = false
+    plain.follower?.replayDelay = nil
+    plain.follower?.isBlockedByReaders = false
     return plain
   }
 
@@ -123,8 +128,19 @@ extension DatabaseObservation {
   /// Whether a working primary may be stopped in favour of this server.
   public var allowsSwitchover: Bool { promotionObstacle == nil && health != .hung && health != .diskFull }
 
+  /// Whether a switchover has to wait for this server's replay. Readers do not count: a switchover ends them.
+  public var delaysSwitchover: Bool { follower.map { $0.lags && !$0.isBlockedByReaders } ?? false }
+
   /// Whether the node is known not to have the programs of a major version. 0 stands for an unknown version.
   public func lacks(version: Int) -> Bool {
     version != 0 && !maintenance.installed.isEmpty && !maintenance.installed.contains(version)
   }
+}
+
+extension DatabaseObservation.Follower {
+  /// The received WAL that is not replayed yet.
+  public var backlogBytes: UInt64 { received.rawValue - min(received.rawValue, replayed.rawValue) }
+
+  /// Whether a promotion, which first replays all WAL, would leave the database without writes for seconds.
+  public var lags: Bool { replayDelay.map { $0 >= .seconds(3) || backlogBytes >= 64 << 20 } ?? false }
 }

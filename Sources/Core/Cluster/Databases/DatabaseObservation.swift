@@ -29,6 +29,8 @@ public struct DatabaseObservation: Hashable, Sendable {
   public var needsConfiguration = false
   /// The versions of the libraries that compare text, by the names `glibc` and `ICU`; an unknown one is missing.
   public var collationVersions: [Setting] = []
+  /// The names that `ALTER SYSTEM` has set, each with a checksum of its value, which may be a secret. Nil if unknown.
+  public var overrides: [Setting]?
 
   public init(database: String, data: Data, server: Server, epoch: UInt64) {
     self.database = database
@@ -150,6 +152,10 @@ public struct DatabaseObservation: Hashable, Sendable {
     public var upstream: String
     /// It receives WAL without replaying it, as when its limits are below its primary's.
     public var isReplayPaused: Bool
+    /// How long the oldest WAL that it has not replayed has been here; nil below a second.
+    public var replayDelay: Duration?
+    /// Its replay waits for a client's query.
+    public var isBlockedByReaders = false
 
     public init(
       received: LSN, replayed: LSN, link: Link, name: String, upstream: String, isReplayPaused: Bool = false
@@ -179,12 +185,15 @@ public struct DatabaseObservation: Hashable, Sendable {
     public var isStreaming: Bool
     public var isSynchronous: Bool
     public var flushed: LSN
+    /// Nil until the standby has told it.
+    public var replayed: LSN?
 
-    public init(name: String, isStreaming: Bool, isSynchronous: Bool, flushed: LSN) {
+    public init(name: String, isStreaming: Bool, isSynchronous: Bool, flushed: LSN, replayed: LSN? = nil) {
       self.name = name
       self.isStreaming = isStreaming
       self.isSynchronous = isSynchronous
       self.flushed = flushed
+      self.replayed = replayed
     }
   }
 

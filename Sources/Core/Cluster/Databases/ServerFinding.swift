@@ -15,6 +15,16 @@ public struct ServerFinding: Hashable, Sendable {
     case replay
     /// A server compares text with another library version than the one that its indexes were built with.
     case collation
+    /// Transaction or multixact IDs are running out.
+    case wraparound
+    /// A standby's replay is far behind the WAL that it has received.
+    case lag
+    /// A replication slot that is not the manager's.
+    case slot
+    /// A prepared transaction that nobody has ended.
+    case prepared
+    /// `ALTER SYSTEM` has set a parameter on only one of the two servers.
+    case drift
   }
 
   public var kind: Kind

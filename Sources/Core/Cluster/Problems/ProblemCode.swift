@@ -61,6 +61,11 @@ public enum ProblemCode: OpenEnum {
   case databaseDamaged
   case databaseUnsafe
   case databaseCollationMismatch
+  case databaseWraparound
+  case databaseReplayLag
+  case databaseForeignSlot
+  case databasePreparedTransaction
+  case databaseSettingsDiffer
   case databaseWarning
   case databasePaused
   case databaseParametersRejected
@@ -72,6 +77,7 @@ public enum ProblemCode: OpenEnum {
   case backupBadPages
   case backupFailed
   case backupDrillFailed
+  case backupRepositoryNotShared
 
   // Certificates
   case certificateNotIssued
@@ -155,6 +161,11 @@ public enum ProblemCode: OpenEnum {
     .databaseDamaged: "database_damaged",
     .databaseUnsafe: "database_unsafe",
     .databaseCollationMismatch: "database_collation_mismatch",
+    .databaseWraparound: "database_wraparound",
+    .databaseReplayLag: "database_replay_lag",
+    .databaseForeignSlot: "database_foreign_slot",
+    .databasePreparedTransaction: "database_prepared_transaction",
+    .databaseSettingsDiffer: "database_settings_differ",
     .databaseWarning: "database_warning",
     .databasePaused: "database_paused",
     .databaseParametersRejected: "database_parameters_rejected",
@@ -164,6 +175,7 @@ public enum ProblemCode: OpenEnum {
     .backupBadPages: "backup_bad_pages",
     .backupFailed: "backup_failed",
     .backupDrillFailed: "backup_drill_failed",
+    .backupRepositoryNotShared: "backup_repository_not_shared",
     .certificateNotIssued: "certificate_not_issued",
     .certificateOrderFailed: "certificate_order_failed",
     .certificateExpiring: "certificate_expiring",

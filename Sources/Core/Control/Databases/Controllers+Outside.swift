@@ -70,6 +70,7 @@ extension Controllers {
           + "\(delay.milliseconds / 1_000) s", subject: name, node: primary)
       return follows ? .none : .wait
     }
+    if follows, copies[secondary]?.delaysSwitchover == true { return .none }
     guard follows ? isHeard(secondary, input, &pass) : canTakeOver(copies, on: secondary, input, &pass) else {
       return follows ? .none : .wait
     }

@@ -2,6 +2,9 @@ import Cluster
 import Raft
 
 extension Controllers {
+  /// How long a switchover that has begun waits for the secondary's replay. It leaves time to drain and to stop.
+  private static let replayWithin = Duration.seconds(10)
+
   mutating func afterSwitching(
     _ copies: DatabaseCopies, _ from: String, _ to: String, _ input: ControllerInput,
     _ pass: inout ControllerPass
@@ -14,6 +17,12 @@ extension Controllers {
     if copies.isFollowed(from, by: to) == false { return back }
     // The primary's node sees the same report, and has not stopped its server.
     if copies[to]?.allowsSwitchover == false, copies[from]?.primary != nil { return back }
+    // It has not stopped for a lagging one either: see `ReplayWait`.
+    if copies[to]?.follower?.lags == true, copies[from]?.primary != nil,
+      timers.hasHeld(.switching(database: name), for: Self.replayWithin, &pass)
+    {
+      return back
+    }
     // A primary that waits for its clients' requests is replaced as quickly as in `sync`.
     let isLost =
       input.silence(of: from) >= settings.nodeLostAfter

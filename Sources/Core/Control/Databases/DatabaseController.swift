@@ -112,6 +112,7 @@ extension Controllers {
     if input.state.nodes[primary, \.availability] == .drained,
       input.silence(of: secondary) < settings.nodeLostAfter,
       input.state.nodes[secondary, \.availability] == .active, copies[secondary]?.allowsSwitchover != false,
+      copies[secondary]?.delaysSwitchover != true,
       isFollowed == true
     {
       return .switching(from: primary, to: secondary)

@@ -124,6 +124,7 @@ extension MaintenanceStep {
     case .tuneTables: .maintenance(.databaseTables, of: database)
     case .vacuum: .maintenance(.databaseVacuum, of: database)
     case .checkpoint: .maintenance(.databaseCheckpoint, of: database)
+    case .endBlockingReaders: .maintenance(.databaseReaders, of: database)
     }
   }
 }

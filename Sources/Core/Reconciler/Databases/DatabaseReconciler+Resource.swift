@@ -41,9 +41,10 @@ extension DatabaseReconciler: ResourceReconciler {
   }
 
   mutating func plan(_ pass: Pass, _ state: State, _ desired: inout [Action]) {
+    planReplay(pass, state, &desired)
     planStops(pass, state, &desired)
     reconcileDatabases(state, others: pass.others, at: pass.now, &desired)
-    reconcileBackups(state, &desired)
+    reconcileBackups(state, others: pass.others, &desired)
   }
 
   /// A database's step of a later epoch ends an earlier one.

@@ -12,6 +12,7 @@ struct DatabaseReconciler: Sendable {
   /// The last plan that the backup driver received.
   var backupPlan = BackupPlan()
   var plannedStops = SortedMap<String, StopProgress>()
+  var replayWaits = SortedMap<String, ReplayWait>()
   /// About the last stop that did not wait for all requests.
   var stopWarnings = SortedMap<String, StopWarning>()
   /// Not yet passed on to the manager.
@@ -84,6 +85,7 @@ struct DatabaseReconciler: Sendable {
       attempts.forgetFailures(of: .database(name))
       return nil
     }
+    if step == .stop, stop == nil, awaitsReplay(name) { return nil }
     if step == .stop, awaitsHolds(name), stop != .unentitled { return nil }
     var action = action(step, of: database, state)
     let primaryVersion = database.primary.flatMap { $0 == node ? nil : copies[$0]?.maintenance.version }

@@ -28,9 +28,10 @@ actor Housekeeper {
       switch step {
       case .check(_, let version): try await steps.checkUpgrade(to: version, action)
       case .discard(let identifier): try await housekeeper.discard(identifier)
-      case .tuneTables: try await housekeeper.tuneTables()
+      case .tuneTables: try await housekeeper.tuneTables(steps)
       case .vacuum: try await housekeeper.vacuum()
       case .checkpoint: try await housekeeper.checkpoint()
+      case .endBlockingReaders: try await housekeeper.endBlockingReaders(steps)
       case .convert, .cleanUp, .exchange: preconditionFailure("these steps are queued")
       }
       return .done
@@ -46,32 +47,55 @@ actor Housekeeper {
     _ = try Connection(to: server).query("CHECKPOINT", within: .seconds(600))
   }
 
+  private func endBlockingReaders(_ steps: Steps) async throws {
+    guard let server = ServerProcess.running(in: directory.data) else { return }
+    try steps.endBlockingReaders(Connection(to: server))
+    // The step is repeated until the replay goes on, which takes a moment.
+    try await Task.sleep(for: .milliseconds(100))
+  }
+
   private func discard(_ identifier: UInt64) throws {
     for copy in directory.maintenance.kept where copy.systemIdentifier == identifier {
       try Directory.remove(directory.directory(of: copy))
     }
   }
 
-  /// Sets each option that a table does not have yet, so an operator's own values stay.
-  private func tuneTables() throws {
+  /// Sets each option that a table does not have, so an operator's own values stay. One that the table had before was
+  /// reset by an operator.
+  private func tuneTables(_ steps: Steps) throws {
     let connection = try connect()
     _ = try connection.query("SET lock_timeout = '500ms'")
+    let record = directory.path + "/tuned"
+    let earlier = DurableFile.text(record)?.split(separator: "\n").map(String.init) ?? []
+    var tuned = ""
     for (option, value) in Self.options {
-      let tables = try connection.query(
+      let rows = try connection.query(
         """
-        SELECT oid::regclass FROM pg_class
-        WHERE relkind = 'r' AND relpersistence <> 't' AND relname = ANY (string_to_array($1, ','))
-          AND NOT EXISTS (SELECT FROM pg_options_to_table(reloptions) WHERE option_name = $2)
+        SELECT oid::regclass, oid, EXISTS (SELECT FROM pg_options_to_table(reloptions) WHERE option_name = $2)
+        FROM pg_class WHERE relkind = 'r' AND relpersistence <> 't' AND relname = ANY (string_to_array($1, ','))
+        ORDER BY oid
         """, [Self.tables.joined(separator: ","), option], within: .seconds(30))
-      // Postgres has quoted the names.
-      for case let table? in tables.map({ $0[0] }) {
+      for row in rows {
+        // Postgres has quoted the name.
+        guard let table = row[0], let key = row[1].map({ "\($0) \(option)" }) else { continue }
         do {
-          _ = try connection.query("ALTER TABLE \(table) SET (\(option) = \(value))", within: .seconds(30))
+          if row[2] != "t" {
+            _ = try connection.query("ALTER TABLE \(table) SET (\(option) = \(value))", within: .seconds(30))
+            if earlier.contains(key) {
+              steps.report(
+                correction:
+                  "set \(option) of the table \(printable(table)) again, for `profile`; a value of your own would stay"
+              )
+            }
+          }
         } catch PostgresError.queryFailed(code: "55P03", _) {
           // A vacuum or a pack has the table; the next round tries again.
+          guard earlier.contains(key) else { continue }
         }
+        tuned += key + "\n"
       }
     }
+    _ = try DurableFile.update(tuned, at: record, mode: 0o600, owner: nil)
   }
 
   /// Per-table settings do not reach the catalogs. The delay is autovacuum's own.

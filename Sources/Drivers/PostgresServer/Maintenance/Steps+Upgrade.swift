@@ -11,7 +11,7 @@ extension Steps {
       try await refusingOnFailure { try await convert(upgrade, to: version, action, tools) }
     case .cleanUp: try await endConversion()
     case .exchange(let outgoing): try await exchange(outgoing, action, tools)
-    case .check, .discard, .tuneTables, .vacuum, .checkpoint:
+    case .check, .discard, .tuneTables, .vacuum, .checkpoint, .endBlockingReaders:
       preconditionFailure("background steps are not queued")
     }
   }
@@ -80,6 +80,8 @@ extension Steps {
           + jobs + (version >= 18 ? ["--missing-stats-only"] : []), in: work.path)
     }
     let identifier = try await work.new.controlData(of: work.data).systemIdentifier
+    reportEdits()
+    reportLosses(of: LocalFiles(in: directory.data), in: work.data)
     try directory.record(conversion: upgrade, systemIdentifier: identifier)
     logger.notice("database \(database): converted to Postgres \(version) in \(ContinuousClock.now - began)")
   }
@@ -138,7 +140,7 @@ extension Steps {
       try Directory.move(directory.data, to: target)
       logger.notice("database \(database): the data of Postgres \(version) is kept in \(target)")
     }
-    (passwordInForce, rejected) = (nil, nil)
+    (settingsRecord.password, hasUnknownPassword, rejected) = (nil, true, nil)
     await trial.reset()
     let seen = directory.maintenance
     if let copy = seen.kept.first(where: { $0.systemIdentifier == action.systemIdentifier }) {

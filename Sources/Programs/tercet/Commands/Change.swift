@@ -13,10 +13,12 @@ struct Change {
   /// - Parameters:
   ///   - interrupted: the message for Ctrl-C after the cluster has accepted the intent.
   ///   - goal: makes the goal to wait for from the intent's reply.
+  ///   - repeats: whether to submit the intent again after the cluster has given it up.
   /// - Returns: the report in which the goal was reached; nil when nothing was waited for.
   @discardableResult
   func make(
-    _ intent: OperatorIntent, interrupted: String, goal: (IntentReply) -> some Goal
+    _ intent: OperatorIntent, interrupted: String, goal: (IntentReply) -> some Goal,
+    repeats: () async throws -> Bool = { false }
   ) async throws -> ProgressReport? {
     Interrupt.announce("not confirmed yet: it may still be applied; see `tercet log`")
     let reply = try await client.submit(intent)
@@ -33,6 +35,9 @@ struct Change {
       return report
     } catch {
       let failure = Self.failure(error, after: reply)
+      if failure.code == .error, try await repeats() {
+        return try await make(intent, interrupted: interrupted, goal: goal, repeats: repeats)
+      }
       if cluster.json { printResult(reply, result: failure.code.word, "") }
       throw failure
     }

@@ -9,7 +9,8 @@ struct Promote: ClusterCommand {
     discussion: """
       The old primary stops cleanly, the secondary receives all it wrote and takes over, and the old primary \
       follows it. Requests to the services that use the database wait for about a second. \
-      If the secondary is not in sync or cannot be promoted, it is refused.
+      If the secondary is not in sync or cannot be promoted, it is refused. If its WAL replay lags, the command \
+      first waits for that, also with --detach.
 
       If the only copy with every commit is permanently lost or has failed, --on promotes an incomplete \
       copy. The commits that it lacks are lost.
@@ -49,11 +50,44 @@ struct Promote: ClusterCommand {
       ) { PromotionGoal(index: $0.index, database: database, target: node) }
       return
     }
+    let deadline = ContinuousClock.now + waiting.timeout.duration
+    try await awaitReplay(client, until: deadline)
     let target = try await promotableStatus(client)?.secondary ?? ""
     try await Change(client: client, cluster: cluster, waiting: waiting).make(
       .promote(database: database),
       interrupted: "the switchover of \(database) continues; see `tercet status`"
-    ) { PromotionGoal(index: $0.index, database: database, target: target) }
+    ) {
+      PromotionGoal(index: $0.index, database: database, target: target)
+    } repeats: {
+      // The cluster abandons a switchover for which the secondary falls behind.
+      try await awaitReplay(client, until: deadline)
+    }
+  }
+
+  /// Returns whether the secondary's replay lagged.
+  @discardableResult
+  private func awaitReplay(_ client: OperatorClient, until deadline: ContinuousClock.Instant) async throws
+    -> Bool
+  {
+    var lag: String?
+    let hasCaughtUp = try await waitUntil(every: .milliseconds(250), within: deadline - .now) {
+      let status = try await client.status(isCurrent: true).databases.first { $0.name == database }
+      guard status?.mode == .sync, status?.promotionObstacle == nil,
+        let server = status?.servers.first(where: { $0.delaysSwitchover == true })
+      else { return true }
+      let text =
+        "\(server.node): \(server.findings?.first { $0.kind == .lag }?.message ?? "its WAL replay lags")"
+      if lag == nil {
+        Interrupt.announce("nothing was changed")
+        StandardError.line("waiting for \(text)")
+      }
+      lag = text
+      return false
+    }
+    guard hasCaughtUp else {
+      throw CommandFailure(.unfinished, "nothing was changed within \(waiting.timeout); \(lag ?? "")")
+    }
+    return lag != nil
   }
 
   /// Waits up to 10 s for a secondary that cannot be promoted: a restart with higher limits takes a few.

@@ -59,6 +59,8 @@ public enum Invariant: String, Hashable, CaseIterable, Sendable {
   case fencesRise = "fences-rise"
   /// A replaced primary rejects clients within 3 s, whatever becomes of its manager.
   case replacedPrimaryFenced = "replaced-primary-fenced"
+  /// A switchover stops no primary while its successor's replay stands still.
+  case switchoversAwaitReplay = "switchovers-await-replay"
   /// A switchover or restart stops a primary only when its clients' requests are held and the running ones
   /// have finished, or after the limit. A node releases them only when its route leads to a primary.
   case plannedStopsAreHeld = "planned-stops-are-held"

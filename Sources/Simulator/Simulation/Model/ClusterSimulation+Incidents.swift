@@ -310,6 +310,7 @@ extension ClusterSimulation {
       case .damage: machines[index].databases[name]?.isDamaged = true
       case .corruptPage: machines[index].databases[name]?.hasCorruptPage = true
       case .unpromotable: machines[index].databases[name]?.isUnpromotable = true
+      case .stallReplay: machines[index].databases[name]?.isReplayStalled = true
       case .thaw:
         machines[index].databases[name]?.unresponsiveSince = nil
         machines[index].databases[name]?.isFrozen = false
@@ -325,6 +326,7 @@ extension ClusterSimulation {
         machines[index].databases[name]?.isSlow = false
         machines[index].databases[name]?.isFailing = false
         machines[index].databases[name]?.isHalfDone = false
+        resumeReplay(of: name, on: index)
       }
     }
     changed(index)

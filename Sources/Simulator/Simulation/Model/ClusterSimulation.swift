@@ -309,7 +309,7 @@ public struct ClusterSimulation: Sendable {
     case .walFlushed(let database, let index, let life):
       walFlushed(database, on: index, life: life)
     case .walReplayed(let database, let index, let life, let count):
-      machines[index].databases[database]?.replay(upTo: count, life: life)
+      replay(database, on: index, upTo: count, life: life)
     case .guardChecks(let database, let index):
       stepGuard(of: database, on: index)
     case .ingressGuards:

@@ -192,6 +192,8 @@ public enum ServerFault: String, Hashable, Sendable, CaseIterable {
   case corruptPage = "corrupt-page"
   /// A promotion fails; every other action works.
   case unpromotable
+  /// As a standby it receives and flushes WAL, and replays none.
+  case stallReplay = "stall-replay"
   /// Actions take 3 s longer, and flushes half a second.
   case slow
   /// Each action fails, without effect.

@@ -12,6 +12,7 @@ extension ClusterSimulation {
   func addProbes(to seen: inout DatabaseObservation, of model: DatabaseModel, on index: Int) {
     seen.completedRequest = model.completedRequest
     seen.follower?.isReplayPaused = model.isReplayPaused
+    seen.follower?.replayDelay = model.backlogSince.flatMap { now - $0 >= .seconds(1) ? now - $0 : nil }
     seen.needsConfiguration = model.server != .stopped && (model.hasOverride || model.isReplayPaused)
     if model.server == .stopped, model.isMarkedStandby {
       seen.contents?.role = .standby(isUnpromoted: !model.wasPromoted)

@@ -91,7 +91,7 @@ extension ClusterSimulation {
       else { return nil }
       return DatabaseObservation.Standby(
         name: model.standbyName, isStreaming: true, isSynchronous: model.standbyName == desired,
-        flushed: model.wal.position(at: model.flushed))
+        flushed: model.wal.position(at: model.flushed), replayed: model.wal.position(at: model.replayed))
     }
   }
 

@@ -48,6 +48,7 @@ extension ClusterSimulation {
     }
     if case .database(let action) = action, action.step.background == nil {
       checkHolds(before: action, on: index)
+      checkReplay(before: action, on: index)
       let begun = begunEpochs[action.specification.name]?[index] ?? 0
       begunEpochs[action.specification.name, default: [:]][index] = max(begun, action.epoch)
     }

@@ -62,7 +62,7 @@ extension ClusterSimulation {
       model.upgrade.converted = [(upgrade, data)]
     case .cleanUp: (model.upgrade.hasConversion, model.upgrade.converted) = (false, [])
     case .exchange(let replaced): exchange(replaced, &model, action, on: index)
-    case .check, .discard, .tuneTables, .vacuum, .checkpoint:
+    case .check, .discard, .tuneTables, .vacuum, .checkpoint, .endBlockingReaders:
       preconditionFailure("background steps are not queued")
     }
     return .done

@@ -29,6 +29,9 @@ public struct DatabaseModel: Sendable {
   var isDamaged = false
   var hasCorruptPage = false
   var isUnpromotable = false
+  var isReplayStalled = false
+  /// When the stalled replay first left a record waiting.
+  var backlogSince: Instant?
   /// One number for `max_connections` and its like: the server's own setting, the one in force, and the one that the
   /// control file has from the primary.
   var limits = (configured: 0, running: 0, required: 0)
@@ -183,6 +186,7 @@ public struct DatabaseModel: Sendable {
     (isSlow, isFailing, isHalfDone) = (present.isSlow, present.isFailing, present.isHalfDone)
     (isOverloaded, isDiskFull) = (present.isOverloaded, present.isDiskFull)
     (isUnpromotable, hasCorruptPage) = (present.isUnpromotable, present.hasCorruptPage)
+    (isReplayStalled, backlogSince) = (present.isReplayStalled, nil)
     (fence, isGuardAwake) = (present.fence, present.isGuardAwake)
     (entitledAt, leaseRenewedAt) = (present.entitledAt, present.leaseRenewedAt)
   }
@@ -192,6 +196,7 @@ public struct DatabaseModel: Sendable {
     life += 1
     isFenced = false
     if server == .stopped { unresponsiveSince = nil } else { isFreshCopy = false }
+    backlogSince = nil
     flushing = nil
   }
 

@@ -24,7 +24,8 @@ public struct PlannedStop: Hashable, Sendable {
   }
 
   public enum Phase: UInt64, Hashable, Sendable {
-    /// The primary writes a checkpoint, so that its shutdown is short. Nothing is held yet.
+    /// The primary writes a checkpoint, so that its shutdown is short, and waits for its successor's replay.
+    /// Nothing is held yet.
     case preparing = 0
     /// New requests are held, and running ones finish.
     case draining = 1

@@ -18,11 +18,13 @@ public enum MaintenanceStep: Hashable, Sendable, CustomStringConvertible {
   case vacuum(startedAt: Int64)
   /// Writes a checkpoint ahead of a `PlannedStop`.
   case checkpoint
+  /// Ends the sessions for which a standby's replay waits.
+  case endBlockingReaders
 
   /// Whether it runs beside the steps of replication, and leaves the server and its data directory alone.
   public var isBackground: Bool {
     switch self {
-    case .check, .discard, .tuneTables, .vacuum, .checkpoint: true
+    case .check, .discard, .tuneTables, .vacuum, .checkpoint, .endBlockingReaders: true
     case .convert, .cleanUp, .exchange: false
     }
   }
@@ -38,6 +40,7 @@ public enum MaintenanceStep: Hashable, Sendable, CustomStringConvertible {
     case .tuneTables: "tune the tables of"
     case .vacuum: "vacuum the large objects of"
     case .checkpoint: "write a checkpoint of"
+    case .endBlockingReaders: "end the queries that block the replay of"
     }
   }
 }

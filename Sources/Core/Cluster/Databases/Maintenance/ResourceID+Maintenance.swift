@@ -2,6 +2,9 @@ extension ResourceID.Kind {
   public static var databaseCheckpoint: Self {
     Self("databaseCheckpoint", label: "checkpoint of database", failure: .databaseStepFailed)
   }
+  public static var databaseReaders: Self {
+    Self("databaseReaders", label: "readers of database", failure: .databaseStepFailed)
+  }
   public static var databaseUpgrade: Self {
     Self("databaseUpgrade", label: "upgrade of database", failure: .databaseStepFailed)
   }

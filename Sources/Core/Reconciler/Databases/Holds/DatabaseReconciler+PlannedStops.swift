@@ -38,7 +38,7 @@ extension DatabaseReconciler {
       var progress = self.progress(of: database, seen, at: pass.now)
       if let current = progress { progress = advance(current, seen, pass, state) }
       plannedStops[name] = progress
-      if progress?.stop.phase == .preparing {
+      if progress?.stop.phase == .preparing, progress?.hasCheckpoint == false {
         desired.append(.database(action(.maintain(.checkpoint), of: database, state)))
       } else if attempts.hasFailures {
         attempts.forgetFailures(of: MaintenanceStep.checkpoint.target(of: name))
@@ -89,6 +89,7 @@ extension DatabaseReconciler {
     // A server that has failed meanwhile finishes no request, and its failover must not wait.
     guard !seen.isOutOfService else { return entering(.stopping) }
     if progress.stop.phase == .preparing {
+      if awaitsReplay(id.database) { return progress }
       return progress.hasCheckpoint || elapsed >= PlannedStop.prepareWithin ? entering(.draining) : progress
     }
     // Nodes that are silent are not waited for.
@@ -141,7 +142,7 @@ extension DatabaseObservation {
   var isOpen: Bool { !isOutOfService && !isBusy }
 
   /// A busy server may only be slow to answer its manager.
-  fileprivate var isOutOfService: Bool {
+  var isOutOfService: Bool {
     server == .stopped || isStopping || isFenced || (health != .healthy && health != .overloaded)
   }
 }

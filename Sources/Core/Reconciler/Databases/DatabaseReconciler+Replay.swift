@@ -1,0 +1,44 @@
+import Cluster
+import Raft
+
+/// A switchover's wait for the secondary's replay, on the primary's node.
+///
+/// A promotion replays all WAL first, and nobody can write meanwhile. So the primary serves on until the secondary has
+/// replayed the WAL that it had when the switchover began. That also catches a replay that has only just stalled.
+struct ReplayWait: Hashable, Sendable {
+  var epoch: UInt64
+  /// Nil until the primary has shown its standby's positions.
+  var target: LSN?
+  var isOver = false
+}
+
+extension DatabaseReconciler {
+  /// Whether the primary has to keep running for now.
+  func awaitsReplay(_ database: String) -> Bool { replayWaits[database]?.isOver == false }
+
+  mutating func planReplay(_ pass: Pass, _ state: State, _ desired: inout [Action]) {
+    replayWaits.removeAll { name, wait in state.databases[name, \.epoch] != wait.epoch }
+    for (name, database) in state.databases {
+      guard let seen = databases[name] else { continue }
+      if case .switching(_, node) = database.mode, seen.follower?.isBlockedByReaders == true {
+        desired.append(.database(action(.maintain(.endBlockingReaders), of: database, state)))
+      } else if attempts.hasFailures {
+        attempts.forgetFailures(of: MaintenanceStep.endBlockingReaders.target(of: name))
+      }
+      guard case .switching(node, let successor) = database.mode, replayWaits[name]?.isOver != true else {
+        continue
+      }
+      let theirs = pass.others.first { $0.description.name == successor }?.databases.first {
+        $0.database == name
+      }
+      let standby = seen.primary?.follower(database.standbyName(of: successor))
+      var wait = replayWaits[name] ?? ReplayWait(epoch: database.epoch)
+      if wait.target == nil, standby?.replayed != nil { wait.target = standby?.flushed }
+      let replayed = max(standby?.replayed ?? LSN(0), theirs?.follower?.replayed ?? LSN(0))
+      // A server that has failed meanwhile takes no writes anyway.
+      wait.isOver =
+        seen.isOutOfService || replayed >= wait.target ?? LSN(0) && theirs?.delaysSwitchover != true
+      replayWaits[name] = wait
+    }
+  }
+}

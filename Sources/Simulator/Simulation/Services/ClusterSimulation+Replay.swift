@@ -1,0 +1,43 @@
+import Cluster
+import Manager
+import Raft
+
+// MARK: A standby's replay, and the switchovers that wait for it
+
+extension ClusterSimulation {
+  mutating func replay(_ database: String, on index: Int, upTo count: Int, life: UInt64) {
+    guard let model = machines[index].databases[database] else { return }
+    guard !model.isReplayStalled else {
+      if life == model.life, count > model.replayed, model.backlogSince == nil {
+        machines[index].databases[database]?.backlogSince = now
+      }
+      return
+    }
+    machines[index].databases[database]?.replay(upTo: count, life: life)
+    // A standby tells its primary at once. Only a switchover waits for that.
+    if case .switching? = newestState?.databases[database, \.mode],
+      let primary = source(of: database, standby: index)
+    {
+      changed(primary)
+    }
+  }
+
+  mutating func resumeReplay(of database: String, on index: Int) {
+    guard machines[index].databases[database]?.isReplayStalled == true else { return }
+    machines[index].databases[database]?.isReplayStalled = false
+    machines[index].databases[database]?.backlogSince = nil
+    beginReplay(of: database, on: index)
+  }
+
+  /// Called when a machine begins a step. Other faults may rightly end the wait, so only scenario files are checked.
+  mutating func checkReplay(before action: DatabaseAction, on index: Int) {
+    let (name, node) = (action.specification.name, machines[index].name)
+    guard !isDrawn, action.step == .stop, !action.isUrgent,
+      machines[index].databases[name]?.isServing == true,
+      case .switching(node, let successor)? = machines[index].manager?.state.databases[name, \.mode],
+      machines.first(where: { $0.name == successor })?.databases[name]?.backlogSince != nil
+    else { return }
+    violate(
+      .switchoversAwaitReplay, "\(node) stops the primary of \(name) while \(successor) replays nothing")
+  }
+}
