@@ -84,6 +84,25 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The secondary of {{ $labels.database }} is {{ $value | humanize1024 }}B behind."
+      - alert: TercetDatabaseWraparound
+        expr: |
+          max by (database) (tercet_database_findings{kind="wraparound"} and on (instance) tercet_raft_is_leader == 1) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "Database {{ $labels.database }} is running out of transaction IDs; tercet status names the blocker."
+      - alert: TercetDatabaseUnsafe
+        expr: |
+          max by (database, kind) (tercet_database_findings{kind!="wraparound"} and on (instance) tercet_raft_is_leader == 1) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Database {{ $labels.database }} has a finding of the kind {{ $labels.kind }}; see tercet status."
+      - alert: TercetBackupRepositoryNotShared
+        expr: max by (database) (tercet_backup_repository_not_shared) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The nodes of {{ $labels.database }} do not share its backup repository."
       - alert: TercetBackupFailed
         expr: |
           max by (database) (tercet_backup_failed + tercet_backup_drill_failed + 1 - tercet_backup_archiving) > 0

@@ -18,6 +18,8 @@ public struct BackupStatus: Hashable, Codable, Sendable {
   public var backupWithBadPages: String?
   /// How many WAL segments wait for the repository on former primaries; missing if none does.
   public var spooledSegments: Int?
+  /// Why the database's nodes cannot prove that they share the repository; missing while nothing speaks against it.
+  public var sharingFailure: String?
   /// The backup, drill or restore in progress.
   public var running: Run?
   public var lastBackup: Result?
@@ -93,6 +95,12 @@ public struct BackupStatus: Hashable, Codable, Sendable {
   package var problems: [Problem] {
     var problems: [Problem] = []
     func add(_ code: ProblemCode, _ message: String) { problems.append(Problem(code, message)) }
+    if let sharingFailure {
+      add(
+        .backupRepositoryNotShared,
+        "its nodes do not share the repository \(repository), so backups may not restore after a failover: \(sharingFailure)"
+      )
+    }
     if let archiveFailure { add(.backupArchiveFailed, "WAL is not being archived: \(archiveFailure)") }
     if hasGap {
       add(

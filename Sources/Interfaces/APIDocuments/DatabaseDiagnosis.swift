@@ -63,6 +63,11 @@ package struct DatabaseDiagnosis {
         switch finding.kind {
         case .damaged: .databaseDamaged
         case .collation: .databaseCollationMismatch
+        case .wraparound: .databaseWraparound
+        case .lag: .databaseReplayLag
+        case .slot: .databaseForeignSlot
+        case .prepared: .databasePreparedTransaction
+        case .drift: .databaseSettingsDiffer
         default: .databaseUnsafe
         }
       found.append((code, finding.message))

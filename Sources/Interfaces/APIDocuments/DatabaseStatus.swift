@@ -116,12 +116,14 @@ public struct DatabaseStatus: Hashable, Codable, Sendable {
   public struct Finding: Hashable, Codable, Sendable {
     public enum Kind: OpenEnum {
       case override, setting, tablespace, unlogged, damaged, version, closed, replay, collation
+      case wraparound, lag, slot, prepared, drift
       case unrecognized(String)
 
       public static let names: KeyValuePairs<Self, String> = [
         .override: "override", .setting: "setting", .tablespace: "tablespace", .unlogged: "unlogged",
         .damaged: "damaged", .version: "version", .closed: "closed", .replay: "replay",
-        .collation: "collation",
+        .collation: "collation", .wraparound: "wraparound", .lag: "lag", .slot: "slot",
+        .prepared: "prepared", .drift: "drift",
       ]
     }
 
@@ -184,6 +186,8 @@ public struct DatabaseStatus: Hashable, Codable, Sendable {
     public var findings: [Finding]?
     /// Why the secondary cannot be promoted; missing when nothing is known against it.
     public var promotionObstacle: String?
+    /// True while a switchover would wait for this secondary's replay; missing otherwise.
+    public var delaysSwitchover: Bool?
     /// The `Request.id` that the node last carried out; 0 if none.
     public var completedRequest: UInt64?
 

@@ -57,6 +57,35 @@ struct DatabaseStatusTests {
     }
   }
 
+  @Test("a lagging replay is a problem that delays a switchover, and leaves the database replicated")
+  func replayLag() async {
+    let manager = FakeManager.withDatabase()
+    manager.updateServer(on: "b") { $0.follower?.replayDelay = .seconds(2) }
+    #expect(await Self.problems(manager).isEmpty)
+    manager.updateServer(on: "b") {
+      $0.follower?.replayed = LSN(0)
+      $0.follower?.received = LSN(116 << 20)
+    }
+    let database = await Self.status(manager).databases[0]
+    #expect(database.replicated && database.servers.map(\.delaysSwitchover) == [nil, true])
+    #expect(
+      await Self.problems(manager).map { $0.contains("on b: its WAL replay lags by 116 MB and 2 s") } == [
+        true
+      ])
+  }
+
+  @Test("a setting of ALTER SYSTEM is a problem unless the other server has it too, or does not tell")
+  func overrides() async {
+    let manager = FakeManager.withDatabase()
+    manager.updateServer(on: "a") { $0.overrides = [Setting("jit", "1"), Setting("work_mem", "2")] }
+    #expect(await Self.problems(manager).isEmpty)
+    manager.updateServer(on: "b") { $0.overrides = [Setting("jit", "1")] }
+    #expect(
+      await Self.problems(manager).map { $0.contains("on a: ALTER SYSTEM has set work_mem here") } == [true])
+    manager.updateServer(on: "b") { $0.overrides?.append(Setting("work_mem", "3")) }
+    #expect(await Self.problems(manager).count == 2)
+  }
+
   @Test("a collation version that differs from the primary's is a problem, and an unknown one is not")
   func collations() async {
     let manager = FakeManager.withDatabase()

@@ -116,17 +116,22 @@ package struct AlertRules {
       }
   }
 
+  /// Milliseconds. A standby's restart with higher limits ends a pause, replay catches up after a bulk load, and an
+  /// operator alters one server after the other.
+  private static let passingFindings: [DatabaseStatus.Finding.Kind: Int64] = [
+    .replay: 30_000, .lag: 60_000, .drift: 60_000,
+  ]
+
   /// One finding for each database and kind, however many servers or objects it concerns.
   private var servers: [Finding] {
     status.databases.flatMap { database in
       var kinds: Set<DatabaseStatus.Finding.Kind> = []
       return database.servers.flatMap { server in
         (server.findings ?? []).filter { kinds.insert($0.kind).inserted }.map { found in
-          // A standby's restart with higher limits ends a pause within seconds.
           Finding(
             "\(found.kind):\(database.name)", "database_unsafe",
             "database \(database.name) on \(server.node): \(found.message)",
-            holdMilliseconds: found.kind == .replay ? 30_000 : 0)
+            holdMilliseconds: Self.passingFindings[found.kind] ?? 0)
         }
       }
     }
@@ -135,8 +140,10 @@ package struct AlertRules {
   private var backups: [Finding] {
     status.databases.compactMap { database in
       guard let backup = database.backup, let problem = backup.problems.last?.message else { return nil }
-      // Archiving is retried within seconds.
-      let isPassing = backup.archiveFailure != nil && backup.problems.count == 1
+      // These are retried within seconds.
+      let isPassing = backup.problems.allSatisfy {
+        $0.code == .backupArchiveFailed || $0.code == .backupRepositoryNotShared
+      }
       return Finding(
         "backup:\(database.name)", "backup_failed", "database \(database.name): \(problem)",
         holdMilliseconds: isPassing ? 60_000 : 0)

@@ -28,6 +28,10 @@ extension ClusterMetrics {
         { $0.stanza != nil && $0.archiveFailure == nil && !$0.hasGap ? 1 : 0 }
       ),
       (
+        "tercet_backup_repository_not_shared", "1 if the nodes fail to prove that they share the repository.",
+        { $0.sharingFailure != nil ? 1 : 0 }
+      ),
+      (
         "tercet_backup_bad_pages", "1 if the newest backup found pages with wrong checksums.",
         { $0.backupWithBadPages != nil ? 1 : 0 }
       ),

@@ -131,6 +131,16 @@ package struct ClusterMetrics {
       "tercet_database_replicated", .gauge, help: "1 if every acknowledged commit is on two nodes.")
     for database in databases { text.sample(database.replicated ? 1 : 0, labels: labels(database)) }
     text.family(
+      "tercet_database_findings", .gauge,
+      help: "The number of findings of this kind on the database's servers.")
+    for database in databases {
+      let found = database.servers.flatMap { $0.findings ?? [] }
+      for (kind, name) in DatabaseStatus.Finding.Kind.names {
+        text.sample(
+          Double(found.count { $0.kind == kind }), labels: labels(database) + [MetricLabel("kind", name)])
+      }
+    }
+    text.family(
       "tercet_database_standby_lag_bytes", .gauge,
       help: "Bytes of the primary's WAL that the standby has not replayed.")
     for database in databases {

@@ -73,6 +73,16 @@ extension Problem {
     case .databaseUnsafe: "Apply the remedy in the message."
     case .databaseCollationMismatch:
       "Run the same system release on both nodes, then rebuild the indexes on text with REINDEX."
+    case .databaseWraparound:
+      "Remove the blocker that the message names; autovacuum then catches up. A restart or a failover does not help."
+    case .databaseReplayLag:
+      "Check the disk and the load of \(node), and long queries there. A switchover waits for the replay."
+    case .databaseForeignSlot:
+      "Drop the slot with the statement in the message, or make its consumer catch up."
+    case .databasePreparedTransaction:
+      "Ask the application's transaction manager for its outcome, then commit it or roll it back."
+    case .databaseSettingsDiffer:
+      "Move the settings to `parameters` in the stack file, and reset them on \(node)."
     case .databaseWarning: "Follow the message. A warning about commits or requests ends after an hour."
     case .databasePaused: "When the work on it is done, run `tercet db resume \(subject)`."
     case .databaseParametersRejected: "Correct the parameters in the stack file, and deploy it."
@@ -83,6 +93,8 @@ extension Problem {
     case .backupFailed:
       "Run the command that it names, or remove that cause; a failed backup is retried by itself."
     case .backupDrillFailed: "Remove that cause, then run `tercet backup verify \(subject)`."
+    case .backupRepositoryNotShared:
+      "Mount the same network file system on both nodes, writable by Postgres' user, or use S3."
     case .certificateNotIssued: "Name its issuer in `directory`, and watch `tercet certificate ls`."
     case .certificateOrderFailed:
       "Remove that cause. The order is retried by itself, or now by `tercet certificate renew \(subject)`."

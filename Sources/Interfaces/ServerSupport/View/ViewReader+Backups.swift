@@ -28,6 +28,8 @@ extension ViewReader {
           "\(seen.spooledSegments) segments wait on the former primary \(node): \($0)"
         }
     }
+    status.sharingFailure =
+      database.members.sorted().compactMap { observation(of: name, on: $0)?.backup?.sharingFailure }.first
     status.running = backups.run.map {
       .init(
         id: $0.id, kind: .init(rawValue: $0.request.kind.description), node: $0.node,

@@ -44,9 +44,13 @@ extension ViewReader {
     return "holding requests to " + services.sorted().map(\.description).joined(separator: ", ")
   }
 
-  /// The primary, or the old primary of a switchover for as long as it waits for its clients' requests.
+  /// The primary, or the old primary of a switchover for as long as it waits for its successor's replay or its
+  /// clients' requests.
   package func servingPrimary(of database: Database) -> String? {
-    guard case .switching(let from, _) = database.mode else { return database.primary }
+    guard case .switching(let from, let to) = database.mode else { return database.primary }
+    if !state.holdsRequests, observation(of: database.specification.name, on: to)?.delaysSwitchover == true {
+      return from
+    }
     // The announcement follows the log entry by a moment, in which the server has not begun to stop.
     guard state.holdsRequests, let stops = freshReport(of: from)?.holds.stops else { return nil }
     let isStopping = stops.contains { $0.id.database == database.specification.name && $0.phase == .stopping }
@@ -112,6 +116,7 @@ extension ViewReader {
         ? nil : found.map { .init(kind: .init(rawValue: $0.kind.rawValue), message: $0.message) }
       if node == database.mode.parts.secondary {
         status.promotionObstacle = promotionObstacle(of: database, seen, on: node)
+        if seen.delaysSwitchover { status.delaysSwitchover = true }
       }
       return status
     }
