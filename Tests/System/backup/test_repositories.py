@@ -1,4 +1,4 @@
-"""S3, and a repository that holds an earlier database."""
+"""S3, a repository that holds an earlier database, and one that the nodes do not share."""
 
 import json
 import shlex
@@ -8,9 +8,20 @@ from pathlib import Path
 import cluster
 import lab
 import pytest
-from backed_up import PASSPHRASE, backed_up, backup, check_hidden, check_notes, check_restores, fails, listing, note
+from backed_up import (
+    PASSPHRASE,
+    backed_up,
+    backup,
+    check_hidden,
+    check_notes,
+    check_restores,
+    fails,
+    listing,
+    metric,
+    note,
+)
 from checks import check
-from drill import has_problem
+from drill import has_problem, wait_for_code, wait_for_end
 from sessions import NAME
 from timing import within
 
@@ -103,3 +114,23 @@ def test_earlier_database(site):
     check(len({each["stanza"] for each in listing()}) == 3, "the earlier backups are kept")
     site.deploy(repository=f"{site.repository}/unmounted")
     fails("is not a directory here", "create")
+
+
+@pytest.mark.full
+@backed_up()
+def test_local_directories(site):
+    """A directory that each node has for itself is a problem after the first backup, and so is a read-only one."""
+    code = "backup_repository_not_shared"
+    lab.run("exec", "b", "mount", "-t", "tmpfs", "-o", "size=16m", "tmpfs", str(site.repository))
+    backup("create")
+    wait_for_code(code, 30, "a does not see the file that b has written")
+    check(metric("tercet_backup_repository_not_shared") == 1, "the metric shows it")
+    lab.run("exec", "b", "umount", str(site.repository))
+    wait_for_end(code, 45)
+    check(len(list(site.repository.glob("*/nodes/*/*"))) == 2, "each node has one mark in the repository")
+    lab.run("exec", "b", "mount", "--bind", "-o", "ro", str(site.repository), str(site.repository))
+    lab.run("kill", "b")
+    site.start("b")
+    wait_for_code(code, 45, "b cannot use it", "Read-only file system")
+    lab.run("exec", "b", "umount", str(site.repository))
+    wait_for_end(code, 45)

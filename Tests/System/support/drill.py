@@ -96,6 +96,23 @@ def wait_for_problem(text, seconds):
     within(seconds, f"the status has a problem with '{text}'", lambda: has_problem(text), interval=0.2)
 
 
+def problem(code):
+    """The messages with this code, joined; empty if there is none."""
+    return "\n".join(each["message"] for each in cluster.status().get("problemDetails", []) if each["code"] == code)
+
+
+def wait_for_code(code, seconds, *words):
+    def has_words():
+        return (text := problem(code)) and all(word in text for word in words)
+
+    within(seconds, f"the status has the problem {code} {' … '.join(words)}", has_words, interval=0.2)
+    say(problem(code))
+
+
+def wait_for_end(code, seconds):
+    within(seconds, f"the problem {code} has ended", lambda: not problem(code), interval=0.2)
+
+
 @contextmanager
 def frozen(*pids):
     """Yields when they were stopped. The descriptors keep SIGCONT from a later process with the same id."""

@@ -14,8 +14,7 @@ struct BackupFiles: Sendable {
 
   /// One directory for each manager of the machine.
   static func root(of dataDirectory: String) -> String {
-    let hash = dataDirectory.utf8.reduce(0x811c_9dc5 as UInt32) { ($0 ^ UInt32($1)) &* 0x100_0193 }
-    return (geteuid() == 0 ? "/run" : "/dev/shm") + "/tercet-backups-" + eightDigits(UInt64(hash))
+    (geteuid() == 0 ? "/run" : "/dev/shm") + "/tercet-backups-" + checksum(of: dataDirectory.utf8)
   }
 
   /// pgBackRest checks that `archive_command` contains its name.

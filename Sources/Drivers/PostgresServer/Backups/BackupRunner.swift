@@ -18,6 +18,8 @@ final class BackupRunner: Sendable {
     var audits: [String: (audit: ArchiveAudit, task: Task<Void, Never>)] = [:]
     /// By database.
     var spools: [String: (archiver: SpoolArchiver, task: Task<Void, Never>)] = [:]
+    /// By database.
+    var proofs: [String: (proof: RepositoryProof, task: Task<Void, Never>)] = [:]
     /// The test commits of drills, by token.
     var commits: [String: Task<Void, Never>] = [:]
   }
@@ -35,6 +37,7 @@ final class BackupRunner: Sendable {
       shared.plan = plan
       applyArchives(&shared, changed: changed)
       applySpools(&shared, changed: changed)
+      applyProofs(&shared, changed: changed)
       for (database, run) in shared.runs where !plan.work.contains(where: { $0.token == run.seen.token }) {
         run.task.cancel()
         shared.runs[database] = nil
@@ -98,11 +101,32 @@ final class BackupRunner: Sendable {
     }
   }
 
+  private func applyProofs(_ shared: inout Shared, changed: @escaping @Sendable (String) -> Void) {
+    let desired = shared.plan.repositories
+    for (database, known) in shared.proofs
+    where !desired.contains(where: { $0.database == database && $0.settings == known.proof.settings }) {
+      known.task.cancel()
+      shared.proofs[database] = nil
+    }
+    for work in desired {
+      if let known = shared.proofs[work.database] {
+        known.proof.expect(work.marks)
+      } else {
+        let proof = RepositoryProof(work, configuration: configuration, logger: logger) {
+          changed(work.database)
+        }
+        shared.proofs[work.database] = (proof, Task { await proof.run() })
+      }
+    }
+  }
+
   /// Ends the runs without a result; the next process does them again.
   func shutdown() {
     let tasks = shared.withLock {
-      $0.runs.values.map(\.task) + $0.audits.values.map(\.task) + $0.spools.values.map(\.task)
-        + $0.commits.values
+      [
+        $0.runs.values.map(\.task), $0.audits.values.map(\.task), $0.spools.values.map(\.task),
+        $0.proofs.values.map(\.task), Array($0.commits.values),
+      ].joined()
     }
     for task in tasks { task.cancel() }
   }
@@ -135,6 +159,9 @@ final class BackupRunner: Sendable {
     }
     if let spool = shared.withLock({ $0.spools[database]?.archiver })?.finding {
       (seen.spooledSegments, seen.spoolFailure) = (spool.waiting, spool.failure)
+    }
+    if let proof = shared.withLock({ $0.proofs[database]?.proof })?.finding {
+      (seen.mark, seen.sharingFailure) = (proof.mark, proof.failure)
     }
     seen.hasGap = seen.gapReason != nil || access(files.gap, F_OK) == 0
     return seen

@@ -110,7 +110,7 @@ extension Steps {
       throw BackupError(
         "the restored data in \(scratch.data) is gone; restore again with --on \(configuration.node)")
     }
-    passwordInForce = nil
+    (settingsRecord.password, hasUnknownPassword) = (nil, true)
     try configure(scratch.data, for: action, role: .primary(synchronousStandby: nil), owner: tools.owner)
     try DurableFile.write(
       "\(action.epoch)\n", to: scratch.data + "/tercet.initialized", mode: 0o600, owner: tools.owner)
