@@ -19,6 +19,10 @@ actor HealthProbe {
   /// A single failure may be a database that is being dropped or moved.
   private static let failuresUntilReported = 2
   private static let probesPerAudit = 5
+  /// The SQLSTATE classes of a server's own trouble: resources, I/O and internal errors.
+  private static let serverFaults = ["53", "58", "XX"]
+  /// `program_limit_exceeded`: for the probe's commit, the only limit is that of transaction IDs.
+  private static let outOfTransactionIDs = "54000"
   /// An empty logical message makes a commit flush WAL, and needs no table.
   private static let commit =
     "SELECT pg_logical_emit_message(true, 'tercet', ''::text) WHERE NOT pg_is_in_recovery()"
@@ -28,11 +32,12 @@ actor HealthProbe {
     var pendingTicks: Int?
     var isOutOfConnections = false
     var isDiskFull = false
-    /// The server that `fault` and `audit` refer to.
+    /// The server that `fault` and the audits refer to.
     var server: ServerProcess?
-    /// Why the site's database cannot be opened, and in how many probes in a row.
+    /// Why the site's database cannot be opened or written, and in how many probes in a row.
     var fault: (finding: ServerFinding, count: Int)?
     var audit: [ServerFinding] = []
+    var retention: [ServerFinding] = []
     /// They outlast a restart of the server until they are read again.
     var glibc: Setting?
     var icu: Setting?
@@ -42,6 +47,8 @@ actor HealthProbe {
   /// A connection to the site's database that waits for a lock. A new one for each probe would use up the server's.
   private var opening: Connection?
   private var probes = 0
+  private let settingsRecord: SettingsRecord
+  private var passwordAudit = PasswordAudit()
   /// The server for which `Results.glibc` was read. It keeps the library that it started with.
   private var glibcReadFor: ServerProcess.Identity?
   private let directory: DatabaseDirectory
@@ -51,8 +58,9 @@ actor HealthProbe {
 
   nonisolated var unownedExecutor: UnownedSerialExecutor { executor.asUnownedSerialExecutor() }
 
-  init(database: String, configuration: PostgresServer.Configuration) {
+  init(database: String, configuration: PostgresServer.Configuration, settingsRecord: SettingsRecord) {
     self.database = database
+    self.settingsRecord = settingsRecord
     directory = DatabaseDirectory(dataDirectory: configuration.dataDirectory, database: database)
     executor = QueueExecutor(label: "postgres.probe.\(database)")
   }
@@ -69,7 +77,7 @@ actor HealthProbe {
   nonisolated var findings: [ServerFinding] {
     let results = results.withLock { $0 }
     let fault = results.fault.flatMap { $0.count >= Self.failuresUntilReported ? [$0.finding] : nil } ?? []
-    let found = fault + results.audit
+    let found = fault + results.retention + results.audit
     return found.isEmpty || results.server?.isAlive == true ? found : []
   }
 
@@ -102,7 +110,7 @@ actor HealthProbe {
     }
     if results.withLock({ $0.server?.identity }) != server.identity {
       (opening, probes) = (nil, 0)
-      results.withLock { ($0.server, $0.fault, $0.audit) = (server, nil, []) }
+      results.withLock { ($0.server, $0.fault, $0.audit, $0.retention) = (server, nil, [], []) }
     }
     do {
       try probeSite(of: server)
@@ -124,7 +132,10 @@ actor HealthProbe {
       return false
     } catch PostgresError.connectionRefused(code: "53300", _) {
       // Sessions also pile up behind a stalled disk.
-      return (try? DurableFile.write("", to: directory.path + "/probe")) == nil ? nil : true
+      return writesToDisk() ? true : nil
+    } catch PostgresError.queryFailed(let code, _) where !Self.serverFaults.contains(where: code.hasPrefix) {
+      // The server answers, and neither a restart nor its secondary would answer differently.
+      return writesToDisk() ? false : nil
     } catch PostgresError.connectionRefused(code: "57P03", _) {
       // It is recovering or shutting down, which the observer reports.
       return false
@@ -132,6 +143,9 @@ actor HealthProbe {
       return ServerProcess.running(in: directory.data) == server ? nil : false
     }
   }
+
+  /// Stands in for a commit that the server refuses before it reaches the disk.
+  private func writesToDisk() -> Bool { (try? DurableFile.write("", to: directory.path + "/probe")) != nil }
 
   private func probeSite(of server: ServerProcess) throws {
     // The replica role keeps login triggers from firing.
@@ -144,13 +158,28 @@ actor HealthProbe {
       opening = connection
       throw PostgresError.timeout(message)
     }
-    let isPrimary = try !connection.query(Self.commit, within: .seconds(3_600)).isEmpty
-    results.withLock { ($0.fault, $0.pendingTicks) = (nil, nil) }
+    var isPrimary = true
+    do {
+      isPrimary = try !connection.query(Self.commit, within: .seconds(3_600)).isEmpty
+      results.withLock { ($0.fault, $0.pendingTicks) = (nil, nil) }
+    } catch PostgresError.queryFailed(Self.outOfTransactionIDs, _) where writesToDisk() {
+      results.withLock {
+        ($0.fault, $0.pendingTicks) = ((Wraparound.refusal, Self.failuresUntilReported), nil)
+      }
+    }
     defer { probes += 1 }
     guard probes % Self.probesPerAudit == 0 else { return }
     if let icu = try? CollationVersions.icu(connection) { results.withLock { $0.icu = icu } }
-    // A standby has the same catalogs. After a failed audit the last findings stay.
-    guard let audit = isPrimary ? (try? CatalogAudit.findings(connection)) : [] else { return }
+    // After a failed audit the last findings stay.
+    if let found = try? RetentionAudit.findings(connection, isPrimary: isPrimary) {
+      results.withLock { $0.retention = found }
+    }
+    // A standby has the same catalogs.
+    guard
+      let audit = isPrimary
+        ? (try? CatalogAudit.findings(connection)
+          + passwordAudit.findings(connection, against: settingsRecord)) : []
+    else { return }
     results.withLock { $0.audit = audit }
   }
 }

@@ -79,10 +79,10 @@ enum CatalogAudit {
   }
 }
 
-/// A user's text, such as a table's name, without control characters and cut to 400 characters.
-func printable(_ text: String) -> String {
+/// A user's text, such as a table's name, without control characters and cut to a number of characters.
+func printable(_ text: String, limit: Int = 400) -> String {
   String(
-    text.unicodeScalars.prefix(400).map {
+    text.unicodeScalars.prefix(limit).map {
       [.control, .format].contains($0.properties.generalCategory) ? "?" : Character($0)
     })
 }
