@@ -194,7 +194,7 @@ let package = Package(
       ]),
     module(
       "PostgresServer",
-      ["Cluster", "Raft", "Support", "Guards", "CPostgres", "CProcess", subprocess, system, logging]),
+      ["Cluster", "Raft", "Support", "Guards", "CPostgres", "CProcess", crypto, subprocess, system, logging]),
     module(
       "VarnishCache",
       ["Cluster", "Raft", "Support", nio, nioPosix, crypto, collections, subprocess, system, logging]),

@@ -2,6 +2,9 @@ internal import Cluster
 
 /// The contents of a server's `pg_hba.conf` and `pg_ident.conf`. A client that matches no line is refused.
 package struct AccessRules: Hashable, Sendable {
+  static let hostFile = "pg_hba.conf"
+  static let fileNames = [hostFile, "pg_ident.conf"]
+
   /// The site's database.
   package var database: String
   var usesTLS: Bool
@@ -20,6 +23,11 @@ package struct AccessRules: Hashable, Sendable {
     self.localUsers = localUsers
     self.members = members
     self.clientNetworks = clientNetworks
+  }
+
+  /// The sealed text of each of `fileNames`.
+  func files() throws -> [String: String] {
+    Dictionary(uniqueKeysWithValues: zip(Self.fileNames, try [hostRules(), identities()].map(Seal.sealed)))
   }
 
   package func hostRules() throws -> String {

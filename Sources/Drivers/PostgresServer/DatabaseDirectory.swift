@@ -6,6 +6,7 @@ package struct DatabaseDirectory: Hashable, Sendable {
   package let path: String
 
   package init(dataDirectory: String, database: String) { path = dataDirectory + "/" + database }
+  init(path: String) { self.path = path }
 
   /// The server's data, once an initialization or a copy is complete.
   package var data: String { path + "/data" }
@@ -26,9 +27,11 @@ package struct DatabaseDirectory: Hashable, Sendable {
   /// Creates the directory and its subdirectories. This process keeps ownership of the directory itself, so
   /// that the server's user cannot change the manager's records in it.
   func make(owner: Owner?) throws {
-    try Directory.make(path, mode: 0o755, owner: nil)
-    for part in [run, log] { try Directory.make(part, mode: 0o755, owner: owner) }
-    try Directory.make(tls, mode: 0o700, owner: owner)
+    for part in parts(owner: owner) { try Directory.make(part.path, mode: part.mode, owner: part.owner) }
+  }
+
+  func parts(owner: Owner?) -> [(path: String, mode: mode_t, owner: Owner?)] {
+    [(path, 0o755, nil), (run, 0o755, owner), (log, 0o755, owner), (tls, 0o700, owner)]
   }
 
   // MARK: The fence

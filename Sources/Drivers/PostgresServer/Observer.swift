@@ -29,6 +29,9 @@ actor Observer {
   /// A ready server, cached by the state of its `postmaster.pid`. Its exit signals `bell`.
   private var ready: (file: FileState, server: ServerProcess, end: ProcessEnd?)?
   private var silence = StandbySilence()
+  private var replay = ReplayWatch()
+  /// The server that has shown its fence to hold, since that was closed.
+  private var provenFence: ServerProcess.Identity?
   private var cancelledCommits = CancelledCommits()
   private let settingsRecord: SettingsRecord
   private var audit = SettingsAudit()
@@ -141,7 +144,10 @@ actor Observer {
       streamsFrom = state.upstream
       cancelledCommits.scan(logDirectory: directory.log)
       var seen = observation(.present(await stored.contents(of: state)), state.server)
-      seen.primary?.isFenced = FenceFile.isClosed(in: directory.data)
+      let isFenced = seen.primary != nil && isFenced(server)
+      seen.primary?.isFenced = isFenced
+      addReplay(to: &seen)
+      seen.overrides = audit.overrides
       seen.pendingRestart = pendingRestart
       seen.needsConfiguration = !overridden.isEmpty || seen.isReplayPaused || mayLowerLimits
       if !overridden.isEmpty {
@@ -158,7 +164,7 @@ actor Observer {
     // A smart shutdown (`pg_ctl stop -m smart`) would wait for this connection too.
     connection = nil
     endClients(of: server)
-    silence = StandbySilence()
+    (silence, replay) = (StandbySilence(), ReplayWatch())
     let writer: StoredData.Writer =
       server.status == "stopping" ? .stopping : server.status == "starting" ? .starting : .running
     let data = DatabaseObservation.Data.present(try await stored.contents(writtenBy: writer).0)
@@ -167,6 +173,29 @@ actor Observer {
     }
     // `follow` fails on it until it is cloned again.
     return observation(data, isStarved() ? .stopped : .busy(.recovering))
+  }
+
+  /// The file alone does not show it, because Postgres may not have loaded it.
+  private func isFenced(_ server: ServerProcess) -> Bool {
+    guard FenceFile.isClosed(in: directory.data) else {
+      provenFence = nil
+      return false
+    }
+    let holds = provenFence == server.identity ? true : FenceFile.holds(on: server)
+    if holds == true { provenFence = server.identity }
+    return holds != false
+  }
+
+  private func addReplay(to seen: inout DatabaseObservation) {
+    let delay = replay.delay(of: seen.follower, at: .now)
+    seen.follower?.replayDelay = delay.map { .milliseconds(Int($0 / .milliseconds(1))) }
+    guard replay.standsStill, let open = connection?.connection else { return }
+    do {
+      let isBlocked = try open.isReplayBlocked()
+      seen.follower?.isBlockedByReaders = isBlocked
+    } catch {
+      connection = nil
+    }
   }
 
   /// Whether a standby runs with limits that it has raised for its primary, which no longer has them.
@@ -241,7 +270,7 @@ actor Observer {
       let rows = try present.query(statement, within: .seconds(2))
       let state = try ServerState(rows) { directory.hasPassedBarrier($0, of: server) }
       let found = try audit.check(
-        server, present, loadTime: state.configurationLoadTime, data: directory.data, against: settingsRecord)
+        server, present, loadTime: state.configurationLoadTime, in: directory, against: settingsRecord)
       return (state, found.pendingRestart, found.overridden)
     } catch {
       connection = nil

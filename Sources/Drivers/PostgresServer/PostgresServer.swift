@@ -109,9 +109,11 @@ public final class PostgresServer: Sendable {
     }
     if let step = action.step.background {
       let result = await Housekeeper.perform(step, action, watched(action.specification.name).steps)
-      if case .discard = step {
+      switch step {
+      case .discard, .checkpoint, .endBlockingReaders:
         note(action.specification.name) { $0.actedAt = .now }
         await observeOnce(action.specification.name)
+      default: break
       }
       return result
     }
@@ -237,7 +239,8 @@ public final class PostgresServer: Sendable {
         steps: steps,
         observer: Observer(
           database: database, configuration: configuration, settingsRecord: steps.settingsRecord),
-        health: HealthProbe(database: database, configuration: configuration),
+        health: HealthProbe(
+          database: database, configuration: configuration, settingsRecord: steps.settingsRecord),
         upstream: UpstreamProbe(database: database, configuration: configuration))
       shared.databases[database] = watched
       shared.additions?.yield()

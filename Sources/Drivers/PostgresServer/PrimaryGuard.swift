@@ -16,18 +16,25 @@ public struct PrimaryGuard {
   public static let command = "guard-database"
   private static let idleLimit = Swift.Duration.seconds(10)
 
-  private let data: String
+  /// Connections that may pass a closed fence, one a step, before the server is killed. It reloads before it accepts one.
+  private static let toleratedLeaks = 2
+
+  private let directory: DatabaseDirectory
+  private var data: String { directory.data }
   private var fence: PrimaryFence
   private var connection: Connection?
+  /// The server that has shown the closed fence to hold, and how often one has shown the opposite since.
+  private var proof: (server: ServerProcess.Identity?, leaks: Int) = (nil, 0)
 
   static var now: Instant { Instant(nanoseconds: GuardProcess.nanosecondsSinceBoot) }
 
   /// Returns at once if the directory has a guard already.
   public static func run(directory: String) {
     guard GuardProcess.become(in: directory) else { return }
-    let data = directory + "/data"
+    let layout = DatabaseDirectory(path: directory)
     // Neither a new guard nor a restart of the server lifts a fence.
-    var own = PrimaryGuard(data: data, fence: FenceFile.isClosed(in: data) ? .lapsed : PrimaryFence(at: now))
+    var own = PrimaryGuard(
+      directory: layout, fence: FenceFile.isClosed(in: layout.data) ? .lapsed : PrimaryFence(at: now))
     var busyAt = ContinuousClock.now
     // The directory of a removed database is renamed, and a new one needs a guard with its own lock.
     while .now - busyAt < idleLimit, GuardProcess.isOwn(directory) {
@@ -40,10 +47,11 @@ public struct PrimaryGuard {
   private mutating func step() -> Bool {
     let isRenewed = GuardProcess.takeRenewal()
     if isRenewed { fence.renew(at: Self.now) }
+    let rules = DurableFile.text(data + "/" + AccessRules.hostFile)
     // An older release writes rules without the fence, and renews no lease.
     guard let server = ServerProcess.running(in: data), server.status != "converting",
       !DatabaseDirectory.isMarkedAsStandby(data),
-      DurableFile.text(data + "/pg_hba.conf")?.contains("@" + FenceFile.name) == true
+      rules.map({ Seal.isOfEarlierRelease($0) && !$0.contains("@" + FenceFile.name) }) != true
     else {
       connection = nil
       return isRenewed
@@ -52,11 +60,22 @@ public struct PrimaryGuard {
     var fence = fence
     let rejects = fence.rejectsClients(at: Self.now) { isExposed(server) }
     self.fence = fence
-    if rejects != FenceFile.isClosed(in: data) { set(rejects, server) }
+    if rejects != FenceFile.isClosed(in: data) || rejects && Seal.isBroken(rules) { set(rejects, server) }
     // Repeated at each step, because a session may have been authenticating during the reload.
     if rejects { for pid in ServerProcess.all(in: data) where Self.isClient(pid) { kill(pid, SIGTERM) } }
+    if rejects { verify(server) } else { proof = (nil, 0) }
     return true
   }
+
+  /// Postgres keeps its old rules if it cannot load the new ones, and tells only its log.
+  private mutating func verify(_ server: ServerProcess) {
+    guard proof.server != server.identity, let holds = FenceFile.holds(on: server) else { return }
+    proof = holds ? (server.identity, 0) : (nil, proof.leaks + 1)
+    guard !holds else { return }
+    if proof.leaks > Self.toleratedLeaks { killServer() } else { server.signal(SIGHUP) }
+  }
+
+  private func killServer() { for pid in ServerProcess.all(in: data) { kill(pid, SIGKILL) } }
 
   private mutating func isExposed(_ server: ServerProcess) -> Bool {
     do {
@@ -81,15 +100,37 @@ public struct PrimaryGuard {
   }
 
   /// A server that cannot be fenced through its file, as on a stalled disk, is killed.
-  private func set(_ isClosed: Bool, _ server: ServerProcess) {
+  private mutating func set(_ isClosed: Bool, _ server: ServerProcess) {
+    proof.server = nil
     let written = DispatchSemaphore(value: 0)
-    QueueExecutor.detach(label: "postgres.fence") { [data] in
-      guard FenceFile.set(isClosed: isClosed, in: data) else { return }
+    QueueExecutor.detach(label: "postgres.fence") { [directory] in
+      guard !isClosed || Self.restoreRules(in: directory),
+        FenceFile.set(isClosed: isClosed, in: directory.data)
+      else { return }
       server.signal(SIGHUP)
       written.signal()
     }
     guard written.wait(timeout: .now() + .milliseconds(400)) == .timedOut, isClosed else { return }
-    for pid in ServerProcess.all(in: data) { kill(pid, SIGKILL) }
+    killServer()
+  }
+
+  /// An edited `pg_hba.conf` may not load, or let clients in ahead of the fence. Returns whether it is the manager's now.
+  private static func restoreRules(in directory: DatabaseDirectory) -> Bool {
+    let path = directory.data + "/" + AccessRules.hostFile
+    let present = DurableFile.text(path)
+    guard Seal.isBroken(present) else { return true }
+    var status = stat()
+    guard let written = DurableFile.text(directory.writtenRules), !Seal.isBroken(written),
+      stat(directory.data, &status) == 0
+    else { return false }
+    do {
+      try DurableFile.write(present ?? "", to: directory.rulesReplacedByGuard, mode: 0o600)
+      let owner = geteuid() == 0 ? Owner(user: status.st_uid, group: status.st_gid) : nil
+      try DurableFile.write(written, to: path, mode: 0o600, owner: owner)
+      return true
+    } catch {
+      return false
+    }
   }
 
   /// Titles of TCP sessions read `postgres: USER DATABASE HOST(PORT) ACTIVITY`.

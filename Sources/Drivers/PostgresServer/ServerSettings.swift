@@ -194,6 +194,12 @@ let replicationRole = "tercet_replication"
 /// A standby name as a value of `synchronous_standby_names`.
 func synchronousNames(for standby: String) -> String { "\"\(standby)\"" }
 
+/// The names of the manager's slots, as a regular expression of Postgres: `tercet_former`, and those of standbys.
+let ownSlotPattern = "^tercet_(former|.+_[0-9]+)$"
+
+/// The same as `ownSlotPattern`.
+func isOwnSlot(_ name: String) -> Bool { name.wholeMatch(of: #/tercet_(former|.+_[0-9]+)/#) != nil }
+
 /// The replication slot of a standby: slot names have lower-case letters, digits and `_` only.
 package func slotName(for standby: String) -> String {
   String(

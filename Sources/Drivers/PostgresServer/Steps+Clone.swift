@@ -19,6 +19,10 @@ extension Steps {
     spoolWAL(owner: tools.owner)
     // The certificates are needed to connect.
     try copyCertificates(owner: tools.owner)
+    reportEdits()
+    let own = LocalFiles(in: directory.data)
+    // A rewind that fails may have taken the data too.
+    defer { reportLosses(of: own, in: directory.data) }
     let isRewound =
       !action.keepsFormerData && !isRequested ? try await rewind(action, to: upstream, tools) : false
     if !isRewound { try await copy(action, from: upstream, tools) }
@@ -123,7 +127,8 @@ extension Steps {
       DurableFile.text(directory.data + "/postmaster.opts") == nil
     else { return false }
     let expected = try? settings(action, role: .standby(upstream: upstream)).text()
-    return expected != nil && DurableFile.text(directory.data + "/tercet.conf") == expected
+    return expected != nil
+      && DurableFile.text(directory.data + "/tercet.conf").map { Seal.body(of: $0) ?? $0 } == expected
   }
 
   private func fetch(

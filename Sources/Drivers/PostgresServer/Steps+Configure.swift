@@ -1,6 +1,5 @@
 internal import Cluster
 internal import Glibc
-internal import Logging
 
 extension Steps {
   /// The settings of this node's server for an action.
@@ -25,40 +24,37 @@ extension Steps {
   func configure(
     _ target: String, for action: DatabaseAction, role: ServerSettings.Role, owner: Owner?
   ) throws -> Bool {
-    let rules = AccessRules(
-      database: database, usesTLS: configuration.tls != nil, localUsers: try localUsers(),
-      members: action.members.map(\.node), clientNetworks: action.specification.clientNetworks)
     let isLive = target == directory.data
     var settings = settings(action, role: role)
     if isLive, case .standby = role { settings.primaryLimits = primaryLimits }
-    let written = try WrittenSettings(settings, archives: action.specification.backup != nil)
-    let files =
-      written.files.sorted { $0.key > $1.key }.map { ($0.key, $0.value) }
-      + [("pg_hba.conf", try rules.hostRules()), ("pg_ident.conf", try rules.identities())]
-    let earlier = isLive && ServerProcess.running(in: target) != nil ? settingsRecord.current.written : nil
-    let edited = earlier?.editedFiles(in: target) ?? []
-    if isLive { settingsRecord.set(nil) }
+    let written = try WrittenSettings(
+      settings, accessRules(action), archives: action.specification.backup != nil)
+    if isLive {
+      reportEdits(before: written.files)
+      settingsRecord.set(nil)
+    }
     defer { if isLive { settingsRecord.set(written) } }
     writeArchiver(action.specification, owner: owner)
     var hasChanged = try copyCertificates(owner: owner)
     if FileState(target + "/" + FenceFile.name) == nil { try FenceFile.reset(in: target, owner: owner) }
-    for (name, text) in files {
-      let path = target + "/" + name
-      if try DurableFile.update(text, at: path, mode: 0o600, owner: owner) { hasChanged = true }
-    }
-    if !edited.isEmpty {
-      report(
-        correction:
-          "undid changes to \(edited.joined(separator: " and ")); set parameters in the stack file instead")
+    for name in WrittenSettings.fileNames {
+      guard let text = written.files[name] else { continue }
+      if try DurableFile.update(text, at: target + "/" + name, mode: 0o600, owner: owner) {
+        hasChanged = true
+      }
+      // Without the copy, the guard kills a server whose rules were edited.
+      if isLive, name == AccessRules.hostFile {
+        _ = try? DurableFile.update(text, at: directory.writtenRules, mode: 0o600, owner: nil)
+      }
     }
     if try dropOverrides(in: target, forbiddenBy: written, owner: owner) { hasChanged = true }
     return hasChanged
   }
 
-  /// Logs that an operator's change was undone, and shows it in the status for a while.
-  func report(correction: String) {
-    logger.warning("database \(database): \(correction)")
-    settingsRecord.add(correction: "Tercet " + correction)
+  func accessRules(_ action: DatabaseAction) throws -> AccessRules {
+    AccessRules(
+      database: database, usesTLS: configuration.tls != nil, localUsers: try localUsers(),
+      members: action.members.map(\.node), clientNetworks: action.specification.clientNetworks)
   }
 
   /// Makes the server reload its configuration. The postmaster signals its children before it accepts the
@@ -84,15 +80,25 @@ extension Steps {
   @discardableResult
   func copyCertificates(owner: Owner?) throws -> Bool {
     guard let tls = configuration.tls else { return false }
-    var hasChanged = false
+    // The checksums of the last copies tell a renewal from an edit.
+    let record = directory.path + "/certificates"
+    let copied = DurableFile.text(record)?.split(separator: "\n").map(String.init)
+    var (hasChanged, checksums) = (false, "")
     for (source, name) in [
       (tls.authority, "authority.pem"), (tls.certificate, "certificate.pem"), (tls.key, "key.pem"),
     ] {
-      let text = String(decoding: try DurableFile.read(source), as: UTF8.self)
-      if try DurableFile.update(text, at: directory.tls + "/" + name, mode: 0o600, owner: owner) {
-        hasChanged = true
+      let (bytes, path) = (try DurableFile.read(source), directory.tls + "/" + name)
+      let present = try? DurableFile.read(path)
+      checksums += checksum(of: bytes) + "\n"
+      guard present != bytes else { continue }
+      if let present, copied?.contains(checksum(of: present)) == false {
+        report(correction: "undid changes to \(path)\(saving(present, of: name)); it is a copy of \(source)")
       }
+      try DurableFile.write(bytes, to: path, mode: 0o600, owner: owner)
+      hasChanged = true
     }
+    // A record that is out of date would take the next renewal for an edit.
+    if (try? DurableFile.update(checksums, at: record, mode: 0o600, owner: nil)) == nil { unlink(record) }
     return hasChanged
   }
 

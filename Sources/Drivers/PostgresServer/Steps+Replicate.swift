@@ -13,22 +13,13 @@ extension Steps {
     let role = ServerSettings.Role.primary(synchronousStandby: present == standby ? present : nil)
     try configure(directory.data, for: action, role: role, owner: tools.owner)
     reload(server)
-    // The privileges of `pg_rewind` (its manual page); a base backup gives the same data to the same role. Those that
-    // PUBLIC has by default may have been revoked.
-    _ = try connection.query(
-      """
-      ALTER ROLE \(replicationRole) LOGIN REPLICATION CONNECTION LIMIT -1;
-      GRANT CONNECT ON DATABASE postgres TO \(replicationRole);
-      GRANT SELECT ON pg_tablespace TO \(replicationRole);
-      GRANT EXECUTE ON FUNCTION pg_control_checkpoint(), pg_ls_dir(text, boolean, boolean), pg_stat_file(text, boolean),
-        pg_read_binary_file(text), pg_read_binary_file(text, bigint, bigint, boolean) TO \(replicationRole)
-      """)
+    try entitleReplicationRole(connection)
     let slot = slotName(for: standby)
     // It may be the same server under a new name: it needs the WAL that its old slot has kept.
     _ = try? connection.query(
       """
       SELECT pg_copy_physical_replication_slot(slot_name, $1) FROM pg_replication_slots
-      WHERE slot_type = 'physical' AND NOT temporary AND slot_name LIKE 'tercet\\_%' AND wal_status <> 'lost'
+      WHERE slot_type = 'physical' AND NOT temporary AND slot_name ~ '\(ownSlotPattern)' AND wal_status <> 'lost'
         AND restart_lsn IS NOT NULL AND NOT EXISTS (SELECT FROM pg_replication_slots WHERE slot_name = $1)
       ORDER BY restart_lsn LIMIT 1
       """, [slot])
@@ -46,6 +37,43 @@ extension Steps {
       _ = try connection.query("SELECT pg_create_physical_replication_slot($1, true)", [slot])
     }
     try ensureFirstCheckpoint(connection)
+  }
+
+  /// Writes only what is missing: a server that has run out of transaction IDs must still get its secondary.
+  private func entitleReplicationRole(_ connection: Connection) throws {
+    // The privileges of `pg_rewind` (its manual page); a base backup gives the same data to the same role.
+    let rewinding = [
+      "pg_ls_dir(text, boolean, boolean)", "pg_stat_file(text, boolean)", "pg_read_binary_file(text)",
+      "pg_read_binary_file(text, bigint, bigint, boolean)",
+    ]
+    let row = try connection.query(
+      """
+      SELECT rolcanlogin AND rolreplication AND rolconnlimit = -1,
+        (SELECT count(*) FROM unnest(string_to_array($1, ';')) AS name
+          WHERE has_function_privilege(pg_roles.oid, name, 'EXECUTE')),
+        has_database_privilege(oid, 'postgres', 'CONNECT') AND has_table_privilege(oid, 'pg_tablespace', 'SELECT')
+          AND has_function_privilege(oid, 'pg_control_checkpoint()', 'EXECUTE'),
+        EXISTS (SELECT FROM pg_database, aclexplode(datacl) WHERE datname = 'postgres' AND grantee = pg_roles.oid)
+      FROM pg_roles WHERE rolname = '\(replicationRole)'
+      """, [rewinding.joined(separator: ";")]
+    ).first
+    if row?[0] != "t" {
+      _ = try connection.query("ALTER ROLE \(replicationRole) LOGIN REPLICATION CONNECTION LIMIT -1")
+      report(correction: "allowed the role \(replicationRole) to log in and replicate again; do not alter it")
+    }
+    let (count, wasGranted) = (row?[1].flatMap { Int($0) } ?? 0, row?[3] == "t")
+    guard count < rewinding.count || row?[2] != "t" || !wasGranted else { return }
+    // Those that PUBLIC has by default may be revoked later.
+    _ = try connection.query(
+      """
+      GRANT CONNECT ON DATABASE postgres TO \(replicationRole);
+      GRANT SELECT ON pg_tablespace TO \(replicationRole);
+      GRANT EXECUTE ON FUNCTION pg_control_checkpoint(), \(rewinding.joined(separator: ", ")) TO \(replicationRole)
+      """)
+    if count < rewinding.count, wasGranted || count > 0 {
+      report(
+        correction: "granted the role \(replicationRole) the revoked privileges again; a rewind needs them")
+    }
   }
 
   /// A rewind waits for the first checkpoint on the primary's timeline, which Postgres spreads over minutes.
@@ -102,7 +130,7 @@ extension Steps {
       try connection.query(
         """
         SELECT slot_name, active_pid FROM pg_replication_slots
-        WHERE slot_type = 'physical' AND NOT temporary AND slot_name LIKE 'tercet\\_%' AND slot_name <> $1
+        WHERE slot_type = 'physical' AND NOT temporary AND slot_name ~ '\(ownSlotPattern)' AND slot_name <> $1
         """, [slot])
     }
     let areDropped = try await waitUntil(every: .milliseconds(10), within: .seconds(5)) {

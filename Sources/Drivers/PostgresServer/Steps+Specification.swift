@@ -31,7 +31,7 @@ extension Steps {
     _ action: DatabaseAction, _ upstream: DatabaseAction.Upstream, _ tools: Tools
   ) async throws {
     try check(standbyName: upstream.standbyName)
-    passwordInForce = nil
+    (settingsRecord.password, hasUnknownPassword) = (nil, false)
     guard let server = try await startedStandby() else {
       throw PostgresError.notRunning(database: database)
     }
@@ -81,24 +81,28 @@ extension Steps {
     }
   }
 
-  /// Sets each password once per process, because Postgres gets a new verifier every time.
+  /// Sets each password once per process, unless the server has it already.
   func setPassword(_ specification: DatabaseSpecification, _ connection: Connection) throws {
-    let password = Password(owner: specification.owner, text: specification.password)
-    guard passwordInForce != password else { return }
-    // The change may take effect even if its response is lost.
-    passwordInForce = nil
-    let owner = try connection.quoted(identifier: specification.owner)
-    if specification.password.isEmpty {
-      _ = try connection.query("ALTER ROLE \(owner) PASSWORD NULL")
-    } else {
-      let verifier = try connection.scramVerifier(password: specification.password, user: specification.owner)
-      _ = try connection.query("ALTER ROLE \(owner) PASSWORD \(connection.quoted(literal: verifier))")
+    let (password, earlier) = (OwnerPassword(specification), settingsRecord.password)
+    guard earlier != password else { return }
+    if try !password.matches(password.storedVerifier(connection)) {
+      let isOperators = earlier == nil && !hasUnknownPassword
+      // The change may take effect even if its response is lost.
+      (settingsRecord.password, hasUnknownPassword) = (nil, !isOperators)
+      let verifier =
+        password.text.isEmpty
+        ? "NULL"
+        : try connection.quoted(
+          literal: connection.scramVerifier(password: password.text, user: password.owner))
+      _ = try connection.query(
+        "ALTER ROLE \(connection.quoted(identifier: password.owner)) PASSWORD \(verifier)")
+      if isOperators {
+        report(
+          correction:
+            "gave the owner \(password.owner) the stack file's password in place of another; change it only there"
+        )
+      }
     }
-    passwordInForce = password
-  }
-
-  struct Password: Hashable {
-    var owner: String
-    var text: String
+    (settingsRecord.password, hasUnknownPassword) = (password, false)
   }
 }

@@ -54,7 +54,7 @@ extension Steps {
   func follow(_ action: DatabaseAction, _ upstream: DatabaseAction.Upstream, _ tools: Tools) async throws {
     try check(standbyName: upstream.standbyName)
     // A standby's password is replicated from the primary, and may change there.
-    passwordInForce = nil
+    (settingsRecord.password, hasUnknownPassword) = (nil, false)
     let control = try await identifiedData(action, tools)
     let role = ServerSettings.Role.standby(upstream: upstream)
     if let server = try await startedStandby() {
@@ -121,7 +121,7 @@ extension Steps {
   /// `hot_standby_feedback` block vacuum on the new primary.
   private func removeSlots() throws {
     let slots = directory.data + "/pg_replslot"
-    for name in Directory.names(in: slots) where name.hasPrefix("tercet_") {
+    for name in Directory.names(in: slots) where isOwnSlot(name) {
       try Directory.remove(slots + "/" + name)
     }
   }
@@ -207,7 +207,7 @@ extension Steps {
   private func makeData(_ action: DatabaseAction, _ tools: Tools) async throws {
     let target = directory.initializing
     // An earlier attempt's data is discarded, and its password with it.
-    passwordInForce = nil
+    (settingsRecord.password, hasUnknownPassword) = (nil, true)
     try ServerProcess.kill(allIn: target)
     try Directory.remove(target)
     try Directory.make(target, mode: 0o700, owner: tools.owner)

@@ -10,8 +10,8 @@ actor Steps {
   let directory: DatabaseDirectory
   let configuration: PostgresServer.Configuration
   let logger: Logger
-  /// The password last set on this node's server; valid while it is the primary.
-  var passwordInForce: Password?
+  /// The data is new, restored or exchanged, so a password that differs from the stack file's is no operator's.
+  var hasUnknownPassword = false
   /// The running rewind. There is no usable data until it ends, so a newer step waits for it instead of
   /// cancelling it.
   var rewinding: Task<Void, any Error>?
@@ -54,6 +54,8 @@ actor Steps {
     let tools = try await configuration.tools(for: action, in: directory)
     var action = action
     action.specification.parameters = try await usableParameters(for: action)
+    // A full disk must not keep a step from going on, and `configure` tries again.
+    try? restoreAccessRules(action, owner: owner)
     switch action.step {
     case .initialize: try await initialize(action, tools)
     case .startPrimary(let standby): try await startPrimary(action, synchronousStandby: standby, tools)
@@ -93,7 +95,7 @@ actor Steps {
     guard Directory.exists(directory.path) else { return }
     let target = configuration.dataDirectory + "/.removed-\(database)-\(timestamp())"
     try Directory.move(directory.path, to: target)
-    (passwordInForce, rejected, unsavedEpoch) = (nil, nil, 0)
+    (settingsRecord.password, rejected, unsavedEpoch) = (nil, nil, 0)
     logger.notice("database \(database): removed; its data is in \(target)")
   }
 
@@ -158,6 +160,7 @@ actor Steps {
   }
 
   private func prepareDirectory(owner: Owner?) throws {
+    reportChangedPermissions(owner: owner)
     try directory.make(owner: owner)
     guard let owner else { return }
     var parent = ""

@@ -7,7 +7,7 @@ import lab
 import pytest
 import servers
 from checks import check
-from drill import Postgres, case, check_seconds, has_problem, wait_for_problem
+from drill import Postgres, case, check_seconds, has_problem, wait_for_code, wait_for_end, wait_for_problem
 from sessions import NAME, PORT, Session
 from timing import throughout, within
 
@@ -108,6 +108,21 @@ def test_other_overrides(drill):
     alter_system("a", "synchronous_standby_names", "")
     wait_for_problem("setting of synchronous_standby_names", 5)
     within(10, "commits wait for b", lambda: "tercet_b" in servers.setting("a", "synchronous_standby_names"))
+
+
+@pytest.mark.full
+@altered
+def test_changes_of_one_server(drill):
+    """A setting and a password that a failover ends are problems before it, and are reported when it has."""
+    alter_system("a", "temp_buffers", "9MB")
+    servers.query("a", f"ALTER ROLE {NAME} PASSWORD 'mine'")
+    wait_for_code("database_settings_differ", 5, "on a: ALTER SYSTEM has set temp_buffers")
+    wait_for_problem("was changed with SQL", 15)
+    lab.cut("a")
+    wait_for_problem(f"on b: Tercet gave the owner {NAME} the stack file's password", 15)
+    drill.recover()
+    wait_for_problem("with it its ALTER SYSTEM setting of temp_buffers", 5)
+    wait_for_end("database_settings_differ", 5)
 
 
 @pytest.mark.full

@@ -332,15 +332,23 @@ def check_is_refused(zone):
     check(older != rules, "pg_hba.conf has the rule")
 
     def stay_in_force():
-        file.write_text(older)
-        servers.send(signal.SIGHUP, servers.postmaster(zone))
-        throughout(1, "the manager leaves them", lambda: file.read_text() == older)
+        # The manager would undo an edit that it sees, so the server loads these rules behind its back.
+        with frozen(servers.manager(zone)):
+            file.write_text(older)
+            servers.send(signal.SIGHUP, servers.postmaster(zone))
+            loaded = load_time()
+            file.write_text(rules)
+        throughout(1, "the manager leaves them", lambda: load_time() == loaded)
         return True
 
+    def load_time():
+        """The postmaster reloads before it accepts this connection."""
+        return servers.query(zone, "SELECT pg_conf_load_time()")
+
     within(15, "the older rules are in force", stay_in_force)
+    loaded = load_time()
     yield
-    check(file.read_text() == older, "the older rules were in force throughout")
-    file.write_text(rules)
+    check(load_time() == loaded, "the older rules were in force throughout")
     servers.send(signal.SIGHUP, servers.postmaster(zone))
 
 

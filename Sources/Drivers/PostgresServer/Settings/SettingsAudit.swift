@@ -1,14 +1,16 @@
 internal import Cluster
 
-/// Compares a running server's settings with those that the manager wrote. At rest it costs three `stat` calls a pass.
+/// Compares a running server's settings with those that the manager wrote. At rest it costs five `stat` calls a pass.
 struct SettingsAudit {
   private var files: (states: [FileState?], generation: Int, overridden: [String])?
   private var loaded: (server: ServerProcess.Identity, time: String?, settings: EffectiveSettings)?
+  /// `DatabaseObservation.overrides`, as of the last check.
+  private(set) var overrides: [Setting]?
 
   /// - Parameter loadTime: when the server last read its configuration.
   /// - Returns: the parameters that wait for a restart, and the settings and files that `configure` has to restore.
   mutating func check(
-    _ server: ServerProcess, _ connection: Connection, loadTime: String?, data: String,
+    _ server: ServerProcess, _ connection: Connection, loadTime: String?, in directory: DatabaseDirectory,
     against record: SettingsRecord
   ) throws -> (pendingRestart: [String], overridden: [String]) {
     if loaded?.server != server.identity || loaded?.time != loadTime {
@@ -17,15 +19,17 @@ struct SettingsAudit {
     let (written, generation) = record.current
     let pending = loaded?.settings.pendingRestart(against: written) ?? []
     guard let written else { return (pending, []) }
-    let names = written.files.keys.sorted() + [WrittenSettings.overridesFile]
+    let (data, names) = (directory.data, WrittenSettings.fileNames + [WrittenSettings.overridesFile])
     let states = names.map { FileState(data + "/" + $0) }
     if files?.states != states || files?.generation != generation {
-      let overrides = DurableFile.text(data + "/" + WrittenSettings.overridesFile) ?? ""
-      let found =
-        overrides.split(separator: "\n").compactMap(written.forbiddenName) + written.editedFiles(in: data)
+      let text = DurableFile.text(data + "/" + WrittenSettings.overridesFile) ?? ""
+      var found =
+        text.split(separator: "\n").compactMap(written.forbiddenName) + written.editedFiles(in: data)
+      if FileState(directory.rulesReplacedByGuard) != nil { found.append(AccessRules.hostFile) }
       // A step has written them meanwhile.
       guard record.current.generation == generation else { return (pending, []) }
       files = (states, generation, found)
+      overrides = WrittenSettings.overrides(in: text, except: written.forbids)
     }
     let inForce = loaded?.settings.overridden(against: written) ?? []
     return (pending, Set((files?.overridden ?? []) + inForce).sorted())

@@ -5,8 +5,10 @@ internal import Synchronization
 struct WrittenSettings: Hashable, Sendable {
   /// `ALTER SYSTEM` writes this file, which wins over the others.
   static let overridesFile = "postgresql.auto.conf"
+  /// The files that the manager owns, in the order of writing: `postgresql.conf` includes the first.
+  static let fileNames = ["tercet.conf", "postgresql.conf"] + AccessRules.fileNames
 
-  /// The text of `tercet.conf` and `postgresql.conf`, by name.
+  /// The sealed text of each of `fileNames`.
   let files: [String: String]
   /// The values in `tercet.conf`.
   let values: [Setting]
@@ -15,12 +17,12 @@ struct WrittenSettings: Hashable, Sendable {
   let primaryLimits: [String: Int]
   let raisedLimits: [String: Int]
 
-  init(_ settings: ServerSettings, archives: Bool) throws {
+  init(_ settings: ServerSettings, _ rules: AccessRules, archives: Bool) throws {
     let text = try settings.text()
     files = [
       "tercet.conf": text,
       "postgresql.conf": "# All settings are in the file that tercetd writes.\ninclude 'tercet.conf'\n",
-    ]
+    ].mapValues(Seal.sealed).merging(try rules.files()) { $1 }
     values = text.split(separator: "\n").compactMap(Self.setting(in:))
     self.archives = archives
     (primaryLimits, raisedLimits) = (settings.primaryLimits, settings.raisedLimits)
@@ -45,6 +47,17 @@ struct WrittenSettings: Hashable, Sendable {
     files.filter { DurableFile.text(data + "/" + $0.key) != $0.value }.keys.sorted()
   }
 
+  /// `DatabaseObservation.overrides` from the text of `overridesFile`, sorted. The last line of a name counts.
+  static func overrides(in text: String, except isLeftOut: (Setting) -> Bool = { _ in false }) -> [Setting] {
+    var checksums: [String: String] = [:]
+    for line in text.split(separator: "\n") {
+      guard let setting = setting(in: line), !isLeftOut(setting) else { continue }
+      let rest = line.drop(while: \.isWhitespace).dropFirst(setting.name.count)
+      checksums[printable(setting.name)] = checksum(of: rest.filter { !" \t='".contains($0) }.utf8)
+    }
+    return checksums.map { Setting($0.key, $0.value) }.sorted { $0.name < $1.name }
+  }
+
   /// Reads `name = 'value'`, in which `=` and the quotes are optional. The value ends at its first quote or space.
   private static func setting(in line: Substring) -> Setting? {
     let text = line.drop(while: \.isWhitespace)
@@ -65,6 +78,7 @@ final class SettingsRecord: Sendable {
   private struct Content {
     var written: WrittenSettings?
     var generation = 0
+    var password: OwnerPassword?
     var corrections: [(message: String, at: ContinuousClock.Instant)] = []
   }
 
@@ -80,12 +94,18 @@ final class SettingsRecord: Sendable {
     content.withLock { ($0.written, $0.generation) = (written, $0.generation + 1) }
   }
 
-  /// Keeps the five newest.
+  /// The password last set on this node's server; valid while it is the primary.
+  var password: OwnerPassword? {
+    get { content.withLock { $0.password } }
+    set { content.withLock { $0.password = newValue } }
+  }
+
+  /// Keeps the ten newest.
   func add(correction message: String) {
     content.withLock { content in
       content.corrections.removeAll { $0.message == message }
       content.corrections.append((message, .now))
-      if content.corrections.count > 5 { content.corrections.removeFirst() }
+      if content.corrections.count > 10 { content.corrections.removeFirst() }
     }
   }
 

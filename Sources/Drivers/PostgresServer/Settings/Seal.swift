@@ -1,0 +1,26 @@
+/// A first line with the checksum of the rest of a configuration file. It shows an edit to any process at any time: also
+/// one made while no manager ran, or in data that is about to be replaced.
+package enum Seal {
+  package static func sealed(_ body: String) -> String { "# Checksum \(checksum(of: body.utf8))\n" + body }
+
+  /// The text without its first line; nil if the seal is missing or broken.
+  package static func body(of text: String) -> String? {
+    let body = String(decoding: text.utf8.drop { $0 != 10 }.dropFirst(), as: UTF8.self)
+    return sealed(body) == text ? body : nil
+  }
+
+  /// Releases before 0.3 wrote no seal.
+  static func isOfEarlierRelease(_ text: String) -> Bool {
+    text.hasPrefix("# Written by tercetd") || text.hasPrefix("# All settings are in the file")
+  }
+
+  /// - Parameter text: nil for a missing file.
+  package static func isBroken(_ text: String?) -> Bool {
+    text.map { body(of: $0) == nil && !isOfEarlierRelease($0) } ?? true
+  }
+}
+
+/// FNV-1a in eight hexadecimal digits. It detects changes, not forgeries.
+func checksum(of bytes: some Sequence<UInt8>) -> String {
+  eightDigits(UInt64(bytes.reduce(0x811c_9dc5 as UInt32) { ($0 ^ UInt32($1)) &* 0x100_0193 }))
+}
