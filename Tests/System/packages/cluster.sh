@@ -38,7 +38,7 @@ postmaster() { on "$1" sh -c 'head -n 1 /var/lib/tercet-postgres/shop/data/postm
 
 # Booted machines cannot reach the mirror, so apt gets its downloads before.
 start_machines() {
-  local name servers='docker.io docker-cli haproxy unbound postgresql pgbackrest'
+  local servers='docker.io docker-cli haproxy unbound postgresql pgbackrest'
   need_packages
   new_machine c
   [[ $(release_of "$work/c") != bookworm ]] || servers=${servers/ docker-cli/}
@@ -49,6 +49,11 @@ start_machines() {
   quietly offline a 'apt-get install -y --download-only /root/*.deb'
   cp -r "$root/deploy/examples/shop" "$work/a/root"
   clone_machine a b
+  boot_machines
+}
+
+boot_machines() {
+  local name
   mkdir "$work/backups"
   chown --reference "$work/a/var/lib/postgresql" "$work/backups"
   start_bridge
