@@ -26,6 +26,22 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The data path of node {{ $labels.node }} fails at the step {{ $labels.step }}; run tercet doctor."
+      - alert: TercetHostChanged
+        expr: |
+          max by (code, node) (tercet_problems{code=~"docker_network_missing|host_keeps_changing|host_unfit|node_address_missing"}
+            and on (instance) tercet_raft_is_leader == 1) > 0
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "Node {{ $labels.node }} has the problem {{ $labels.code }}; see tercet status."
+      - alert: TercetLinkFailing
+        expr: |
+          max by (code, node) (tercet_problems{code=~"packets_dropped|node_certificate_invalid|node_rejected|database_replication_stalled"}
+            and on (instance) tercet_raft_is_leader == 1) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "A link of node {{ $labels.node }} has the problem {{ $labels.code }}; see tercet status."
       - alert: TercetSiteDown
         expr: avg by (service, check) (tercet_uptime_up) < 0.5
         for: 30s

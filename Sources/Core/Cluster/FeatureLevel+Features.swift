@@ -138,4 +138,8 @@ extension FeatureLevel {
   public static let recordsBackupOrigins = FeatureLevel(rawValue: 9)
   /// An entry that changes a service twice gives it one revision. Before, tasks got only the first change.
   public static let mergesRevisions = FeatureLevel(rawValue: 9)
+  /// The cluster network's MTU can be changed while tasks have addresses.
+  public static let changesMTU = FeatureLevel(rawValue: 9)
+  /// The state follows a node to a new address: `AccessChange.moveWorker`, `State.follow`.
+  public static let movesNodes = FeatureLevel(rawValue: 9)
 }

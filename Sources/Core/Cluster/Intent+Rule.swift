@@ -158,7 +158,9 @@ extension Intent {
     case .network(let change):
       IntentRule(change.summary, needs: .clusterNetwork) { $0.change(change, at: $1.index) }
     case .access(let change):
-      IntentRule(change.summary, needs: .controlsAccess) { $0.change(change, at: $1.index, time: $1.time) }
+      IntentRule(change.summary, needs: change.requiredLevel) {
+        $0.change(change, at: $1.index, time: $1.time)
+      }
     case .raise(let level):
       IntentRule("all managers understand feature level \(level.rawValue)", needs: .first) { state, _ in
         state.raise(to: level)

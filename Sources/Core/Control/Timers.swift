@@ -25,6 +25,8 @@ enum Condition: Hashable, Comparable, Sendable {
   case primaryDown(database: String)
   case secondaryStarting(database: String)
   case secondaryMissing(database: String)
+  /// A copy that has to catch up stays at these positions.
+  case secondaryStalled(database: String, received: UInt64, replayed: UInt64)
   case secondaryDamaged(database: String)
   case successorUncompared(database: String)
   case positionMoved(database: String)

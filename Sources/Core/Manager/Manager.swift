@@ -261,6 +261,7 @@ public struct Manager: Sendable {
       state, others: others, wasAway: wasAway, isCatchingUp: isCatchingUp,
       mayBeStale: contact.lapse.isRecent(at: now), at: now)
     for (id, action) in actions { effects.append(.perform(id, action)) }
+    for event in reconciler.takeHostEvents() { effects.append(.event(event)) }
     if let events = reconciler.takeHoldNews() {
       changes.needsPass = true
       for event in events { effects.append(.event(event)) }

@@ -57,6 +57,9 @@ package struct Reconciler: Sendable {
       others: others, facts: facts, wasAway: wasAway, isCatchingUp: isCatchingUp, mayBeStale: mayBeStale,
       now: now)
     var batch = ActionBatch(nextID: nextID, nextPass: now + .seconds(1))
+    let drifted = network.network.host.decide(pass.facts, isRepairing: network.network.needsRepair, at: now)
+    if drifted.contains(.ingress) { ingress.didDrift() }
+    if drifted.contains(.network) { network.network.didDrift() }
     ingress.run(pass, state, into: &batch)
     batch.nextPass = min(batch.nextPass, ingress.nextPass)
     network.run(pass, state, into: &batch)
@@ -86,6 +89,13 @@ package struct Reconciler: Sendable {
     guard hasHoldNews else { return nil }
     defer { (hasHoldNews, databases.events) = (false, []) }
     return databases.events
+  }
+
+  /// The repairs of the kernel's state since the last call.
+  package mutating func takeHostEvents() -> [ClusterEvent] {
+    guard !network.network.host.events.isEmpty else { return [] }
+    defer { network.network.host.events = [] }
+    return network.network.host.events
   }
 
   /// The next actions on the caches alone.

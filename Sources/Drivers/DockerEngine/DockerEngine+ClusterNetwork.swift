@@ -40,7 +40,11 @@ extension DockerEngine {
     if let present = try await network(named: name) {
       guard present.labels[Self.settingsLabel] != settings else { return }
       let request = EngineRequest(.delete, "/networks/\(present.id)", what: "replace the network \(name)")
-      try await client.send(request).accept(404)
+      let answer = try await client.send(request)
+      // Docker refuses while containers are attached. They keep their MTU, and the packet filter limits their segments.
+      let isSameSubnet = present.labels[Self.settingsLabel]?.hasPrefix("\(interface.subnet) ") == true
+      if isSameSubnet, answer.status >= 400, answer.status != 404 { return }
+      try answer.accept(404)
     }
     var body = NetworkBody(name: name, labels: [Labels.cluster: cluster, Self.settingsLabel: settings])
     body.addressing = [

@@ -25,7 +25,8 @@ package enum NetworkError: Error, Hashable, Sendable, CustomStringConvertible {
     case .hidesHost(let range, let host):
       "the range \(range) contains \(host), which this host talks to; choose another with `tercet network enable --range`"
     case .addressNotLocal(let address):
-      "no interface has the node's address \(address), and VXLAN cannot cross NAT; correct `address` in tercetd.yaml"
+      "no interface has the node's address \(address), and VXLAN cannot cross NAT; restore it, or run "
+        + "`tercet node move NEW_ADDRESS` there"
     case .invalidPeerAddress(let node):
       "the address of node \(node) is not of this node's IP version; give all nodes IPv4 or all IPv6 addresses"
     case .linkTooSmall(let device, let mtu, let overhead):

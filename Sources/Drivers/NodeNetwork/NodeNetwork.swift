@@ -10,11 +10,15 @@ import Support
 /// The actor guards the plan that is in force. The reconciler sends one plan at a time.
 public actor NodeNetwork {
   public nonisolated let dataPath = DataPathProbe()
+  public nonisolated let packetSizes = PacketSizeProbe()
   private let group: any EventLoopGroup
   private let resolver = Resolver()
-  /// Nil before the first plan and after a fault: the next plan is then applied in full.
+  /// Nil before the first plan and after a failure: the next plan is then applied in full.
   private var applied: NetworkPlan?
   private var isChanging = false
+  private var revision = 0
+  /// Those of `applied`; nil until they are asked for.
+  private var requirements: [HostRequirement]?
   private let wireGuard: WireGuard
   private var publicKey: WireGuardKey?
 
@@ -24,10 +28,13 @@ public actor NodeNetwork {
     wireGuard = WireGuard(keyFile: keyFile)
   }
 
-  /// Applies a plan; nil removes the network from the node.
+  /// Applies a plan; nil removes the network from the node. The plan in force is applied in full, which repairs the host.
   public func perform(_ plan: NetworkPlan?) async -> ActionResult {
     isChanging = true
-    defer { isChanging = false }
+    defer {
+      (isChanging, revision, requirements) = (false, revision + 1, nil)
+      packetSizes.configure(applied?.topology)
+    }
     do throws(NetworkError) {
       if let plan { try await apply(plan, after: applied) } else { try await remove() }
       applied = plan
@@ -41,24 +48,50 @@ public actor NodeNetwork {
   /// Whether the packet filter and the resolver know the task's address.
   public func isAttached(_ task: TaskID) -> Bool { applied?.tasks.contains(task) == true }
 
+  /// Nil during a change.
+  var demand: HostDemand? {
+    get async {
+      let resolver = await resolver.requirements
+      guard !isChanging else { return nil }
+      guard let plan = applied else {
+        return HostDemand(owner: .network, revision: revision, requirements: [])
+      }
+      let own = requirements ?? requirements(of: plan)
+      requirements = own
+      return HostDemand(owner: .network, revision: revision, requirements: own + resolver)
+    }
+  }
+
+  private func requirements(of plan: NetworkPlan) -> [HostRequirement] {
+    let needs: [HostRequirement] = [
+      .localAddress(plan.topology.local.address), .uplink(plan.topology), .unshadowed(plan.topology.range),
+      .connectionTracking,
+    ]
+    return needs + tunnel(of: plan).requirements + PacketFilter(plan).requirements
+      + HostForwarding(plan: plan).requirements
+  }
+
+  private func tunnel(of plan: NetworkPlan) -> Tunnel {
+    Tunnel(topology: plan.topology, wireGuard: plan.isEncrypted ? wireGuard : nil)
+  }
+
   private func apply(_ plan: NetworkPlan, after old: NetworkPlan?) async throws(NetworkError) {
-    let isNewTopology = plan.topology != old?.topology
-    if isNewTopology {
+    let isWhole = plan.topology != old?.topology || plan == old
+    if isWhole {
       for tool in Tool.required { _ = try tool.path() }
       let host = try await HostNetwork.read()
       // A route that somebody adds later must not stop a network that tasks are using.
       if plan.tasks.isEmpty || host.tunnel == nil { try host.check(plan.topology) }
       if plan.tasks.isEmpty { try await HostNetwork.checkContacts(plan.topology.range) }
       // The filter comes first: the tunnel is never open without it.
-      try await PacketFilter(plan).load()
-      try await Tunnel(topology: plan.topology, wireGuard: plan.isEncrypted ? wireGuard : nil).configure(
-        on: host)
-      try await PacketFilter.openDockerChain()
+      try await PacketFilter(plan).load(isReplacing: plan == old)
+      try await tunnel(of: plan).configure(on: host)
+      try await HostForwarding(plan: plan).configure()
     } else if PacketFilter(plan).text != old.map(PacketFilter.init)?.text {
       try await PacketFilter(plan).load()
     }
-    if isNewTopology || old?.datagramPorts.isEmpty != false {
-      try await PacketFilter(plan).openDockerChainForDatagrams()
+    if isWhole || old?.datagramPorts.isEmpty != plan.datagramPorts.isEmpty {
+      try await PacketFilter(plan).openDockerChains()
     }
     try await resolver.serve(plan)
     if let old { await PacketFilter(plan).forgetDatagramFlows(since: old) }
@@ -70,9 +103,9 @@ public actor NodeNetwork {
     await PacketFilter.remove()
   }
 
-  /// Probes the peers and checks for drift until cancelled.
+  /// Probes the peers until cancelled.
   public func run(_ report: @Sendable (Observation) -> Void) async {
-    var nextInspection = ContinuousClock.now
+    var wasSettled = false
     while !_Concurrency.Task.isCancelled {
       var isSettled = false
       if let topology = applied?.topology {
@@ -88,18 +121,9 @@ public actor NodeNetwork {
         }
         isSettled = reached.count == topology.peers.count
       }
-      if let plan = applied, !isChanging {
-        var isIntact = await resolver.isServing(plan)
-        if isIntact, ContinuousClock.now >= nextInspection {
-          nextInspection = .now + .seconds(5)
-          isIntact = Tunnel.exists ? await PacketFilter.isLoaded() : false
-          if isIntact { isIntact = await PacketFilter(plan).forwardsDatagrams() }
-        }
-        if !isIntact, !isChanging, plan == applied {
-          applied = nil
-          report(.network(.drifted))
-        }
-      }
+      // The kernel does not announce a change of WireGuard's peers.
+      if wasSettled, !isSettled { revision += 1 }
+      wasSettled = isSettled
       await pause(for: .milliseconds(isSettled ? 1_500 : 500))
     }
   }

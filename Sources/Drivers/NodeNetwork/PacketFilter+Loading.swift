@@ -1,72 +1,38 @@
 import Cluster
 
 extension PacketFilter {
-  /// Docker drops forwarded packets for its bridges unless this chain accepts them. Our own table still filters.
-  private static let dockerRule = [
-    "DOCKER-USER", "-i", ClusterNetwork.tunnelDevice, "-o", ClusterNetwork.bridgeDevice, "-j", "ACCEPT",
-  ]
+  private var exceptions: [DockerException] {
+    [.raw, .tunnel] + (plan.datagramPorts.isEmpty ? [] : [.datagrams])
+  }
 
-  /// From version 28 on, Docker appends a rule to this chain of the raw table for each container, which drops packets
-  /// from other interfaces. Its option `trusted_host_interfaces` does not reach a bridge that an older version made.
-  private static let rawRule = ["PREROUTING", "-i", ClusterNetwork.tunnelDevice, "-j", "ACCEPT"]
-  private static let rawTable = ["-w", "5", "-t", "raw"]
+  var requirements: [HostRequirement] {
+    tables.map { .table($0.name, rules: HostSnapshot.ruleCounts(in: $0.text.split(separator: "\n"))) }
+      + exceptions.map { .dockerException($0) }
+  }
 
-  /// Published UDP ports are forwarded between interfaces that Docker does not know.
-  private static let datagramRule = [
-    "DOCKER-USER", "-p", "udp", "-m", "connmark", "--mark", "\(mark)", "-j", "ACCEPT",
-  ]
-
-  func load() async throws(NetworkError) {
+  /// - Parameter isReplacing: also drops the chains and policies that another program has put into the tables.
+  func load(isReplacing: Bool = false) async throws(NetworkError) {
     try plan.topology.checkAddresses()
     if !plan.tasks.isEmpty { await Self.enableHairpin() }
+    let removal = isReplacing ? tables.map { "add table \($0.name)\ndelete table \($0.name)\n" }.joined() : ""
     do {
-      try await Tool.nft.run(["-f", "-"], input: text)
+      try await Tool.nft.run(["-f", "-"], input: removal + text)
     } catch {
       throw error.namingMissingNftables
     }
   }
 
-  static func openDockerChain() async throws(NetworkError) {
-    if await !isRawTableOpen() {
-      _ = await Tool.iptables.succeeds(rawTable + ["-D"] + rawRule)
-      try await Tool.iptables.run(rawTable + ["-I"] + rawRule)
+  func openDockerChains() async throws(NetworkError) {
+    let host = HostSnapshot()
+    for exception in exceptions {
+      if await !exception.isInForce(on: host) { try await exception.insert() }
     }
-    guard await !Tool.iptables.succeeds(["-w", "5", "-C"] + dockerRule) else { return }
-    // It exists already unless Docker starts later.
-    _ = await Tool.iptables.succeeds(["-w", "5", "-N", "DOCKER-USER"])
-    try await Tool.iptables.run(["-w", "5", "-I"] + dockerRule)
-  }
-
-  func openDockerChainForDatagrams() async throws(NetworkError) {
-    guard await !forwardsDatagrams() else { return }
-    try await Tool.iptables.run(["-w", "5", "-I"] + Self.datagramRule)
-  }
-
-  /// True also if the plan has no published UDP port.
-  func forwardsDatagrams() async -> Bool {
-    if plan.datagramPorts.isEmpty { return true }
-    return await Tool.iptables.succeeds(["-w", "5", "-C"] + Self.datagramRule)
-  }
-
-  /// Whether the tunnel's rule precedes Docker's. A kernel without the raw table has neither.
-  private static func isRawTableOpen() async -> Bool {
-    guard let rules = try? await Tool.iptables.run(rawTable + ["-S", "PREROUTING"]) else { return true }
-    return rules.split(separator: "\n").prefix { !$0.contains("! -i \(ClusterNetwork.bridgeDevice) ") }
-      .contains { $0 == "-A " + rawRule.joined(separator: " ") }
-  }
-
-  static func isLoaded() async -> Bool {
-    guard let tables = try? await Tool.nft.run(["list", "tables"]).split(separator: "\n"),
-      tables.contains("table inet tercet"), tables.contains("table bridge tercet"), await isRawTableOpen()
-    else { return false }
-    return await Tool.iptables.succeeds(["-w", "5", "-C"] + dockerRule)
   }
 
   /// Any part may never have been set up.
   static func remove() async {
     for family in ["inet", "bridge"] { _ = await Tool.nft.succeeds(["delete", "table", family, "tercet"]) }
-    for rule in [dockerRule, datagramRule] { _ = await Tool.iptables.succeeds(["-w", "5", "-D"] + rule) }
-    _ = await Tool.iptables.succeeds(rawTable + ["-D"] + rawRule)
+    for exception in DockerException.allCases { await exception.remove() }
   }
 
   /// A client that keeps sending from one port would stay with a task that is gone.

@@ -20,28 +20,49 @@ struct PacketFilter {
   private var underlay: String { topology.isOverIPv6 ? "ip6" : "ip" }
 
   /// One transaction: no packet sees half of it.
-  var text: String {
-    table(
-      "inet", sets: Self.portCheckSets + Self.earlyAnswerSet,
-      portCheckChains + earlyAnswerChains + [
-        chain("sources", "filter hook prerouting priority raw", sources),
-        chain("input", "filter hook input priority filter - 1", input),
-        chain("forward", "filter hook forward priority filter - 1", forward),
-        chain("services", nil, portCheckTranslation + services),
-        chain("published", nil, published),
-        chain("prerouting", "nat hook prerouting priority -101", toPublished + prerouting),
-        chain(
-          "output", "nat hook output priority -101",
-          toPublished + ["ip daddr \(topology.serviceRange) goto services"]),
-        chain("postrouting", "nat hook postrouting priority 99", postrouting),
-      ])
-      + table(
+  var text: String { tables.map(\.text).joined() }
+
+  var tables: [(name: String, text: String)] {
+    [
+      table(
+        "inet", sets: Self.portCheckSets + Self.earlyAnswerSet,
+        portCheckChains + earlyAnswerChains + segmentSizeChains + [
+          chain("sources", "filter hook prerouting priority raw", sources),
+          chain("input", "filter hook input priority filter - 1", input),
+          chain("forward", "filter hook forward priority filter - 1", forward),
+          chain("services", nil, portCheckTranslation + services),
+          chain("published", nil, published),
+          chain("prerouting", "nat hook prerouting priority -101", toPublished + prerouting),
+          chain(
+            "output", "nat hook output priority -101",
+            toPublished + ["ip daddr \(topology.serviceRange) goto services"]),
+          chain("postrouting", "nat hook postrouting priority 99", postrouting),
+        ]),
+      table(
         "bridge",
         [
           chain("sources", "filter hook prerouting priority filter", bridgedSources),
           chain("forward", "filter hook forward priority filter", bridged),
-        ])
+        ]),
+    ]
   }
+
+  /// The MTU also limits TCP between the nodes' own addresses, such as replication. The kernel never raises an MSS.
+  private var segmentSizeChains: [String] {
+    let others = Set(topology.peers.map(\.address) + topology.otherNodes).compactMap(canonicalAddress)
+      .filter { $0.contains(":") == topology.isOverIPv6 }.sorted()
+    guard !others.isEmpty else { return [] }
+    let clamp = clamp(to: "\(topology.settings.mtu + topology.overhead - (topology.isOverIPv6 ? 60 : 40))")
+    return [
+      chain(
+        "from_nodes", "filter hook prerouting priority mangle", ["\(underlay) saddr \(list(others)) \(clamp)"]
+      ),
+      chain(
+        "to_nodes", "filter hook postrouting priority mangle", ["\(underlay) daddr \(list(others)) \(clamp)"]),
+    ]
+  }
+
+  private func clamp(to size: String) -> String { "tcp flags syn tcp option maxseg size set \(size)" }
 
   /// Only containers, other nodes and the host itself send into the range, each from its own addresses.
   private var sources: [String] {
@@ -70,8 +91,11 @@ struct PacketFilter {
   }
 
   private var forward: [String] {
-    let clamp = "oifname \(tunnel) tcp flags syn tcp option maxseg size set rt mtu"
-    return (plan.isEncrypted ? [clamp] : []) + [
+    [
+      // Containers keep the MTU that Docker's bridge was made with.
+      "iifname \(bridge) \(clamp(to: "\(topology.settings.mtu - 40)"))",
+      "oifname \(bridge) \(clamp(to: "\(topology.settings.mtu - 40)"))",
+      "oifname \(tunnel) \(clamp(to: "rt mtu"))",
       // Masqueraded, a container's packet would pass for one of this node's tunnel.
       "\(underlay) daddr \(nodes) udp dport \(topology.settings.port) drop",
       // Or for one of its guard's.
@@ -162,8 +186,9 @@ struct PacketFilter {
     return "  chain \(name) {\n" + lines.map { "    \($0)\n" }.joined() + "  }\n"
   }
 
-  private func table(_ family: String, sets: String = "", _ chains: [String]) -> String {
-    "add table \(family) tercet\nflush table \(family) tercet\n\(sets)"
-      + "table \(family) tercet {\n\(chains.joined())}\n"
+  private func table(_ family: String, sets: String = "", _ chains: [String]) -> (name: String, text: String)
+  {
+    let name = "\(family) tercet"
+    return (name, "add table \(name)\nflush table \(name)\n\(sets)table \(name) {\n\(chains.joined())}\n")
   }
 }

@@ -8,15 +8,22 @@ actor Resolver {
   /// Debian's AppArmor profile lets Unbound read this directory; its own service does not include the file.
   private static let file = "/etc/unbound/tercet.conf"
 
+  static let hostFile = "/etc/resolv.conf"
+
   private var process: pid_t?
+  /// The text of `hostFile` that the last plan was served with.
+  private var host = ""
   private var loaded: ResolverConfiguration?
 
   func serve(_ plan: NetworkPlan) async throws(NetworkError) {
-    guard !isServing(plan) else { return }
-    let configuration = Self.configuration(plan)
+    host = contents(of: Self.hostFile)
+    let configuration = ResolverConfiguration(plan, host: host)
+    guard loaded != configuration || findProcess() == nil else {
+      return try await Self.write(configuration.client, to: ClusterNetwork.resolverFile)
+    }
     loaded = nil
     // A reload does not open other addresses.
-    if !Self.read(Self.file).contains("interface: \(plan.topology.local.subnet.gateway)@") { await stop() }
+    if !contents(of: Self.file).contains("interface: \(plan.topology.local.subnet.gateway)@") { await stop() }
     try await Self.write(configuration.server, to: Self.file)
     try await Self.write(configuration.client, to: ClusterNetwork.resolverFile)
     if let running = findProcess() {
@@ -31,8 +38,13 @@ actor Resolver {
     loaded = configuration
   }
 
-  /// False also when the host's name servers have changed.
-  func isServing(_ plan: NetworkPlan) -> Bool { loaded == Self.configuration(plan) && findProcess() != nil }
+  var requirements: [HostRequirement] {
+    guard let loaded, let process else { return [] }
+    return [
+      .resolver(process: process), .nameServers(host),
+      .file(ClusterNetwork.resolverFile, text: loaded.client),
+    ]
+  }
 
   func stop() async {
     guard let running = findProcess() else { return }
@@ -47,43 +59,28 @@ actor Resolver {
   // MARK: The process
 
   private func findProcess() -> pid_t? {
-    if process.map(Self.isResolver) != true {
-      let entries = (try? FileManager.default.contentsOfDirectory(atPath: "/proc")) ?? []
-      process = entries.lazy.compactMap { pid_t($0) }.first(where: Self.isResolver)
+    if process.map({ isProcess($0, where: Self.isCommandLine) }) != true {
+      process = processes(where: Self.isCommandLine).first
     }
     return process
   }
 
-  /// A container's process may have the same command line, but not our network namespace.
-  private static func isResolver(_ process: pid_t) -> Bool {
-    func namespace(_ name: String) -> String? {
-      try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/\(name)/ns/net")
-    }
-    return read("/proc/\(process)/cmdline").hasSuffix("unbound\0-c\0\(file)\0")
-      && namespace("\(process)") == namespace("self")
-  }
+  static func isCommandLine(_ text: String) -> Bool { text.hasSuffix("unbound\0-c\0\(file)\0") }
 
   /// Before it has a handler for SIGHUP, the signal would end it.
   private static func handlesReload(_ process: pid_t) -> Bool {
-    let caught = read("/proc/\(process)/status").split(separator: "\n").first { $0.hasPrefix("SigCgt:") }
+    let caught = contents(of: "/proc/\(process)/status").split(separator: "\n").first {
+      $0.hasPrefix("SigCgt:")
+    }
     return caught?.last?.hexDigitValue.map { $0 & 1 == 1 } ?? false
   }
 
   // MARK: Files
 
-  private static func configuration(_ plan: NetworkPlan) -> ResolverConfiguration {
-    ResolverConfiguration(plan, host: read("/etc/resolv.conf"))
-  }
-
-  /// Empty if the file cannot be read.
-  private static func read(_ path: String) -> String {
-    String(decoding: (try? Data(contentsOf: URL(filePath: path))) ?? Data(), as: UTF8.self)
-  }
-
   private static func write(_ text: String, to path: String) async throws(NetworkError) {
     do {
       try await NIOThreadPool.singleton.runIfActive {
-        guard read(path) != text else { return }
+        guard contents(of: path) != text else { return }
         let url = URL(filePath: path)
         try FileManager.default.createDirectory(
           at: url.deletingLastPathComponent(), withIntermediateDirectories: true,

@@ -54,6 +54,10 @@ enum Tool: String, CaseIterable {
 
   /// Runs an iproute2 query.
   func query<Answer: Decodable>(_ arguments: String...) async throws(NetworkError) -> [Answer] {
+    try await query(arguments)
+  }
+
+  func query<Answer: Decodable>(_ arguments: [String]) async throws(NetworkError) -> [Answer] {
     let output = try await run(["-json"] + arguments)
     do {
       return try JSONDecoder().decode([Answer].self, from: Data(output.utf8))

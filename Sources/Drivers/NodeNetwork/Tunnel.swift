@@ -22,6 +22,27 @@ struct Tunnel {
   /// WireGuard adds 10 bytes more than VXLAN. Running containers keep their MTU, and TCP's segments are clamped.
   private var mtu: Int { topology.settings.mtu - (wireGuard == nil ? 0 : 10) }
 
+  var requirements: [HostRequirement] {
+    let (device, local) = (Self.device, topology.local)
+    let own: [HostRequirement] = [
+      .link(device, mtu: mtu, mac: wireGuard == nil ? Self.mac(of: local) : nil),
+      .address(IPPrefix(local.subnet.gateway), device: device), .route(topology.range, device: device),
+    ]
+    return own
+      + topology.peers.flatMap { peer -> [HostRequirement] in
+        let route = HostRequirement.route(peer.subnet, device: device, gateway: peer.subnet.gateway)
+        guard wireGuard == nil else {
+          return [route]
+            + (peer.publicKey.map { [.wireGuardPeer($0, subnet: peer.subnet, port: topology.settings.port)] }
+              ?? [])
+        }
+        let mac = Self.mac(of: peer)
+        return [
+          route, .neighbour(peer.subnet.gateway, mac: mac), .forwardingEntry(mac: mac, node: peer.address),
+        ]
+      }
+  }
+
   /// Keeps a device that fits, so that a restart of the manager drops no packet.
   func configure(on host: HostNetwork) async throws(NetworkError) {
     var stale: [HostNetwork.Route] = []
@@ -35,7 +56,8 @@ struct Tunnel {
       if let wireGuard { try await wireGuard.create() } else { try await create() }
     }
     try await wireGuard?.configure(topology)
-    let lines = commands + stale.map { "route delete \($0.dst) dev \(Self.device)" }
+    let mac = host.interfaces.first { $0.ifname == Self.device }?.address
+    let lines = commands(mac: mac) + stale.map { "route delete \($0.dst) dev \(Self.device)" }
     do {
       try await Tool.ip.run(["-batch", "-"], input: lines.joined(separator: "\n") + "\n")
     } catch .programFailed(_, let output) where output.contains("Address already in use") {
@@ -61,10 +83,14 @@ struct Tunnel {
     }
   }
 
-  private var commands: [String] {
+  private func commands(mac present: String?) -> [String] {
     let (device, gateway) = (Self.device, topology.local.subnet.gateway)
+    // Setting a MAC address flushes the neighbours, even if it is the same.
+    let mac =
+      wireGuard == nil && Self.mac(of: topology.local) != present
+      ? " address \(Self.mac(of: topology.local))" : ""
     return [
-      "link set \(device) alias \(fingerprint) mtu \(mtu) up",
+      "link set \(device) alias \(fingerprint)\(mac) mtu \(mtu) up",
       // The bridge has this address too, but exists only once Docker has made it.
       "address replace \(gateway)/32 dev \(device)",
       // Service addresses need a route before they can be translated, and nothing in the range takes the default one.

@@ -25,9 +25,16 @@ extension OperatorClient {
     try await document(NodeMembership.self, Question("/v1/membership"))
   }
 
-  /// For workers.
-  public func renewCertificate() async throws(ClientError) -> RenewedCertificate {
-    try await document(RenewedCertificate.self, Self.post("/v1/certificate", [String: String]()))
+  /// For workers. With another address than before, the worker moves to it.
+  public func renewCertificate(address: String? = nil) async throws(ClientError) -> RenewedCertificate {
+    try await document(
+      RenewedCertificate.self, Self.post("/v1/certificate", RenewalRequest(address: address)))
+  }
+
+  /// For admins: renews a node's certificate, which may have expired.
+  public func renew(certificate: String, address: String?) async throws(ClientError) -> RenewedCertificate {
+    let request = RenewalRequest(certificate: certificate, address: address)
+    return try await recent(RenewedCertificate.self, Self.post("/v1/authority/renew", request))
   }
 
   /// - Parameters:

@@ -169,8 +169,25 @@ public struct JoinReply: Hashable, Codable, Sendable {
 public struct NodeMembership: Hashable, Codable, Sendable {
   /// It reports, and votes if it is a manager.
   public var isMember: Bool
+  /// Its address in the cluster's state.
+  public var address: String?
+  /// How far the answering manager has applied the log, and how far the node has by its last report.
+  public var appliedIndex: UInt64?
+  public var reportedIndex: UInt64?
 
   package init(isMember: Bool) { self.isMember = isMember }
+}
+
+/// The body of `POST /v1/certificate` and `POST /v1/authority/renew`.
+public struct RenewalRequest: Hashable, Codable, Sendable {
+  /// From an admin: a node's certificate in PEM.
+  public var certificate: String?
+  /// The node's address. A worker moves to it.
+  public var address: String?
+
+  package init(certificate: String? = nil, address: String?) {
+    (self.certificate, self.address) = (certificate, address)
+  }
 }
 
 /// The answer to `POST /v1/certificate`, which renews the certificate that the worker connects with.

@@ -44,6 +44,8 @@ public struct NetworkStatus: Hashable, Codable, Sendable {
     public var reaches: [String]
     /// Missing while the network works there.
     public var error: String?
+    /// The MTU that is in force there; missing before any is, and while the node is silent.
+    public var mtu: Int?
     /// True while its tunnel is WireGuard; otherwise missing.
     public var encrypted: Bool?
     /// Missing for a node that is silent, has not had a task yet, or runs a release without the probe.

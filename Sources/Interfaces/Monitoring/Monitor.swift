@@ -133,7 +133,9 @@ package final class Monitor: MonitoringGateway {
           polledAt = .now
           await peers.poll(
             reader.view.managers.map(\.name), joined: reader.state.managers.joined.values.map(\.member),
-            workers: reader.state.access.workers.values)
+            workers: reader.state.access.workers.values,
+            addresses: Dictionary(
+              uniqueKeysWithValues: reader.state.nodes.map { ($0, $1.description.address) }))
         }
         if await peers.hasAskedAll {
           let nodes = await [monitoring(hasQuorum: reader.isCurrent)] + peers.documents

@@ -44,7 +44,11 @@ actor PeerPoller {
   }
 
   /// Starts a request to each of these nodes that has none under way.
-  func poll(_ managers: [String], joined: [ManagerMember], workers: [ManagerMember]) {
+  ///
+  /// - Parameter addresses: by node. A founder may have moved since the configuration was written.
+  func poll(
+    _ managers: [String], joined: [ManagerMember], workers: [ManagerMember], addresses: [String: String]
+  ) {
     let names = managers + workers.map(\.name)
     self.workers = Set(workers.map(\.name))
     if certificatePEM != node.certificatePEM() { (certificatePEM, clients) = (node.certificatePEM(), [:]) }
@@ -52,7 +56,10 @@ actor PeerPoller {
       (joined + workers).map {
         OperatorClient.Manager(name: $0.name, zone: $0.zone, address: $0.address, port: $0.operatorsPort)
       }
-      + node.client.managers
+      + node.client.managers.map {
+        OperatorClient.Manager(
+          name: $0.name, zone: $0.zone, address: addresses[$0.name] ?? $0.address, port: $0.port)
+      }
     let peers = names.filter { $0 != node.name }.compactMap { name in known.first { $0.name == name } }
     clients = clients.filter { peers.contains($0.key) }
     answers = answers.filter { names.contains($0.key) }

@@ -19,6 +19,7 @@ extension OperatorRoutes {
     route(router, .get, "/v1/authority", for: .anyone, getAuthority)
     route(router, .post, "/v1/join", for: .anyone, join)
     route(router, .post, "/v1/certificate", for: .node, needsQuorum: true, renewCertificate)
+    route(router, .post, "/v1/authority/renew", for: .admin, needsQuorum: true, renewForNode)
     route(router, .get, "/v1/membership", for: .node, getMembership)
   }
 
@@ -186,7 +187,12 @@ extension OperatorRoutes {
     if case .manager(_, let id, _) = identity {
       isMember = isMember && view.managers.contains { $0.id == NodeID(id) && $0.isVoter }
     }
-    return .json(NodeMembership(isMember: isMember))
+    var membership = NodeMembership(isMember: isMember)
+    membership.address = view.state.nodes[identity.name, \.description.address]
+    membership.appliedIndex = view.state.appliedIndex
+    membership.reportedIndex =
+      view.reports.first { $0.report.description.name == identity.name }?.report.appliedIndex
+    return .json(membership)
   }
 
   // MARK: Renewal
@@ -195,13 +201,47 @@ extension OperatorRoutes {
     -> Response
   {
     let (caller, access) = (try context.requireCaller(), await gateway.view().state.access)
-    guard case .worker(_, let id, _) = caller.identity, access.workers.has(NodeID(id)) else {
+    guard case .worker(_, let id, _) = caller.identity, let worker = access.workers[NodeID(id)] else {
       throw APIFailure.forbidden("the cluster does not know this worker; join it again")
     }
     let authority = try authority(key: access.authorityKey)
-    let renewed = try refusing {
-      try authority.renew(caller.certificate.pem, validity: .seconds(access.certificateSeconds))
+    let address = try await body(RenewalRequest.self, of: request, atMost: 16 << 10).address ?? worker.address
+    if address != worker.address {
+      // Otherwise a worker could have any host's address certified.
+      let source = context.channel.remoteAddress?.ipAddress ?? "unknown"
+      guard source == address || source == "::ffff:" + address else {
+        throw GatewayError.refused(
+          reason:
+            "the request came from \(source), and a worker moves only to the address that it connects from; "
+            + "remove the old address, or make the new one the source of its route to the managers")
+      }
+      try await submit(.moveWorker(worker.node, address: address), origin: caller.origin)
     }
+    let renewed = try refusing {
+      try authority.renew(
+        caller.certificate.pem, validity: .seconds(access.certificateSeconds), address: address)
+    }
+    return .json(RenewedCertificate(certificate: renewed))
+  }
+
+  /// For a node that can no longer connect. A certificate is of no use without its key.
+  @Sendable private func renewForNode(_ request: Request, _ context: OperatorContext) async throws -> Response
+  {
+    let order = try await body(RenewalRequest.self, of: request, atMost: 16 << 10)
+    let (old, state) = (order.certificate ?? "", await gateway.view().state)
+    let authority = try authority(key: state.access.authorityKey)
+    var validity = Validity.postgres
+    if PostgresIdentity(certificatePEM: old) == nil {
+      switch try refusing({ try PeerIdentity(certificatePEM: old) }) {
+      case .manager(_, let id, _) where !state.managers.removed.contains(NodeID(id)): break
+      case .worker(_, let id, _) where state.access.workers.has(NodeID(id)): break
+      default: throw GatewayError.refused(reason: "the certificate is not that of a node of the cluster")
+      }
+      validity = .seconds(state.access.certificateSeconds)
+    }
+    let renewed = try refusing { try authority.renew(old, validity: validity, address: order.address) }
+    let origin = try context.requireCaller().origin
+    context.logger.notice("a node's certificate was renewed", metadata: ["origin": "\(origin)"])
     return .json(RenewedCertificate(certificate: renewed))
   }
 

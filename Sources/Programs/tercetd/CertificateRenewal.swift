@@ -11,7 +11,7 @@ import ServerSupport
 import ServiceLifecycle
 import Support
 
-/// Renews the node's certificates, for the same keys: the log's encryption depends on the manager's. A manager signs its
+/// Renews the node's certificates, when they are due or the node has moved. The keys stay: the log's encryption depends on the manager's. A manager signs its
 /// own with the authority's key from the log, and a worker asks a manager.
 struct CertificateRenewal: ServiceLifecycle.Service {
   let configuration: DaemonConfiguration
@@ -30,12 +30,18 @@ struct CertificateRenewal: ServiceLifecycle.Service {
         if view.state.access.certificateSeconds != lifetime {
           (lifetime, notBefore) = (view.state.access.certificateSeconds, .now)
         }
-        guard view.isCurrent, ContinuousClock.now >= notBefore else { continue }
+        if parsed?.pem != store.current.certificatePEM {
+          parsed = try? (store.current.certificatePEM, CertificateDetails(pem: store.current.certificatePEM))
+        }
+        guard let details = parsed?.details else { continue }
+        // The leader does not reach a worker that has moved until the worker has asked for its certificate.
+        let hasMoved = !details.covers(address: configuration.address)
+        guard view.isCurrent || view.isWorker && hasMoved, ContinuousClock.now >= notBefore else { continue }
         // Pause after a renewal: with a wrong clock, the new certificate is due at once.
         let pause = Swift.Duration.seconds(min(lifetime / 12, 3_600))
         do {
           try await importAuthority(view)
-          if try await renew(view, unsaved: &unsaved, parsed: &parsed) { notBefore = .now + pause }
+          if try await renew(details, view, unsaved: &unsaved) { notBefore = .now + pause }
           if let certificate = unsaved {
             try SecretFile.write(
               certificate, to: configuration.certificateFiles.certificate, overwriting: true)
@@ -43,7 +49,7 @@ struct CertificateRenewal: ServiceLifecycle.Service {
           }
         } catch {
           logger.warning("cannot renew the node's certificate", metadata: ["reason": "\(error)"])
-          notBefore = .now + min(pause, .seconds(60))
+          notBefore = .now + min(pause, .seconds(hasMoved ? 5 : 60))
         }
       } while await pause(for: .seconds(1))
     }
@@ -63,12 +69,10 @@ struct CertificateRenewal: ServiceLifecycle.Service {
 
   /// Returns whether a certificate was renewed.
   ///
-  /// - Parameters:
-  ///   - unsaved: receives the new certificate, which is in use even if the disk is full.
-  ///   - parsed: the certificate of the last call, which is not parsed again.
-  private func renew(
-    _ view: ClusterView, unsaved: inout String?, parsed: inout (pem: String, details: CertificateDetails)?
-  ) async throws -> Bool {
+  /// - Parameter unsaved: receives the new certificate, which is in use even if the disk is full.
+  private func renew(_ details: CertificateDetails, _ view: ClusterView, unsaved: inout String?) async throws
+    -> Bool
+  {
     let (access, old) = (view.state.access, store.current)
     guard view.isWorker || access.authorityKey != nil, !view.state.managers.removed.contains(configuration.id)
     else {
@@ -80,12 +84,11 @@ struct CertificateRenewal: ServiceLifecycle.Service {
     func authority() throws -> Authority {
       try Authority(bundle: old.authorityPEM, keyPEM: access.authorityKey?.text ?? "")
     }
-    if parsed?.pem != old.certificatePEM {
-      parsed = (old.certificatePEM, try CertificateDetails(pem: old.certificatePEM))
-    }
-    guard parsed?.details.isDue(lifetime: lifetime) == true else { return false }
+    let moved = details.covers(address: configuration.address) ? nil : configuration.address
+    guard moved != nil || details.isDue(lifetime: lifetime) else { return false }
     let certificate =
-      view.isWorker ? try await ask(view) : try authority().renew(old.certificatePEM, validity: lifetime)
+      view.isWorker
+      ? try await ask(view) : try authority().renew(old.certificatePEM, validity: lifetime, address: moved)
     let renewed = Credentials(authorityPEM: old.authorityPEM, certificatePEM: certificate, keyPEM: old.keyPEM)
     if let misfit = renewed.misfit() { throw misfit.reason }
     try runtime.setCredentials(renewed)
@@ -95,19 +98,25 @@ struct CertificateRenewal: ServiceLifecycle.Service {
     logger.info("the node's certificate was renewed", metadata: ["until": "\(expiry.ISO8601Format())"])
     if let file = configuration.postgres?.certificate?.certificate {
       let own = try String(contentsOfFile: file, encoding: .utf8)
-      guard try CertificateDetails(pem: own).isDue(lifetime: .postgres) else { return true }
-      try SecretFile.write(try authority().renew(own, validity: .postgres), to: file, overwriting: true)
+      guard try moved != nil || CertificateDetails(pem: own).isDue(lifetime: .postgres) else { return true }
+      try SecretFile.write(
+        try authority().renew(own, validity: .postgres, address: moved), to: file, overwriting: true)
     }
     return true
   }
 
   private func ask(_ view: ClusterView) async throws -> String {
     let own = store.current
+    var managers = ViewReader(view).managerEndpoints(configured: configuration.members)
+    if !view.isCurrent {
+      managers = configuration.rememberedManagers.map {
+        NodeEndpoint(name: $0.name, zone: $0.zone, address: $0.address, port: $0.operatorsPort)
+      }
+    }
     let client = try OperatorClient(
       .init(
-        cluster: configuration.cluster,
-        managers: ViewReader(view).managerEndpoints(configured: configuration.members),
+        cluster: configuration.cluster, managers: managers,
         authorityPEM: own.authorityPEM, certificatePEM: own.certificatePEM, keyPEM: own.keyPEM))
-    return try await client.renewCertificate().certificate
+    return try await client.renewCertificate(address: configuration.address).certificate
   }
 }

@@ -6,6 +6,7 @@ import ManagerRuntime
 import Monitoring
 import NIOCore
 import NIOPosix
+import NodeNetwork
 import OperatorServer
 import ServerSupport
 import ServiceLifecycle
@@ -67,7 +68,7 @@ struct Daemon: AsyncParsableCommand {
   mutating func run() async throws {
     let configuration = try DaemonConfiguration.read(file: configurationFile, isChecked: check)
     if check {
-      if let warning = configuration.sharedKeyWarning {
+      for case let warning? in [configuration.sharedKeyWarning, configuration.moveWarning] {
         Self.output.diagnostic("\(configurationFile): warning: \(warning)")
       }
       Self.output.line(
@@ -117,6 +118,14 @@ struct Daemon: AsyncParsableCommand {
     }
     if configuration.certificateFiles.key.hasPrefix(configuration.dataDirectory + "/") {
       logger.warning("the manager's key is inside its data directory, so encryption does not protect the log")
+    }
+    if let expiry = configuration.credentials.expiry() {
+      logger.error(
+        "the other nodes will refuse this node's \(expiry.part): \(expiry.reason); see `tercetd --check`")
+    }
+    for address in configuration.localAddresses where !isLocalAddress(address) {
+      logger.error(
+        "no interface has the node's address \(address); restore it, or run `tercet node move NEW_ADDRESS`")
     }
     var drivers = configuration.drivers(group: group, logger: logger)
     drivers.localize = { ContainerLabels.adding(to: telemetry.addingVariables(to: $0)) }
@@ -170,6 +179,7 @@ struct Daemon: AsyncParsableCommand {
     services +=
       [
         CertificateRenewal(configuration: configuration, store: store, runtime: runtime, logger: logger),
+        LinkUpkeep(configuration: configuration, runtime: runtime, logger: logger),
         ShutdownDrain(runtime: runtime, logger: logger), Systemd.Watchdog(systemd: systemd, runtime: runtime),
       ] as [any Service]
     var whole = ServiceGroupConfiguration(

@@ -1,5 +1,6 @@
 import ClusterAuthority
 import Foundation
+import NodeNetwork
 import Raft
 
 // Checks across keys, and checks against this machine.
@@ -71,6 +72,37 @@ extension DaemonConfiguration {
         "set the clock if it is wrong, or renew it: `tercet authority renew`"
       }
     report(section, of: expiry.part, "\(expiry.reason); \(remedy)")
+  }
+
+  /// The addresses that the node's servers listen on. Without Postgres, `address` itself may be a forwarded one.
+  var localAddresses: [String] {
+    let all = [operators.host, peers.host, zoneEndpoint.host] + (postgres == nil ? [] : [address])
+    return Set(all).subtracting(["0.0.0.0", "::", ""]).sorted()
+  }
+
+  /// A file from `tercet bootstrap` may be checked on any machine.
+  private var hasRunHere: Bool {
+    (try? FileManager.default.contentsOfDirectory(atPath: dataDirectory))?.isEmpty == false
+  }
+
+  /// Only for `--check`: at startup the interface may not be configured yet.
+  func checkAddresses(_ root: Section) {
+    guard hasRunHere else { return }
+    for missing in localAddresses where !isLocalAddress(missing) {
+      root.report(
+        missing == address ? "address" : "listen",
+        "no interface of this machine has the address \(missing); restore it, or run `tercet node move NEW_ADDRESS`"
+      )
+    }
+  }
+
+  var moveWarning: String? {
+    guard hasRunHere,
+      (try? CertificateDetails(pem: credentials.certificatePEM))?.covers(address: address) == false
+    else { return nil }
+    return
+      "the node's certificate is for another address than \(address); complete the move with `tercet node move "
+      + "\(address)`, and if the managers lack the authority's key, with `tercet authority renew --address \(address)`"
   }
 
   private func report(_ section: Section, of part: Credentials.Part, _ reason: String) {

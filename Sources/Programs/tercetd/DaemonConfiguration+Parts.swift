@@ -116,6 +116,9 @@ extension DaemonConfiguration {
         ? NodeNetwork(group: group, keyFile: "\(dataDirectory)/wireguard.key") : nil)
     drivers.outside = outside.map { OutsideProbe(configuration: $0, group: group, logger: logger) }
     drivers.ingress = IngressDriver(guardProgram: Self.guardProgram, logger: logger)
+    drivers.host = HostWatch(
+      addresses: localAddresses, runsDocker: docker != nil, network: drivers.network, ingress: drivers.ingress
+    )
     return drivers
   }
 

@@ -169,6 +169,7 @@ extension DaemonConfiguration {
       complete.checkParentDirectories(root)
       complete.checkTools(root)
       complete.checkExpiry(root)
+      complete.checkAddresses(root)
     }
     try diagnostics.throwIfAny()
     return complete

@@ -132,10 +132,10 @@ private struct ExcludedManagers {
   let members: [Member]
 
   init(_ lost: LostMajority, _ configuration: DaemonConfiguration) {
-    let joined = lost.joined
+    let (joined, remembered) = (lost.joined, configuration.rememberedManagers)
     probeDuration = configuration.lostAfter + .seconds(4)
     members = lost.others.map { id in
-      if let member = joined.last(where: { $0.node == id }) {
+      if let member = (joined + remembered).last(where: { $0.node == id }) {
         return Member(name: member.name, address: member.address, port: member.peersPort)
       }
       guard let member = configuration.managers.first(where: { $0.id == id }) else {

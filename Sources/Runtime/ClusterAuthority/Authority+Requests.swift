@@ -74,14 +74,34 @@ extension Authority {
       validity: .postgres)
   }
 
-  /// The same names and key, valid from now on. The old certificate may have expired.
+  /// The same key and names, valid from now on. The old certificate may have expired.
   ///
+  /// - Parameter address: a node's new one. A worker's certificate loses its former address. The others keep their
+  ///   names, which an operator may have chosen.
   /// - Throws: `AuthorityError.foreignAuthority` unless this authority issued it.
-  public func renew(_ certificatePEM: String, validity: Validity) throws(AuthorityError) -> String {
+  public func renew(_ certificatePEM: String, validity: Validity, address: String? = nil)
+    throws(AuthorityError)
+    -> String
+  {
     let old = try Self.reading("certificate") { try Certificate(pemEncoded: certificatePEM) }
     guard old != certificate, certificate.publicKey.isValidSignature(old.signature, for: old) else {
       throw .foreignAuthority
     }
-    return try sign(subject: old.subject, extensions: old.extensions, for: old.publicKey, validity: validity)
+    var extensions = old.extensions
+    if let address {
+      var names = Array((try? extensions.subjectAlternativeNames) ?? SubjectAlternativeNames())
+      var added = [try GeneralName(address: address)]
+      if PostgresIdentity(certificatePEM: certificatePEM) != nil {
+        guard case .ipAddress = added[0] else { throw .badAddress(address) }
+        added = try GeneralName.spellings(of: address).map { .dnsName($0) }
+      } else if case .worker = try PeerIdentity(certificatePEM: certificatePEM) {
+        names.removeAll { if case .ipAddress = $0 { true } else { false } }
+      }
+      for name in added where !names.contains(name) { names.insert(name, at: max(names.count - 1, 0)) }
+      extensions[oid: .X509ExtensionID.subjectAlternativeName] = try Self.reading("certificate") {
+        try Certificate.Extension(SubjectAlternativeNames(names), critical: false)
+      }
+    }
+    return try sign(subject: old.subject, extensions: extensions, for: old.publicKey, validity: validity)
   }
 }

@@ -10,6 +10,7 @@ public struct CertificateDetails: Hashable, Sendable {
   public let needsRecord: Bool
   public let expiry: Date
   public let pem: String
+  private let names: [GeneralName]
 
   /// The organizational unit that marks such a certificate.
   static let listedUnit = "listed"
@@ -28,7 +29,13 @@ public struct CertificateDetails: Hashable, Sendable {
       $0.type == .RDNAttributeType.organizationalUnitName && String($0.value) == Self.listedUnit
     }
     expiry = certificate.notValidAfter
+    names = Array((try? certificate.extensions.subjectAlternativeNames) ?? SubjectAlternativeNames())
     pem = try Authority.reading("certificate") { try certificate.serializeAsPEM().pemString + "\n" }
+  }
+
+  /// Whether it certifies an address, as a node's certificate or as that of Postgres does.
+  public func covers(address: String) -> Bool {
+    names.contains(.dnsName(address)) || (try? GeneralName(address: address)).map(names.contains) == true
   }
 
   /// Whether it should be renewed: when 50 to 65 percent of its lifetime have passed, depending on its key,

@@ -69,3 +69,15 @@ extension Certificate {
       ? nil : .outOfDate(from: notValidBefore, until: notValidAfter, at: moment)
   }
 }
+
+/// Completes "its certificate …" if one of the authorities has issued it and it is not valid at the moment; otherwise nil.
+public func outOfDate(certificateDER: [UInt8], authorityPEM: String, at moment: Date = Date()) -> String? {
+  guard let certificate = try? Certificate(derEncoded: certificateDER), certificate.expiry(at: moment) != nil,
+    let authorities = try? PEMDocument.parseMultiple(pemString: authorityPEM).map(
+      Certificate.init(pemDocument:)),
+    authorities.contains(where: { $0.publicKey.isValidSignature(certificate.signature, for: certificate) })
+  else { return nil }
+  return moment > certificate.notValidAfter
+    ? "expired at \(certificate.notValidAfter.ISO8601Format())"
+    : "is not valid before \(certificate.notValidBefore.ISO8601Format())"
+}

@@ -15,6 +15,7 @@ public struct Drivers: Sendable {
   public var network: NodeNetwork?
   public var outside: OutsideProbe?
   public var ingress: IngressDriver?
+  public var host: HostWatch?
   /// Adds the settings of this node to a task, such as its telemetry endpoint.
   public var localize: @Sendable (TaskLaunch) -> TaskLaunch = { $0 }
   /// The pause between two polls of HAProxy. A new configuration ends it early, because a rollout waits for
@@ -103,6 +104,7 @@ public struct Drivers: Sendable {
       if let network { group.addTask { await network.dataPath.run(report) } }
       if let outside { group.addTask { await outside.run(report) } }
       if let ingress { group.addTask { await ingress.run(report) } }
+      if let host { group.addTask { await host.run(report) } }
       if let balancer { group.addTask { await watch(balancer, report) } }
       if let balancer { group.addTask { await balancer.holder.run { report(.hold($0)) } } }
     }

@@ -150,6 +150,15 @@ public final class ManagerRuntime: Sendable {
   /// The machine shuts down: asks the leader to drain this node until its next start.
   public func announceShutdown() { mailbox.put(.observed(.shutdown)) }
 
+  /// The links to the other nodes.
+  public var links: [PeerStatus] { peers.status() }
+
+  /// See `Peers.setAlternatives`.
+  public func setAlternativeAddresses(_ addresses: [NodeID: [String]]) { peers.setAlternatives(addresses) }
+
+  /// Replaces the faults of the links to other nodes.
+  public func report(linkFaults: [Problem]) { mailbox.put(.observed(.network(.links(linkFaults)))) }
+
   /// Uses a renewed certificate for new connections to peers.
   public func setCredentials(_ credentials: Credentials) throws(PeersError) {
     try peers.setCredentials(credentials)

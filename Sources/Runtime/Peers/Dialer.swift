@@ -1,3 +1,4 @@
+import ClusterAuthority
 import NIOCore
 import NIOPosix
 import NIOSSL
@@ -28,9 +29,17 @@ final class Dialer: LinkOwner {
   private var attempt = 0
   private var measuring: RepeatedTask?
   private var lastLogged: String?
+  /// The address of the current attempt, or of the next.
+  private var host: String
+  /// TLS does not tell why it rejects a certificate. So after a rejection one attempt only reads the certificate.
+  private var readsCertificate = false
+  private var nextReading = NIODeadline.now()
+  /// Why the peer's certificate, as it was last read, is rejected.
+  private var certificateFault: LinkFailure?
 
   init(_ member: Peers.Member, mailbox: Mailbox, board: Switchboard) {
     self.member = member
+    host = member.host
     self.mailbox = mailbox
     self.board = board
   }
@@ -49,7 +58,7 @@ final class Dialer: LinkOwner {
   /// Takes over a member's new description; a new address or disk is dialed anew.
   func update(_ member: Peers.Member) {
     guard member != self.member else { return }
-    self.member = member
+    (self.member, host) = (member, member.host)
     abandon(because: .moved)
     failures = 0
     dialNow()
@@ -77,7 +86,7 @@ final class Dialer: LinkOwner {
   func opened(_ link: Link, by hello: Hello) {
     guard case .greeting(let current) = state, current === link else { return }
     state = .open(link, since: .now())
-    lastLogged = nil
+    (lastLogged, certificateFault) = (nil, nil)
     mailbox.opened(by: hello)
     measureRoundTrip(link)
     board.connected(member, hello: hello, remote: link.remote)
@@ -126,14 +135,36 @@ final class Dialer: LinkOwner {
           let link = Link(
             .dialer(expecting: expected), settings: dialer.board.settings(dialer.board.timings.greeting),
             owner: dialer)
-          let tls = try NIOSSLClientHandler(context: dialer.board.tls.client, serverHostname: nil)
-          try channel.pipeline.syncOperations.addHandlers(tls, link)
+          try channel.pipeline.syncOperations.addHandlers(try dialer.tlsHandler(), link)
         }
       }
     for (option, value) in SocketOptions.connection(silence: board.timings.silence) {
       bootstrap = bootstrap.channelOption(option, value: value)
     }
-    return bootstrap.connect(host: member.host, port: member.port)
+    return bootstrap.connect(host: host, port: member.port)
+  }
+
+  private func tlsHandler() throws -> NIOSSLClientHandler {
+    guard readsCertificate else {
+      return try NIOSSLClientHandler(context: board.tls.client, serverHostname: nil)
+    }
+    (readsCertificate, nextReading) = (false, .now() + .seconds(10))
+    let own = NIOLoopBound(self, eventLoop: board.eventLoop)
+    return try NIOSSLClientHandler(
+      context: board.tls.client, serverHostname: nil,
+      customVerificationCallback: { chain, verdict in
+        own.value.read(try? chain.first?.toDERBytes())
+        verdict.succeed(.failed)
+      })
+  }
+
+  private func read(_ certificate: [UInt8]?) {
+    certificateFault = nil
+    guard let certificate, let identity = try? PeerIdentity(certificateDER: certificate),
+      (try? members.manager(presenting: identity)) == member.node,
+      let reason = outOfDate(certificateDER: certificate, authorityPEM: board.tls.authorityPEM)
+    else { return }
+    certificateFault = .outOfDate(reason)
   }
 
   private func dialed(_ result: Result<any Channel, any Error>, attempt: Int) {
@@ -154,6 +185,14 @@ final class Dialer: LinkOwner {
   }
 
   private func failed(_ failure: LinkFailure) {
+    var failure = failure
+    if case .tls = failure {
+      failure = certificateFault ?? failure
+      readsCertificate = .now() >= nextReading
+    } else if case .greeting = state, !failure.isOrdinary {
+      certificateFault = nil
+    }
+    turnToNextHost(after: failure)
     measuring?.cancel()
     mailbox.closed(because: failure)
     log(failure)
@@ -166,6 +205,16 @@ final class Dialer: LinkOwner {
         guard case .waiting = self.state else { return }
         self.dial()
       })
+  }
+
+  /// An address is kept while the member itself answers there.
+  private func turnToNextHost(after failure: LinkFailure) {
+    if case .open = state { return }
+    if case .outOfDate = failure { return }
+    guard !readsCertificate else { return }
+    var hosts = [member.host]
+    for other in board.alternatives[member.node] ?? [] where !hosts.contains(other) { hosts.append(other) }
+    host = hosts[((hosts.firstIndex(of: host) ?? -1) + 1) % hosts.count]
   }
 
   /// Ends the current attempt or connection, without scheduling another.

@@ -7,6 +7,8 @@ package enum LinkFailure: Error, Hashable, Sendable, CustomStringConvertible {
   case unreachable(String)
   /// TLS failed: no certificate, another authority's, an old version, or bytes that are not TLS.
   case tls(String)
+  /// The peer's own certificate has expired, or is not valid yet.
+  case outOfDate(String)
   /// TLS or the hello did not finish in time.
   case tooSlow
   /// More connections than allowed were unauthenticated, and this was the oldest.
@@ -53,6 +55,7 @@ package enum LinkFailure: Error, Hashable, Sendable, CustomStringConvertible {
     switch self {
     case .unreachable: "unreachable"
     case .tls: "tls"
+    case .outOfDate: "out-of-date"
     case .tooSlow: "too-slow"
     case .crowdedOut: "crowded-out"
     case .noIdentity: "no-identity"
@@ -81,6 +84,7 @@ package enum LinkFailure: Error, Hashable, Sendable, CustomStringConvertible {
     case .unreachable(let reason): "it cannot be reached: \(reason)"
     case .tls(let reason):
       "TLS failed: \(reason); both sides need a certificate of the cluster's own authority and TLS 1.3"
+    case .outOfDate(let reason): "its certificate \(reason)"
     case .tooSlow: "it did not show who it is in time"
     case .crowdedOut(let limit):
       "more than \(limit) connections have not shown who they are; this was the oldest"
@@ -107,6 +111,19 @@ package enum LinkFailure: Error, Hashable, Sendable, CustomStringConvertible {
     case .replaced: "the same manager opened a newer connection"
     case .moved: "its address changed"
     case .stopping: "this manager stops"
+    }
+  }
+
+  /// Nil unless something answers at the peer's address, and will be rejected until an operator acts.
+  var rejection: PeerStatus.Rejection? {
+    switch self {
+    case .outOfDate(let reason): .certificateOutOfDate(reason)
+    case .tls, .noIdentity, .notAManager, .foreignCluster, .ourselves, .unexpectedPeer, .identityMismatch,
+      .noCommonVersion, .malformedHello:
+      .other(description)
+    case .closed(let reason) where reason.contains("ALERT_CERTIFICATE_EXPIRED"):
+      .other("by its clock, this node's certificate is not valid; compare the clocks")
+    default: nil
     }
   }
 

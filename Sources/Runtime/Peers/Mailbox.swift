@@ -24,6 +24,8 @@ final class Mailbox: Sendable {
     var sent = Traffic.none
     var received = Traffic.none
     var lastFailure: String?
+    /// Attempts at the peer's other addresses come in between.
+    var rejection: (reason: PeerStatus.Rejection, until: NIODeadline)?
   }
 
   private let whenOpen: FrameQueue.Bounds
@@ -66,7 +68,8 @@ final class Mailbox: Sendable {
         droppedFrames: state.queue.dropped,
         sent: state.sent,
         received: state.received,
-        lastFailure: state.lastFailure)
+        lastFailure: state.lastFailure,
+        rejection: state.rejection.flatMap { now < $0.until ? $0.reason : nil })
     }
   }
 
@@ -90,7 +93,7 @@ final class Mailbox: Sendable {
       state.queue.setBounds(whenOpen)
       state.flow = .active
       state.connection = (hello, .now())
-      state.lastFailure = nil
+      (state.lastFailure, state.rejection) = (nil, nil)
     }
   }
 
@@ -102,6 +105,7 @@ final class Mailbox: Sendable {
       state.connection = nil
       state.roundTrip = nil
       state.lastFailure = failure.description
+      if let reason = failure.rejection { state.rejection = (reason, .now() + .seconds(5)) }
     }
   }
 

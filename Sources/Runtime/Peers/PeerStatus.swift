@@ -13,6 +13,12 @@ public struct PeerStatus: Sendable {
     public var roundTrip: Duration?
   }
 
+  public enum Rejection: Hashable, Sendable {
+    /// With the rest of a sentence that begins with "its certificate".
+    case certificateOutOfDate(String)
+    case other(String)
+  }
+
   public var member: Peers.Member
   /// Nil while the peer cannot be reached.
   public var connection: Connection?
@@ -27,6 +33,8 @@ public struct PeerStatus: Sendable {
   public var received: Traffic
   /// Why the peer cannot be reached, while it cannot.
   public var lastFailure: String?
+  /// Why the program that answers at the peer's address has been rejected in the last seconds.
+  public var rejection: Rejection?
 }
 
 /// The traffic of a link since the peer became a member: payloads only, without TLS and framing.

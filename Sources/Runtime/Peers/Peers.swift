@@ -130,6 +130,12 @@ public final class Peers: Sendable {
     }
   }
 
+  /// Sets further addresses at which members may be. They are dialed in turn with the member's own until one answers
+  /// with the member's certificate.
+  public func setAlternatives(_ hosts: [NodeID: [String]]) {
+    eventLoop.execute { [board] in board.value.alternatives = hosts }
+  }
+
   /// New connections use a renewed certificate of the same identity; open ones stay.
   public func setCredentials(_ credentials: Credentials) throws(PeersError) {
     let tls = try TLSContexts(credentials)

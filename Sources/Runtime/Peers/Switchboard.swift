@@ -10,6 +10,7 @@ final class Switchboard {
   let eventLoop: any EventLoop
   var tls: TLSContexts
   let timings: Peers.Timings
+  var alternatives: [NodeID: [String]] = [:]
   var random = SystemRandomNumberGenerator()
   private(set) var members: MemberTable
   private let frameBytes: Int

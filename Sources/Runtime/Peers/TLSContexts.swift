@@ -7,8 +7,10 @@ import NIOSSL
 struct TLSContexts: Sendable {
   let client: NIOSSLContext
   let server: NIOSSLContext
+  let authorityPEM: String
 
   init(_ credentials: Credentials) throws(PeersError) {
+    authorityPEM = credentials.authorityPEM
     do {
       // While the authority is replaced, the file holds the old and the new one.
       let authority = try NIOSSLCertificate.fromPEMBytes(Array(credentials.authorityPEM.utf8))

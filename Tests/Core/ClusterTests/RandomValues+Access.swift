@@ -3,7 +3,7 @@ import Raft
 
 extension RandomValues {
   mutating func accessChange() -> AccessChange {
-    switch below(8) {
+    switch below(9) {
     case 0: .grant(operator: text(), grant(), key: optional { $0.text() })
     case 1: .revoke(operator: text())
     case 2: .addToken(joinToken())
@@ -11,6 +11,7 @@ extension RandomValues {
     case 4: .redeem(Redemption(tokenHash: text(), request: text(), key: text(), node: managerChange().adding))
     case 5: .removeWorker(text())
     case 6: .storeAuthority(key: SecretContent(Array(name().utf8)))
+    case 7: .moveWorker(NodeID(uint()), address: text())
     default: .certificateLifetime(seconds: int())
     }
   }

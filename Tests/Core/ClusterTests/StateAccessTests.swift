@@ -22,6 +22,55 @@ struct StateAccessTests {
     .access(.redeem(Redemption(tokenHash: "t", request: request, key: "key", node: node)))
   }
 
+  @Test("a worker moves to a free address of its IP version outside the cluster network")
+  func workerMoves() throws {
+    var replica = replica(with: .worker)
+    replica.accept(redeem(Self.worker), .network(.enable(NetworkSettings())))
+    for address in ["10.0.0.1", "172.16.3.4", "fd00::9", "w.example", ""] {
+      #expect(replica.apply(.access(.moveWorker(Self.worker.node, address: address))).isRefused, "\(address)")
+    }
+    #expect(replica.apply(.access(.moveWorker(NodeID(1), address: "10.0.0.10"))).isRefused)
+    replica.accept(.access(.moveWorker(Self.worker.node, address: "10.0.0.10")))
+    #expect(replica.state.access.worker(named: "w")?.address == "10.0.0.10")
+    #expect(try State(decoding: replica.state.encoded()) == replica.state)
+  }
+
+  @Test(
+    "a move restarts the services whose tasks on the node were given its address",
+    arguments: ["Address", "Zone"])
+  func placeholders(field: String) {
+    var (replica, node, web) = (replica(with: .worker), described("a"), template())
+    web.environment = [Setting("NODE", "{{.Node.\(field)}}")]
+    replica.accept(.deploy(shop(web)))
+    let revision = replica.state.appliedIndex
+    node.address = "10.0.0.5"
+    replica.accept(.assign(remove: [], add: [task(1, on: "a", revision: revision)]), .register(node))
+    #expect((replica.state.services[shopWeb]?.revision != revision) == (field == "Address"))
+  }
+
+  @Test("a manager's new address reaches its record, and restarts its primary")
+  func managerMoves() throws {
+    var replica = replica(with: .manager(replacing: nil))
+    var node = described("d")
+    node.address = "10.0.0.4"
+    replica.accept(redeem(ManagerMember(id: 4, name: "d", zone: "d", address: node.address)))
+    replica.accept(.managerStep(.completed(replica.state.appliedIndex)), .register(node))
+    replica.accept(
+      .deploy(Stack(name: "shop", databases: [DatabaseSpecification(name: "db", zones: ["d"], owner: "ana")]))
+    )
+    for mode in [Database.Mode.initializing(primary: "d"), .solo(primary: "d")] {
+      let epoch = try #require(replica.state.databases["db"]?.epoch)
+      replica.accept(.database(DatabaseStep(database: "db", expectedEpoch: epoch, mode: mode)))
+    }
+    node.version = "2"
+    replica.accept(.register(node))
+    #expect(replica.state.databases["db"]?.request == nil)
+    node.address = "10.0.0.5"
+    replica.accept(.register(node))
+    #expect(replica.state.managers.joined[NodeID(4)]?.member.address == "10.0.0.5")
+    #expect(replica.state.databases["db"]?.request?.nodes == ["d"])
+  }
+
   @Test("a token serves one request, which may be repeated, and survives a snapshot")
   func once() throws {
     var replica = replica(with: .worker)

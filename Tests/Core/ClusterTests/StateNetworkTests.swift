@@ -24,6 +24,22 @@ final class StateNetworkTests {
     return Stack(name: stack.name, services: stack.services, databases: [database])
   }
 
+  @Test("from level 9 the MTU alone can change under running tasks, which keep their addresses")
+  func otherMTU() {
+    activate()
+    replica.accept(.deploy(shop()))
+    #expect(run(2) == .accepted)
+    let (before, narrow) = (network, NetworkSettings(range: Self.small.range, mtu: 1350))
+    #expect(replica.apply(.network(.enable(narrow))).isRefused)
+    replica.accept(.raise(.changesMTU), .network(.enable(narrow)))
+    #expect(network.settings == narrow && network.isActive && network.attachments == before.attachments)
+    for other in [
+      NetworkSettings(range: narrow.range, port: 7500), NetworkSettings(range: narrow.range, mtu: 500),
+    ] {
+      #expect(replica.apply(.network(.enable(other))).isRefused)
+    }
+  }
+
   @Test(
     "an unusable range is refused",
     arguments: [

@@ -75,6 +75,23 @@ struct DatabaseTests {
 
   // MARK: Copies
 
+  @Test("a copy that is behind counts as catching up only while it advances")
+  func stall() {
+    var scene = scene([Self.initializing, Self.solo, Self.syncing])
+    scene.report(.primary(position: LSN(900), synchronousStandby: nil, standbys: []), on: "a")
+    func codes(at position: UInt64, after seconds: Int) -> [ProblemCode] {
+      scene.report(
+        .standby(received: LSN(position), replayed: LSN(position), streaming: true, name: "b", upstream: "a"),
+        on: "b")
+      _ = scene.reconcile(after: .seconds(seconds))
+      return scene.controllers.problems.map(\.code)
+    }
+    #expect(codes(at: 5, after: 0) == [.databaseNotReplicated])
+    #expect(codes(at: 5, after: 14) == [.databaseNotReplicated])
+    #expect(codes(at: 5, after: 1) == [.databaseReplicationStalled])
+    #expect(codes(at: 6, after: 1) == [.databaseNotReplicated])
+  }
+
   @Test("a new database begins in its first zone, once that node's driver has spoken")
   func begin() {
     var scene = scene()

@@ -24,8 +24,6 @@ struct ObservationTests {
         }
       }
     }
-
-    func contains(_ observation: Observation) -> Bool { all.withLock { $0.contains(observation) } }
   }
 
   /// Runs `body` while `observer` runs.
@@ -61,41 +59,6 @@ struct ObservationTests {
         try await reports.expect(.network(.reached(["b"], NetworkSettings())))
         try await shell("\(Neighbour.enter) ip link set tunnel down")
         try await reports.expect(.network(.reached([], NetworkSettings())))
-        #expect(!reports.contains(.network(.drifted)))
-      }
-    }
-  }
-
-  @Test("the loss of any part is reported, and the same plan restores it")
-  func drift() async throws {
-    try await Machine.run {
-      let parts = [
-        (loss: "nft delete table inet tercet", proof: "nft list table inet tercet"),
-        (loss: "nft delete table bridge tercet", proof: "nft list table bridge tercet"),
-        (loss: "iptables -F DOCKER-USER", proof: "iptables -S DOCKER-USER | grep tercet"),
-        (loss: "iptables -t raw -F", proof: "iptables -t raw -S | grep tercet-tunnel"),
-        (
-          loss: "iptables -t raw -I PREROUTING -d 172.16.4.2 ! -i tercet0 -j DROP",
-          proof: "iptables -t raw -S PREROUTING 1 | grep tercet-tunnel"
-        ),
-        (loss: "ip link delete tercet-tunnel", proof: "ip route | grep 'via 172.16.8.1'"),
-        (loss: "kill $(ss -Hlunp | grep -oP 'unbound\",pid=\\K[0-9]+')", proof: "ss -Hlun | grep :7453"),
-        (
-          loss: "echo nameserver 127.0.0.2 >/etc/resolv.conf",
-          proof: "grep 127.0.0.2 /etc/unbound/tercet.conf"
-        ),
-      ]
-      var site = try Site()
-      for (loss, proof) in parts {
-        // A new driver inspects at once, and the next time only after seconds.
-        site.driver = Site.newDriver()
-        try await site.apply()
-        try await shell(loss)
-        try await observing({ [driver = site.driver] reports in await driver.run { reports.add($0) } }) {
-          try await $0.expect(.network(.drifted))
-        }
-        try await site.apply()
-        try await shell(proof)
       }
     }
   }

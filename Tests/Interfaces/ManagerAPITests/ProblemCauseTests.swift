@@ -57,6 +57,38 @@ struct ProblemCauseTests {
   private static let lossOfB =
     "node_lost: manager_unreachable database_not_replicated service_degraded cache_unreachable"
 
+  @Test("an expired certificate explains a lost node, once, however many nodes report it")
+  func expiredCertificate() async throws {
+    try await loseB()
+    for node in ["a", "c"] {
+      manager.updateReport(of: node) {
+        $0.problems = [Problem(.nodeCertificateInvalid, "expired", subject: "b", node: "b")]
+      }
+    }
+    let groups = try await groups()
+    #expect(groups.count == 1 && groups[0].hasPrefix("node_certificate_invalid: manager_unreachable"))
+    #expect(groups[0].contains(" node_lost") && groups[0].ranges(of: "node_certificate_invalid").count == 1)
+  }
+
+  @Test("vanishing packets explain a stalled copy, which is not said to catch up")
+  func stalledCopy() async throws {
+    try await step(to: .solo(primary: "a"))
+    try await step(to: .syncing(primary: "a", secondary: "b"))
+    for (node, other) in [("a", "b"), ("b", "a")] {
+      manager.updateReport(of: node) {
+        $0.problems = [Problem(.packetsDropped, "packets vanish", subject: other)]
+      }
+    }
+    manager.updateReport(of: "c") {
+      $0.problems = [Problem(.databaseReplicationStalled, "it has stalled", subject: "plone", node: "b")]
+    }
+    #expect(
+      try await groups() == [
+        "packets_dropped: database_not_replicated packets_dropped database_replication_stalled"
+      ])
+    #expect(await status().databases[0].summary == "on a, b stalled")
+  }
+
   @Test("a healthy site has no problem, and can be served through both data nodes")
   func healthy() async throws {
     #expect(try await groups() == [])

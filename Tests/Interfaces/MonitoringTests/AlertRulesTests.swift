@@ -46,6 +46,20 @@ struct AlertRulesTests {
     nodes[1].failures.append(failure)
   }
 
+  @Test("a host's problems are one alert for each kind and node")
+  mutating func hostProblems() {
+    status.problemDetails = [
+      Problem(.dockerNetworkMissing, "rules", node: "a"), Problem(.hostUnfit, "route", node: "a"),
+      Problem(.hostKeepsChanging, "", node: "b"), Problem(.packetsDropped, "", subject: "b", node: "a"),
+      Problem(.nodeCertificateInvalid, "", subject: "c", node: "c"), Problem(.databaseReplicationStalled, ""),
+      Problem(.fallbackUsed, ""),
+    ].map { ProblemDetail($0, cause: nil, nextStep: "") }
+    #expect(
+      findings.map(\.kind) == [
+        "host_changed", "host_changed", "packets_dropped", "node_rejected", "replication_stalled",
+      ])
+  }
+
   @Test("a cut of the primary's zone is one incident, from the failover until the copy has caught up")
   mutating func zoneCut() {
     #expect(findings.isEmpty)

@@ -10,6 +10,18 @@ import Testing
 
 @Suite("Setting a machine up and checking it")
 struct SetupTests {
+  @Test("a move replaces whole addresses only")
+  func addressInText() {
+    #expect(
+      NodeFiles.replacing(
+        ["10.0.0.1"], with: "10.0.9.9",
+        in: #"a: 10.0.0.1 ["10.0.0.1:7443", 10.0.0.1/32, 10.0.0.11, 110.0.0.1]"#)
+        == #"a: 10.0.9.9 ["10.0.9.9:7443", 10.0.9.9/32, 10.0.0.11, 110.0.0.1]"#)
+    #expect(
+      NodeFiles.replacing(["fd00::1"], with: "fd00::9", in: "a: fd00::1 [fd00::1]:7443 fd00::1:2")
+        == "a: fd00::9 [fd00::9]:7443 fd00::1:2")
+  }
+
   @Test("the programs' own command lines give their sections")
   func detection() throws {
     let root = FileManager.default.temporaryDirectory.path + "/tercet-root-\(UUID())"

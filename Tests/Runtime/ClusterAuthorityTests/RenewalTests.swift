@@ -4,6 +4,23 @@ import Testing
 
 @Suite("Certificates for keys that were made elsewhere")
 struct RenewalTests {
+  @Test("a new address replaces a worker's, and is added to a manager's and to that of Postgres")
+  func newAddress() throws {
+    let authority = try Authority.create(cluster: "shop")
+    let worker = PeerIdentity.worker(cluster: "shop", id: PeerIdentity.firstWorkerID, name: "w")
+    let certificates = try [
+      authority.certify(
+        worker, publicKeyPEM: KeyPair().publicKeyPEM, address: "10.0.0.1", validity: .days(1)),
+      authority.issueManager(name: "a", id: 1, addresses: ["10.0.0.1"]).certificatePEM,
+      authority.issuePostgres(node: "a", addresses: ["10.0.0.1"]).certificatePEM,
+    ].map { try authority.renew($0, validity: .days(1), address: "10.0.0.2") }
+    let details = try certificates.map { try CertificateDetails(pem: $0) }
+    #expect(details.map { $0.covers(address: "10.0.0.2") } == [true, true, true])
+    #expect(details.map { $0.covers(address: "10.0.0.1") } == [false, true, true])
+    #expect(try PeerIdentity(certificatePEM: certificates[0]) == worker)
+    #expect(PostgresIdentity(certificatePEM: certificates[2]) != nil)
+  }
+
   @Test("a renewed certificate keeps its identity and key, and only its own authority renews it")
   func renewal() throws {
     let (authority, key) = (try Authority.create(cluster: "shop"), KeyPair())

@@ -6,6 +6,19 @@ import Testing
 
 @Suite("links come and go")
 struct ReconnectTests {
+  @Test("a peer that has moved is reached at an alternative address")
+  func moved() async throws {
+    let two = try await TestManager.start(2)
+    var former = two.member
+    former.host = "127.0.0.2"
+    let one = try await TestManager.start(1, members: [former])
+    try await TestManager.stopping([one, two]) {
+      try await eventually("the former address fails") { try one.status(of: two).lastFailure != nil }
+      one.peers.setAlternatives([two.node: ["127.0.0.3", "127.0.0.1"]])
+      try await eventually("it is reached") { try one.isConnected(to: two) }
+    }
+  }
+
   @Test("a peer that restarts is reached again at once, and both directions work")
   func restart() async throws {
     let one = try await TestManager.start(1)

@@ -36,6 +36,7 @@ ROUTES = {
     "GET /v1/export": "admin",
     "GET /v1/access": "admin",
     "POST /v1/tokens": "admin",
+    "POST /v1/authority/renew": "admin",
     "GET /v1/membership": "manager worker",
     "POST /v1/certificate": "worker",
     "GET /v1/authority": f"{READERS} manager worker nobody",

@@ -91,6 +91,9 @@ extension AccessChange: WireRecord {
       $0.add(8, Self.certificateLifetime) {
         if case .certificateLifetime(let seconds) = $0 { seconds } else { nil }
       }
+      $0.add(9, at: 1, 2, { (id: UInt64, address: String) in .moveWorker(NodeID(id), address: address) }) {
+        if case .moveWorker(let id, let address) = $0 { (id.rawValue, address) } else { nil }
+      }
     }
   }
 }

@@ -162,8 +162,12 @@ public enum AccessChange: Hashable, Sendable {
   case removeToken(id: String)
   case redeem(Redemption)
   case removeWorker(String)
+  /// A worker's reports cannot change its address, because certificates and routes follow it.
+  case moveWorker(NodeID, address: String)
   case storeAuthority(key: SecretContent)
   case certificateLifetime(seconds: Int)
+
+  var requiredLevel: FeatureLevel { if case .moveWorker = self { .movesNodes } else { .controlsAccess } }
 
   var summary: String {
     switch self {
@@ -175,6 +179,7 @@ public enum AccessChange: Hashable, Sendable {
       "\(redemption.node.map { "node \($0.name) in zone \($0.zone)" } ?? "an operator") joins with token "
         + redemption.tokenHash.prefix(8)
     case .removeWorker(let name): "remove worker \(name)"
+    case .moveWorker(let id, let address): "worker \(id.rawValue) moves to \(address)"
     case .storeAuthority: "store the authority's key"
     case .certificateLifetime(let seconds): "node certificates last \(seconds) s"
     }

@@ -28,6 +28,8 @@ extension State {
       }
       access.workers[worker.node] = nil
       access.removedWorkers = (access.removedWorkers + [worker.node]).sorted()
+    case .moveWorker(let id, let address):
+      return move(worker: id, to: address, at: index)
     case .storeAuthority(let key):
       access.authorityKey = key
     case .certificateLifetime(let seconds):

@@ -46,7 +46,8 @@ public struct ClusterNetwork: Hashable, Sendable {
   public static let resolverFile = "/run/tercet/resolv.conf"
   public static let maximumNodes = 63
 
-  public let settings: NetworkSettings
+  /// Only the MTU ever changes.
+  public internal(set) var settings: NetworkSettings
   public let range: IPPrefix
   /// Every node has set the network up and reached the others. Tasks get addresses only from then on.
   public internal(set) var isActive = false

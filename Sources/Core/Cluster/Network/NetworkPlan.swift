@@ -17,6 +17,8 @@ public struct NetworkPlan: Hashable, Sendable {
     public var local: Host
     public var peers: [Host]
     public var encryption = ClusterNetwork.Encryption.off
+    /// The addresses of the nodes without a subnet, such as a witness.
+    public var otherNodes: [String] = []
   }
 
   public struct ServiceAddress: Hashable, Sendable {
@@ -92,8 +94,10 @@ public struct TaskInterface: Hashable, Sendable {
 public enum NetworkObservation: Hashable, Sendable {
   /// The peers that answer through the tunnel, under these settings.
   case reached([String], NetworkSettings)
-  /// A part of the last plan is no longer in force, as after a firewall reload.
-  case drifted
+  /// The result of an inspection of the kernel's state. One with faults is repeated until they are gone.
+  case host([HostFault])
+  /// The faults of the links to other nodes. Each has the other node as its subject.
+  case links([Problem])
   /// The node is ready for WireGuard.
   case publicKey(WireGuardKey)
   /// Nil while there is nothing to probe.

@@ -48,7 +48,8 @@ struct NetworkPlanner {
       topology: .init(
         settings: network.settings, range: network.range, serviceRange: network.servicePool.subnet,
         local: own,
-        peers: hosts.filter { $0.name != node }, encryption: network.encryption),
+        peers: hosts.filter { $0.name != node }, encryption: network.encryption,
+        otherNodes: state.nodes.filter { !network.nodes.has($0.0) }.map(\.1.description.address)),
       tasks: local.map(\.0), segments: segments(of: clients),
       services: targets.map {
         .init(

@@ -40,6 +40,12 @@ extension State {
   private mutating func enableNetwork(_ settings: NetworkSettings) -> Outcome {
     guard network?.settings != settings else { return .unchanged }
     guard let new = ClusterNetwork(settings) else { return .refused(reason: settings.error ?? "") }
+    if networkUse != nil, featureLevel >= .changesMTU, network?.range == new.range,
+      network?.settings.port == settings.port
+    {
+      network?.settings.mtu = settings.mtu
+      return .accepted
+    }
     if let reason = networkUse ?? conflict(with: new) { return .refused(reason: reason) }
     // New settings must not turn encryption off.
     let old = network

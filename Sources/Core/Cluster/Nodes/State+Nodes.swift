@@ -15,8 +15,10 @@ extension State {
     if let known = nodes[description.name], known.description == description { return .unchanged }
     if let diagnostic = diagnostic(of: description) { return .refused(reason: diagnostic) }
     var node = nodes[description.name] ?? Node(description: description)
+    let old = node.description.address
     node.description = description
     nodes[description.name] = node
+    if description.isManager { follow(description, from: old, at: index) }
     setCache(of: description, at: index)
     allocateAddresses()
     return .accepted

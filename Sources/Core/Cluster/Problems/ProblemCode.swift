@@ -17,6 +17,13 @@ public enum ProblemCode: OpenEnum {
   case zoneLost
   case nodeLost
   case nodeDrained
+  case nodeAddressMissing
+  case nodeCertificateInvalid
+  case nodeRejected
+  case packetsDropped
+  case hostKeepsChanging
+  case hostUnfit
+  case dockerNetworkMissing
   case outsideUnreachable
   case dockerUnavailable
   case nodeFailing
@@ -42,6 +49,7 @@ public enum ProblemCode: OpenEnum {
   // Databases
   case databaseNotWritable
   case databaseNotReplicated
+  case databaseReplicationStalled
   case databasePrimaryLost
   case databaseCopyBehind
   case databaseHistoriesConflict
@@ -121,6 +129,13 @@ public enum ProblemCode: OpenEnum {
     .zoneLost: "zone_lost",
     .nodeLost: "node_lost",
     .nodeDrained: "node_drained",
+    .nodeAddressMissing: "node_address_missing",
+    .nodeCertificateInvalid: "node_certificate_invalid",
+    .nodeRejected: "node_rejected",
+    .packetsDropped: "packets_dropped",
+    .hostKeepsChanging: "host_keeps_changing",
+    .hostUnfit: "host_unfit",
+    .dockerNetworkMissing: "docker_network_missing",
     .outsideUnreachable: "outside_unreachable",
     .dockerUnavailable: "docker_unavailable",
     .nodeFailing: "node_failing",
@@ -142,6 +157,7 @@ public enum ProblemCode: OpenEnum {
     .jobKeepsFailing: "job_keeps_failing",
     .databaseNotWritable: "database_not_writable",
     .databaseNotReplicated: "database_not_replicated",
+    .databaseReplicationStalled: "database_replication_stalled",
     .databasePrimaryLost: "database_primary_lost",
     .databaseCopyBehind: "database_copy_behind",
     .databaseHistoriesConflict: "database_histories_conflict",

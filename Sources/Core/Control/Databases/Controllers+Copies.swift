@@ -106,11 +106,30 @@ extension Controllers {
       server?.synchronousStandby == nil && server?.standbys.contains { $0.name == Database.copyName } == true
     if copying?.health == .lost, !isCopied { return .solo(primary: primary) }
     if copies.areInStep(primary, secondary) { return .sync(primary: primary, secondary: secondary) }
-    pass.note(
-      .databaseNotReplicated, "database \(name): the copy on \(secondary) is catching up", subject: name,
-      node: secondary)
+    if isStalled(secondary, copies, &pass) {
+      pass.note(
+        .databaseReplicationStalled,
+        "database \(name): replication has stalled: the copy on \(secondary) gets no WAL from \(primary)",
+        subject: name, node: secondary)
+    } else {
+      pass.note(
+        .databaseNotReplicated, "database \(name): the copy on \(secondary) is catching up", subject: name,
+        node: secondary)
+    }
     // Commits may wait for it already.
     guard server?.synchronousStandby != nil || copies.awaitsComparison(primary) else { return nil }
     return withoutSecondary(copies, primary, secondary, input, &pass)
+  }
+
+  /// Whether a running standby that is behind has neither received nor replayed anything for a while.
+  private mutating func isStalled(_ secondary: String, _ copies: DatabaseCopies, _ pass: inout ControllerPass)
+    -> Bool
+  {
+    guard let follower = copies[secondary]?.follower,
+      let end = copies.database.primary.flatMap({ copies[$0]?.primary?.position }), follower.received < end
+    else { return false }
+    let condition = Condition.secondaryStalled(
+      database: copies.name, received: follower.received.rawValue, replayed: follower.replayed.rawValue)
+    return timers.hasHeld(condition, for: .seconds(15), &pass)
   }
 }

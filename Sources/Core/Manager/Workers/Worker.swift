@@ -228,6 +228,7 @@ public struct Worker: Sendable {
           state, others: fresh, wasAway: isUnsure, isCatchingUp: isUnsure,
           mayBeStale: lapse.isRecent(at: now), at: now)
         if reconciler.takeHoldNews() != nil { needsPass = true }
+        for event in reconciler.takeHostEvents() { effects.append(.event(event)) }
       } else if reconciler.caches.cachesNeedPass || now >= reconciler.caches.nextCachePass {
         actions = reconciler.reconcileCaches(state, at: now)
       }

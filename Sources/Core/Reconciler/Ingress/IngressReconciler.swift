@@ -26,6 +26,8 @@ struct IngressReconciler: Sendable {
 
   init(node: String) { self.node = node }
 
+  mutating func didDrift() { needsRepair = applied != nil || needsRepair }
+
   private mutating func diagnose(_ pass: Pass) {
     var silent = SortedMap<String, Instant>()
     for name in observed.silentManagers where pass.others.contains(where: { $0.description.name == name }) {

@@ -3,14 +3,15 @@ import Raft
 
 extension NetworkReconciler: ResourceReconciler {
   var problems: [Problem] {
-    network.problem.map { [Problem(.networkFailed, "cluster network: \($0)")] } ?? []
+    let own = network.problem.map { [Problem(.networkFailed, "cluster network: \($0)")] } ?? []
+    return network.host.problems + linkProblems + own
   }
 
   func share(_ facts: inout LocalFacts) { facts.networkedTasks = network.applied?.tasks ?? [] }
 
   mutating func take(_ observation: Observation, at now: Instant) -> Bool {
     guard case .network(let seen) = observation else { return false }
-    return network.observe(seen)
+    return network.observe(seen, at: now)
   }
 
   mutating func plan(_ pass: Pass, _ state: State, _ desired: inout [Action]) {

@@ -16,6 +16,8 @@ struct NetworkMemory: Sendable {
   fileprivate var silentSince = SortedMap<String, Instant>()
   /// A fault that no failed action shows.
   fileprivate(set) var problem: String?
+  var host = HostState()
+  private(set) var linkFaults: [Problem] = []
   private(set) var dataPath: DataPathReport?
   fileprivate(set) var dataPathTargets: DataPathTargets? {
     didSet { dataPath = dataPath?.limited(to: dataPathTargets) }
@@ -31,11 +33,16 @@ struct NetworkMemory: Sendable {
 
   mutating func didFail(_ message: String) { (needsRepair, failure) = (true, message) }
 
+  mutating func didDrift() { needsRepair = applied != nil || needsRepair }
+
   /// Returns whether anything changed.
-  mutating func observe(_ observation: NetworkObservation) -> Bool {
+  mutating func observe(_ observation: NetworkObservation, at now: Instant) -> Bool {
     switch observation {
-    case .drifted:
-      needsRepair = true
+    case .host(let faults):
+      return host.observe(faults, at: now)
+    case .links(let faults):
+      guard faults != linkFaults else { return false }
+      linkFaults = faults
     case .publicKey(let key):
       guard key != publicKey else { return false }
       publicKey = key
@@ -54,6 +61,7 @@ struct NetworkReconciler: Sendable {
   let node: String
   var network = NetworkMemory()
   var attempts = Attempts()
+  private(set) var linkProblems: [Problem] = []
   private let anchor = Anchor()
 
   init(node: String) { self.node = node }
@@ -65,6 +73,10 @@ struct NetworkReconciler: Sendable {
     _ state: State, others: [Report], _ facts: LocalFacts, at now: Instant, _ desired: inout [Action]
   ) {
     network.dataPathTargets = dataPathTargets(state, others: others, facts)
+    // A node that is heard is not kept out. The answer may be that of its successor at the same address.
+    linkProblems = network.linkFaults.filter { fault in
+      fault.code == .packetsDropped || !others.contains { $0.description.name == fault.subject }
+    }
     guard state.network != nil || network.applied != nil || network.needsRepair else { return }
     for report in others {
       network.serving[report.description.name] = report.tasks.filter { $0.phase == .serving }.map(\.task)

@@ -5,7 +5,7 @@ import Cluster
 /// Visitors' packets arrive at the new holder, which passes those of connections that it does not know to the
 /// former holder. That one answers the visitors directly, and keeps quiet about the address on the link.
 struct HandoverRules: Equatable, Sendable {
-  private static let name = "tercet-ingress"
+  static let name = "tercet-ingress"
   private var ipv4: [String] = []
   private var ipv6: [String] = []
   private var quiet: [String] = []

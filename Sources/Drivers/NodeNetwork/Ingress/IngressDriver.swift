@@ -23,8 +23,8 @@ public actor IngressDriver {
   private nonisolated let renewedAt = Mutex<ContinuousClock.Instant?>(nil)
   private var record: IngressRecord
   private var applied: IngressPlan?
-  /// Nil while the loaded rules are not known.
-  private var rules: HandoverRules?
+  /// The families of the tables that this process has loaded.
+  private var loadedTables: [String] = []
   private var failures: [String: (message: String, at: ContinuousClock.Instant)] = [:]
   /// Odd during a change, so that an inspection can tell whether one has overlapped it.
   private var changes = 0
@@ -70,6 +70,17 @@ public actor IngressDriver {
     }
   }
 
+  /// Nil during a change. The addresses are not part of it: they decide who holds the ingress, so `inspect` reports them.
+  var demand: HostDemand? {
+    guard changes.isMultiple(of: 2) else { return nil }
+    let held = applied == nil ? [] : reports.filter { $0.isHeld && $0.obstacle == nil }.map(\.stack)
+    let routes = record.routes.filter { held.contains($0.stack) }
+    return HostDemand(
+      owner: .ingress, revision: changes,
+      requirements: routes.map { .route($0.address, device: $0.device) }
+        + loadedTables.map { .table("\($0) \(HandoverRules.name)", rules: nil) })
+  }
+
   /// Returns a notice if connections cannot be handed over.
   private func apply(_ plan: IngressPlan) async throws(NetworkError) -> String? {
     var plan = plan
@@ -100,7 +111,7 @@ public actor IngressDriver {
     var notice: String?
     if !new.tables.isEmpty { notice = await load(layout.rules, replacing: both.tables) }
     for stack in Set(new.addresses.map(\.stack)).sorted() {
-      guard await !add(stack, of: new, after: old, on: host) else { continue }
+      guard await !add(stack, of: new, on: host) else { continue }
       for place in new.claims.indices where new.claims[place].stack == stack {
         new.claims[place].isHeld = false
       }
@@ -119,11 +130,11 @@ public actor IngressDriver {
   }
 
   /// Returns whether it succeeded.
-  private func add(_ stack: String, of new: IngressRecord, after old: IngressRecord, on host: HostInterfaces)
+  private func add(_ stack: String, of new: IngressRecord, on host: HostInterfaces)
     async -> Bool
   {
     let missing = new.addresses.filter { $0.stack == stack && !$0.exists(on: host) }
-    let routes = new.routes.filter { $0.stack == stack && (!missing.isEmpty || !old.routes.contains($0)) }
+    let routes = new.routes.filter { $0.stack == stack }
     var commands = missing.map { binding -> String in
       // A deprecated IPv6 address is not chosen as a source.
       let scope = binding.device == HostInterfaces.loopback ? " scope host" : ""
@@ -131,7 +142,11 @@ public actor IngressDriver {
         + (binding.address.isIPv6 ? " nodad noprefixroute preferred_lft 0" : scope)
     }
     commands += routes.map { "route replace \(Self.route($0))" }
-    guard !commands.isEmpty else { return true }
+    guard !missing.isEmpty else {
+      // A route fails while its interface is down, which is reported as an obstacle.
+      try? await Tool.runIP(commands)
+      return true
+    }
     do throws(NetworkError) {
       try await Tool.runIP(commands)
       try announce(missing, on: host)
@@ -146,11 +161,10 @@ public actor IngressDriver {
 
   /// The addresses work without these rules.
   private func load(_ new: HandoverRules, replacing tables: [String]) async -> String? {
-    guard new != rules else { return nil }
     do throws(NetworkError) {
-      rules = nil
+      loadedTables = []
       try await Tool.nft.run(["-f", "-"], input: new.text(replacing: tables))
-      rules = new
+      loadedTables = new.families
       return nil
     } catch {
       return "open connections could not be carried through a move: \(error)"

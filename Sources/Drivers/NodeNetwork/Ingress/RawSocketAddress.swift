@@ -43,6 +43,14 @@ struct RawSocketAddress {
     } == 0
   }
 
+  /// Returns 0 or `errno`.
+  func connect(_ socket: Descriptor) -> Int32 {
+    bytes.withUnsafeBytes { raw in
+      let address = raw.baseAddress?.assumingMemoryBound(to: sockaddr.self)
+      return Glibc.connect(socket.number, address, socklen_t(raw.count)) == 0 ? 0 : errno
+    }
+  }
+
   @discardableResult
   func send(_ packet: [UInt8], through socket: Descriptor) -> Bool {
     bytes.withUnsafeBytes { raw in

@@ -39,7 +39,7 @@ package struct AlertRules {
 
   package var findings: [Finding] {
     lostNodes + dataPaths + databases + servers + backups + rollouts + tasks + jobs + sites
-      + nodes.flatMap(resources) + orders
+      + nodes.flatMap(resources) + orders + status.problemFindings
   }
 
   // MARK: Nodes and databases

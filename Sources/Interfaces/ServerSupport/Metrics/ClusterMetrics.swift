@@ -19,6 +19,7 @@ package struct ClusterMetrics {
     writeRaft(to: &text)
     writeManagers(to: &text)
     writeDataPaths(to: &text)
+    writeProblems(to: &text)
     writeServices(to: &text)
     writeJobs(to: &text)
     writeIngresses(to: &text)
@@ -80,6 +81,16 @@ package struct ClusterMetrics {
       text.sample(
         Double(received.report.problems.count),
         labels: [MetricLabel("node", received.report.description.name)])
+    }
+  }
+
+  private func writeProblems(to text: inout PrometheusText) {
+    text.family("tercet_problems", .gauge, help: "Problems in tercet status, by code and node.")
+    let groups = Dictionary(grouping: reader.status.problemDetails ?? []) {
+      [$0.code.rawValue, $0.node ?? ""]
+    }
+    for (key, problems) in groups.sorted(by: { $0.key.lexicographicallyPrecedes($1.key) }) {
+      text.sample(Double(problems.count), labels: [MetricLabel("code", key[0]), MetricLabel("node", key[1])])
     }
   }
 

@@ -15,7 +15,10 @@ struct Diagnosis {
     let derived = [leadership, managers, outside, databases, services, reader.jobProblems, caches].flatMap(
       \.self)
     let known = derived + status.nodes.flatMap(condition(of:))
-    let nodes = status.nodes.flatMap { condition(of: $0) + reported(by: $0.name, beyond: known) }
+    var nodes: [Problem] = []
+    for node in status.nodes {
+      nodes += condition(of: node) + reported(by: node.name, beyond: known + nodes.filter(\.isAboutRejection))
+    }
     return [derived, reader.ingressProblems, reader.certificateProblems, nodes, dataPaths, network].flatMap(
       \.self)
   }
@@ -128,7 +131,9 @@ struct Diagnosis {
   /// The problems in a node's last report. The leader's controllers also note some that are `known` already.
   private func reported(by node: String, beyond known: [Problem]) -> [Problem] {
     let report = reader.view.reports.first { $0.report.description.name == node }?.report
+    // A silent node's view of its links is outdated.
     let problems = (report?.problems ?? []).map { $0.code == .other ? Problem(releasedNote: $0.message) : $0 }
+      .filter { !$0.isAboutRejection || reader.freshReport(of: node) != nil }
     return problems.filter { problem in !known.contains { $0.covers(problem) } }.map {
       var problem = $0
       problem.message = "node \(node): \(problem.message)"
@@ -145,11 +150,15 @@ struct Diagnosis {
 }
 
 extension Problem {
+  /// Every node that dials the rejected one reports it.
+  fileprivate var isAboutRejection: Bool { code == .nodeCertificateInvalid || code == .nodeRejected }
+
   /// Whether a reported problem adds nothing to this one.
   fileprivate func covers(_ note: Problem) -> Bool {
     guard subject == note.subject else { return false }
     return switch note.code {
-    case .nodeLost, .cacheUnreachable, .databaseNotWritable: code == note.code
+    case .nodeLost, .cacheUnreachable, .databaseNotWritable, .nodeCertificateInvalid, .nodeRejected:
+      code == note.code
     case .databaseNotReplicated: code == note.code || code == .databaseNotWritable
     default: false
     }

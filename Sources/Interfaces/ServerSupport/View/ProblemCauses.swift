@@ -66,7 +66,7 @@ struct ProblemCauses {
     let outage = problem.node.flatMap(outage(of:))
     let candidates: [Int?]
     switch problem.code {
-    case .noQuorum, .nodeDrained: candidates = []
+    case .noQuorum, .nodeDrained, .nodeCertificateInvalid, .nodeRejected: candidates = []
     // It needs its own remedy, whatever else is wrong.
     case .managerQuarantined, .managerReverted, .databaseCopyBehind, .databaseHistoriesConflict:
       candidates = []
@@ -74,9 +74,26 @@ struct ProblemCauses {
     case .nodeLost where problem.subject == problem.node:
       let zone = problem.node.flatMap(reader.zone(of:)).flatMap { first([.zoneLost], about: $0) }
       candidates = [
-        local(.managerQuarantined, .managerReverted), zone, local(.managerUnreachable) == nil ? nil : quorum,
+        local(
+          .managerQuarantined, .managerReverted, .nodeCertificateInvalid, .nodeRejected, .nodeAddressMissing),
+        zone,
+        local(.managerUnreachable) == nil ? nil : quorum,
       ]
-    case .managerUnreachable: candidates = [server(.nodeLost), quorum]
+    case .managerUnreachable:
+      candidates = [
+        server(.nodeLost, .nodeCertificateInvalid, .nodeRejected), quorum, linkFault(of: problem.node),
+      ]
+    case .nodeAddressMissing: candidates = []
+    case .packetsDropped:
+      // Both ends of a path may report it.
+      let opposite = first([.packetsDropped], about: problem.node, on: problem.subject)
+      candidates = [outage, opposite.flatMap { $0 < index ? $0 : nil }]
+    case .databaseReplicationStalled:
+      candidates = [outage, linkFault(of: problem.node), linkFault(of: primary(of: problem))]
+    case .networkFailed, .dataPathBroken, .ingressUnguarded:
+      candidates = [
+        outage, first([.nodeAddressMissing]), local(.hostKeepsChanging, .hostUnfit, .dockerNetworkMissing),
+      ]
     case .databaseNotWritable:
       candidates = [
         status.isCurrent ? nil : quorum ?? first([.statusStale]),
@@ -91,7 +108,10 @@ struct ProblemCauses {
         outage, sibling(.databaseCopyFailed, .databaseHeldBack),
         server(.databaseDiskFull, .databaseHung, .databaseDamaged, .databaseStepFailed),
         problem.node == nil ? secondaryHosts(of: problem).lazy.compactMap(absence(of:)).first : nil,
+        sibling(.databaseReplicationStalled),
+        secondaryHosts(of: problem).lazy.compactMap(linkFault(of:)).first,
       ]
+    case .databaseHeldBack, .databaseCopyFailed: candidates = [outage, linkFault(of: problem.node)]
     case .ingressUnheld: candidates = [quorum, sibling(.ingressFailed), outage]
     case .ingressFailed: candidates = [outage, local(.balancerFailed)]
     case .databaseMovePending: candidates = [outage, local(.outsideUnreachable)]
@@ -102,7 +122,8 @@ struct ProblemCauses {
       ]
     case .servicePinned: candidates = [outage, local(.nodeDrained, .dockerUnavailable)]
     case .taskUnplaceable: candidates = [outage, taskHosts(of: problem).lazy.compactMap(absence(of:)).first]
-    case .containerFailed, .imagePullFailed: candidates = [outage, local(.dockerUnavailable, .nodeFailing)]
+    case .containerFailed, .imagePullFailed:
+      candidates = [outage, local(.dockerUnavailable, .dockerNetworkMissing, .nodeFailing)]
     case .certificateNotIssued, .certificateExpiring: candidates = [sibling(.certificateOrderFailed)]
     case .cacheUnreachable: candidates = [outage, local(.varnishUnavailable)]
     case .cacheBehind: candidates = [outage, sibling(.cacheStale, .purgeFailed)]
@@ -131,10 +152,21 @@ struct ProblemCauses {
     return first(codes, about: node, on: node)
   }
 
+  /// The problem that says that connections to a node stall or fail although it is heard.
+  private func linkFault(of node: String?) -> Int? {
+    node.flatMap {
+      first([.nodeAddressMissing, .packetsDropped], on: $0) ?? first([.packetsDropped], about: $0)
+    }
+  }
+
   /// The problem that says that a node takes no new work.
   private func absence(of node: String) -> Int? { outage(of: node) ?? first([.nodeDrained], on: node) }
 
   // MARK: The nodes behind a database's or a service's problem
+
+  private func primary(of problem: Problem) -> String? {
+    problem.subject.flatMap { reader.state.databases[$0]?.primary }
+  }
 
   private func formerPrimary(of problem: Problem) -> String? {
     problem.subject.flatMap { reader.state.databases[$0] }.flatMap {

@@ -20,6 +20,20 @@ extension Problem {
     case .nodeLost:
       "Check the machine, its links and its tercetd; it rejoins by itself. If it is gone for good, replace or remove it."
     case .nodeDrained: "When the work on it is done, run `tercet activate \(subject)`."
+    case .nodeAddressMissing:
+      "Give \(node) its address back, or run `tercet node move NEW_ADDRESS` there as root."
+    case .nodeCertificateInvalid:
+      "If the clocks are right, copy manager.pem or worker.pem from /etc/tercet on \(node) to an admin's machine, run "
+        + "`tercet authority renew FILE`, put it back, and restart tercetd."
+    case .nodeRejected:
+      "Run `tercetd --check` on \(node), and check its clock and which machine has its address."
+    case .packetsDropped: "Apply the remedy in the message. Stalled connections recover by themselves."
+    case .hostKeepsChanging:
+      "Find the firewall or network manager on \(node) that does this, and make it leave Tercet's settings alone."
+    case .hostUnfit: "Apply the remedy in the message on \(node)."
+    case .dockerNetworkMissing:
+      "Run `tercet drain \(node)`, then `systemctl restart docker` there, then `tercet activate \(node)`. Remove "
+        + "`flush ruleset` from its /etc/nftables.conf."
     case .outsideUnreachable:
       "Check the uplink and `outside.targets`, and send visitors to a zone that is reachable."
     case .dockerUnavailable: "Check `systemctl status docker` on \(node)."
@@ -47,7 +61,9 @@ extension Problem {
       "Check the clocks with `tercet doctor`. Meanwhile `tercet job run \(subject)` starts a run."
     case .databaseNotWritable: "A failover takes seconds. If this lasts, read `tercet db status \(subject)`."
     case .databaseNotReplicated:
-      "Keep the primary running, and watch the secondary catch up in `tercet db status \(subject)`."
+      "Keep the primary running. If the secondary's lag in `tercet db status \(subject)` does not shrink, run `tercet doctor`."
+    case .databaseReplicationStalled:
+      "Keep the primary running. Test the link with `tercet doctor`, and read log/ in the database's directory on \(node)."
     case .databasePrimaryLost:
       "Bring the primary back. Accept lost commits only if it is gone for good, and switched off."
     case .databaseCopyBehind:
@@ -126,7 +142,8 @@ extension ProblemCode {
   var endangersVisitorsOfNode: Bool {
     switch self {
     case .balancerFailed, .networkFailed, .networkKeyConflict, .dataPathBroken, .dockerUnavailable,
-      .outsideUnreachable,
+      .outsideUnreachable, .dockerNetworkMissing, .hostKeepsChanging, .hostUnfit, .nodeAddressMissing,
+      .packetsDropped,
       .cacheUnreachable, .varnishUnavailable, .other, .unrecognized:
       true
     default: false

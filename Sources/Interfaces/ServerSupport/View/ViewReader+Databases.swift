@@ -26,6 +26,9 @@ extension ViewReader {
         .init(id: $0.id, state: $0.rejection == nil ? .validating : .rejected, reason: $0.rejection)
       },
       request: database.request.map { .init(id: $0.id, kind: $0.kind.name, nodes: $0.nodes) })
+    if case .syncing(let primary, let secondary) = database.mode, isStalled(name) {
+      status.summary = "on \(primary), \(secondary) stalled"
+    }
     if let text = heldRequests(of: name) { status.summary += "; \(text)" }
     if status.promotionObstacle != nil { status.replicated = false }
     if case .conflict = database.condition { status.replicated = false }
@@ -34,6 +37,15 @@ extension ViewReader {
     status.vacuumFinishedMilliseconds = database.vacuum?.finishedAt.map { $0 &* 1_000 }
     status.backup = backupStatus(of: database)
     return status
+  }
+
+  /// The leader notes it.
+  private func isStalled(_ database: String) -> Bool {
+    state.nodes.keys.contains { node in
+      freshReport(of: node)?.problems.contains {
+        $0.code == .databaseReplicationStalled && $0.subject == database
+      } == true
+    }
   }
 
   /// Nil unless a planned stop holds requests.

@@ -10,6 +10,7 @@ extension ViewReader {
         name: name, subnet: "\(pool.subnet)", tasks: network.attachments.values.count { $0.node == name },
         reaches: report?.reached ?? [], error: report?.error)
       if report?.isEncrypted == true { node.encrypted = true }
+      node.mtu = report?.settings?.mtu
       node.dataPath = dataPath(of: name)
       return node
     }

@@ -37,7 +37,7 @@ struct NetworkCommand: AsyncParsableCommand {
       abstract: "Sets the network up on all nodes and checks the tunnels between them.",
       discussion: """
         Running tasks are not touched: `tercet network join` moves them. Settings that are not given keep their \
-        value. They can be changed until the first task has an address.
+        value. The range and the port can be changed until the first task has an address, and the MTU at any time.
 
         Example:
           tercet network enable --range 10.200.0.0/16
@@ -49,7 +49,7 @@ struct NetworkCommand: AsyncParsableCommand {
     @Option(help: "The UDP port of VXLAN between the nodes. (default: \(NetworkSettings().port))")
     var port: Int?
     @Option(
-      help: "The containers' MTU: 50 less than that between the nodes. (default: \(NetworkSettings().mtu))")
+      help: "The MTU of the tunnel: 50 less than that between the nodes. (default: \(NetworkSettings().mtu))")
     var mtu: Int?
 
     @OptionGroup var waiting: WaitOptions
@@ -83,7 +83,8 @@ struct NetworkCommand: AsyncParsableCommand {
         guard let network = try await client.status(isCurrent: true).network else {
           throw CommandFailure(.error, "the cluster network was disabled meanwhile")
         }
-        if network.active || detach { return network }
+        let isApplied = network.nodes.allSatisfy { $0.mtu ?? network.mtu == network.mtu }
+        if network.active && isApplied || detach { return network }
         let errors = network.nodes.compactMap { node in node.error.map { "node \(node.name): \($0)" } }
         display.show(
           network.nodes.map {

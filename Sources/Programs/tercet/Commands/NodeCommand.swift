@@ -5,8 +5,8 @@ import Cluster
 
 struct NodeCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "node", abstract: "Lists the nodes, sets their labels and removes workers.",
-    subcommands: [List.self, Label.self, Remove.self])
+    commandName: "node", abstract: "Lists the nodes, sets their labels, moves them and removes workers.",
+    subcommands: [List.self, Label.self, Move.self, Remove.self])
 
   struct List: ClusterCommand {
     static let configuration = CommandConfiguration(

@@ -1,4 +1,5 @@
 import APIDocuments
+import Cluster
 
 extension Checkup {
   private var dataPaths: [(node: String, path: DataPathStatus)] {
@@ -7,10 +8,18 @@ extension Checkup {
 
   /// The faults that the nodes' own probes have found.
   var dataPathProblems: [(level: Finding.Level, message: String, remedy: String)] {
-    dataPaths.flatMap { node, path in
-      path.faults.map { fault -> (level: Finding.Level, message: String, remedy: String) in
-        (fault.step == .probe ? .warning : .error, "\(node): \(fault.message)", fault.remedy)
+    hostProblems
+      + dataPaths.flatMap { node, path in
+        path.faults.map { fault -> (level: Finding.Level, message: String, remedy: String) in
+          (fault.step == .probe ? .warning : .error, "\(node): \(fault.message)", fault.remedy)
+        }
       }
+  }
+
+  private var hostProblems: [(level: Finding.Level, message: String, remedy: String)] {
+    let codes: [ProblemCode] = [.dockerNetworkMissing, .hostKeepsChanging, .hostUnfit, .nodeAddressMissing]
+    return (status?.problemDetails ?? []).filter { codes.contains($0.code) }.map {
+      (.error, $0.message, $0.nextStep)
     }
   }
 

@@ -5,16 +5,27 @@ import NIOCore
 enum LocalAddress {
   /// Those of its interfaces, without loopback, link-local addresses and containers' bridges. IPv4 if there is any.
   static var candidates: [String] {
+    let ipv4 = candidates(ofVersion: "0.0.0.0")
+    return ipv4.isEmpty ? candidates(ofVersion: "::") : ipv4
+  }
+
+  static func candidates(ofVersion example: String) -> [String] {
     let usable = ((try? System.enumerateDevices()) ?? []).filter { device in
       !["lo", "docker", "br-", "veth", "tercet"].contains(where: device.name.hasPrefix)
     }.compactMap(\.address?.ipAddress).filter { !$0.hasPrefix("fe80:") && !$0.hasPrefix("169.254.") }
-    let ipv4 = usable.filter { !$0.contains(":") }
-    return ipv4.isEmpty ? usable : ipv4
+    return usable.filter { $0.contains(":") == example.contains(":") }
   }
 
   static func isOwn(_ address: String) -> Bool {
     ((try? System.enumerateDevices()) ?? []).contains { $0.address?.ipAddress == address }
       || address.hasPrefix("127.")
+  }
+
+  /// Whether it belongs to the cluster network.
+  static func isTercets(_ address: String) -> Bool {
+    ((try? System.enumerateDevices()) ?? []).contains {
+      $0.address?.ipAddress == address && $0.name.hasPrefix("tercet")
+    }
   }
 
   /// The source address of the route to another machine. Connecting a UDP socket sends nothing.

@@ -9,7 +9,7 @@ import SystemPackage
 
 /// How `init` and `join` set this machine up.
 struct NodeOptions: ParsableArguments {
-  private static let usualDirectory = "/etc/tercet"
+  static let usualDirectory = "/etc/tercet"
 
   @Option(help: "The machine's zone.")
   var zone: String?
@@ -61,7 +61,7 @@ struct NodeOptions: ParsableArguments {
     }
   }
 
-  private static func canonical(_ address: String) -> String? {
+  static func canonical(_ address: String) -> String? {
     (try? SocketAddress(ipAddress: address, port: 0))?.ipAddress
   }
 
@@ -123,17 +123,22 @@ struct NodeOptions: ParsableArguments {
   ///
   /// - Throws: `CommandFailure`.
   func start() async throws -> Bool {
-    guard !noStart, directory == Self.usualDirectory,
+    noStart ? false : try await Self.systemctl(["enable", "--now"], directory: directory)
+  }
+
+  /// Returns false if systemd does not run, or the unit reads another directory.
+  static func systemctl(_ verb: [String], directory: String) async throws -> Bool {
+    guard directory == usualDirectory,
       FileManager.default.fileExists(atPath: "/run/systemd/system")
     else { return false }
     let result = try? await Subprocess.run(
-      .name("systemctl"), arguments: ["enable", "--now", "--quiet", "tercetd"], output: .discarded,
+      .name("systemctl"), arguments: Arguments(verb + ["--quiet", "tercetd"]), output: .discarded,
       error: .string(limit: 1 << 16))
     guard result?.terminationStatus.isSuccess == true else {
       throw CommandFailure(
         .error,
         "\(directory) is written, but tercetd did not start: see `tercetd --check` and `journalctl -u tercetd`, then "
-          + "run `systemctl enable --now tercetd`\n\(result?.standardError ?? "")")
+          + "run `systemctl \(verb.joined(separator: " ")) tercetd`\n\(result?.standardError ?? "")")
     }
     return true
   }

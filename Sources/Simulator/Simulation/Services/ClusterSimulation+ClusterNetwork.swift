@@ -19,7 +19,8 @@ extension ClusterSimulation {
         && network.connects(index, other) && network.connects(other, index)
     }
     step(index, .observed(.network(.reached(reached.map { machines[$0].name }, settings))))
-    if own.hasDrifted { step(index, .observed(.network(.drifted))) }
+    let faults = own.hasDrifted ? [HostFault(.network, "the table inet tercet is missing")] : []
+    step(index, .observed(.network(.host(faults))))
   }
 
   /// Checks a state that no manager had reached before.

@@ -8,7 +8,7 @@ import WireFormat
 /// programs are modelled only as far as workers differ from managers: every action succeeds.
 struct WorkerCluster: Sendable {
   struct Host: Sendable {
-    let configuration: Manager.Configuration
+    var configuration: Manager.Configuration
     var disk: Disk
     var manager: Manager?
     var worker: Worker?
@@ -18,6 +18,8 @@ struct WorkerCluster: Sendable {
     var containers: [ContainerObservation] = []
     /// The paths that its cache holds.
     var pages: [String] = []
+    /// The plan that is in force in its kernel; nil after another program has removed it.
+    var network: NetworkPlan?
 
     var name: String { configuration.node.name }
   }
@@ -213,6 +215,7 @@ struct WorkerCluster: Sendable {
           BalancerObservation(serving: balancing.routing?.services.flatMap(\.servers).map(\.name) ?? []))
       ]
     case .network(let plan?):
+      hosts[place].network = plan
       let key = WireGuardKey(String(repeating: "A", count: 39) + "\(100 + place)A=")
       seen = [.network(.reached(plan.topology.peers.map(\.name), plan.topology.settings))]
       if let key, plan.topology.encryption != .off { seen.append(.network(.publicKey(key))) }

@@ -16,6 +16,7 @@ public struct WorkerRun: Sendable {
   private let replicas: Int
   private var release = 0
   private var removed: [Int] = []
+  private var settings = NetworkSettings()
 
   /// The first broken invariant.
   public var failure: String? { cluster.failure }
@@ -76,15 +77,15 @@ public struct WorkerRun: Sendable {
 
   // MARK: Faults
 
-  /// Cuts, restarts, shutdowns, deploys, purges and a removal on an unreliable network; then checks
-  /// convergence.
+  /// Cuts, restarts, shutdowns, deploys, purges, a removal, new addresses and MTUs, and lost kernel state, on an
+  /// unreliable network; then checks convergence.
   public mutating func runFaults(steps: Int = 30) {
     var purges: [(token: UInt64, path: String)] = []
     cluster.isUnreliable = true
     cluster.submit(.network(.encrypt(true)))
     for step in 0..<steps {
       let place = cluster.random.int(0...cluster.hosts.count - 1)
-      switch cluster.random.int(0...8) {
+      switch cluster.random.int(0...11) {
       case 0, 1: cluster.hosts[place].isCut.toggle()
       case 2: cluster.restart(place)
       case 3: cluster.restart(cluster.leader ?? place)
@@ -92,6 +93,9 @@ public struct WorkerRun: Sendable {
       case 5: cluster.tell(place, .observed(.shutdown))
       case 6 where place >= 3 && removed.isEmpty:
         removed = [place]
+      case 9: move(place, to: "10.0.\(step + 1).\(place + 1)")
+      case 10: settings.mtu = 1_300 + step
+      case 11: cluster.hosts[place].network = nil
       default:
         let (token, path) = (cluster.drawToken(), "/page\(step)")
         for other in cluster.hosts.indices where other != 2 { cluster.hosts[other].pages.append(path) }
@@ -99,6 +103,7 @@ public struct WorkerRun: Sendable {
           place, .purge([.init(token: token, origin: "door", purges: [.address(host: nil, path: path)])]))
         purges.append((token, path))
       }
+      actAsHosts()
       cluster.run(for: .milliseconds(cluster.random.int(50...1_500)))
     }
     heal()
@@ -110,6 +115,26 @@ public struct WorkerRun: Sendable {
       }
     }
     if cluster.state?.network?.encryption != .on { cluster.fail("the network is not encrypted") }
+  }
+
+  private mutating func move(_ place: Int, to address: String) {
+    cluster.hosts[place].configuration.node.address = address
+    cluster.restart(place)
+  }
+
+  /// The work that is repeated until it has its effect: the operator sets the MTU, a worker announces its address,
+  /// and each node reports that its kernel lacks the network.
+  private mutating func actAsHosts() {
+    guard let state = cluster.state else { return }
+    if state.network?.settings != settings { cluster.submit(.network(.enable(settings))) }
+    for (place, host) in cluster.hosts.enumerated() {
+      let (id, address) = (host.configuration.id, host.configuration.node.address)
+      if state.access.workers[id].map({ $0.address != address }) == true {
+        cluster.submit(.access(.moveWorker(id, address: address)))
+      }
+      guard host.network == nil, host.configuration.node.runsContainers else { continue }
+      cluster.tell(place, .observed(.network(.host([HostFault(.network, "the tunnel is missing")]))))
+    }
   }
 
   private mutating func heal() {
@@ -143,6 +168,7 @@ public struct WorkerRun: Sendable {
 
   private mutating func settle() {
     for _ in 0..<120 where cluster.failure == nil {
+      actAsHosts()
       cluster.run(for: .seconds(1))
       if shortfall == nil { return }
     }
@@ -164,6 +190,7 @@ public struct WorkerRun: Sendable {
       guard state.nodes[host.name, { $0.availability == .active && $0.health == .ready }] == true else {
         return "\(host.name) is drained or lost"
       }
+      if let fault = networkShortfall(of: host) { return "\(host.name) \(fault)" }
       guard let own = host.worker?.state else { continue }
       let expected = projection.state(for: host.name)
       guard
@@ -176,6 +203,16 @@ public struct WorkerRun: Sendable {
       else { return "the state of \(host.name) is not its part of the leader's" }
     }
     return nil
+  }
+
+  private func networkShortfall(of host: WorkerCluster.Host) -> String? {
+    guard host.configuration.node.runsContainers else { return nil }
+    guard let topology = host.network?.topology else { return "has not restored its network" }
+    guard topology.settings == settings else { return "has the MTU \(topology.settings.mtu)" }
+    let outdated = ([topology.local] + topology.peers).first { peer in
+      cluster.hosts.first { $0.name == peer.name }?.configuration.node.address != peer.address
+    }
+    return outdated.map { "has a former address of \($0.name)" }
   }
 
   // MARK: Measures

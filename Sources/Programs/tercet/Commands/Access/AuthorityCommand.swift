@@ -59,12 +59,14 @@ struct AuthorityCommand: ParsableCommand {
 
   struct Renew: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-      abstract: "Renews a certificate file in place, for a year, without a running cluster.",
+      abstract: "Renews a node's certificate file in place.",
       discussion: """
         For a node that was off while its certificate expired. The certificate keeps its names and its key, and is not \
-        secret. Restart tercetd with the new file.
+        secret. The managers sign it; with --authority no running cluster is needed, and it lasts a year. Restart tercetd \
+        with the new file.
 
-        Example:
+        Examples:
+          tercet authority renew worker.pem
           tercet authority renew manager.pem --authority shop/authority
         """)
 
@@ -72,21 +74,46 @@ struct AuthorityCommand: ParsableCommand {
     var file: String
 
     @Option(help: ArgumentHelp("The authority's directory.", valueName: "directory"))
-    var authority: String
+    var authority: String?
 
+    @Option(help: ArgumentHelp("Also certify the node's new address.", valueName: "ip"))
+    var address: String?
+
+    @OptionGroup var cluster: ClusterOptions
+
+    @concurrent
     func run() async throws {
-      let issuer = try Authority.read(from: authority, of: nil)
+      let issuer = try authority.map { try Authority.read(from: $0, of: nil) }
       guard let old = try? String(contentsOfFile: file, encoding: .utf8) else {
         throw CommandFailure(
           .error, "\(file) cannot be read; name a certificate such as /etc/tercet/manager.pem")
       }
+      let renewed = try await renew(old, by: issuer)
       let expiry = try CommandFailure.wrapping {
-        let renewed = try issuer.renew(
-          old, validity: PostgresIdentity(certificatePEM: old) == nil ? .years(1) : .postgres)
         try SecretFile.write(renewed, to: file, overwriting: true)
         return try CertificateDetails(pem: renewed).expiry
       }
-      Terminal.standardOutput.line("\(file) is valid until \(expiry.ISO8601Format())")
+      let until = expiry.ISO8601Format()
+      Terminal.standardOutput.line(
+        cluster.json ? JSON.text(["file": file, "validUntil": until]) : "\(file) is valid until \(until)")
+    }
+
+    private func renew(_ old: String, by issuer: Authority?) async throws -> String {
+      if let issuer {
+        let validity: Validity = PostgresIdentity(certificatePEM: old) == nil ? .years(1) : .postgres
+        return try CommandFailure.wrapping { try issuer.renew(old, validity: validity, address: address) }
+      }
+      // Only the certificate is sent, whatever else the file holds.
+      let (certificate, client) = (
+        try CommandFailure.wrapping { try CertificateDetails(pem: old).pem }, try cluster.client()
+      )
+      do throws(ClientError) {
+        return try await client.renew(certificate: certificate, address: address).certificate
+      } catch {
+        throw CommandFailure(
+          CommandFailure(error).code,
+          "\(error)\nwithout the managers, name the authority's directory with --authority")
+      }
     }
   }
 }

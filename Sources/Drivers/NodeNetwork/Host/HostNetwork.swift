@@ -6,14 +6,21 @@ import Support
 /// The host's interfaces and IPv4 routes. Property names are the JSON keys of iproute2.
 struct HostNetwork {
   struct Interface: Decodable {
-    struct Address: Decodable { var local: String? }
+    struct Address: Decodable {
+      var local: String?
+      var prefixlen: Int?
+    }
 
     @DefaultEmpty var ifname: String
     var mtu: Int?
+    @DefaultEmpty var flags: [String]
+    /// The MAC address.
+    var address: String?
+    var master: String?
     @DefaultEmpty var addresses: [Address]
 
     enum CodingKeys: String, CodingKey {
-      case ifname, mtu
+      case ifname, mtu, flags, address, master
       case addresses = "addr_info"
     }
   }
@@ -33,9 +40,19 @@ struct HostNetwork {
     @DefaultEmpty var dst: String
     var dev: String?
     var gateway: String?
+    /// Such as `blackhole`; nil for an ordinary route.
+    var type: String?
 
     /// Nil for the default route.
     var subnet: IPPrefix? { IPPrefix(ipv4Network: dst) ?? IPPrefix(ipv4Network: dst + "/32") }
+
+    /// Whether it is another program's, and wins over Tercet's routes for a part of the range.
+    func shadows(_ range: IPPrefix) -> Bool {
+      guard let subnet, ![ClusterNetwork.tunnelDevice, ClusterNetwork.bridgeDevice].contains(dev) else {
+        return false
+      }
+      return subnet.prefixLength >= range.prefixLength && subnet.overlaps(range)
+    }
   }
 
   var interfaces: [Interface]
@@ -76,14 +93,20 @@ struct HostNetwork {
       else { continue }
       throw .overlap(range: topology.range, route: subnet, device: device)
     }
+    guard Self.uplink(topology, interfaces) != nil else { throw .addressNotLocal(topology.local.address) }
+    if let error = Self.uplinkError(topology, interfaces) { throw error }
+  }
+
+  private static func uplink(_ topology: NetworkPlan.Topology, _ interfaces: [Interface]) -> Interface? {
     let own = canonicalAddress(topology.local.address)
-    guard let link = interfaces.first(where: { $0.addresses.contains { $0.local == own } }) else {
-      throw .addressNotLocal(topology.local.address)
-    }
-    let overhead = topology.isOverIPv6 ? 70 : 50
-    if let mtu = link.mtu, mtu < topology.settings.mtu + overhead {
-      throw .linkTooSmall(device: link.ifname, mtu: mtu, overhead: overhead)
-    }
+    return interfaces.first { $0.addresses.contains { $0.local == own } }
+  }
+
+  static func uplinkError(_ topology: NetworkPlan.Topology, _ interfaces: [Interface]) -> NetworkError? {
+    guard let link = uplink(topology, interfaces), let mtu = link.mtu,
+      mtu < topology.settings.mtu + topology.overhead
+    else { return nil }
+    return .linkTooSmall(device: link.ifname, mtu: mtu, overhead: topology.overhead)
   }
 }
 
@@ -92,6 +115,8 @@ func canonicalAddress(_ text: String) -> String? { (try? SocketAddress(ipAddress
 
 extension NetworkPlan.Topology {
   var isOverIPv6: Bool { local.address.contains(":") }
+  /// The bytes that VXLAN adds to a packet.
+  var overhead: Int { isOverIPv6 ? 70 : 50 }
 
   /// Node addresses go into commands and rules as they are.
   func checkAddresses() throws(NetworkError) {

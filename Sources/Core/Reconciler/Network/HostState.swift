@@ -1,0 +1,73 @@
+import Cluster
+import Raft
+
+/// Decides for each fault of the node's kernel state whether to restore it, to wait, or to report it.
+struct HostState: Sendable {
+  /// Docker rewrites its rules when it starts, and a network manager removes an address before it adds it again.
+  private static let grace = Duration.seconds(5)
+  /// This many repairs of one fault, each within `memory` of the last, mean that another program undoes them.
+  private static let repairsUntilReported = 4
+  private static let memory = Duration.seconds(90)
+  private static let backoff = RetryPolicy<Duration>(first: .milliseconds(500), limit: .seconds(10))
+
+  private struct Repairs: Hashable, Sendable {
+    var count: Int
+    var last: Instant
+  }
+
+  /// The faults of the last inspection, with when each was first seen.
+  private var faults: [(fault: HostFault, since: Instant)] = []
+  /// Those that no repair has followed yet.
+  private var unrepaired: [HostFault] = []
+  /// By message.
+  private var repairs = SortedMap<String, Repairs>()
+  private(set) var problems: [Problem] = []
+  /// For the log; the reconciler takes them.
+  var events: [ClusterEvent] = []
+
+  /// Returns whether a pass is due.
+  mutating func observe(_ seen: [HostFault], at now: Instant) -> Bool {
+    defer {
+      faults = seen.map { fault in (fault, faults.first { $0.fault == fault }?.since ?? now) }
+      unrepaired = seen.filter { $0.kind == .network || $0.kind == .ingress }
+    }
+    return !seen.isEmpty || !faults.isEmpty
+  }
+
+  /// Returns the kinds whose plan has to be carried out again now.
+  ///
+  /// - Parameter isRepairing: the network's plan is about to be carried out again, or is under way.
+  mutating func decide(_ facts: LocalFacts, isRepairing: Bool, at now: Instant) -> [HostFault.Kind] {
+    guard !faults.isEmpty || !repairs.isEmpty || !problems.isEmpty else { return [] }
+    repairs.removeAll { now - $1.last >= Self.memory }
+    if isRepairing { unrepaired.removeAll { $0.kind == .network } }
+    let due = unrepaired.filter { fault in
+      repairs[fault.message].map { now - $0.last >= Self.backoff.delay(afterFailures: $0.count) } ?? true
+    }
+    unrepaired.removeAll(where: due.contains)
+    for fault in due {
+      repairs[fault.message] = Repairs(count: (repairs[fault.message]?.count ?? 0) + 1, last: now)
+      events.append(ClusterEvent(.hostRestored, .network, reason: "\(fault.message); restoring it"))
+    }
+    problems = faults.filter { now - $0.since >= Self.grace }.compactMap { problem(of: $0.fault, facts) }
+    for (message, done) in repairs where done.count >= Self.repairsUntilReported {
+      problems.append(
+        Problem(.hostKeepsChanging, "another program keeps undoing Tercet's repairs: \(message)"))
+    }
+    return due.map(\.kind)
+  }
+
+  private func problem(of fault: HostFault, _ facts: LocalFacts) -> Problem? {
+    switch fault.kind {
+    case .network, .ingress: return nil
+    case .dockerRules: return facts.containers == nil ? nil : Problem(.dockerNetworkMissing, fault.message)
+    case .dockerBridge:
+      let isUsed = facts.containers?.contains {
+        $0.condition == .running && facts.networkedTasks.contains($0.task)
+      }
+      return isUsed == true ? Problem(.dockerNetworkMissing, fault.message) : nil
+    case .address: return Problem(.nodeAddressMissing, fault.message)
+    case .unfit: return Problem(.hostUnfit, fault.message)
+    }
+  }
+}

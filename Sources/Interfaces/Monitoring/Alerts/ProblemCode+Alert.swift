@@ -1,0 +1,28 @@
+import APIDocuments
+import Cluster
+
+extension ProblemCode {
+  /// The alert that a problem opens by itself once it has lasted for a time. Nil if it opens none, or if a rule of
+  /// `AlertRules` covers it.
+  var alert: (kind: String, holdMilliseconds: Int64)? {
+    switch self {
+    case .dockerNetworkMissing, .hostKeepsChanging, .hostUnfit, .nodeAddressMissing: ("host_changed", 5_000)
+    case .packetsDropped: ("packets_dropped", 0)
+    case .nodeCertificateInvalid, .nodeRejected: ("node_rejected", 10_000)
+    case .databaseReplicationStalled: ("replication_stalled", 45_000)
+    default: nil
+    }
+  }
+}
+
+extension ClusterStatus {
+  /// One finding for each kind, node and subject.
+  var problemFindings: [Finding] {
+    var keys: Set<String> = []
+    return (problemDetails ?? []).compactMap { problem in
+      guard let (kind, hold) = problem.code.alert else { return nil }
+      let key = "\(kind):\(problem.node ?? ""):\(problem.subject ?? "")"
+      return keys.insert(key).inserted ? Finding(key, kind, problem.message, holdMilliseconds: hold) : nil
+    }
+  }
+}

@@ -1,0 +1,128 @@
+import APIClient
+import APIDocuments
+import Cluster
+import Foundation
+import Support
+import YAMLReader
+
+/// The parts of this machine's `tercetd.yaml` that a move to another address needs.
+struct NodeFiles {
+  private struct File: Decodable {
+    struct Certificates: Decodable {
+      let authority: String
+      let certificate: String
+      let key: String
+    }
+
+    struct Manager: Decodable {
+      let name: String
+      let zone: String
+      let address: String
+      let operators: Int?
+    }
+
+    let cluster: String
+    let node: String
+    let role: String?
+    let address: String
+    let dataDirectory: String?
+    let dataFolder: String?
+    let listen: [String: String]?
+    let certificates: Certificates
+    let managers: [Manager]
+  }
+
+  private let directory: String
+  private let file: File
+
+  var path: String { directory + "/tercetd.yaml" }
+  var name: String { file.node }
+  var cluster: String { file.cluster }
+  var address: String { file.address }
+  var isWorker: Bool { file.role == "worker" }
+
+  /// - Throws: `CommandFailure`.
+  init(directory: String) throws {
+    self.directory = directory
+    let path = directory + "/tercetd.yaml"
+    guard let text = try? String(contentsOfFile: path, encoding: .utf8) else {
+      throw CommandFailure(.error, "\(path) cannot be read; run the command as root on the node that moves")
+    }
+    guard let file = try? YAML.decode(File.self, from: text) else {
+      throw CommandFailure(.error, "\(path) is not valid; `tercetd --check` tells why")
+    }
+    self.file = file
+  }
+
+  /// The node's addresses in the file, except for the new one. An edit by hand may have changed only some.
+  func formerAddresses(movingTo new: String) -> [String] {
+    let listening = (file.listen ?? [:]).values
+      .map { $0[..<($0.lastIndex(of: ":") ?? $0.endIndex)].trimmingCharacters(in: ["[", "]"]) }.filter {
+        !["0.0.0.0", "::"].contains($0)
+      }
+    let own = file.address == new ? file.managers.filter { $0.name == name }.map(\.address) : []
+    return Set([file.address] + own + listening.filter { !LocalAddress.isOwn($0) }).subtracting([new])
+      .sorted()
+  }
+
+  /// As tercetd last knew them, or else as the file names them.
+  var managers: [NodeEndpoint] {
+    let saved = (file.dataDirectory ?? file.dataFolder).flatMap {
+      FileManager.default.contents(atPath: absolute($0) + "/managers.json")
+    }
+    return saved.flatMap { try? JSONDecoder().decode([ManagerMember].self, from: $0) }?.map {
+      NodeEndpoint(name: $0.name, zone: $0.zone, address: $0.address, port: $0.operatorsPort)
+    }
+      ?? file.managers.map {
+        NodeEndpoint(
+          name: $0.name, zone: $0.zone, address: $0.address,
+          port: $0.operators ?? DaemonConfigurationText.operatorsPort)
+      }
+  }
+
+  /// A client with the node's own certificate, which finds this node at its new address.
+  func client(movingTo new: String) throws -> OperatorClient {
+    func text(_ name: String) throws -> String {
+      guard let text = try? String(contentsOfFile: absolute(name), encoding: .utf8) else {
+        throw CommandFailure(.error, "\(absolute(name)) cannot be read; run the command as root")
+      }
+      return text
+    }
+    let endpoints = managers.map {
+      $0.name == name ? NodeEndpoint(name: name, zone: $0.zone, address: new, port: $0.port) : $0
+    }
+    return try OperatorClient(
+      .init(
+        cluster: cluster, managers: endpoints, authorityPEM: try text(file.certificates.authority),
+        certificatePEM: try text(file.certificates.certificate), keyPEM: try text(file.certificates.key)))
+  }
+
+  private func absolute(_ path: String) -> String { path.hasPrefix("/") ? path : "\(directory)/\(path)" }
+
+  /// Replaces whole addresses, and keeps the rest of the file, its owner and its mode.
+  ///
+  /// - Throws: `CommandFailure`.
+  static func replace(_ former: [String], with new: String, inFile link: String) throws {
+    let path = URL(filePath: link).resolvingSymlinksInPath().path
+    guard let old = try? String(contentsOfFile: path, encoding: .utf8),
+      let attributes = try? FileManager.default.attributesOfItem(atPath: path)
+    else {
+      throw CommandFailure(.error, "\(path) cannot be read")
+    }
+    let text = replacing(former, with: new, in: old)
+    guard text != old else { return }
+    func number(_ key: FileAttributeKey) -> UInt32 { (attributes[key] as? NSNumber)?.uint32Value ?? 0 }
+    do throws(AtomicFile.Failure) {
+      try AtomicFile(path).write(
+        Array(text.utf8), mode: number(.posixPermissions),
+        owner: (number(.ownerAccountID), number(.groupOwnerAccountID)))
+    } catch {
+      throw CommandFailure(.error, "\(path) cannot be written: \(error)")
+    }
+  }
+
+  static func replacing(_ former: [String], with new: String, in text: String) -> String {
+    let word = new.contains(":") ? #/[0-9A-Za-z:]+/# : #/[0-9A-Za-z.]+/#
+    return text.replacing(word) { former.contains(String($0.output)) ? new : String($0.output) }
+  }
+}
