@@ -55,3 +55,15 @@ boot_again() {
   boot_with_backups "$1"
   eventually 120 "machine $1 has booted" has_booted "$1"
 }
+
+# The machine d, with the packages. It has not joined.
+case_spare() {
+  local clean
+  clean=$("$root/Tests/System/platforms/enter" --clean-root)
+  cp -a "${clean%/*}/machines/data" "$work/d"
+  cp -r "$work"/a/root/{tercet{,d}_*.deb,shop} "$work/d/root"
+  plug_in d 10.202.0.14
+  boot d
+  eventually 120 "machine d has booted" has_booted d
+  quietly on d sh -c 'dpkg --install /root/tercet*.deb && /root/shop/build-image'
+}
