@@ -112,7 +112,8 @@ public final class PacketSizeProbe: Sendable {
       case .unreachable: return nil
       }
     }
-    return passing
+    // A link that loses packets at random rarely loses the same size again.
+    return await send(failing, to: target) == .lost(failing) ? passing : nil
   }
 
   /// - Parameter size: of the IP packet; at most as large as the connection's own.
