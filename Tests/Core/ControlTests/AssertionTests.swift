@@ -44,6 +44,7 @@ struct AssertionTests {
       "a task goes to no node on which another service has its host port",
       { $0.scheduler.keep(rival, on: "a1") }
     ),
+    ("the scheduler counts every new task", { $0.add += $0.add + $0.add }),
     ("a node's load is the sum over its tasks", { $0.scheduler.placed.loads["a1"]?.tasks = 0 }),
     (
       "a node gets no more tasks than it has addresses",

@@ -29,7 +29,7 @@ struct Scheduler {
   let settings: ControlSettings
   /// Tasks as they will be: the committed ones without those to be removed and those that are done, and the assignments
   /// made so far.
-  /// A move by `ServicePlan.rebalance` counts only from the next pass on.
+  /// Invariant: it counts every task that a plan adds.
   var placed: Placements
   private(set) var setbacks: Setbacks
   /// How many new tasks each node was given; each needs an address.

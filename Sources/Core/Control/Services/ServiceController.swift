@@ -123,6 +123,9 @@ struct ServicePlan {
       pass.check(
         scheduler.takenPort(of: name, service, on: task.node) == nil,
         "a task goes to no node on which another service has its host port")
+      pass.check(
+        scheduler.nodes(of: name).count { $0 == task.node } >= add.count { $0.node == task.node },
+        "the scheduler counts every new task")
     }
   }
 

@@ -31,6 +31,7 @@ extension ServicePlan {
     let there = places.count { zone(of: $0.tasks[0].task.node) == zone(of: node) }
     guard counts[fullest] - there >= 2 else { return }
     guard timers.hasHeld(.takesTasks(node: node), for: settings.rebalanceAfter, &pass) else { return }
+    scheduler = trial
     add.append(
       Assignment(service: name, slot: task.slot, node: node, revision: revision(inPlaceOf: task)))
   }
