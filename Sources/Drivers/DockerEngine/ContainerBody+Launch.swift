@@ -53,7 +53,8 @@ extension HostConfigBody {
     searchDomains = template.options?.searchDomains
     resolverOptions = template.options?.resolverOptions
     addedGroups = template.options?.addedGroups
-    outOfMemoryScore = template.options?.outOfMemoryScore
+    let score = template.options?.outOfMemoryScore ?? 0
+    outOfMemoryScore = score == 0 ? Self.taskOutOfMemoryScore : score
   }
 
   private static func bindings(_ ports: [Port]) -> [String: [PortBindingBody]] {

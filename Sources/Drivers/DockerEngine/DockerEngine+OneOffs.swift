@@ -42,9 +42,10 @@ extension DockerEngine {
     var prepared = try await preparingNetworks(of: given)
     prepared.template.image = try await ensureImage(prepared.imageRequest)
     let launch = try substitutingSwarmSocket(in: try secrets.provide(for: prepared))
+    let body = try await addingLogRotation(to: ContainerBody(launch, running: command))
     let create = try EngineRequest(
       .post, "/containers/create", query: ["name": name], what: "make the container \(name)"
-    ).body(ContainerBody(launch, running: command)).timeout(Self.launchLimit)
+    ).body(body).timeout(Self.launchLimit)
     try await keepingNetworks(of: launch.task.service.stack) {
       for network in launch.networks { try await ensureNetwork(network, launch) }
       try await client.send(create).accept()

@@ -72,7 +72,7 @@ extension DockerEngine {
 }
 
 /// `POST /containers/create`, for a container that is never started.
-private struct HolderBody: Encodable {
+struct HolderBody: Encodable {
   var image: String
   var labels: [String: String]
   var entrypoint = ["/never-started"]

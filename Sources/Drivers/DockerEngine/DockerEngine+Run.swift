@@ -102,9 +102,10 @@ extension DockerEngine {
 
   private func create(_ launch: TaskLaunch) async throws {
     let name = launch.task.containerName
+    let body = try await addingLogRotation(to: ContainerBody(substitutingSwarmSocket(in: launch)))
     let request = try EngineRequest(
       .post, "/containers/create", query: ["name": name], what: "make the container \(name)"
-    ).body(ContainerBody(substitutingSwarmSocket(in: launch))).timeout(Self.launchLimit)
+    ).body(body).timeout(Self.launchLimit)
     // 409: another attempt created it first. The caller inspects that container.
     try await client.send(request).accept(409)
   }

@@ -28,6 +28,7 @@ extension DockerEngine {
       } catch {
         if _Concurrency.Task.isCancelled { return }
         client.forgetVersion()
+        engineLogging.withLock { $0 = nil }
         if await inventory.hasReported { (failures, lastReason) = (0, nil) }
         let reason = "\(error)"
         if reason != lastReason {

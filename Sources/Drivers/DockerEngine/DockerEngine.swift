@@ -26,6 +26,8 @@ public final class DockerEngine: Sendable {
   let hasNewImages = Mutex(false)
   /// The path of the Swarm API's socket, once this process serves it.
   let swarmSocket = Mutex<String?>(nil)
+  /// The engine's own log settings; nil until they are read, and again when it restarts.
+  let engineLogging = Mutex<LoggingBody?>(nil)
 
   /// - Parameters:
   ///   - socket: the path of the engine's socket, such as `/run/docker.sock`.

@@ -177,7 +177,7 @@ struct UlimitBody: Encodable {
   }
 }
 
-struct LoggingBody: Encodable {
+struct LoggingBody: Encodable, Equatable {
   var driver: String
   var options: [String: String]
   enum CodingKeys: String, CodingKey {

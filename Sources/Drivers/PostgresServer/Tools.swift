@@ -82,6 +82,12 @@ package struct Tools: Sendable {
     if ["pg_upgrade", "vacuumdb"].contains(tool) {
       variables["PGOPTIONS"] = SessionOptions.text(SessionOptions.writing)
     }
+    if tool == "pg_ctl" {
+      // The kernel then kills a session before the postmaster, and a task before either.
+      (variables["PG_OOM_ADJUST_FILE"], variables["PG_OOM_ADJUST_VALUE"]) = (
+        "/proc/self/oom_score_adj", "100"
+      )
+    }
     for (name, value) in environment { variables[Environment.Key(stringLiteral: name)] = value }
     return Subprocess.Configuration(
       executable: .path(FilePath(command[0])), arguments: Arguments(Array(command.dropFirst())),
