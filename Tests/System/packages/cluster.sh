@@ -8,7 +8,7 @@ case_cluster() {
   trap '[[ $? -eq 0 ]] || show_journals' EXIT
   start_machines
   install_packages
-  form_cluster
+  form_cluster --allow 10.202.0.0/24
   deploy_shop
   check_watchdog
   check_shutdown
@@ -74,17 +74,19 @@ install_packages() {
       || fail "the installation started or enabled tercetd on $name"
   done
   quietly on c ls /usr/share/man/man8/tercetd.8.gz /usr/share/bash-completion/completions/tercet \
-    /usr/share/tercet/varnish/tercet.vcl /usr/share/tercet/prometheus/alerts.yml
+    /usr/share/tercet/varnish/tercet.vcl /usr/share/tercet/prometheus/alerts.yml \
+    /usr/share/tercet/varnish/README.md /usr/share/doc/tercetd/docs/patching.md
   quietly on a systemd-analyze verify --man=no tercetd.service
   holds "the packages are installed, and have started nothing"
 }
 
+# form_cluster [OPTION…]: the options are for the data nodes.
 form_cluster() {
   local began=$SECONDS tokens name
-  quietly on a tercet init --cluster shop --zone a
+  quietly on a tercet init --cluster shop --zone a "$@"
   mapfile -t tokens < <(grep -oE 'tercet1_\S+' "$work/output")
   [[ ${#tokens[@]} -eq 2 ]] || fail "init printed ${#tokens[@]} tokens instead of 2"
-  quietly on b tercet join "${tokens[0]}" --zone b
+  quietly on b tercet join "${tokens[0]}" --zone b "$@"
   quietly on c tercet join "${tokens[1]}" --zone c --witness
   eventually 120 "three managers vote" status '[.managers[] | select(.reachable and .part == "voter")] | length == 3'
   holds "$((SECONDS - began)) s from init to three voters"

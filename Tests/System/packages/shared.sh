@@ -9,7 +9,7 @@ on_data_nodes='docker.io docker-cli haproxy unbound dns-root-data postgresql pgb
 reinstalled='docker.io containerd haproxy postgresql-17 varnish unbound libssl3t64'
 
 case_shared() {
-  local name
+  local name options=(--allow 10.202.0.0/24)
   trap '[[ $? -eq 0 ]] || show_journals' EXIT
   need_packages
   copy_cached_roots
@@ -17,7 +17,9 @@ case_shared() {
   for name in a b; do cp -r "$root/deploy/examples/shop" "$work/$name/root"; done
   boot_machines
   for name in a b c; do quietly on "$name" sh -c 'dpkg --install /root/tercet*.deb'; done
-  form_cluster
+  # The packages may be those of a release without --varnish.
+  [[ $(on a tercet init --help) != *--varnish* ]] || options+=(--varnish)
+  form_cluster "${options[@]}"
   deploy_shop
 }
 

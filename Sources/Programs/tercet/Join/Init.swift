@@ -36,7 +36,7 @@ struct Init: AsyncParsableCommand {
   @concurrent
   func run() async throws {
     let home = OperatorHome.find(home, environment: ProcessInfo.processInfo.environment)
-    var report = try write(home)
+    var report = try await write(home)
     report.started = try await node.start()
     if report.started { report.tokens = try await tokens(from: try OperatorClient(try home.read())) }
     guard !json else { return Terminal.standardOutput.line(JSON.text(report)) }
@@ -57,7 +57,7 @@ struct Init: AsyncParsableCommand {
       """)
   }
 
-  private func write(_ home: OperatorHome) throws -> SetupReport {
+  private func write(_ home: OperatorHome) async throws -> SetupReport {
     let identity = "\(cluster)-\(randomSecret().prefix(8))"
     let (authority, admin) = try CommandFailure.wrapping {
       let authority = try Authority.create(cluster: identity)
@@ -67,7 +67,7 @@ struct Init: AsyncParsableCommand {
     let authorityPath = node.directory + "/authority"
     try NewFiles.prepare(authorityPath, for: ["authority.pem", "authority.key"], remedy: "move it away")
     try home.prepare()
-    let programs = node.detect(own, isWorker: false)
+    let programs = try await node.detect(own, isWorker: false)
     var configuration = DaemonConfigurationText(
       cluster: identity, manager: own, managers: [own], dataDirectory: node.dataDirectory)
     configuration.authorityKey = "authority/authority.key"

@@ -42,6 +42,9 @@ struct Join: AsyncParsableCommand {
     guard let token = TokenText(text) else {
       throw CommandFailure(.error, "that is not a complete token; a token begins with tercet1_")
     }
+    guard token.kind != .operator || !node.varnish else {
+      throw ValidationError("--varnish is for a node, and this is an operator's token")
+    }
     do {
       let report = token.kind == .operator ? try await joinOperator(token) : try await joinNode(token)
       let advice = report.started || token.kind == .operator ? "" : "\n\nStart it with `\(node.startAdvice)`."
@@ -73,11 +76,7 @@ struct Join: AsyncParsableCommand {
       throw ValidationError("a worker does not vote, and cannot be a witness")
     }
     let own = try node.prepare(toward: token.managers.first?.address)
-    let programs = node.detect(own, isWorker: isWorker)
-    if isWorker, let docker = programs.first, docker.section == nil {
-      throw CommandFailure(
-        .error, "nothing was changed: a worker needs a running Docker (apt install docker.io haproxy)")
-    }
+    let programs = try await node.detect(own, isWorker: isWorker)
     let (key, postgresKey) = (KeyPair(), KeyPair())
     let (reply, credentials) = try await redeem(
       token, key,

@@ -43,6 +43,8 @@ struct LocalPrograms {
     [docker, haproxy, dataDirectory.map(postgres), varnish(node: node)].compactMap(\.self)
   }
 
+  var hasDocker: Bool { docker.section != nil }
+
   private var docker: Found {
     let named = environment["DOCKER_HOST"].flatMap {
       $0.hasPrefix("unix:///") ? String($0.dropFirst(7)) : nil
@@ -95,7 +97,8 @@ struct LocalPrograms {
       let secret = value(of: "-S", in: command)
     else {
       return Found(
-        program: "Varnish", remark: "not managed: it needs -a tercet=…, -T and -S; see varnish/README.md")
+        program: "Varnish",
+        remark: "not managed without --varnish; see \(VarnishSetup.shippedDirectory)/README.md")
     }
     func endpoint(_ text: String) -> String {
       JSON.text(text.replacing(/^(localhost)?:/, with: "127.0.0.1:"))

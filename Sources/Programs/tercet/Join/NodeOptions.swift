@@ -24,6 +24,9 @@ struct NodeOptions: ParsableArguments {
   @Flag(help: "Run as a witness: the node only votes, and manages no programs.")
   var witness = false
 
+  @Flag(help: "Connect this machine's Varnish to Tercet, and restart it. Its VCL and options are kept.")
+  var varnish = false
+
   @Option(
     help: ArgumentHelp(
       "A network that may purge and read health checks and metrics on port 7480; may be repeated.",
@@ -42,6 +45,7 @@ struct NodeOptions: ParsableArguments {
   var noStart = false
 
   func validate() throws {
+    if witness, varnish { throw ValidationError("a witness manages no Varnish; leave out --varnish") }
     if let zone, !isValidName(zone) {
       throw ValidationError("--zone takes 1 to 63 letters, digits, -, _ or .")
     }
@@ -103,10 +107,18 @@ struct NodeOptions: ParsableArguments {
     return ManagerArgument(name: node, zone: zone, address: own)
   }
 
-  func detect(_ node: ManagerArgument, isWorker: Bool) -> [LocalPrograms.Found] {
-    witness
-      ? []
-      : LocalPrograms.onThisMachine.detect(node: node.name, dataDirectory: isWorker ? nil : dataDirectory)
+  /// Sets Varnish up if that was asked for, so call it after all checks.
+  ///
+  /// - Throws: `CommandFailure`.
+  func detect(_ node: ManagerArgument, isWorker: Bool) async throws -> [LocalPrograms.Found] {
+    guard !witness else { return [] }
+    var machine = LocalPrograms.onThisMachine
+    if isWorker, !machine.hasDocker {
+      throw CommandFailure(
+        .error, "nothing was changed: a worker needs a running Docker (apt install docker.io haproxy)")
+    }
+    if varnish { machine.processes.insert(try await VarnishSetup.perform(restarts: !noStart), at: 0) }
+    return machine.detect(node: node.name, dataDirectory: isWorker ? nil : dataDirectory)
   }
 
   /// With the sections of the programs that were found.
@@ -144,8 +156,10 @@ struct NodeOptions: ParsableArguments {
   }
 
   var startAdvice: String {
-    directory == Self.usualDirectory
+    let daemon =
+      directory == Self.usualDirectory
       ? "systemctl enable --now tercetd" : "tercetd --configuration \(directory)/tercetd.yaml"
+    return (varnish && noStart ? "systemctl restart varnish && " : "") + daemon
   }
 }
 
