@@ -177,7 +177,7 @@ let package = Package(
     // Deadlines, polling, log limits and atomic files, for everything outside the core.
     module("Support", [logging]),
     // The guard processes of databases and ingresses.
-    module("Guards", [subprocess, system, logging]),
+    module("Guards", ["Support", subprocess, system, logging]),
     // Shared by the Docker driver and the command, which must get the same result.
     module("ImageFingerprint", ["Support", crypto]),
     // Parsers of configuration and stack files.

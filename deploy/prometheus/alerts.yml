@@ -142,6 +142,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Job {{ $labels.service }} has failed or missed a run."
+      - alert: TercetRestartDue
+        expr: max by (code, node) (tercet_problems{code=~"restart_due|database_restart_pending"}) > 0
+        for: 1d
+        labels: {severity: warning}
+        annotations:
+          summary: "A restart has been due for a day; see tercet status."
       - alert: TercetCacheStale
         expr: max by (cache) (tercet_cache_stale_seconds and on (instance) tercet_raft_is_leader == 1) > 60
         labels: {severity: warning}

@@ -11,6 +11,8 @@ public enum Observation: Hashable, Sendable {
   case network(NetworkObservation)
   case outside(OutsideReport)
   case ingress(IngressObservation)
+  /// The problems of the machine's programs, which are only reported.
+  case host([Problem])
   /// The machine shuts down.
   case shutdown
   /// The local service does not answer, so its last observation may be out of date.

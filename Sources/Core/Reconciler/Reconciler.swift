@@ -19,6 +19,7 @@ package struct Reconciler: Sendable {
   /// Only reported: the leader acts on it.
   private var outside: OutsideReport?
   private var isShuttingDown = false
+  private var hostProblems: [Problem] = []
 
   /// As the drivers were last told.
   private var driverSettings = DriverSettings()
@@ -136,6 +137,10 @@ package struct Reconciler: Sendable {
       return outside != result
     }
     if case .hold(let seen) = observation { return holds.take(seen) }
+    if case .host(let problems) = observation {
+      defer { hostProblems = problems }
+      return hostProblems != problems
+    }
     if case .shutdown = observation {
       defer { isShuttingDown = true }
       return !isShuttingDown
@@ -162,7 +167,7 @@ package struct Reconciler: Sendable {
     if state.featureLevel >= .skipsUnknownFields { report.outside = outside }
     report.holds = holds.report
     report.isShuttingDown = isShuttingDown && state.featureLevel >= .drainsAtShutdown
-    report.problems = problems.all(on: report.description.name)
+    report.problems = problems.all(on: report.description.name) + hostProblems
   }
 
   /// Whether this process has configured the load balancer, and it answers.

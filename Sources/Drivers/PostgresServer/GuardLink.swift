@@ -42,6 +42,7 @@ actor GuardLink {
 
   private func renew() async {
     if !GuardProcess.renewLease(in: directory) { await start() }
+    await launcher?.replaceIfOutdated()
   }
 
   /// Starts the guard unless it runs.

@@ -35,6 +35,7 @@ actor Observer {
   private var cancelledCommits = CancelledCommits()
   private let settingsRecord: SettingsRecord
   private var audit = SettingsAudit()
+  private var replacedFiles = ReplacedFileWatch()
   /// When the control file was last read for a running standby's limits.
   private var limitsReadAt: ContinuousClock.Instant?
   /// The server's upstream at the last observation.
@@ -148,7 +149,7 @@ actor Observer {
       seen.primary?.isFenced = isFenced
       addReplay(to: &seen)
       seen.overrides = audit.overrides
-      seen.pendingRestart = pendingRestart
+      seen.pendingRestart = pendingRestart + replacedFiles.pendingRestart(of: server)
       seen.needsConfiguration = !overridden.isEmpty || seen.isReplayPaused || mayLowerLimits
       if !overridden.isEmpty {
         let names = printable(overridden.joined(separator: ", "))

@@ -15,6 +15,23 @@ extension PostgresServer {
     return versions
   }
 
+  /// The `server_version` of each server that answers. After an upgrade it differs from that of the programs.
+  package func runningVersions() async -> [String] {
+    let directories = databaseNames.map {
+      DatabaseDirectory(dataDirectory: configuration.dataDirectory, database: $0).data
+    }
+    return await withCheckedContinuation { continuation in
+      QueueExecutor.detach(label: "postgres.versions") {
+        let versions = directories.compactMap(ServerProcess.running).compactMap { server -> String? in
+          let connection = try? Connection(to: server, within: .milliseconds(500))
+          let rows = try? connection?.query("SHOW server_version", within: .milliseconds(500))
+          return rows?.first?.first ?? nil
+        }
+        continuation.resume(returning: versions)
+      }
+    }
+  }
+
   /// The output of `pgbackrest version`; nil if it is not installed.
   package func pgBackRestVersion() async throws -> String? {
     let program = PgBackRest.program(binaries: configuration.binaries)

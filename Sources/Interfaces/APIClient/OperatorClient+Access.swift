@@ -1,4 +1,5 @@
 public import APIDocuments
+import AsyncHTTPClient
 import NIOCore
 
 extension OperatorClient {
@@ -45,6 +46,13 @@ extension OperatorClient {
     let query = Self.query([("probe", probes ? "1" : nil), ("programs", programs ? "1" : nil)])
     return try await document(
       "/v1/inspection" + query, nil, at: node, within: .seconds(probes ? 60 : 5))
+  }
+
+  /// Has a drained node restart the programs that run replaced files.
+  ///
+  /// - Throws: `NodeFailure`.
+  public func restartDuePrograms(at node: Manager) async throws -> RestartReply {
+    try await document("/v1/restarts", .bytes(ByteBuffer()), at: node, within: .minutes(15))
   }
 
   private static func post(_ path: String, _ document: some Encodable) -> Question {

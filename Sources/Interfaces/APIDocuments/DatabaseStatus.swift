@@ -172,7 +172,7 @@ public struct DatabaseStatus: Hashable, Codable, Sendable {
     public var health: Health?
     /// Whether the server rejects clients because it may have been replaced.
     public var fenced: Bool?
-    /// Parameters whose new values need a restart, sorted.
+    /// Parameters whose new values need a restart, sorted; then entries such as `replaced libssl.so.3`.
     public var pendingRestart: [String]?
     /// The node's messages about this server, a line each.
     public var warnings: [String]?

@@ -13,6 +13,8 @@ public struct NodeInspection: Hashable, Codable, Sendable {
   public var renewalSeconds: Int?
   /// Missing unless the request has `programs=1`.
   public var programs: [ProgramVersion]?
+  /// The programs that run replaced files, apart from Postgres. Missing like `programs`.
+  public var restartsDue: [DueRestart]?
   /// The following are empty unless the request has `probe=1`.
   public var disks: [NodeMonitoring.Disk] = []
   public var syncs: [Sync] = []

@@ -32,6 +32,8 @@ public struct ProgramVersion: Hashable, Codable, Sendable {
   public var name: String
   /// Its numbers, such as `20.10.24`; missing if there is an `error`.
   public var version: String?
+  /// The version that a restart would run; missing unless it differs.
+  public var installedVersion: String?
   /// Why the version is unknown.
   public var error: String?
   /// The versions that the node's `tercetd` was tested with, such as `20.10 to 28.5`.
@@ -60,6 +62,23 @@ public struct ProgramVersion: Hashable, Codable, Sendable {
     name = program.rawValue
     self.error = error
     tested = "\(Self.text(program.tested.oldest)) to \(Self.text(program.tested.newest))"
+  }
+
+  /// - Parameter installed: the words of the program on the disk, if they are known.
+  package init(_ program: Program, text: String, installed: String?) {
+    self.init(program, text: text)
+    let other = installed.flatMap { Self(program, text: $0).version }
+    installedVersion = other == version ? nil : other
+  }
+
+  /// One for each version that a server runs, and for each major version whose programs no server runs.
+  package static func postgres(running: [String], installed: [String]) -> [Self] {
+    func major(_ text: String) -> Substring? { Self(.postgres, text: text).version?.prefix { $0 != "." } }
+    return installed.flatMap { programs -> [Self] in
+      let servers = running.filter { major($0) == major(programs) }
+      return (servers.isEmpty ? [programs] : servers).map { Self(.postgres, text: $0, installed: programs) }
+    }
+    .reduce(into: []) { if !$0.contains($1) { $0.append($1) } }
   }
 
   /// The name as its makers write it.

@@ -11,6 +11,9 @@ extension OperatorRoutes {
         .json(await inspect(request.flag("probe"), request.flag("programs")))
       }
     }
+    if let restartDue = configuration.restartDue {
+      route(router, .post, "/v1/restarts", for: .admin) { _, _ in .json(try await restartDue()) }
+    }
     guard let monitoring else { return }
     route(router, .get, "/v1/monitoring", for: .observer) { _, _ in .json(await monitoring.monitoring()) }
     route(router, .get, "/v1/usage", for: .observer) { request, _ in

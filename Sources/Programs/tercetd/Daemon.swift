@@ -148,10 +148,13 @@ struct Daemon: AsyncParsableCommand {
     }
     let monitor = Monitor(
       telemetry, gateway: runtime, engine: drivers.containers, balancer: drivers.balancer, logger: logger)
+    let restarts = RestartWatch(
+      drivers: drivers, managesVarnish: configuration.varnish != nil, runtime: runtime, logger: logger)
     let inspector = Inspector(
-      configuration: configuration, store: store, gateway: runtime, monitor: monitor, drivers: drivers)
+      configuration: configuration, store: store, gateway: runtime, monitor: monitor, drivers: drivers,
+      restarts: restarts)
     var services: [any Service] = [
-      RuntimeService(runtime: runtime, monitor: monitor), monitor,
+      RuntimeService(runtime: runtime, monitor: monitor), monitor, restarts,
       OperatorServer(
         configuration: configuration.operatorServer(inspector), gateway: runtime, registry: registry,
         logger: logger,

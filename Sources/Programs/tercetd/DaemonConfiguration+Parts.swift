@@ -62,6 +62,7 @@ extension DaemonConfiguration {
     (configuration.credentials, configuration.isWorker) = (inspector.store, isWorker)
     (configuration.managers, configuration.accessFile) = (members, "\(dataDirectory)/access")
     configuration.inspect = { await inspector.inspect(probes: $0, programs: $1) }
+    configuration.restartDue = { try await inspector.restarts.restartDue() }
     return configuration
   }
 

@@ -11,23 +11,30 @@ extension Drivers {
   private static let versionLimit = Duration.seconds(3)
 
   /// Asks each managed program now, so that the answer follows an upgrade. A failure is part of the answer.
-  func programVersions() async -> [ProgramVersion] {
+  func programVersions(of processes: [HostProcess]) async -> [ProgramVersion] {
     async let docker = Self.ask(.docker) {
       guard let engine = try await containers?.information() else { return [] }
-      var found = ProgramVersion(.docker, text: engine.version)
+      let installed = await processes.installedVersion(of: .dockerd, option: "--version")
+      var found = ProgramVersion(.docker, text: engine.version, installed: installed)
       found.imageStore = engine.usesContainerdStore ? "containerd" : "classic"
       found.firewallBackend = engine.firewallBackend
       return [found]
     }
     async let haproxy = Self.ask(.haproxy) {
       guard let balancer else { return [] }
-      return [ProgramVersion(.haproxy, text: try await balancer.version())]
+      let installed = await processes.installedVersion(of: .haproxy, option: "-v")
+      return [ProgramVersion(.haproxy, text: try await balancer.version(), installed: installed)]
     }
     async let varnish = Self.ask(.varnish) {
-      try await caches?.ownVersion().map { [ProgramVersion(.varnish, text: $0)] } ?? []
+      guard let running = try await caches?.ownVersion() else { return [] }
+      let installed = await processes.installedVersion(of: .varnishd, option: "-V")
+      return [ProgramVersion(.varnish, text: running, installed: installed)]
     }
     async let postgres = Self.ask(.postgres) {
-      try await databases?.postgresVersions().map { ProgramVersion(.postgres, text: $0) } ?? []
+      guard let databases else { return [] }
+      async let running = databases.runningVersions()
+      let installed = try await databases.postgresVersions()
+      return ProgramVersion.postgres(running: await running, installed: installed)
     }
     async let pgbackrest = Self.ask(.pgbackrest) {
       try await databases?.pgBackRestVersion().map { [ProgramVersion(.pgbackrest, text: $0)] } ?? []

@@ -19,6 +19,7 @@ struct Inspector: Sendable {
   let gateway: any ManagerGateway
   let monitor: Monitor
   let drivers: Drivers
+  let restarts: RestartWatch
 
   func inspect(probes: Bool, programs: Bool) async -> NodeInspection {
     let view = await gateway.view()
@@ -35,7 +36,11 @@ struct Inspector: Sendable {
     if view.isWorker || view.state.access.authorityKey != nil {
       result.renewalSeconds = view.state.access.certificateSeconds
     }
-    if programs { result.programs = await drivers.programVersions() + ProgramVersion.lego(in: view) }
+    if programs {
+      let processes = await restarts.scan()
+      result.programs = await drivers.programVersions(of: processes) + ProgramVersion.lego(in: view)
+      result.restartsDue = processes.dueRestarts
+    }
     if probes {
       result.disks = await monitor.monitoring().disks
       let directories =

@@ -159,6 +159,9 @@ public final class ManagerRuntime: Sendable {
   /// Replaces the faults of the links to other nodes.
   public func report(linkFaults: [Problem]) { mailbox.put(.observed(.network(.links(linkFaults)))) }
 
+  /// Replaces the problems of the machine's programs in this node's report.
+  public func report(hostProblems: [Problem]) { mailbox.put(.observed(.host(hostProblems))) }
+
   /// Uses a renewed certificate for new connections to peers.
   public func setCredentials(_ credentials: Credentials) throws(PeersError) {
     try peers.setCredentials(credentials)

@@ -51,6 +51,28 @@ struct ProgramTests {
       ])
   }
 
+  @Test("the doctor tells the running version from the installed one, and names the restarts that are due")
+  func replacedPrograms() {
+    var inspection = NodeInspection(node: "a", version: "1", boot: "")
+    inspection.programs =
+      [ProgramVersion(.haproxy, text: "3.0.11-1", installed: "HAProxy version 3.0.11-2")]
+      + ProgramVersion.postgres(
+        running: ["17.5 (Debian)", "17.6", "17.5"],
+        installed: ["postgres (PostgreSQL) 17.6", "postgres (PostgreSQL) 15.2"])
+    inspection.restartsDue = [
+      DueRestart(program: "haproxy", files: ["/usr/lib/libssl.so.3", "/usr/sbin/haproxy"]),
+      DueRestart(program: "tercetd", files: ["/usr/lib/libssl.so.3"]),
+    ]
+    var checkup = Checkup(status: nil, clientVersion: "1", now: 0)
+    checkup.samples = [Checkup.Sample(inspection: inspection, clockOffset: 0, uncertainty: 1)]
+    #expect(
+      checkup.findings.filter { $0.check == .programs }.map { "\($0.level) \($0.message)" } == [
+        "ok a: HAProxy 3.0.11, Postgres 17.6, Postgres 15.2",
+        "warning a runs Postgres 17.5, but 17.6 is installed",
+        "warning a: a restart is due for haproxy, tercetd (replaced: haproxy, libssl.so.3)",
+      ])
+  }
+
   @Test("an active ufw or firewalld gets the rules for the node's role")
   func firewalls() throws {
     let root = FileManager.default.temporaryDirectory.path + "/tercet-root-\(UUID())"

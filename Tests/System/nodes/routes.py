@@ -28,6 +28,7 @@ ROUTES = {
     "POST /v1/images/load": "admin",
     "POST /v1/images/prune": "admin",
     "GET /v1/ended-tasks": f"{READERS} manager",
+    "POST /v1/restarts": "admin",
     "POST /v1/run": "admin",
     "POST /v1/run/start": "admin",
     "POST /v1/exec": "admin",

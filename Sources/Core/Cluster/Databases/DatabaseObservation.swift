@@ -21,7 +21,7 @@ public struct DatabaseObservation: Hashable, Sendable {
   public var backup: BackupObservation?
   /// The last `DatabaseRequest` that the node has carried out; 0 if none.
   public var completedRequest: Index = 0
-  /// Parameters whose new values need a restart, sorted.
+  /// Parameters whose new values need a restart, sorted; then files, each after `replacedFilePrefix`.
   public var pendingRestart: [String] = []
   /// The node's result for the current `ParameterChange`.
   public var verdict: ParameterVerdict?

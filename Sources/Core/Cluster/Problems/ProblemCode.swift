@@ -29,6 +29,7 @@ public enum ProblemCode: OpenEnum {
   case nodeFailing
   case balancerFailed
   case fallbackUsed
+  case restartDue
   case other
 
   // Services and jobs
@@ -141,6 +142,7 @@ public enum ProblemCode: OpenEnum {
     .nodeFailing: "node_failing",
     .balancerFailed: "balancer_failed",
     .fallbackUsed: "fallback_used",
+    .restartDue: "restart_due",
     .other: "other",
     .serviceDegraded: "service_degraded",
     .servicePinned: "service_pinned",

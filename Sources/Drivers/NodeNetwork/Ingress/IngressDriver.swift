@@ -193,6 +193,7 @@ public actor IngressDriver {
     while !_Concurrency.Task.isCancelled {
       let status = record.claims.isEmpty ? nil : IngressGuard.status(in: directory)
       if status == nil, !record.claims.isEmpty { await launcher?.startUnlessRunning() }
+      if status != nil, hasLease { await launcher?.replaceIfOutdated() }
       if changes.isMultiple(of: 2), ContinuousClock.now >= nextInspection { await inspect() }
       if changes.isMultiple(of: 2), ContinuousClock.now >= nextAnnouncement, hasLease {
         repeatAnnouncements()

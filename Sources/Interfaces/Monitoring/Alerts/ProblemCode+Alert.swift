@@ -10,6 +10,7 @@ extension ProblemCode {
     case .packetsDropped: ("packets_dropped", 0)
     case .nodeCertificateInvalid, .nodeRejected: ("node_rejected", 10_000)
     case .databaseReplicationStalled: ("replication_stalled", 45_000)
+    case .restartDue, .databaseRestartPending: ("restart_due", 86_400_000)
     default: nil
     }
   }

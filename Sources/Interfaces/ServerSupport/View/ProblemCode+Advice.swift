@@ -40,6 +40,7 @@ extension Problem {
     case .nodeFailing: "Remove that cause on \(node). Its share of the tasks returns by itself."
     case .balancerFailed: "Remove that cause on \(node); Tercet retries by itself."
     case .fallbackUsed: "Nothing, unless it repeats. It is shown for an hour."
+    case .restartDue: "Run `tercet maintain --pending`, which drains each such node and restarts them."
     case .other, .unrecognized: "Follow the message, and read `journalctl -u tercetd` on \(node)."
     case .serviceDegraded: "If this lasts, read `tercet ps` and `tercet logs \(subject)`."
     case .servicePinned: "Bring the node back. Release the service only if it can do without its data."

@@ -8,7 +8,24 @@ extension Checkup {
       let others = (node.programs ?? []).filter { problems(with: $0, on: node.node).isEmpty }
       return others.isEmpty ? nil : "\(node.node): " + others.map(\.summary).joined(separator: ", ")
     }
-    return (found, found.isEmpty && lines.isEmpty ? ["no node reports any"] : lines)
+    let all = found + dueRestarts
+    return (all, all.isEmpty && lines.isEmpty ? ["no node reports any"] : lines)
+  }
+
+  private var dueRestarts: [Problem] {
+    let programs = nodes.compactMap { node -> Problem? in
+      guard let due = node.restartsDue, !due.isEmpty else { return nil }
+      return (.warning, "\(node.node): \(due.summary)", "run `tercet maintain --pending`")
+    }
+    let servers = (status?.databases ?? []).flatMap { database in
+      database.nodesWithReplacedFiles.map { node -> Problem in
+        (
+          .warning, "\(node): the server of database \(database.name) runs replaced files",
+          "run `tercet db restart \(database.name) --pending`"
+        )
+      }
+    }
+    return programs + servers
   }
 
   private func problems(with program: ProgramVersion, on node: String) -> [Problem] {
@@ -19,6 +36,13 @@ extension Checkup {
           .warning, "the version of \(program.title) on \(node) is unknown: \(error)",
           program.name == "lego"
             ? "install Debian's lego on every manager" : "check that it runs, and its section in tercetd.yaml"
+        ))
+    }
+    if let installed = program.installedVersion {
+      problems.append(
+        (
+          .warning, "\(node) runs \(program.summary), but \(installed) is installed",
+          "run `tercet maintain --pending`"
         ))
     }
     if let warning = program.warning(on: node) {

@@ -8,12 +8,13 @@ struct Maintain: ClusterCommand {
     abstract:
       "Drains each node in turn, runs your command, and reactivates the node.",
     discussion: """
-      The command runs on this machine in /bin/sh, with TERCET_NODE, TERCET_ZONE and TERCET_ADDRESS set. The next node \
-      waits until the whole cluster is healthy. Workers go first, and nodes with a primary database last. The first \
-      failure ends the run; --resume continues it.
+      The command runs on this machine in /bin/sh, with TERCET_NODE, TERCET_ZONE and TERCET_ADDRESS set. Afterwards the \
+      node restarts the programs whose files were replaced. The next node waits until the whole cluster is healthy. \
+      Workers go first, and nodes with a primary database last. The first failure ends the run; --resume continues it.
 
       Examples:
         tercet maintain --reboot --run 'ssh root@$TERCET_ADDRESS "apt-get -y upgrade && reboot"'
+        tercet maintain --pending
         tercet maintain --resume
       """)
 
@@ -23,6 +24,9 @@ struct Maintain: ClusterCommand {
   @Option(
     name: .customLong("node"), help: ArgumentHelp("Only this node; may be repeated.", valueName: "name"))
   var nodes: [String] = []
+
+  @Flag(help: "Only the nodes on which a restart is due. --run is optional then.")
+  var pending = false
 
   @Flag(help: "The command reboots the machine: wait for a new boot, and accept ssh's exit code 255.")
   var reboot = false
@@ -47,11 +51,11 @@ struct Maintain: ClusterCommand {
   @OptionGroup var cluster: ClusterOptions
 
   func validate() throws {
-    guard resume || command?.isEmpty == false else {
-      throw ValidationError("give a command with --run, or --resume")
+    guard resume || command?.isEmpty == false || pending && !reboot else {
+      throw ValidationError("give a command with --run\(reboot ? "" : ", or --pending"), or --resume")
     }
     guard resume || !skip else { throw ValidationError("--skip goes with --resume") }
-    guard !resume || nodes.isEmpty else {
+    guard !resume || nodes.isEmpty && !pending else {
       throw ValidationError("--resume continues with the nodes of the stopped run")
     }
   }
@@ -82,8 +86,8 @@ struct Maintain: ClusterCommand {
         failure.code, "\(failure.message ?? "failed")\n\(place); continue with `tercet maintain --resume`")
     }
     let done = run.record.done
-    Terminal.standardOutput.line(
-      cluster.json ? JSON.text(["done": done, "remaining": []]) : "done: \(done.joined(separator: ", "))")
+    let text = done.isEmpty ? "done; no restart is due" : "done: \(done.joined(separator: ", "))"
+    Terminal.standardOutput.line(cluster.json ? JSON.text(["done": done, "remaining": []]) : text)
   }
 
   private func record(at file: String, _ client: OperatorClient) async throws -> MaintenanceRecord {
@@ -110,7 +114,8 @@ struct Maintain: ClusterCommand {
     if let unknown = nodes.first(where: { name in !status.nodes.contains { $0.name == name } }) {
       throw CommandFailure(.error, "there is no node \(unknown); see `tercet node ls`")
     }
-    let order = status.maintenanceOrder.filter { nodes.isEmpty || nodes.contains($0) }
+    var order = status.maintenanceOrder.filter { nodes.isEmpty || nodes.contains($0) }
+    if pending { order = try await client.nodesDueForRestart(among: order, status) }
     return MaintenanceRecord(cluster: status.cluster, command: command ?? "", remaining: order)
   }
 }

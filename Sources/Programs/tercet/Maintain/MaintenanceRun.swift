@@ -29,10 +29,11 @@ struct MaintenanceRun {
         // Also after a pause, in which somebody may have activated it or another node may have failed.
         try await checkOthers(besides: node)
         if record.reboots { record.boot = try await boot(of: node) }
-        try await runCommand(on: node)
+        if !record.command.isEmpty { try await runCommand(on: node) }
         record.step = .recover
       case .recover:
         try await awaitReturn(of: node)
+        try await restartReplacedPrograms(on: node)
         record.step = .activate
       case .activate:
         say("\(node): activating")
@@ -135,12 +136,11 @@ struct MaintenanceRun {
   private func boot(of name: String) async throws -> String {
     // It also tells the client where the workers are.
     _ = try await client.status()
-    guard let node = client.nodes.first(where: { $0.name == name }) else { throw NodeFailure("it is lost") }
-    return try await client.inspect(node, probes: false).boot
+    return try await client.inspect(client.endpoint(of: name), probes: false).boot
   }
 
   /// Waits until there has been no obstacle for `steady`. A failed request counts as an obstacle.
-  private func wait(_ goal: String, for steady: Duration = .zero, _ obstacles: () async throws -> [String])
+  func wait(_ goal: String, for steady: Duration = .zero, _ obstacles: () async throws -> [String])
     async throws
   {
     var lastObstacle = ContinuousClock.now
@@ -159,7 +159,7 @@ struct MaintenanceRun {
     }
   }
 
-  private func say(_ text: String) { if !isSilent { Terminal.standardOutput.line(text) } }
+  func say(_ text: String) { if !isSilent { Terminal.standardOutput.line(text) } }
 }
 
 /// Met by the first current report.

@@ -21,7 +21,9 @@ extension DatabaseCommand {
     @Option(help: ArgumentHelp("Restart only this node's server.", valueName: "name"))
     var node: String?
 
-    @Flag(help: "Restart only the servers that have parameters waiting for a restart.")
+    @Flag(
+      help:
+        "Restart only the servers with parameters that wait for it, or with replaced programs or libraries.")
     var pending = false
 
     @OptionGroup var waiting: WaitOptions
