@@ -64,6 +64,7 @@ def machines(request, running_machines):
         if not is_reusable and running_machines:
             running_machines.clear()
             if request.config.option.keep:
-                print(f"the machines are running: TERCET_MACHINES={cluster.work}; end them with: {cluster.stop_command()}")
+                print(f"the machines are running: TERCET_MACHINES={cluster.work}")
+                print(f"end them with: {cluster.stop_command()}")
             else:
                 cluster.stop()

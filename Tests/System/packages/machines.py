@@ -43,15 +43,19 @@ class Machine:
         self.machines, self.name, self.address = machines, name, address
         self.root = machines.work / name
 
-    def command(self, *words):
-        """The command line that runs a program as root in the machine."""
+    def init(self):
+        """The host's ID of the machine's first process."""
         hierarchy = run(["findmnt", "--noheadings", "--first-only", "-t", "cgroup2", "-o", "TARGET"], "findmnt").strip()
         group = Path(hierarchy, self.machines.work.name, self.name, "payload/init.scope/cgroup.procs")
         try:
-            init = group.read_text().split()[0]
+            return group.read_text().split()[0]
         except (OSError, IndexError) as error:
             raise Failure(f"machine {self.name} is off") from error
-        return ["nsenter", "--target", init, "--all", "--root", "--wd", "env", "-i", *ENVIRONMENT, *map(str, words)]
+
+    def command(self, *words):
+        """The command line that runs a program as root in the machine."""
+        enter = ["nsenter", "--target", self.init(), "--all", "--root", "--wd"]
+        return [*enter, "env", "-i", *ENVIRONMENT, *map(str, words)]
 
     def run(self, *words, **options):
         """The options are those of the function `run`."""
@@ -141,7 +145,7 @@ class Machines:
     def evidence(self):
         """The status and the ends of the journals. Machines may be off."""
         commands = [(self.a, "tercet", "status")]
-        commands += [(machine, "journalctl", "--no-pager", "--lines", "40", "--unit", "tercetd") for machine in self.all]
+        commands += [(each, "journalctl", "--no-pager", "--lines", "40", "--unit", "tercetd") for each in self.all]
         for machine, *words in commands:
             try:
                 yield f"--- {machine.name}: {words[0]}\n{machine.run(*words, seconds=30)}"
