@@ -39,7 +39,8 @@ for file in /var/cache/apt/archives/{libssl3t64,varnish}_*.deb; do
 done
 echo 'deb [trusted=yes] file:/srv/updates ./' >/etc/apt/sources.list.d/updates.list
 echo 'Unattended-Upgrade::Origins-Pattern { "site="; };' >/etc/apt/apt.conf.d/60updates
-apt-get update --no-list-cleanup -o Dir::Etc::SourceList=sources.list.d/updates.list -o Dir::Etc::SourceParts=-
+echo 'Dir::Etc::SourceList "sources.list.d/updates.list"; Dir::Etc::SourceParts "-";' >only.conf
+APT_CONFIG=$PWD/only.conf apt-get update --no-list-cleanup
 """
 
 
@@ -110,7 +111,8 @@ def test_unattended_upgrade(patched):
     with without_failed_requests(patched):
         for machine in patched.all:
             libssl = version(machine, "libssl3t64")
-            machine.run("unattended-upgrade")
+            # With Debian's whole list of packages it takes a minute.
+            machine.shell("APT_CONFIG=/srv/updates/only.conf unattended-upgrade")
             check(version(machine, "libssl3t64") != libssl, f"libssl is upgraded on {machine.name}")
         check(version(patched.a, "varnish") == varnish, "Varnish is excluded")
         listed = patched.a.shell("needrestart -r a 2>&1")
