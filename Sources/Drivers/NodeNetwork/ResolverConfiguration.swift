@@ -26,6 +26,7 @@ struct ResolverConfiguration: Equatable {
     server = all.joined(separator: "\n") + "\n"
   }
 
+  /// With its default `so-sndbuf`, Debian 13's Unbound asks for `CAP_NET_ADMIN`, which its AppArmor profile denies.
   private static func options(_ topology: NetworkPlan.Topology) -> String {
     """
     # Written by tercetd, which overwrites it.
@@ -34,6 +35,7 @@ struct ResolverConfiguration: Equatable {
     server:
       interface: \(topology.local.subnet.gateway)@\(ClusterNetwork.resolverPort)
       so-reuseport: no
+      so-sndbuf: 0
       chroot: ""
       pidfile: ""
       verbosity: 0
