@@ -1,6 +1,8 @@
 import Cluster
 
 extension IPAddress {
-  /// A locally administered MAC address for the device that has this address.
-  var macAddress: String { "02:74:" + bytes.map { String($0, radix: 16) }.joined(separator: ":") }
+  /// A locally administered MAC address for the device that has this address, as the kernel writes it.
+  var macAddress: String {
+    "02:74:" + bytes.map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined(separator: ":")
+  }
 }
