@@ -106,16 +106,25 @@ struct CertificateRenewal: ServiceLifecycle.Service {
   }
 
   private func ask(_ view: ClusterView) async throws -> String {
+    guard !view.isCurrent else {
+      return try await ask(ViewReader(view).managerMembers(configured: configuration.members))
+    }
+    // The managers may have moved too, and the operator has corrected the configuration.
+    if let certificate = try? await ask(configuration.members) { return certificate }
+    return try await ask(configuration.rememberedManagers)
+  }
+
+  private func ask(_ managers: [ManagerMember]) async throws -> String {
     let own = store.current
-    var managers = ViewReader(view).managerEndpoints(configured: configuration.members)
-    if !view.isCurrent {
-      managers = configuration.rememberedManagers.map {
-        NodeEndpoint(name: $0.name, zone: $0.zone, address: $0.address, port: $0.operatorsPort)
-      }
+    var endpoints: [NodeEndpoint] = []
+    for member in managers where !endpoints.contains(where: { $0.name == member.name }) {
+      endpoints.append(
+        NodeEndpoint(
+          name: member.name, zone: member.zone, address: member.address, port: member.operatorsPort))
     }
     let client = try OperatorClient(
       .init(
-        cluster: configuration.cluster, managers: managers,
+        cluster: configuration.cluster, managers: endpoints,
         authorityPEM: own.authorityPEM, certificatePEM: own.certificatePEM, keyPEM: own.keyPEM))
     return try await client.renewCertificate(address: configuration.address).certificate
   }

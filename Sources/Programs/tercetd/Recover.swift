@@ -125,23 +125,18 @@ struct Recover: AsyncParsableCommand {
 private struct ExcludedManagers {
   struct Member {
     var name: String
-    var address: String?
-    var port = 0
+    /// From the log, from memory and from the configuration: any of them may be outdated by a move.
+    var records: [ManagerMember]
   }
 
   let members: [Member]
 
   init(_ lost: LostMajority, _ configuration: DaemonConfiguration) {
-    let (joined, remembered) = (lost.joined, configuration.rememberedManagers)
+    let known = lost.joined.reversed() + configuration.rememberedManagers + configuration.members
     probeDuration = configuration.lostAfter + .seconds(4)
     members = lost.others.map { id in
-      if let member = (joined + remembered).last(where: { $0.node == id }) {
-        return Member(name: member.name, address: member.address, port: member.peersPort)
-      }
-      guard let member = configuration.managers.first(where: { $0.id == id }) else {
-        return Member(name: "\(id.rawValue)")
-      }
-      return Member(name: member.name, address: member.address, port: member.peers)
+      let records = known.filter { $0.node == id }
+      return Member(name: records.first?.name ?? "\(id.rawValue)", records: records)
     }
   }
 
@@ -154,7 +149,7 @@ private struct ExcludedManagers {
   /// - Throws: if one of them answers, because then it is not lost.
   func checkUnreachable() async throws {
     try await withThrowingTaskGroup(of: Void.self) { group in
-      for member in members {
+      for member in Set(members.flatMap(\.records)) {
         group.addTask { [probeDuration] in try await member.checkUnreachable(for: probeDuration) }
       }
       try await group.waitForAll()
@@ -162,9 +157,9 @@ private struct ExcludedManagers {
   }
 }
 
-extension ExcludedManagers.Member {
+extension ManagerMember {
   fileprivate func checkUnreachable(for probeDuration: Swift.Duration) async throws {
-    guard let address else { return }
+    let port = peersPort
     let answers = try await waitUntil(every: .milliseconds(200), within: probeDuration) {
       let client = ClientBootstrap(group: MultiThreadedEventLoopGroup.singleton).connectTimeout(.seconds(2))
       guard let channel = try? await client.connect(host: address, port: port).get() else { return false }

@@ -47,14 +47,8 @@ extension NodeCommand {
     func run() async throws {
       let (node, new) = (try NodeFiles(directory: directory), NodeOptions.canonical(address) ?? address)
       try check(new, node)
-      let client = try node.client(movingTo: new)
-      if node.isWorker {
-        do throws(ClientError) {
-          _ = try await client.renewCertificate(address: new)
-        } catch {
-          throw CommandFailure(CommandFailure(error).code, "nothing was changed: \(error)")
-        }
-      }
+      let clients = try node.clients(movingTo: new)
+      try await node.isWorker ? announce(new, clients) : checkCluster(new, node, clients)
       let former = node.formerAddresses(movingTo: new)
       try NodeFiles.replace(former, with: new, inFile: node.path)
       let home = OperatorHome.find(nil, environment: ProcessInfo.processInfo.environment)
@@ -62,7 +56,7 @@ extension NodeCommand {
         try NodeFiles.replace(former, with: new, inFile: home.path + "/operator.yaml")
       }
       let started = try await NodeOptions.systemctl(["restart"], directory: directory)
-      if started { try await awaitCluster(client, node.name, at: new) }
+      if started { try await awaitCluster(clients, node.name, at: new) }
       let text =
         started
         ? "\(node.name) is at \(new). Change the address where Tercet does not manage it: in firewalls, load balancers, "
@@ -74,9 +68,6 @@ extension NodeCommand {
     }
 
     private func check(_ new: String, _ node: NodeFiles) throws {
-      func refusal(_ reason: String) -> CommandFailure {
-        CommandFailure(.error, "nothing was changed: \(reason)")
-      }
       guard new.contains(":") == node.address.contains(":") else {
         throw refusal("all nodes use one IP version, and this one has \(node.address)")
       }
@@ -85,18 +76,56 @@ extension NodeCommand {
         throw refusal(
           "\(new) is not among this machine's addresses (\(list)); configure it on an interface first")
       }
-      if let other = node.managers.first(where: { $0.address == new && $0.name != node.name }) {
-        throw refusal("manager \(other.name) has the address \(new); move it first")
+    }
+
+    private func refusal(_ reason: String) -> CommandFailure {
+      CommandFailure(.error, "nothing was changed: \(reason)")
+    }
+
+    /// The managers record a worker's new address, or tell why not.
+    private func announce(_ new: String, _ clients: [OperatorClient]) async throws {
+      var failures: [ClientError] = []
+      for client in clients {
+        do throws(ClientError) {
+          _ = try await client.renewCertificate(address: new)
+          return
+        } catch {
+          failures.append(error)
+        }
+      }
+      let reasons = failures.map(\.description).joined(separator: "\n")
+      throw CommandFailure(
+        failures.first.map { CommandFailure($0).code } ?? .error, "nothing was changed: \(reasons)")
+    }
+
+    /// A manager also moves while no other answers: the quorum may depend on it.
+    private func checkCluster(_ new: String, _ node: NodeFiles, _ clients: [OperatorClient]) async throws {
+      for client in clients {
+        guard let status = try? await client.status(), status.isCurrent, let list = try? await client.nodes()
+        else { continue }
+        if let other = status.nodes.first(where: { $0.address == new && $0.name != node.name }) {
+          throw refusal("node \(other.name) has the address \(new); move it first")
+        }
+        guard list.featureLevel >= FeatureLevel.movesNodes.rawValue else {
+          throw refusal("the cluster cannot follow a move yet; upgrade all managers first")
+        }
+        guard status.managers.allSatisfy({ $0.part != .learner }) else {
+          throw refusal("a manager is joining; wait for that or cancel it: see `tercet manager ls`")
+        }
+        return
       }
     }
 
     /// A node that only sends is half connected, so it also has to apply the entry with its address.
-    private func awaitCluster(_ client: OperatorClient, _ name: String, at new: String) async throws {
+    private func awaitCluster(_ clients: [OperatorClient], _ name: String, at new: String) async throws {
       var index: UInt64?
       let hasMoved = try await waitUntil(every: .milliseconds(250), within: timeout.duration) {
-        guard let membership = try? await client.membership(), membership.address == new else { return false }
-        index = index ?? membership.appliedIndex
-        return membership.isMember && membership.reportedIndex ?? 0 >= index ?? .max
+        for client in clients {
+          guard let membership = try? await client.membership(), membership.address == new else { continue }
+          index = index ?? membership.appliedIndex
+          return membership.isMember && membership.reportedIndex ?? 0 >= index ?? .max
+        }
+        return false
       }
       guard hasMoved else {
         throw CommandFailure(

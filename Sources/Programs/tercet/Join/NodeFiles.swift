@@ -65,36 +65,39 @@ struct NodeFiles {
       .sorted()
   }
 
-  /// As tercetd last knew them, or else as the file names them.
-  var managers: [NodeEndpoint] {
+  /// The managers as tercetd last knew them, and as the file names them. Either list may be outdated.
+  private var managerLists: [[NodeEndpoint]] {
     let saved = (file.dataDirectory ?? file.dataFolder).flatMap {
       FileManager.default.contents(atPath: absolute($0) + "/managers.json")
     }
-    return saved.flatMap { try? JSONDecoder().decode([ManagerMember].self, from: $0) }?.map {
+    let remembered = saved.flatMap { try? JSONDecoder().decode([ManagerMember].self, from: $0) }?.map {
       NodeEndpoint(name: $0.name, zone: $0.zone, address: $0.address, port: $0.operatorsPort)
     }
-      ?? file.managers.map {
-        NodeEndpoint(
-          name: $0.name, zone: $0.zone, address: $0.address,
-          port: $0.operators ?? DaemonConfigurationText.operatorsPort)
-      }
+    let written = file.managers.map {
+      NodeEndpoint(
+        name: $0.name, zone: $0.zone, address: $0.address,
+        port: $0.operators ?? DaemonConfigurationText.operatorsPort)
+    }
+    return remembered == nil || remembered == written ? [written] : [remembered ?? [], written]
   }
 
-  /// A client with the node's own certificate, which finds this node at its new address.
-  func client(movingTo new: String) throws -> OperatorClient {
+  /// Clients with the node's own certificate, one for each list of managers. They find this node at its new address.
+  func clients(movingTo new: String) throws -> [OperatorClient] {
     func text(_ name: String) throws -> String {
       guard let text = try? String(contentsOfFile: absolute(name), encoding: .utf8) else {
         throw CommandFailure(.error, "\(absolute(name)) cannot be read; run the command as root")
       }
       return text
     }
-    let endpoints = managers.map {
-      $0.name == name ? NodeEndpoint(name: name, zone: $0.zone, address: new, port: $0.port) : $0
+    return try managerLists.map { managers in
+      let endpoints = managers.map {
+        $0.name == name ? NodeEndpoint(name: name, zone: $0.zone, address: new, port: $0.port) : $0
+      }
+      return try OperatorClient(
+        .init(
+          cluster: cluster, managers: endpoints, authorityPEM: try text(file.certificates.authority),
+          certificatePEM: try text(file.certificates.certificate), keyPEM: try text(file.certificates.key)))
     }
-    return try OperatorClient(
-      .init(
-        cluster: cluster, managers: endpoints, authorityPEM: try text(file.certificates.authority),
-        certificatePEM: try text(file.certificates.certificate), keyPEM: try text(file.certificates.key)))
   }
 
   private func absolute(_ path: String) -> String { path.hasPrefix("/") ? path : "\(directory)/\(path)" }
