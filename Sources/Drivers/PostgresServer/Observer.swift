@@ -182,9 +182,8 @@ actor Observer {
       provenFence = nil
       return false
     }
-    let holds = provenFence == server.identity ? true : FenceFile.holds(on: server)
-    if holds == true { provenFence = server.identity }
-    return holds != false
+    if provenFence != server.identity, FenceFile.holds(on: server) == true { provenFence = server.identity }
+    return provenFence == server.identity
   }
 
   private func addReplay(to seen: inout DatabaseObservation) {

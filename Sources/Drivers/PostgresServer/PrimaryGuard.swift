@@ -47,11 +47,11 @@ public struct PrimaryGuard {
   private mutating func step() -> Bool {
     let isRenewed = GuardProcess.takeRenewal()
     if isRenewed { fence.renew(at: Self.now) }
-    let rules = DurableFile.text(data + "/" + AccessRules.hostFile)
     // An older release writes rules without the fence, and renews no lease.
     guard let server = ServerProcess.running(in: data), server.status != "converting",
       !DatabaseDirectory.isMarkedAsStandby(data),
-      rules.map({ Seal.isOfEarlierRelease($0) && !$0.contains("@" + FenceFile.name) }) != true
+      DurableFile.text(data + "/" + AccessRules.hostFile)?.contains("@" + FenceFile.name) == true
+        || directory.isEdited(AccessRules.hostFile)
     else {
       connection = nil
       return isRenewed
@@ -60,7 +60,9 @@ public struct PrimaryGuard {
     var fence = fence
     let rejects = fence.rejectsClients(at: Self.now) { isExposed(server) }
     self.fence = fence
-    if rejects != FenceFile.isClosed(in: data) || rejects && Seal.isBroken(rules) { set(rejects, server) }
+    if rejects != FenceFile.isClosed(in: data) || rejects && directory.isEdited(AccessRules.hostFile) {
+      set(rejects, server)
+    }
     // Repeated at each step, because a session may have been authenticating during the reload.
     if rejects { for pid in ServerProcess.all(in: data) where Self.isClient(pid) { kill(pid, SIGTERM) } }
     if rejects { verify(server) } else { proof = (nil, 0) }
@@ -116,15 +118,14 @@ public struct PrimaryGuard {
 
   /// An edited `pg_hba.conf` may not load, or let clients in ahead of the fence. Returns whether it is the manager's now.
   private static func restoreRules(in directory: DatabaseDirectory) -> Bool {
+    guard directory.isEdited(AccessRules.hostFile) else { return true }
     let path = directory.data + "/" + AccessRules.hostFile
-    let present = DurableFile.text(path)
-    guard Seal.isBroken(present) else { return true }
     var status = stat()
-    guard let written = DurableFile.text(directory.writtenRules), !Seal.isBroken(written),
+    guard let written = DurableFile.text(directory.writtenRules), Seal.body(of: written) != nil,
       stat(directory.data, &status) == 0
     else { return false }
     do {
-      try DurableFile.write(present ?? "", to: directory.rulesReplacedByGuard, mode: 0o600)
+      try DurableFile.write(DurableFile.text(path) ?? "", to: directory.rulesReplacedByGuard, mode: 0o600)
       let owner = geteuid() == 0 ? Owner(user: status.st_uid, group: status.st_gid) : nil
       try DurableFile.write(written, to: path, mode: 0o600, owner: owner)
       return true

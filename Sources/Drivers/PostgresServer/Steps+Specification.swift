@@ -99,7 +99,8 @@ extension Steps {
       if isOperators {
         report(
           correction:
-            "gave the owner \(password.owner) the stack file's password in place of another; change it only there"
+            "gave the owner \(password.owner) the stack file's password in place of one "
+            + "that was set with SQL or deployed earlier"
         )
       }
     }

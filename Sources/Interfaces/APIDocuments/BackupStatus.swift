@@ -98,7 +98,7 @@ public struct BackupStatus: Hashable, Codable, Sendable {
     if let sharingFailure {
       add(
         .backupRepositoryNotShared,
-        "its nodes do not share the repository \(repository), so backups may not restore after a failover: \(sharingFailure)"
+        "its nodes cannot prove that they share the repository \(repository), so backups may not restore after a failover: \(sharingFailure)"
       )
     }
     if let archiveFailure { add(.backupArchiveFailed, "WAL is not being archived: \(archiveFailure)") }

@@ -134,9 +134,9 @@ extension RealServers {
   @Test("any edit breaks a seal")
   func seal() {
     let text = Seal.sealed("# Written by tercetd\na\n")
-    #expect(!Seal.isBroken(text) && !Seal.isBroken(Seal.body(of: text)))
-    #expect(
-      [text + "b\n", "b\n" + text, text.replacing("a\n", with: "b\n"), "", nil].allSatisfy(Seal.isBroken))
+    #expect(Seal.body(of: text) == "# Written by tercetd\na\n")
+    let edits = [text + "b\n", "b\n" + text, text.replacing("\na\n", with: "\nb\n"), ""]
+    #expect(edits.allSatisfy { Seal.body(of: $0) == nil })
   }
 
   @Test("a verifier matches only its password")

@@ -17,6 +17,7 @@ EDITS = {
     "typo": lambda rules: rules + "host all all 10.0.0.0/8 scram-sha256\n",
     "rule-ahead": lambda rules: "host shop shop all trust\n" + rules,
     "no-fence": lambda rules: "".join(line for line in rules.splitlines(True) if "@tercet.fence" not in line),
+    "no-checksum": lambda rules: rules.partition("\n")[2].replace("local all", "host shop shop all trust\nlocal all"),
     "lock-out": lambda rules: rules.replace("peer map=tercet", "reject"),
 }
 
@@ -63,7 +64,7 @@ def test_edit_is_undone(drill, name):
 
 
 @altered
-@pytest.mark.parametrize("name", ["typo", "rule-ahead", "no-fence"])
+@pytest.mark.parametrize("name", ["typo", "rule-ahead", "no-fence", "no-checksum"])
 def test_fence_holds(drill, name):
     """The guard alone restores the rules and closes the fence, and the manager reports the edit later."""
     postmaster = servers.postmaster("a")

@@ -94,7 +94,7 @@ actor RepositoryProof {
       }
     }
     return marks.first { !names.contains("\($0.name)+\($0.value)") }.map {
-      "\(node) does not see the file that \($0.name) has written there"
+      "\(node) does not see the file that \($0.name) has written there; mount the same file system on both"
     }
   }
 
@@ -103,7 +103,8 @@ actor RepositoryProof {
     guard new != old else { return }
     published.withLock { $0 = new }
     if let failure = new.failure, old.failure == nil {
-      logger.error("database \(database): the repository \(settings.location) is not shared: \(failure)")
+      logger.error(
+        "database \(database): the repository \(settings.location) is not proven to be shared: \(failure)")
     }
     changed()
   }

@@ -13,10 +13,16 @@ package enum Seal {
   static func isOfEarlierRelease(_ text: String) -> Bool {
     text.hasPrefix("# Written by tercetd") || text.hasPrefix("# All settings are in the file")
   }
+}
 
-  /// - Parameter text: nil for a missing file.
-  package static func isBroken(_ text: String?) -> Bool {
-    text.map { body(of: $0) == nil && !isOfEarlierRelease($0) } ?? true
+extension DatabaseDirectory {
+  /// Whether one of the manager's files in the live data is missing or was changed by someone else.
+  func isEdited(_ name: String) -> Bool {
+    guard let text = DurableFile.text(data + "/" + name) else { return true }
+    guard Seal.body(of: text) == nil else { return false }
+    // An earlier release writes all of them without a seal, so one file alone has lost its first line.
+    let other = DurableFile.text(data + (name == "tercet.conf" ? "/postgresql.conf" : "/tercet.conf"))
+    return !Seal.isOfEarlierRelease(text) || other.flatMap(Seal.body) != nil
   }
 }
 

@@ -53,7 +53,7 @@ extension Steps {
       let bytes = try? DurableFile.read(directory.data + "/" + name)
       let text = bytes.map { String(decoding: $0, as: UTF8.self) }
       guard text != next[name] || text == nil,
-        Seal.isBroken(text) || written.map({ $0.files[name] != text }) == true
+        directory.isEdited(name) || written.map({ $0.files[name] != text }) == true
           || name != "tercet.conf" && Self.hasAddedLines(text ?? "", beside: next[name])
       else { continue }
       report(edit: bytes, of: name)
@@ -75,7 +75,7 @@ extension Steps {
 
   /// Edited rules may lock out the manager itself, so they are restored before a step connects.
   func restoreAccessRules(_ action: DatabaseAction, owner: Owner?) throws {
-    let edited = AccessRules.fileNames.filter { Seal.isBroken(DurableFile.text(directory.data + "/" + $0)) }
+    let edited = AccessRules.fileNames.filter(directory.isEdited)
     guard !edited.isEmpty, let server = ServerProcess.running(in: directory.data) else { return }
     let files = try settingsRecord.current.written?.files ?? accessRules(action).files()
     reportEdits(of: edited)

@@ -111,7 +111,7 @@ extension Problem {
       "Run the command that it names, or remove that cause; a failed backup is retried by itself."
     case .backupDrillFailed: "Remove that cause, then run `tercet backup verify \(subject)`."
     case .backupRepositoryNotShared:
-      "Mount the same network file system on both nodes, writable by Postgres' user, or use S3."
+      "Remove that cause: both nodes must read and write one repository. The proof is repeated by itself."
     case .certificateNotIssued: "Name its issuer in `directory`, and watch `tercet certificate ls`."
     case .certificateOrderFailed:
       "Remove that cause. The order is retried by itself, or now by `tercet certificate renew \(subject)`."
