@@ -6,6 +6,7 @@ from checks import Failure, check, wait_until
 pytestmark = pytest.mark.full
 
 UNIT = "/etc/systemd/system/varnish.service.d"
+OTHER_PLACES = ["--directory", "/root/other/etc", "--data-directory", "/root/other/data", "--home", "/root/other/home"]
 OWN_OPTIONS = """[Service]
 ExecStart=
 ExecStart=/usr/sbin/varnishd -F -a :6081 -f /etc/varnish/default.vcl -s malloc,77m -i "zone 100%%"
@@ -51,8 +52,8 @@ def test_site_with_own_options(machines):
         wait_until("Varnish serves", lambda: "Shop" in page(node))
 
     def init():
-        places = "--directory /root/other/etc --data-directory /root/other/data --home /root/other/home"
-        node.shell(f"tercet init --varnish --cluster other --zone b --address {node.address} {places}")
+        options = ["--cluster", "other", "--zone", "b", "--address", node.address, *OTHER_PLACES]
+        node.run("tercet", "init", "--varnish", *options)
 
     def check_refused(reason):
         with pytest.raises(Failure, match=f"nothing was changed: {reason}"):
@@ -67,6 +68,12 @@ def test_site_with_own_options(machines):
     check_refused("the site's VCL does not compile")
     check(node.unit("varnish", "MainPID") == process, "Varnish was not restarted")
     node.shell("sed -i '$d' /etc/varnish/default.vcl")
+
+    token = next(word for word in machines.tercet("token", "create", "worker").split() if word.startswith("tercet1_"))
+    with pytest.raises(Failure, match="token"):
+        wrong = token[:-1] + ("1" if token.endswith("0") else "0")
+        node.run("tercet", "join", wrong, "--varnish", "--zone", "b", "--name", "d", *OTHER_PLACES)
+    check(node.unit("varnish", "MainPID") == process, "a join with a wrong token leaves Varnish alone")
 
     restart_with("zz.conf")
     check_refused("Varnish did not start with the options")

@@ -67,7 +67,11 @@ struct Init: AsyncParsableCommand {
     let authorityPath = node.directory + "/authority"
     try NewFiles.prepare(authorityPath, for: ["authority.pem", "authority.key"], remedy: "move it away")
     try home.prepare()
-    let programs = try await node.detect(own, isWorker: false)
+    let varnish = node.varnish ? try await VarnishSetup.onThisMachine() : nil
+    do throws(VarnishSetup.Problem) { try await varnish?.apply(restarts: !node.noStart) } catch {
+      throw VarnishSetup.failure(error.text)
+    }
+    let programs = node.detect(own, isWorker: false, varnish: varnish)
     var configuration = DaemonConfigurationText(
       cluster: identity, manager: own, managers: [own], dataDirectory: node.dataDirectory)
     configuration.authorityKey = "authority/authority.key"

@@ -76,13 +76,23 @@ struct Join: AsyncParsableCommand {
       throw ValidationError("a worker does not vote, and cannot be a witness")
     }
     let own = try node.prepare(toward: token.managers.first?.address)
-    let programs = try await node.detect(own, isWorker: isWorker)
+    if isWorker, !LocalPrograms.onThisMachine.hasDocker {
+      throw CommandFailure(
+        .error, "nothing was changed: a worker needs a running Docker (apt install docker.io haproxy)")
+    }
+    var varnish = node.varnish ? try await VarnishSetup.onThisMachine() : nil
     let (key, postgresKey) = (KeyPair(), KeyPair())
     let (reply, credentials) = try await redeem(
       token, key,
       node: .init(
         name: own.name, zone: own.zone, address: own.address,
         postgresKey: isWorker ? nil : postgresKey.publicKeyPEM))
+    // Only now, so that a bad token leaves Varnish alone. The token is spent, so a failure must not end the join.
+    do throws(VarnishSetup.Problem) { try await varnish?.apply(restarts: !node.noStart) } catch {
+      StandardError.line("tercet: warning: Varnish stays as it was, and is not managed: \(error.text)")
+      varnish = nil
+    }
+    let programs = node.detect(own, isWorker: isWorker, varnish: varnish)
     var configuration = DaemonConfigurationText(
       cluster: reply.cluster, manager: own,
       managers: reply.managers.map { ManagerArgument(name: $0.name, zone: $0.zone, address: $0.address) },

@@ -107,17 +107,11 @@ struct NodeOptions: ParsableArguments {
     return ManagerArgument(name: node, zone: zone, address: own)
   }
 
-  /// Sets Varnish up if that was asked for, so call it after all checks.
-  ///
-  /// - Throws: `CommandFailure`.
-  func detect(_ node: ManagerArgument, isWorker: Bool) async throws -> [LocalPrograms.Found] {
+  /// - Parameter varnish: a setup that was applied.
+  func detect(_ node: ManagerArgument, isWorker: Bool, varnish: VarnishSetup?) -> [LocalPrograms.Found] {
     guard !witness else { return [] }
     var machine = LocalPrograms.onThisMachine
-    if isWorker, !machine.hasDocker {
-      throw CommandFailure(
-        .error, "nothing was changed: a worker needs a running Docker (apt install docker.io haproxy)")
-    }
-    if varnish { machine.processes.insert(try await VarnishSetup.perform(restarts: !noStart), at: 0) }
+    if let varnish { machine.processes.insert(varnish.command, at: 0) }
     return machine.detect(node: node.name, dataDirectory: isWorker ? nil : dataDirectory)
   }
 

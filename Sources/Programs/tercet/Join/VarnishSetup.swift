@@ -17,8 +17,6 @@ struct VarnishSetup {
   /// Varnish's new command line.
   private(set) var command: [String]
   private(set) var files: [(path: String, text: String, mode: mode_t)] = []
-  /// The VCL that Varnish will start with.
-  private var vcl: String
 
   /// - Parameters:
   ///   - running: the command line of the running `varnishd`.
@@ -27,14 +25,12 @@ struct VarnishSetup {
   /// - Throws: `CommandFailure`.
   init(running: [String], hasXkey: Bool, read: (String) -> String?) throws {
     command = running
-    vcl = ""
     guard values(of: "-f").count == 1, let site = values(of: "-f").first, site.hasPrefix("/"),
       !site.contains(where: { $0 == "\"" || $0.isNewline }), let rules = read(site)
     else { throw Self.failure("Varnish must run with one VCL file, named with -f by its absolute path") }
     guard !values(of: "-T").contains("none"), !values(of: "-S").contains("none") else {
       throw Self.failure("Varnish runs with -T none or -S none, but Tercet needs its CLI and a secret")
     }
-    vcl = site
     if !rules.contains(#/(?m)^\s*include\s+"([^"]*/)?tercet\.vcl"/#) { include(site, hasXkey: hasXkey) }
     // Without any -a, Varnish listens on port 80.
     if values(of: "-a").isEmpty { command += ["-a", ":80"] }
@@ -69,8 +65,9 @@ struct VarnishSetup {
     let head =
       "# Written by `tercet init` or `tercet join`. The site's rules belong in the last file.\nvcl 4.1;\n"
     files.append((Self.mainFile, head + includes, 0o644))
-    vcl = Self.mainFile
-    for place in command.indices.dropLast() where command[place] == "-f" { command[place + 1] = vcl }
+    for place in command.indices.dropLast() where command[place] == "-f" {
+      command[place + 1] = Self.mainFile
+    }
   }
 
   private func values(of option: String) -> [String] {
@@ -84,7 +81,7 @@ struct VarnishSetup {
     return word.wholeMatch(of: #/[\w\/:=,.+@-]+/#) == nil ? "\"\(text)\"" : text
   }
 
-  private static func failure(_ reason: String) -> CommandFailure {
+  static func failure(_ reason: String) -> CommandFailure {
     CommandFailure(
       .error,
       "nothing was changed: \(reason)\ncorrect that, or leave out --varnish and follow \(shippedDirectory)/README.md"
@@ -95,11 +92,10 @@ struct VarnishSetup {
 // MARK: On this machine
 
 extension VarnishSetup {
-  /// Returns Varnish's new command line. After a failure the files and the service are as they were.
+  /// Checks all that can be checked without a change.
   ///
-  /// - Parameter restarts: false only writes the files.
   /// - Throws: `CommandFailure`.
-  static func perform(restarts: Bool) async throws -> [String] {
+  static func onThisMachine() async throws -> VarnishSetup {
     guard FileManager.default.fileExists(atPath: shippedDirectory + "/tercet.vcl") else {
       throw CommandFailure(.error, "nothing was changed: --varnish needs the files of the package tercetd")
     }
@@ -107,40 +103,46 @@ extension VarnishSetup {
       throw failure(
         "varnish.service does not run (apt install varnish varnish-modules; systemctl start varnish)")
     }
-    func read(_ path: String) -> String? {
-      FileManager.default.contents(atPath: path).map { String(decoding: $0, as: UTF8.self) }
-    }
     let setup = try VarnishSetup(running: running, hasXkey: hasXkey, read: read)
-    guard !setup.files.isEmpty else { return running }
-    let before = setup.files.map { (path: $0.path, text: read($0.path), mode: $0.mode) }
+    do throws(Problem) { try await setup.compile() } catch { throw failure(error.text) }
+    return setup
+  }
+
+  /// After a failure the files and the service are as they were.
+  ///
+  /// - Parameter restarts: false only writes the files.
+  func apply(restarts: Bool) async throws(Problem) {
+    guard !files.isEmpty else { return }
+    let before = files.map { (path: $0.path, text: Self.read($0.path), mode: $0.mode) }
     var hasRestarted = false
     do throws(Problem) {
-      for file in setup.files { try write(file.text, to: file.path, mode: file.mode) }
-      try await setup.compile()
-      try await run("systemctl", ["daemon-reload"])
-      guard restarts else { return setup.command }
-      hasRestarted = true
-      try await setup.restart()
-      return setup.command
+      for file in files { try Self.write(file.text, to: file.path, mode: file.mode) }
+      try await Self.run("systemctl", ["daemon-reload"])
+      hasRestarted = restarts
+      if restarts { try await restart() }
     } catch {
-      // The first error is the one to report, and shows in `systemctl status varnish` if this fails too.
+      // The first error is the one to report. `systemctl status varnish` shows it if this fails too.
       for file in before {
         if let text = file.text {
-          try? write(text, to: file.path, mode: file.mode)
+          try? Self.write(text, to: file.path, mode: file.mode)
         } else {
           unlink(file.path)
         }
       }
-      _ = try? await run("systemctl", ["daemon-reload"])
+      _ = try? await Self.run("systemctl", ["daemon-reload"])
       if hasRestarted {
-        _ = try? await run("systemctl", ["reset-failed", "varnish"])
-        _ = try? await run("systemctl", ["restart", "varnish"])
+        _ = try? await Self.run("systemctl", ["reset-failed", "varnish"])
+        _ = try? await Self.run("systemctl", ["restart", "varnish"])
       }
-      throw failure(error.text)
+      throw error
     }
   }
 
-  private struct Problem: Error {
+  private static func read(_ path: String) -> String? {
+    FileManager.default.contents(atPath: path).map { String(decoding: $0, as: UTF8.self) }
+  }
+
+  struct Problem: Error {
     let text: String
   }
 
@@ -159,10 +161,14 @@ extension VarnishSetup {
     return line.split(separator: "\0", omittingEmptySubsequences: false).dropLast().map(String.init)
   }
 
-  /// Before the restart, so that a site whose rules do not fit stays up.
+  /// From a draft beside the main file, where Varnish's user can read it.
   private func compile() async throws(Problem) {
+    guard let main = files.first(where: { $0.path == Self.mainFile }) else { return }
+    let draft = "\(main.path).\(getpid())"
+    try Self.write(main.text, to: draft, mode: main.mode)
+    defer { unlink(draft) }
     let options = values(of: "-p").flatMap { ["-p", $0] }
-    do throws(Problem) { try await Self.run(command[0], ["-C", "-f", vcl] + options) } catch {
+    do throws(Problem) { try await Self.run(command[0], ["-C", "-f", draft] + options) } catch {
       throw Problem(text: "the site's VCL does not compile together with Tercet's:\n\(error.text)")
     }
   }
