@@ -79,7 +79,20 @@ struct HostProcess: Sendable {
       .first { unit in words.contains { unit.contains($0) } }
   }
 
-  static func owner(of path: String) -> uid_t? {
+  /// Whether root may run the file that is now at its path: it is a service's, and only root can have put it there.
+  var isSafeToRun: Bool {
+    let parts = executable.split(separator: "/")
+    return unit != nil
+      && (0...parts.count).allSatisfy { count in
+        // These are the attributes of a link itself, which everybody may write.
+        let file = try? FileManager.default.attributesOfItem(
+          atPath: "/" + parts.prefix(count).joined(separator: "/"))
+        let mode = (file?[.posixPermissions] as? NSNumber)?.intValue ?? 0o777
+        return (file?[.ownerAccountID] as? NSNumber)?.intValue == 0 && mode & 0o022 == 0
+      }
+  }
+
+  private static func owner(of path: String) -> uid_t? {
     ((try? FileManager.default.attributesOfItem(atPath: path))?[.ownerAccountID] as? NSNumber)?.uint32Value
   }
 

@@ -44,7 +44,7 @@ enum Restart: Hashable {
       return process.unit.map { .restart(unit: $0) }
     // They end with their containers, which Docker stops.
     case .shim, .dockerProxy:
-      return all.first { $0.program == .dockerd }?.unit.map { .restart(unit: $0) }
+      return all.filter { $0.program == .dockerd }.compactMap(\.unit).first.map { .restart(unit: $0) }
     case .haproxy:
       // Under a master that is current, only a former worker's last sessions keep the old files in use.
       let master = all.first { $0.program == .haproxy && $0.pid == process.parent } ?? process

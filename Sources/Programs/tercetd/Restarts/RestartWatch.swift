@@ -81,9 +81,8 @@ extension [HostProcess] {
 
   /// The version text of a program whose executable was replaced while it ran; nil otherwise.
   func installedVersion(of program: HostProcess.Program, option: String) async -> String? {
-    guard let process = first(where: { $0.program == program && $0.replacedFiles.contains($0.executable) }),
-      HostProcess.owner(of: process.executable) == 0
-    else { return nil }
+    let replaced = filter { $0.program == program && $0.replacedFiles.contains($0.executable) }
+    guard let process = replaced.first(where: \.isSafeToRun) else { return nil }
     let result = try? await Subprocess.run(
       .path(FilePath(process.executable)), arguments: [option], output: .string(limit: 1 << 16),
       error: .string(limit: 1 << 16))
