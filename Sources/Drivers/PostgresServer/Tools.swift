@@ -76,17 +76,15 @@ package struct Tools: Sendable {
     // A new session keeps the server from being hit by this process's exit or by signals to its group.
     options.createSession = true
     options.teardownSequence = [.gracefulShutDown(allowedDurationToNextStep: .seconds(2))]
-    let command = commandPrefix + [path] + arguments
+    let command = (tool == "pg_ctl" ? [] : Self.unprotected) + commandPrefix + [path] + arguments
     var variables: [Environment.Key: String] = ["LC_ALL": "C", "PATH": "/usr/bin:/bin"]
     // Not for a long-running server, whose users' outgoing connections would inherit them.
     if ["pg_upgrade", "vacuumdb"].contains(tool) {
       variables["PGOPTIONS"] = SessionOptions.text(SessionOptions.writing)
     }
     if tool == "pg_ctl" {
-      // The kernel then kills a session before the postmaster, and a task before either.
-      (variables["PG_OOM_ADJUST_FILE"], variables["PG_OOM_ADJUST_VALUE"]) = (
-        "/proc/self/oom_score_adj", "100"
-      )
+      variables["PG_OOM_ADJUST_FILE"] = "/proc/self/oom_score_adj"
+      variables["PG_OOM_ADJUST_VALUE"] = Self.outOfMemoryScore
     }
     for (name, value) in environment { variables[Environment.Key(stringLiteral: name)] = value }
     return Subprocess.Configuration(
@@ -94,6 +92,17 @@ package struct Tools: Sendable {
       environment: .custom(variables), workingDirectory: FilePath(directory),
       platformOptions: options)
   }
+
+  /// The `oom_score_adj` of everything but a postmaster: above that one's even where tercetd has 0, and far below a
+  /// task's. It is small because the containers of earlier releases have 0 until they are replaced.
+  private static let outOfMemoryScore = "10"
+
+  /// Keeps a backup or a copy from inheriting tercetd's protection against the OOM killer.
+  private static let unprotected: [String] = {
+    let isProtected = DurableFile.text("/proc/self/oom_score_adj")?.hasPrefix("-") == true
+    return isProtected && access("/usr/bin/choom", X_OK) == 0
+      ? ["/usr/bin/choom", "-n", outOfMemoryScore, "--"] : []
+  }()
 
   /// Changes the user with util-linux's `setpriv`, which every Debian has. Subprocess's own `userID` forks
   /// behind glibc's back, so `setuid` in the child can wait for ever for a thread that was just being
