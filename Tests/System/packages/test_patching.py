@@ -17,11 +17,14 @@ UNITS = ["tercetd", "docker", "containerd", "haproxy", "varnish"]
 # Independent of Tercet's own check: all processes of the units, with their code from deleted files.
 REPLACED = f"""
 for unit in {" ".join(UNITS)}; do
-  for pid in $(cat /sys/fs/cgroup/system.slice/$unit.service/cgroup.procs 2>/dev/null); do
+  systemctl is-active --quiet $unit || continue
+  processes=$(cat /sys/fs/cgroup/system.slice/$unit.service/cgroup.procs)
+  for pid in $processes; do
+    # A process may have ended meanwhile.
     awk -v name="$(cat /proc/$pid/comm)" '$2 ~ /x/ && $6 ~ /^.usr/ && /deleted/ {{ print name, $6 }}' \\
       /proc/$pid/maps || true
   done
-done 2>/dev/null | sort -u
+done
 """
 
 # A repository with later versions of two packages, as a security update would bring them.
@@ -114,7 +117,10 @@ def test_unattended_upgrade(patched):
             # With Debian's whole list of packages it takes a minute.
             machine.shell("APT_CONFIG=/srv/updates/only.conf unattended-upgrade")
             check(version(machine, "libssl3t64") != libssl, f"libssl is upgraded on {machine.name}")
-        check(version(patched.a, "varnish") == varnish, "Varnish is excluded")
+        check(f"{varnish}+1" in patched.a.run("apt-cache", "policy", "varnish"), "a later Varnish is on offer")
+        check(version(patched.a, "varnish") == varnish, "it is excluded")
+        old = {line.split()[0] for line in patched.a.shell(REPLACED).splitlines()}
+        check(old >= {"haproxy", "postgres", "unbound", "tercetd"}, f"the old library is still in use: {old}")
         listed = patched.a.shell("needrestart -r a 2>&1")
         check("tercetd.service" in listed and "haproxy.service" in listed, "needrestart lists Tercet's servers")
         check(main_processes(patched) == before, "it has restarted none of them")
