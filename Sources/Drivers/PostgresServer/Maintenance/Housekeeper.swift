@@ -73,7 +73,7 @@ actor Housekeeper {
         """
         SELECT oid::regclass, oid, EXISTS (SELECT FROM pg_options_to_table(reloptions) WHERE option_name = $2)
         FROM pg_class WHERE relkind = 'r' AND relpersistence <> 't' AND relname = ANY (string_to_array($1, ','))
-        ORDER BY oid
+        ORDER BY 2
         """, [Self.tables.joined(separator: ","), option], within: .seconds(30))
       for row in rows {
         // Postgres has quoted the name.
