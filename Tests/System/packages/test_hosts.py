@@ -78,7 +78,7 @@ def test_firewall_reload(machines):
     machines.a.write("/root/host-port.yml", HOST_PORT)
     machines.tercet("deploy", "--stack", "direct", "/root/host-port.yml")
     wait_until("a host port works", lambda: machines.c.run("curl", "-fsS", "-m", "3", f"http://{b.address}:8099/ok"))
-    machines.tercet("remove", "direct")
+    machines.tercet("remove", "direct", "-y")
 
 
 def test_firewall_of_the_manual(machines):

@@ -26,7 +26,9 @@ extension ViewReader {
         .init(id: $0.id, state: $0.rejection == nil ? .validating : .rejected, reason: $0.rejection)
       },
       request: database.request.map { .init(id: $0.id, kind: $0.kind.name, nodes: $0.nodes) })
-    if case .syncing(let primary, let secondary) = database.mode, isStalled(name) {
+    if case .syncing(let primary, let secondary) = database.mode,
+      isStalled(name, between: [primary, secondary])
+    {
       status.summary = "on \(primary), \(secondary) stalled"
     }
     if let text = heldRequests(of: name) { status.summary += "; \(text)" }
@@ -39,12 +41,16 @@ extension ViewReader {
     return status
   }
 
-  /// The leader notes it.
-  private func isStalled(_ database: String) -> Bool {
+  /// The leader has noted a stall, or the path between the copies drops large packets.
+  private func isStalled(_ database: String, between copies: [String]) -> Bool {
     state.nodes.keys.contains { node in
-      freshReport(of: node)?.problems.contains {
-        $0.code == .databaseReplicationStalled && $0.subject == database
-      } == true
+      (freshReport(of: node)?.problems ?? []).contains { problem in
+        switch problem.code {
+        case .databaseReplicationStalled: problem.subject == database
+        case .packetsDropped: copies.contains(node) && copies.contains(problem.subject ?? "")
+        default: false
+        }
+      }
     }
   }
 
