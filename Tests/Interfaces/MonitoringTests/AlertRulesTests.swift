@@ -86,7 +86,9 @@ struct AlertRulesTests {
       }
       return server
     }
-    #expect(findings.map(\.key) == ServerFinding.Kind.allCases.map { "\($0.rawValue):db" })
+    // Lag and drift count only after a minute.
+    let atOnce = ServerFinding.Kind.allCases.filter { $0 != .lag && $0 != .drift }
+    #expect(findings.map(\.key) == atOnce.map { "\($0.rawValue):db" })
     #expect(findings.allSatisfy { $0.kind == "database_unsafe" && $0.summary == "database db on a: text" })
   }
 

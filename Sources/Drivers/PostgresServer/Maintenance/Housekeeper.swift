@@ -1,4 +1,5 @@
 internal import Cluster
+internal import Support
 
 /// Carries out one background step on a thread of its own, because a vacuum or a deletion blocks for long.
 actor Housekeeper {
@@ -51,7 +52,7 @@ actor Housekeeper {
     guard let server = ServerProcess.running(in: directory.data) else { return }
     try steps.endBlockingReaders(Connection(to: server))
     // The step is repeated until the replay goes on, which takes a moment.
-    try await Task.sleep(for: .milliseconds(100))
+    await pause(for: .milliseconds(100))
   }
 
   private func discard(_ identifier: UInt64) throws {
