@@ -86,7 +86,9 @@ struct QuotedCommandTests {
   }
 
   /// Values for the placeholders that are not valid as they stand.
-  private static let samples: KeyValuePairs = ["STACK": "shop", "SERVICE": "web", "=N": "=2", "NAME": "shop"]
+  private static let samples: KeyValuePairs = [
+    "STACK": "shop", "SERVICE": "web", "=N": "=2", "NAME": "shop", "NEW_ADDRESS": "10.0.1.21",
+  ]
 
   /// Whether the words are a command's name followed only by options that it has, such as `promote --on`.
   private static func isReference(_ words: [String]) -> Bool {
