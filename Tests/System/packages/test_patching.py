@@ -175,7 +175,7 @@ def test_running_and_installed_versions(patched):
 
 def test_tercet_upgrade_replaces_guards(machines):
     """The guards of a primary and of an ingress follow an upgrade of tercetd. Tasks and Postgres keep running."""
-    stack = "services: {idle: {image: 'example/shop:1'}}\nx-ingress: {address: 10.202.0.50/24}\n"
+    stack = "services: {idle: {image: 'example/shop:1', ports: ['8081:8080']}}\nx-ingress: {address: 10.202.0.50/24}\n"
     machines.a.write("/root/ingress.yml", stack)
     machines.tercet("deploy", "--stack", "front", "/root/ingress.yml")
     node = machines[machines.status()["databases"][0]["primary"]]
