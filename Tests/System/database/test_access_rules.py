@@ -1,5 +1,6 @@
 """An administrator edits pg_hba.conf."""
 
+import json
 import signal
 
 import cluster
@@ -42,6 +43,12 @@ def check_saved(text):
     within(10, "the status names a copy of the edited file", is_named, interval=0.2)
 
 
+def says_fenced():
+    """Asked inside the zone, which is cut off."""
+    url = f"http://{lab.address('a')}:{cluster.DOOR_PORT}/primary"
+    return json.loads(lab.run("exec", "a", "curl", "--silent", "--max-time", "2", url)).get("fenced")
+
+
 def check_fence(drill):
     session = drill.session("a")
     cut = lab.cut("a")
@@ -72,9 +79,7 @@ def test_fence_holds(drill, name):
         text = edit(name)
         check_fence(drill)
     check(servers.postmaster("a") == postmaster, "the server was not killed")
-    within(
-        10, "a says that it is fenced", lambda: b'"fenced":true' in cluster.ask("a", "/primary")[1].replace(b" ", b"")
-    )
+    within(10, "a says that it is fenced", says_fenced)
     drill.recover()
     check_saved(text)
 
