@@ -7,6 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 
 import cluster
+import lab
 import pytest
 import servers
 from checks import Failure, check
@@ -139,7 +140,9 @@ def test_wraparound(drill):
     check(has_problem("has run out of transaction IDs"), "the status says why")
     throughout(25, "no server restarts", lambda: servers.postmasters() == postmasters and not problem("database_hung"))
     check(cluster.database()["primary"] == "a" and servers.answers_as_primary("a"), "a still serves reads")
-    cluster.tercet("db", "reinit", NAME, "b")
+    lab.cut("b")
+    within(15, "a goes on alone", lambda: cluster.database()["mode"] == "solo")
+    lab.run("heal")
     within(30, "b follows again", lambda: cluster.database()["replicated"])
     check(not problem("database_step_failed"), "no step needs a transaction")
     run_remedy("database_wraparound")
