@@ -9,7 +9,7 @@ UNIT = "/etc/systemd/system/varnish.service.d"
 OTHER_PLACES = ["--directory", "/root/other/etc", "--data-directory", "/root/other/data", "--home", "/root/other/home"]
 OWN_OPTIONS = """[Service]
 ExecStart=
-ExecStart=/usr/sbin/varnishd -F -a :6081 -f /etc/varnish/default.vcl -s malloc,77m -i "zone 100%%"
+ExecStart=/usr/sbin/varnishd -F -a :6081 -f /etc/varnish/default.vcl -s malloc,77m -i "zone-100%%"
 """
 
 
@@ -81,6 +81,6 @@ def test_site_with_own_options(machines):
 
     init()
     words = node.run("cat", f"/proc/{node.unit('varnish', 'MainPID')}/cmdline").split("\0")
-    check({"malloc,77m", "zone 100%", "tercet=127.0.0.1:6083"} <= set(words), f"the options are extended: {words}")
+    check({"malloc,77m", "zone-100%", "tercet=127.0.0.1:6083"} <= set(words), f"the options are extended: {words}")
     check_purges(machines, "extended")
     node.shell(f"rm -r /root/other {UNIT}/override.conf; mv /root/tercet.conf {UNIT}; systemctl daemon-reload")
