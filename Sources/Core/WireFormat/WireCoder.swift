@@ -10,11 +10,10 @@ public struct WireCoder: Sendable {
   @usableFromInline var reader: WireReader
   /// The fields of the open records, innermost last. A field that was read has the number 0.
   private var fields: [WireReader.Field] = []
-  /// The innermost record's first field that is still unread.
-  @usableFromInline var firstField = 0
+  @usableFromInline var record = OpenRecord()
   private var error: WireError?
-  /// An unmet requirement of the innermost record. An unknown field is the better explanation, if there is one.
-  private var flaw: WireError?
+  /// The first unmet requirement, and the depth of its record. An unknown field there is the better explanation.
+  private var flaw: (error: WireError, depth: Int)?
 
   @usableFromInline
   init() {
@@ -116,12 +115,12 @@ extension WireCoder {
 
   /// Ends the description of a record that is not stored, such as a report, so that a newer program may add fields.
   public mutating func skipUnknownFields() {
-    firstField = fields.count
+    (record.present, record.unread) = (0, 0)
   }
 
   /// Refuses the record that is being read, unless it has an unknown field, which is then the error.
   public mutating func refuse(_ error: WireError) {
-    if flaw == nil { flaw = error }
+    if flaw == nil { flaw = (error, record.depth) }
   }
 
   /// Refuses the data at once.
@@ -136,13 +135,21 @@ extension WireCoder {
 // MARK: Reading
 
 extension WireCoder {
-  /// The state of an enclosing record.
+  /// The progress in one record.
   @usableFromInline
-  struct Outer {
-    let reader: WireReader
-    let fields: Range<Int>
-    let flaw: WireError?
+  struct OpenRecord: Sendable {
+    /// Its part of `fields` begins here at the latest, and has this many unread ones.
+    @usableFromInline var firstField = 0
+    var unread = 0
+    /// A bit for each field number modulo 64 that occurs, and that occurs again. They spare most searches.
+    @usableFromInline var present: UInt64 = 0
+    @usableFromInline var repeated: UInt64 = 0
+    var depth = 0
+    /// The size of `fields` and the reader's limit, while a record inside it is open.
+    var ends = (fields: 0, bytes: 0)
   }
+
+  @inlinable var firstField: Int { record.firstField }
 
   /// For a `WireValue` that reads itself from the field that was found.
   @inlinable
@@ -154,9 +161,13 @@ extension WireCoder {
   /// Of a field that occurs more than once, the last counts.
   @inlinable
   mutating func last<Value: WireValue>(_ number: Int) -> Value? {
-    var (value, cursor) = (nil as Value?, firstField)
-    while find(number, from: &cursor) { value = Value.readValue(from: &self) }
-    return value
+    var cursor = firstField
+    guard find(number, from: &cursor) else { return nil }
+    while (record.repeated &>> number) & 1 != 0, has(number, from: cursor) {
+      _ = Value.readValue(from: &self)
+      guard find(number, from: &cursor) else { return nil }
+    }
+    return Value.readValue(from: &self)
   }
 
   mutating func readLast<Value>(_ number: Int, _ body: (inout WireReader) throws(WireError) -> Value)
@@ -182,42 +193,49 @@ extension WireCoder {
   }
 
   /// Moves the reader to the next field with the number.
-  @usableFromInline
+  @inlinable
   mutating func find(_ number: Int, from cursor: inout Int) -> Bool {
+    (record.present &>> number) & 1 != 0 && search(number, from: &cursor)
+  }
+
+  @usableFromInline
+  mutating func search(_ number: Int, from cursor: inout Int) -> Bool {
     while cursor < fields.count, fields[cursor].number != number { cursor += 1 }
-    guard cursor < fields.count, error == nil else { return false }
+    guard cursor < fields.count, case nil = error else { return false }
     reader.move(to: fields[cursor])
     fields[cursor].number = 0
-    if cursor == firstField { firstField += 1 }
+    record.unread -= 1
+    if cursor == record.firstField { record.firstField += 1 }
     cursor += 1
     return true
   }
 
+  @usableFromInline
+  func has(_ number: Int, from cursor: Int) -> Bool { fields[cursor...].contains { $0.number == number } }
+
   /// The number of the innermost record's first unread field.
   @usableFromInline
-  var nextUnread: Int? {
-    for position in firstField..<fields.count where fields[position].number != 0 {
-      return fields[position].number
-    }
-    return nil
-  }
+  var nextUnread: Int? { record.unread == 0 ? nil : fields[firstField...].first { $0.number != 0 }?.number }
 
-  /// Opens the field that was found as a record.
+  /// Opens the field that was found as a record, and returns the enclosing one.
   @usableFromInline
-  mutating func enterRecord() -> Outer? {
-    guard var other = read({ reader throws(WireError) in try reader.nested() }) else { return nil }
-    swap(&reader, &other)
-    let outer = Outer(reader: other, fields: firstField..<fields.count, flaw: flaw.take())
-    firstField = fields.count
+  mutating func enterRecord() -> OpenRecord? {
+    var outer = record
+    outer.ends = (fields.count, reader.limit)
+    do { try reader.enter() } catch {
+      fail(error)
+      return nil
+    }
+    record = OpenRecord(firstField: fields.count, depth: outer.depth + 1)
     findFields()
     return outer
   }
 
   @usableFromInline
-  mutating func leaveRecord(for outer: Outer) {
+  mutating func leaveRecord(for outer: OpenRecord) {
     checkRecord()
-    fields.removeLast(fields.count - outer.fields.upperBound)
-    (reader, firstField, flaw) = (outer.reader, outer.fields.lowerBound, outer.flaw)
+    fields.removeLast(fields.count - outer.ends.fields)
+    (record, reader.limit) = (outer, outer.ends.bytes)
   }
 
   @usableFromInline
@@ -231,7 +249,12 @@ extension WireCoder {
 
   private mutating func findFields() {
     do {
-      while let field = try reader.nextField() { fields.append(field) }
+      while let field = try reader.nextField() {
+        record.repeated |= record.present & (1 &<< field.number)
+        record.present |= 1 &<< field.number
+        record.unread += 1
+        fields.append(field)
+      }
     } catch {
       fail(error)
     }
@@ -239,6 +262,6 @@ extension WireCoder {
 
   private mutating func checkRecord() {
     if let unknown = nextUnread { fail(.unknownField(unknown)) }
-    if let flaw { fail(flaw) }
+    if flaw?.depth == record.depth, let flaw { fail(flaw.error) }
   }
 }

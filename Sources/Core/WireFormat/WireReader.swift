@@ -3,6 +3,8 @@
 public struct WireReader: Sendable {
   private let bytes: ArraySlice<UInt8>
   private var position: Int
+  /// The end of the record that is being read.
+  var limit: Int
   private var pending: (number: Int, type: WireType)?
 
   public init(_ bytes: [UInt8]) {
@@ -12,20 +14,17 @@ public struct WireReader: Sendable {
   public init(_ bytes: ArraySlice<UInt8>) {
     self.bytes = bytes
     self.position = bytes.startIndex
+    self.limit = bytes.endIndex
   }
 
   /// Whether all bytes are read.
-  public var isAtEnd: Bool { position == bytes.endIndex }
+  public var isAtEnd: Bool { position == limit }
 
   /// The number of the next field, or nil at the record's end. The field's value must be read next.
   public mutating func next() throws(WireError) -> Int? {
     guard !isAtEnd else { return nil }
-    let tag = try varint()
-    guard let type = WireType(rawValue: UInt8(tag & 7)), tag >> 3 > 0, tag >> 3 < 1 << 29 else {
-      throw .malformed("tag \(tag)")
-    }
-    pending = (Int(tag >> 3), type)
-    return Int(tag >> 3)
+    pending = try tag()
+    return pending?.number
   }
 
   public mutating func uint() throws(WireError) -> UInt64 {
@@ -122,10 +121,13 @@ public struct WireReader: Sendable {
   }
 
   /// Passes over the next field, and returns its place.
+  @inline(__always)
   mutating func nextField() throws(WireError) -> Field? {
-    guard try next() != nil, let (number, type) = pending else { return nil }
+    guard !isAtEnd else { return nil }
+    let (number, type) = try tag()
     let field = Field(number: number, type: type, position: position)
-    try skip()
+    let value = try varint()
+    if type == .delimited { position = try end(after: value) }
     return field
   }
 
@@ -134,14 +136,28 @@ public struct WireReader: Sendable {
     (position, pending) = (field.position, (field.number, field.type))
   }
 
+  /// Goes on inside the pending field, up to a new `limit`.
+  mutating func enter() throws(WireError) {
+    let range = try delimitedRange()
+    (position, limit) = (range.lowerBound, range.upperBound)
+  }
+
   /// The error for a field that this program does not know.
   public func unknown(_ number: Int) -> WireError { .unknownField(number) }
 
   /// A bare varint, without a tag.
+  @inline(__always)
   public mutating func varint() throws(WireError) -> UInt64 {
+    // Most tags, lengths and values take one byte.
+    guard position < limit, bytes[position] < 0x80 else { return try longVarint() }
+    position += 1
+    return UInt64(bytes[position - 1])
+  }
+
+  private mutating func longVarint() throws(WireError) -> UInt64 {
     var value: UInt64 = 0
     var shift: UInt64 = 0
-    while position < bytes.endIndex {
+    while position < limit {
       let byte = bytes[position]
       position += 1
       guard shift < 63 || (shift == 63 && byte <= 1) else { throw .malformed("varint over 64 bits") }
@@ -167,9 +183,23 @@ public struct WireReader: Sendable {
   private mutating func delimitedRange() throws(WireError) -> Range<Int> {
     try expect(.delimited)
     let count = try varint()
-    guard count <= UInt64(bytes.endIndex - position) else { throw .truncated }
-    defer { position += Int(count) }
-    return position..<position + Int(count)
+    let range = position..<(try end(after: count))
+    position = range.upperBound
+    return range
+  }
+
+  private func end(after count: UInt64) throws(WireError) -> Int {
+    guard count <= UInt64(limit - position) else { throw .truncated }
+    return position + Int(count)
+  }
+
+  @inline(__always)
+  private mutating func tag() throws(WireError) -> (number: Int, type: WireType) {
+    let tag = try varint()
+    guard let type = WireType(rawValue: UInt8(tag & 7)), tag >> 3 > 0, tag >> 3 < 1 << 29 else {
+      throw .malformed("tag \(tag)")
+    }
+    return (Int(tag >> 3), type)
   }
 }
 

@@ -1,6 +1,18 @@
 /// Derives a node's `NetworkPlan` from the state and from which tasks are healthy.
-struct NetworkPlanner {
-  let state: State
+/// Equal planners give equal plans.
+package struct NetworkPlanner: Equatable, Sendable {
+  /// The parts of the state that it reads. Most entries change none of them.
+  struct Parts: Equatable {
+    let nodes: SortedMap<String, Node>
+    let services: SortedMap<ServiceName, ServiceState>
+    let tasks: SortedMap<TaskID, Task>
+    let oneOffs: SortedMap<TaskID, Task>
+    let removedWorkers: [String]
+    let providedNames: [ServiceName]
+    let providedServices: [ProvidedService]
+  }
+
+  let state: Parts
   let network: ClusterNetwork
   let node: String
   let healthy: [NetworkAttachment]
@@ -26,8 +38,8 @@ struct NetworkPlanner {
     }
   }
 
-  var plan: NetworkPlan? {
-    let hosts = network.nodes.filter { !state.isRemovedWorker($0.0) }.compactMap { name, pool in
+  package var plan: NetworkPlan? {
+    let hosts = network.nodes.filter { !state.removedWorkers.contains($0.0) }.compactMap { name, pool in
       state.nodes[name, \.description.address].map {
         NetworkPlan.Host(name: name, address: $0, subnet: pool.subnet, publicKey: network.publicKeys[name])
       }
@@ -79,7 +91,7 @@ struct NetworkPlanner {
         candidates: tasks.isEmpty ? uncertain[name] ?? [] : tasks)
     }
     return services
-      + state.providedServices.compactMap { name, service in
+      + zip(state.providedNames, state.providedServices).compactMap { name, service in
         network.serviceAddresses[name].map {
           Target(name: name, address: $0, networks: service.networks, aliases: service.aliases)
         }
@@ -270,6 +282,13 @@ extension State {
     for node: String, isHealthy: (TaskID, NetworkAttachment) -> Bool,
     mayServe: (TaskID, NetworkAttachment) -> Bool
   ) -> NetworkPlan? {
+    networkPlanner(for: node, isHealthy: isHealthy, mayServe: mayServe)?.plan
+  }
+
+  package func networkPlanner(
+    for node: String, isHealthy: (TaskID, NetworkAttachment) -> Bool,
+    mayServe: (TaskID, NetworkAttachment) -> Bool
+  ) -> NetworkPlanner? {
     guard let network else { return nil }
     var (healthy, uncertain): ([NetworkAttachment], [NetworkAttachment]) = ([], [])
     for (id, attachment) in network.attachments {
@@ -279,7 +298,11 @@ extension State {
         uncertain.append(attachment)
       }
     }
-    return NetworkPlanner(state: self, network: network, node: node, healthy: healthy, uncertain: uncertain)
-      .plan
+    let provided = providedServices
+    let parts = NetworkPlanner.Parts(
+      nodes: nodes, services: services, tasks: tasks, oneOffs: oneOffs,
+      removedWorkers: network.nodes.keys.filter(isRemovedWorker), providedNames: provided.map { $0.name },
+      providedServices: provided.map { $0.service })
+    return NetworkPlanner(state: parts, network: network, node: node, healthy: healthy, uncertain: uncertain)
   }
 }

@@ -62,9 +62,18 @@ struct NetworkReconciler: Sendable {
   var network = NetworkMemory()
   var attempts = Attempts()
   private(set) var linkProblems: [Problem] = []
+  private var lastPlan: LastPlan?
   private let anchor = Anchor()
 
   init(node: String) { self.node = node }
+
+  /// Most passes would derive the same plan again. A class, so that copies of the reconciler stay small.
+  private final class LastPlan: Sendable {
+    let planner: NetworkPlanner
+    let plan: NetworkPlan?
+
+    init(_ planner: NetworkPlanner) { (self.planner, plan) = (planner, planner.plan) }
+  }
 
   /// Several probes fit into this time, so that one lost packet or a peer that has just returned raises no alarm.
   private static let tunnelTimeout = Duration.seconds(6)
@@ -82,9 +91,11 @@ struct NetworkReconciler: Sendable {
       network.serving[report.description.name] = report.tasks.filter { $0.phase == .serving }.map(\.task)
     }
     network.serving.removeAll { name, _ in !state.nodes.has(name) }
-    let plan = state.networkPlan(
+    let planner = state.networkPlanner(
       for: node, isHealthy: { isHealthy($0, on: $1.node, state, facts) },
       mayServe: { mayServe($0, on: $1.node, others: others, facts) })
+    if planner != lastPlan?.planner { lastPlan = planner.map { LastPlan($0) } }
+    let plan = lastPlan?.plan
     if plan != network.applied || network.needsRepair { desired.append(.network(plan)) }
     network.problem = plan.flatMap { diagnose($0.topology, state, others: others, at: now) }
   }
