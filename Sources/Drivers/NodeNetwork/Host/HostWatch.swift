@@ -47,7 +47,7 @@ public struct HostWatch: Sendable {
       let host = HostSnapshot(listings: isNew ? [:] : listings)
       let faults = await Self.faults(of: demands, on: host) { _ in true }
       earliest = .now + Self.rest
-      // A driver that was at work meanwhile has a new revision, which brings the next inspection.
+      // A driver that was busy meanwhile has a new revision, which brings the next inspection.
       guard await self.demands()?.map(\.revision) == demands.map(\.revision) else { continue }
       (revisions, polled, listings) = (demands.map(\.revision), seen, await host.listings)
       latest = .now + (faults.isEmpty && changes.isComplete ? Self.sweep : Self.shortSweep)
