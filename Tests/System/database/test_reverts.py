@@ -359,6 +359,8 @@ def need_rewind(drill):
     """Returns the zone that is cut off."""
     lab.cut("a")
     drill.inserts.wait_for_writes("b")
+    # Until then b may admit it already, and would not do so again when it returns.
+    within(30, "a is lost", lambda: cluster.status()["nodes"][0]["health"] == "lost")
     return "a"
 
 
