@@ -1,4 +1,4 @@
-"""Jobs on events and their time limits, with the manual's nsupdate job against Knot."""
+"""Jobs on events and their time limits, with an nsupdate job against Knot."""
 
 import json
 import os
@@ -37,6 +37,35 @@ services:
     image: {IMAGE}
     command: [sh, -c, "echo after $$TERCET_JOB_TRIGGER"]
     deploy: {{replicas: 0, labels: [tercet.job.after-outage=index]}}
+"""
+
+DNS_JOB = """
+x-ingress: {}
+
+services:
+  dns:
+    image: example/nsupdate:1
+    command:
+      - sh
+      - -ec
+      - |
+        nsupdate -t 5 -k /run/secrets/tsig-key <<END
+        server ${NAME_SERVER:?the address of the primary name server, and optionally its port}
+        update delete ${SITE:?}. A
+        update add ${SITE}. 10 A $${TERCET_INGRESS_LABEL_PUBLIC_IP:?}
+        send
+        END
+    secrets: [tsig-key]
+    stop_grace_period: 1s
+    deploy:
+      replicas: 0
+      restart_policy: {delay: 1s}
+      labels:
+        - tercet.job.after-ingress-move=true
+        - tercet.job.time-limit=30s
+
+secrets:
+  tsig-key: {file: "${TSIG_KEY_FILE:?a key in the format of tsig-keygen}"}
 """
 
 HUNG = """
@@ -81,9 +110,7 @@ def deploy_site():
     os.environ.update(SITE=SITE, NAME_SERVER=issuer["ACME_NAME_SERVER"].replace(":", " "), TSIG_KEY_FILE=key)
     for zone, address in PUBLIC.items():
         lab.tercet("node", "label", zone, f"public-ip={address}")
-    manual = (lab.ROOT / "deploy/docs/ingress.md").read_text()
-    (example,) = [each for each in re.findall(r"```yaml\n(.*?)```", manual, re.DOTALL) if "nsupdate" in each]
-    lab.show("exec", "c", "tercet", "deploy", "-c", stack_file(STACK), "-c", stack_file(example), "site")
+    lab.show("exec", "c", "tercet", "deploy", "-c", stack_file(STACK), "-c", stack_file(DNS_JOB), "site")
     wait_until("the record names the first holder", is_settled)
 
 
