@@ -52,6 +52,7 @@ extension TaskReport: WireRecord {
     coder.field(1, &task, required: "a task's identity")
     coder.field(2, &phase, required: "a task's phase")
     coder.field(3, &name)
+    coder.field(4, &closedPorts)
     coder.skipUnknownFields()
   }
 }

@@ -104,7 +104,7 @@ public actor LoadBalancer {
 
   /// The servers that pass their check and take traffic.
   public func observe() async throws(LoadBalancerError) -> BalancerObservation {
-    BalancerObservation(serving: try await servers().filter(\.isServing).map(\.name))
+    BalancerObservation(try await servers())
   }
 
   /// All servers as HAProxy sees them now, sorted by frontend and name.

@@ -1,3 +1,5 @@
+public import Cluster
+
 /// One server as HAProxy sees it.
 public struct ServerState: Hashable, Sendable {
   public var frontend: String
@@ -11,10 +13,14 @@ public struct ServerState: Hashable, Sendable {
   public var queuedSessions: Int
   /// Requests ever sent to it by the current worker.
   public var totalSessions: Int
+  public var secondsSinceChange: Int
 
   /// It takes new requests, and not merely because it has not been checked yet. The servers of a service address
   /// have no port to check.
   public var isServing: Bool { (status.hasPrefix("UP") && passedCheck) || status == "no check" }
+
+  /// Its checks get no connection.
+  public var isDown: Bool { status.hasPrefix("DOWN") }
 
   /// The node's tasks, sorted. A task is a server for HTTP and one for TCP, and serves when both do.
   static func tasks(in rows: [StatisticsRow]) -> [ServerState] {
@@ -23,7 +29,7 @@ public struct ServerState: Hashable, Sendable {
         ServerState(
           frontend: $0, name: row.name, status: row.status, passedCheck: row.passedCheck,
           currentSessions: row.currentSessions, queuedSessions: row.queuedSessions,
-          totalSessions: row.totalSessions)
+          totalSessions: row.totalSessions, secondsSinceChange: row.secondsSinceChange)
       }
     }
     return Dictionary(states.map { ([$0.frontend, $0.name], $0) }) { $0.merged(with: $1) }.values
@@ -36,5 +42,11 @@ public struct ServerState: Hashable, Sendable {
     result.queuedSessions = queuedSessions + other.queuedSessions
     result.totalSessions = totalSessions + other.totalSessions
     return result
+  }
+}
+
+extension BalancerObservation {
+  public init(_ servers: [ServerState]) {
+    self.init(serving: servers.filter(\.isServing).map(\.name), closed: servers.filter(\.isDown).map(\.name))
   }
 }

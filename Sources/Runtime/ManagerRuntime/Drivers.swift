@@ -124,8 +124,9 @@ public struct Drivers: Sendable {
       var isSettled = true
       do {
         let servers = try await balancer.servers()
-        seen = .balancer(BalancerObservation(serving: servers.filter(\.isServing).map(\.name)))
-        isSettled = servers.allSatisfy(\.isServing)
+        seen = .balancer(BalancerObservation(servers))
+        // A port may stay closed for good.
+        isSettled = servers.allSatisfy { $0.isServing || $0.secondsSinceChange > 60 }
       } catch {
         seen = .unavailable(.balancer, reason: "\(error)")
       }

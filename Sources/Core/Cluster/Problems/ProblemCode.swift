@@ -35,6 +35,7 @@ public enum ProblemCode: OpenEnum {
   // Services and jobs
   case serviceDegraded
   case servicePinned
+  case portClosed
   case taskUnplaceable
   case taskRestartLimit
   case containerFailed
@@ -146,6 +147,7 @@ public enum ProblemCode: OpenEnum {
     .other: "other",
     .serviceDegraded: "service_degraded",
     .servicePinned: "service_pinned",
+    .portClosed: "port_closed",
     .taskUnplaceable: "task_unplaceable",
     .taskRestartLimit: "task_restart_limit",
     .containerFailed: "container_failed",

@@ -41,8 +41,13 @@ public struct ContainerObservation: Hashable, Sendable {
 public struct BalancerObservation: Hashable, Sendable {
   /// Names of servers that pass their check and take traffic, sorted.
   public var serving: [String]
+  /// Names of servers whose check gets no connection, sorted.
+  public var closed: [String]
 
-  public init(serving: [String]) { self.serving = serving.sorted() }
+  public init(serving: [String], closed: [String] = []) {
+    self.serving = serving.sorted()
+    self.closed = closed.sorted()
+  }
 }
 
 /// Whether a node could get an image.
@@ -68,7 +73,7 @@ public struct TaskReport: Hashable, Sendable {
     case starting
     /// It runs and is healthy, but no traffic reaches it yet.
     case healthy
-    /// It runs, is healthy, and receives traffic if it publishes a port.
+    /// It runs, is healthy, and receives traffic at the published ports that it uses.
     case serving
     /// It runs and fails its health check.
     case unhealthy
@@ -82,6 +87,8 @@ public struct TaskReport: Hashable, Sendable {
   /// The container's name, which gives the service and slot even when the task is no longer in the state.
   public var name: String
   public var phase: Phase
+  /// The published ports at which the healthy task has accepted no connection for a while.
+  public var closedPorts: [Int] = []
 
   public init(task: TaskID, name: String, phase: Phase) {
     self.task = task

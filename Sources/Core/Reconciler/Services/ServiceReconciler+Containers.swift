@@ -135,8 +135,10 @@ extension ServiceReconciler {
     for task in state.tasks(on: node) {
       let container =
         (containers ?? lastContainers)?.first { $0.task == task.id } ?? startedJobs[task.id]?.container
-      reports.append(
-        TaskReport(task: task.id, name: task.containerName, phase: phase(of: task, container, state)))
+      var report = TaskReport(
+        task: task.id, name: task.containerName, phase: phase(of: task, container, state))
+      if container?.isHealthy == true { report.closedPorts = closedPorts.overdue[task.id] ?? [] }
+      reports.append(report)
     }
     for container in containers ?? [] where !state.tasks.has(container.task) {
       // An orphan behind an unreachable load balancer does not count as serving.
@@ -173,7 +175,8 @@ extension ServiceReconciler {
     }
   }
 
-  /// Whether traffic reaches the task: every server that stands for it in the load balancer is up.
+  /// Whether traffic reaches the task: every server that stands for it in the load balancer is up, or is
+  /// no longer waited for.
   private func isServing(_ task: Task, _ state: State) -> Bool {
     guard state.nodes[node, \.description.runsBalancer] == true,
       let ports = state.services[task.service, { $0.balancedPorts(of: task.revision) }]
@@ -184,7 +187,8 @@ extension ServiceReconciler {
       return false
     }
     return ports.allSatisfy { port in
-      balancer?.serving.contains(Balancing.serverName(task.id, port)) == true
+      let server = Balancing.serverName(task.id, port)
+      return balancer.map { $0.serving.contains(server) || closedPorts.tolerated.contains(server) } == true
     }
   }
 }

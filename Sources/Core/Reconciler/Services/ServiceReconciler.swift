@@ -27,6 +27,7 @@ struct ServiceReconciler: Sendable {
   /// Other nodes' orphans, with the index at which this node first saw them as such.
   var undesiredElsewhere = SortedMap<TaskID, Index>()
   var hasSeenContainers = false
+  var closedPorts = ClosedPorts()
   /// Images of the containers that are here or were lately, with when that was: they need not be pulled.
   var images = SortedMap<String, Instant>()
   /// The results of prefetching images.
@@ -118,6 +119,7 @@ extension ServiceReconciler: ResourceReconciler {
     let now = pass.now
     forgetFaults(state, at: now)
     noteOrphans(state, wasAway: pass.wasAway, at: now)
+    noteClosedPorts(pass, state)
     if !awaitsBalancer(state, at: now) {
       let needed = orphansNeeded(state, others: pass.others, isCatchingUp: pass.isCatchingUp, at: now)
       balance(state, with: needed, &desired)

@@ -12,8 +12,9 @@ struct Diagnosis {
 
   /// The worst first.
   var problems: [Problem] {
-    let derived = [leadership, managers, outside, databases, services, reader.jobProblems, caches].flatMap(
-      \.self)
+    let derived = [
+      leadership, managers, outside, databases, services, reader.portProblems, reader.jobProblems, caches,
+    ].flatMap(\.self)
     let known = derived + status.nodes.flatMap(condition(of:))
     var nodes: [Problem] = []
     for node in status.nodes {

@@ -43,6 +43,7 @@ extension Problem {
     case .restartDue: "Run `tercet maintain --pending`, which drains each such node and restarts them."
     case .other, .unrecognized: "Follow the message, and read `journalctl -u tercetd` on \(node)."
     case .serviceDegraded: "If this lasts, read `tercet ps` and `tercet logs \(subject)`."
+    case .portClosed: "Correct or remove the port in the stack file, or let the service listen on 0.0.0.0."
     case .servicePinned: "Bring the node back. Release the service only if it can do without its data."
     case .taskUnplaceable: "Add capacity, or change the service's constraints, reservations or replicas."
     case .taskRestartLimit:

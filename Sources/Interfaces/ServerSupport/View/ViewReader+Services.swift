@@ -42,8 +42,8 @@ extension ViewReader {
     return switch report.phase {
     case .preparing: (.preparing, nil)
     case .starting: (.starting, nil)
-    case .healthy: (.healthy, nil)
-    case .serving: (.serving, nil)
+    case .healthy: (.healthy, closedPortMessage(of: task))
+    case .serving: (.serving, closedPortMessage(of: task))
     case .unhealthy: (.unhealthy, nil)
     case .ended(true, let text): (.completed, message(text, of: task.service))
     case .ended(false, let text): (.failed, message(text, of: task.service))
