@@ -11,13 +11,19 @@ extension LoadBalancer {
   private static let longestAbsence = TimeAmount.seconds(2)
   /// Pooled TCP sessions never end, and while nothing else serves, waiting for them only prolongs the outage.
   private static let lastTaskLimit = TimeAmount.seconds(5)
+  /// Unlike in a planned stop, a slow read that is cut off cannot be repeated, so it gets more time.
+  private static let lastTaskSlackSeconds = 3
 
   /// Waits until a task whose servers were removed has no request or TCP session left, for `limit` at most.
   /// Other changes go on meanwhile.
+  ///
+  /// Where no other task serves, HTTP streams are not waited for. They are closed, because a server that shuts down
+  /// gracefully would wait for them again.
   public func finishRequests(of task: TaskID, within limit: Duration) async {
     let began = NIODeadline.now()
     var lastSeen = began
     var attempts = 0
+    var failure: LoadBalancerError?
     let isFinished = try? await waitUntil(
       every: .milliseconds(min(10 + 10 * attempts, 200)), within: .milliseconds(limit.milliseconds)
     ) {
@@ -25,18 +31,43 @@ extension LoadBalancer {
       do throws(LoadBalancerError) {
         let current = try await worker.servers()
         lastSeen = .now()
-        let rows = current + (try await master.oldWorkers().flatMap(\.busy))
-        var busy = rows.filter { $0.isBusy && $0.name.hasPrefix("\(task)_") }
-        if .now() > began + Self.lastTaskLimit { busy.removeAll { $0.isLastTCPServer(among: current) } }
-        return busy.isEmpty
+        return try await drain(task, current: current, sparesTCP: .now() <= began + Self.lastTaskLimit)
       } catch {
+        failure = error
         guard case .unreachable = error else { return false }
         return .now() > lastSeen + Self.longestAbsence
       }
     }
     guard isFinished != true else { return }
+    var metadata: Logger.Metadata = ["task": "\(task)"]
+    metadata["reason"] = failure.map { "\($0)" }
     logger.warning(
-      "a task may still have connections at the end of its stop_grace_period", metadata: ["task": "\(task)"])
+      "a task may still have connections at the end of its stop_grace_period", metadata: metadata)
+  }
+
+  /// Returns whether the task has nothing left that is worth waiting for.
+  ///
+  /// - Parameter current: the servers of the current worker.
+  /// - Parameter sparesTCP: whether TCP sessions are waited for even if no other task serves.
+  private func drain(_ task: TaskID, current: [StatisticsRow], sparesTCP: Bool)
+    async throws(LoadBalancerError) -> Bool
+  {
+    var isDrained = true
+    for (worker, rows) in [(worker, current)] + (try await master.oldWorkers()) {
+      for row in rows where row.isBusy && row.name.hasPrefix("\(task)_") {
+        if !row.isLastServer(among: current) {
+          isDrained = false
+        } else if row.isTCP {
+          // They stay open: only the server knows whether one carries a request.
+          if sparesTCP { isDrained = false }
+        } else if try await worker.countSessions(at: row.proxy, slackSeconds: Self.lastTaskSlackSeconds) > 0 {
+          isDrained = false
+        } else {
+          try await worker.closeSessions(to: [row.place])
+        }
+      }
+    }
+    return isDrained
   }
 
   /// Closes the sessions that replaced workers have to a silent peer or to a database server that has lost its role.
@@ -48,20 +79,26 @@ extension LoadBalancer {
     let statuses = Dictionary(try await worker.servers().map { ($0.place, $0.status) }) { first, _ in first }
     for (worker, busy) in old {
       let stale = busy.filter { $0.isStale(currentStatus: statuses[$0.place]) }
-      if !stale.isEmpty { try await worker.closeSessions(to: Set(stale.map(\.place))) }
+      guard !stale.isEmpty else { continue }
+      do throws(LoadBalancerError) {
+        try await worker.closeSessions(to: Set(stale.map(\.place)))
+      } catch {
+        guard try await master.exits(worker) else { throw error }
+      }
     }
   }
 }
 
 extension StatisticsRow {
-  /// Whether it passes TCP through for a route that has no other task, here or on a peer.
-  fileprivate func isLastTCPServer(among rows: [StatisticsRow]) -> Bool {
-    guard proxy.hasSuffix(":\(Mode.tcp)"), let route = taskRoute else { return false }
+  /// Whether it is a task of a route that has no other one, here or on a peer.
+  fileprivate func isLastServer(among rows: [StatisticsRow]) -> Bool {
+    guard let route = Route.parse(backend: proxy)?.name else { return false }
     return !rows.contains { row in
       guard !row.name.contains(":"), let other = Route.parse(backend: row.proxy), other.name == route else {
         return false
       }
-      return other.tier == .local ? !row.isRemoved : row.status.hasPrefix("UP") && row.passedCheck
+      guard other.tier == .local else { return row.status.hasPrefix("UP") && row.passedCheck }
+      return !row.isRemoved && !row.status.hasPrefix("DOWN")
     }
   }
 

@@ -4,6 +4,7 @@ public enum LoadBalancerError: Error, Hashable, Sendable, CustomStringConvertibl
   case unreachable(socket: String, reason: String)
   case timedOut(socket: String, milliseconds: Int)
   case unexpectedAnswer(socket: String, String)
+  case unknownFormat(command: String, answer: String)
   case commandRefused(String, answer: String)
   case fileUnwritable(path: String, reason: String)
   case programUnusable(String, reason: String)
@@ -22,6 +23,9 @@ public enum LoadBalancerError: Error, Hashable, Sendable, CustomStringConvertibl
       "HAProxy at \(socket) did not complete the request within \(milliseconds) ms"
     case .unexpectedAnswer(let socket, let answer):
       "the server at \(socket) is not HAProxy 2.6 or later: \(answer.prefix(200))"
+    case .unknownFormat(let command, let answer):
+      "HAProxy answers '\(command)' in a format that this version of Tercet cannot read; upgrade Tercet, or install "
+        + "your distribution's HAProxy: \(answer.prefix(200))"
     case .commandRefused(let command, let answer): "HAProxy refuses '\(command)': \(answer)"
     case .fileUnwritable(let path, let reason):
       "cannot write \(path): \(reason); check the directory's owner and mode"

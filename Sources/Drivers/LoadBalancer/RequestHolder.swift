@@ -89,21 +89,21 @@ public final class RequestHolder: Sendable {
     try await worker.replaceList(HoldSettings.exemptList, with: settings.exempt)
     try await worker.replaceList(HoldSettings.routesList, with: settings.routes)
     try await worker.setVariable(HoldSettings.untilVariable, to: settings.until)
-    let version = (try await worker.variable(HoldSettings.versionVariable) ?? 0) + 1
-    try await worker.setVariable(HoldSettings.versionVariable, to: version)
+    let version = try await worker.raiseHoldVersion()
     // Replaced workers pass their held requests to the current one. Failing that, their deadline does.
     for old in (try? await master.oldWorkers()) ?? [] {
       _ = try? await old.worker.setVariable(HoldSettings.untilVariable, to: HoldSettings().until)
+      _ = try? await old.worker.raiseHoldVersion()
     }
     return version
   }
 
   private func observe(_ plan: HoldPlan) async throws(LoadBalancerError) -> HoldObservation {
     var seen = HoldObservation(plan: plan, clients: [], running: SortedMap())
-    try await worker.addTraffic(to: &seen)
+    try await worker.addTraffic(at: try await worker.servers().filter(\.isBusy), to: &seen)
     for old in try await master.oldWorkers() {
       do throws(LoadBalancerError) {
-        try await old.worker.addTraffic(to: &seen)
+        try await old.worker.addTraffic(at: old.busy, to: &seen)
       } catch {
         // It may have exited meanwhile. Otherwise its requests must not count as finished.
         guard try await master.exits(old.worker) else { throw error }

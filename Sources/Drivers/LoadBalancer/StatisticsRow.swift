@@ -16,6 +16,8 @@ struct StatisticsRow {
   /// Whether it is in maintenance: it gets no new requests and is no longer configured.
   var isRemoved: Bool { status.hasPrefix("MAINT") }
 
+  var isTCP: Bool { proxy.hasSuffix(":\(Mode.tcp)") }
+
   var isBusy: Bool { currentSessions + queuedSessions > 0 }
 
   /// `L4OK`, `L7OK`…; during a check the last result is prefixed with an asterisk.

@@ -1,10 +1,6 @@
 import Cluster
-import Foundation
 
 extension Worker {
-  /// An older request is taken for a stream or a download, which a planned stop does not wait for.
-  private static let longestRequestSeconds = 30
-
   /// Replaces the patterns of an ACL atomically.
   func replaceList(_ list: Int, with patterns: [String]) async throws(LoadBalancerError) {
     // The answer reads `New version created: 1`.
@@ -18,38 +14,32 @@ extension Worker {
     }
   }
 
-  /// Adds this worker's running requests and database clients.
-  func addTraffic(to seen: inout HoldObservation) async throws(LoadBalancerError) {
-    for line in try await ask("show sess").split(separator: "\n") {
-      guard let route = Self.routeOfRunningRequest(line), seen.plan.routes.contains(route) else { continue }
-      seen.running[route] = (seen.running[route] ?? 0) + 1
+  /// Adds this worker's running requests, open connections and database clients.
+  ///
+  /// - Parameter busy: its servers that have sessions.
+  func addTraffic(at busy: [StatisticsRow], to seen: inout HoldObservation) async throws(LoadBalancerError) {
+    var backends: Set<String> = []
+    for row in busy {
+      guard let route = row.taskRoute, seen.plan.routes.contains(route), backends.insert(row.proxy).inserted
+      else { continue }
+      let count = try await countSessions(at: row.proxy)
+      if count > 0 { seen.running[route] = (seen.running[route] ?? 0) + count }
+      if row.isTCP, try await hasStreams(at: row.proxy) { seen.connected.insert(route) }
     }
     for database in seen.plan.databases {
       for address in DatabaseProxy.Address.allCases {
-        let table = try await ask("show table \(DatabaseProxy.backendPrefix)\(database):\(address)")
-        for word in table.split(separator: " ") where word.hasPrefix("key=") {
-          guard let client = IPAddress(ipv4: String(word.dropFirst("key=".count))) else { continue }
+        for key in try await keys(in: "\(DatabaseProxy.backendPrefix)\(database):\(address)") {
+          guard let client = IPAddress(ipv4: String(key)) else { continue }
           seen.clients.append(.init(database: database, address: client, usesReplica: address == .replica))
         }
       }
     }
   }
 
-  /// Reads a line such as `0x55: … be=service:web:local:http srv=1_0 … age=2s … rq[…,an=8000h,…]
-  /// rp[…,an=00h,…]`.
-  private static func routeOfRunningRequest(_ line: Substring) -> String? {
-    let words = line.utf8.split(separator: UInt8(ascii: " "))
-    func value(_ key: String) -> String {
-      words.first { $0.starts(with: key.utf8) }
-        .map { String(decoding: $0.dropFirst(key.utf8.count), as: UTF8.self) } ?? ""
-    }
-    let backend = value("be=")
-    guard backend.hasSuffix(":\(Route.Tier.local):\(Mode.http)"), !value("srv=").hasPrefix("tercet:"),
-      // From a minute on it reads `1m3s`.
-      let age = Int(value("age=").dropLast()), age < longestRequestSeconds
-    else { return nil }
-    // A WebSocket has no analysers left in either direction.
-    if value("rq[").contains(",an=00h"), value("rp[").contains(",an=00h") { return nil }
-    return Route.parse(backend: backend)?.name
+  /// Sends every held request back to the router, and marks the running ones as older than the change.
+  func raiseHoldVersion() async throws(LoadBalancerError) -> Int {
+    let version = (try await variable(HoldSettings.versionVariable) ?? 0) + 1
+    try await setVariable(HoldSettings.versionVariable, to: version)
+    return version
   }
 }

@@ -26,17 +26,6 @@ struct Worker: Sendable {
     try await Worker(socket: socket).command("experimental-mode on; \(target)set var \(name) int(\(value))")
   }
 
-  /// Closes the sessions to servers, given as `backend/server`, one by one: a replaced worker refuses
-  /// `shutdown sessions server`.
-  func closeSessions(to places: Set<String>) async throws(LoadBalancerError) {
-    let patterns = places.map { " be=\($0.replacingOccurrences(of: "/", with: " srv=")) " }
-    for line in try await ask("show sess").split(separator: "\n")
-    where patterns.contains(where: { line.contains($0) }) {
-      // The session may have ended meanwhile, so the answer does not matter.
-      _ = try await ask("shutdown session \(line.prefix { $0 != ":" })")
-    }
-  }
-
   /// HAProxy's response to most commands is empty on success and a message on failure.
   func command(_ command: String, expecting answer: String = "") async throws(LoadBalancerError) {
     let given = try await ask(command).trimmingCharacters(in: .whitespacesAndNewlines)

@@ -19,7 +19,10 @@ extension RandomValues {
     let stop = PlannedStop.ID(database: "db", epoch: uint(), request: uint(), isPrimary: bool())
     report.holds.stops = list { PlannedStop(id: stop, phase: $0.bool() ? .stopping : .draining) }
     report.holds.holds = list {
-      .init(stop: stop, services: [ServiceName(stack: "a", service: "b")], running: $0.optional { $0.int() })
+      var hold = HoldReport.Hold(
+        stop: stop, services: [ServiceName(stack: "a", service: "b")], running: $0.optional { $0.int() })
+      if $0.bool() { hold.partlyHeld = hold.services }
+      return hold
     }
     report.isShuttingDown = bool()
     report.network = optional { $0.networkReport() }
@@ -36,7 +39,11 @@ extension RandomValues {
 
   mutating func imageReport() -> ImageReport { ImageReport(image: text(), failure: optional { $0.text() }) }
 
-  mutating func taskReport() -> TaskReport { TaskReport(task: taskID(), name: text(), phase: taskPhase()) }
+  mutating func taskReport() -> TaskReport {
+    var report = TaskReport(task: taskID(), name: text(), phase: taskPhase())
+    report.closedPorts = list { $0.below(65_536) }
+    return report
+  }
 
   mutating func taskPhase() -> TaskReport.Phase {
     switch below(6) {

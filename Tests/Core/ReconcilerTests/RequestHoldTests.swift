@@ -99,15 +99,16 @@ struct RequestHoldTests {
   }
 
   /// The load balancer has the plan in force, and has seen the tasks of `web` connect to the database.
-  private mutating func confirm(on host: Int, running: Int = 0) {
+  private mutating func confirm(on host: Int, running: Int = 0, isConnected: Bool = false) {
     let web = state.network?.attachments.values.filter { $0.service.service == "web" } ?? []
     for _ in 0..<2 {
       guard let plan = hosts[host].settings.hold else { return }
       var requests = SortedMap<String, Int>()
       for route in plan.routes { requests[route] = running }
       let clients = web.map { HoldObservation.Client(database: plan.databases[0], address: $0.address) }
-      _ = hosts[host].reconciler.observe(
-        .hold(HoldObservation(plan: plan, clients: clients, running: requests)), at: now)
+      var seen = HoldObservation(plan: plan, clients: clients, running: requests)
+      if isConnected { seen.connected = Set(plan.routes) }
+      _ = hosts[host].reconciler.observe(.hold(seen), at: now)
       settle()
     }
   }
@@ -204,6 +205,18 @@ struct RequestHoldTests {
     #expect(warning.hasSuffix("b did not confirm the hold, 3 still ran on a"))
     settle(after: .seconds(20))
     #expect(held == [nil, nil])
+  }
+
+  @Test(
+    "open TCP connections delay no stop, and their service is named as not held", arguments: [false, true])
+  mutating func openConnections(isConnected: Bool) throws {
+    try start()
+    try commit(.promote(database: "shop"))
+    confirm(on: 1, isConnected: isConnected)
+    confirm(on: 0)
+    let clause = "; not held: open TCP connections or direct traffic to shop/web"
+    #expect(hasStopped && hosts[0].events.map { $0.reason.hasSuffix(clause) } == [isConnected])
+    #expect(hosts.flatMap(\.report.holds.holds).exceptions == (isConnected ? clause : ""))
   }
 
   @Test("a silent node is not waited for, unless it is to take over", arguments: [false, true])

@@ -23,6 +23,20 @@ struct ExitingWorkerTests {
       }
     }
   }
+
+  @Test("a list of sessions in an unknown format is an error, not an empty list")
+  func unknownFormat() async throws {
+    let answers = [
+      "@!11 show stat -1 4 -1\n": "# pxname,svname,scur\ndatabase:db:primary,1,1\n",
+      "show stat -1 4 -1\n": "# pxname,svname,scur\n",
+      "@!11 show sess\n": "0x55: backend=database:db:primary server=1\n0x56: backend=- server=-\n",
+    ]
+    try await ScriptedMaster(listings: .max, answers: answers).serve { balancer in
+      await #expect { try await balancer.closeStaleSessions() } throws: {
+        "\($0)".contains("'show sess' in a format that this version of Tercet cannot read")
+      }
+    }
+  }
 }
 
 private final class ScriptedMaster: ChannelInboundHandler, Sendable {
@@ -31,7 +45,13 @@ private final class ScriptedMaster: ChannelInboundHandler, Sendable {
   /// How often the old worker will still be listed.
   let listings: Atomic<Int>
 
-  init(listings: Int) { self.listings = Atomic(listings) }
+  /// By question.
+  private let answers: [String: String]
+
+  init(listings: Int, answers: [String: String] = [:]) {
+    self.listings = Atomic(listings)
+    self.answers = answers
+  }
 
   func serve(_ body: (LoadBalancer) async throws -> Void) async throws {
     try await HAProxy.inDirectory { haproxy in
@@ -39,7 +59,7 @@ private final class ScriptedMaster: ChannelInboundHandler, Sendable {
         .childChannelInitializer { $0.pipeline.addHandler(self) }
         .bind(unixDomainSocketPath: haproxy.configuration.masterSocket).get()
       defer { server.close(promise: nil) }
-      try await body(haproxy.balancer())
+      try await body(haproxy.balancer { $0.adminSocket = $0.masterSocket })
     }
   }
 
@@ -50,7 +70,7 @@ private final class ScriptedMaster: ChannelInboundHandler, Sendable {
   }
 
   private func answer(to question: String) -> String {
-    guard question == "show proc\n" else { return "Can't connect to the target CLI!\n" }
+    guard question == "show proc\n" else { return answers[question] ?? "Can't connect to the target CLI!\n" }
     let current = "10 master 1 [failed: 0] 0d00h00m03s 3.0.11\n# workers\n12 worker 0 0d00h00m00s 3.0.11\n"
     let isListed = listings.subtract(1, ordering: .relaxed).oldValue > 0
     return current + (isListed ? "# old workers\n11 worker 1 0d00h00m03s 3.0.11\n" : "")

@@ -8,6 +8,7 @@ import Synchronization
 ///
 /// A response repeats the request's headers with the prefix `seen-`. `/slow` waits for `release()`, `/crash` closes the
 /// connection, `/large` has 64 KiB of headers, `/502` has that status, and `/upgrade` switches to the echo protocol.
+/// `/events`, `/chunks` and `/download` send no end of their body. `/flaky` is slow and a 500 the first time.
 /// Other input is echoed after the name, and the end of the input is answered with `bye`.
 final class Origin: Sendable {
   let server: Balancing.Server
@@ -91,11 +92,16 @@ final class Origin: Sendable {
       }
       let path = String(first.split(separator: " ")[1])
       shared.paths.withLock { $0.append(path) }
-      let head = head(for: path) + ["server: \(name)"] + lines.dropFirst().map { "seen-\($0)" } + ["", ""]
+      let fails = path == "/flaky" && shared.paths.withLock { $0.count { $0 == path } } == 1
+      let head =
+        head(for: fails ? "/500" : path) + ["server: \(name)"] + lines.dropFirst().map { "seen-\($0)" } + [
+          "", "",
+        ]
       let response = ByteBuffer(string: head.joined(separator: "\r\n"))
       switch path {
       case "/crash": channel.close(promise: nil)
-      case "/slow": shared.released.futureResult.whenSuccess { channel.writeAndFlush(response, promise: nil) }
+      case "/slow", "/flaky":
+        shared.released.futureResult.whenSuccess { channel.writeAndFlush(response, promise: nil) }
       default: channel.writeAndFlush(response, promise: nil)
       }
     }
@@ -103,6 +109,10 @@ final class Origin: Sendable {
     private func head(for path: String) -> [String] {
       switch path {
       case "/upgrade": ["HTTP/1.1 101 Switching Protocols", "connection: upgrade", "upgrade: echo"]
+      case "/events": head(for: "/chunks") + ["content-type: text/event-stream; charset=utf-8"]
+      case "/chunks": ["HTTP/1.1 200 OK", "transfer-encoding: chunked"]
+      case "/download": ["HTTP/1.1 200 OK", "content-length: 1000"]
+      case "/500": ["HTTP/1.1 500 Internal Server Error", "content-length: 0"]
       case "/502": ["HTTP/1.1 502 Bad Gateway", "content-length: 0"]
       case "/large": head(for: "/") + ["xkey: " + String(repeating: "k", count: 65_536)]
       default: ["HTTP/1.1 200 OK", "content-length: 0"]

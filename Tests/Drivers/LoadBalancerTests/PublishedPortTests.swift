@@ -178,6 +178,49 @@ struct PublishedPortTests {
     }
   }
 
+  @Test("the last task's streams are closed once its writes have finished", arguments: [false, true])
+  func drainingStreams(reloads: Bool) async throws {
+    let (task, other) = (try await Origin("1_80"), try await Origin("2_80"))
+    try await withPair([task], isOnNetwork: true) { nodes in
+      var streams: [Connection] = []
+      for (place, path) in ["/events", "/chunks", "/download", "/upgrade"].enumerated() {
+        let client = try await nodes[place % 2].visit()
+        let headers = path == "/upgrade" ? ["connection: upgrade", "upgrade: echo"] : []
+        #expect(try await client.request("GET \(path)", headers: headers).status != nil)
+        streams.append(client)
+      }
+      let writer = try await nodes[0].visit()
+      async let response = writer.request("POST /slow")
+      try await eventually("the write has arrived") { task.count(of: "/slow") == 1 }
+      if reloads { try await nodes[0].reload() }
+      nodes[0].frontends[0].servers = []
+      try await nodes[0].apply()
+      await nodes[0].balancer.finishRequests(of: TaskID(1), within: .seconds(7))
+      task.release()
+      #expect(try await response.status == 200)
+
+      try await nodes[1].publish([other])
+      #expect(try await nodes[0].visit().request()["server"] == "2_80")
+      await nodes[0].balancer.finishRequests(of: TaskID(1), within: .seconds(1))
+      #expect(streams.allSatisfy { $0.isOpen }, "they harm nobody while another task serves")
+      try await nodes[1].publish([])
+      await nodes[0].balancer.finishRequests(of: TaskID(1), within: .seconds(3_600))
+      try await eventually("the streams are closed") { !streams.contains { $0.isOpen } }
+    }
+  }
+
+  @Test("a server that accepts no connection is observed as closed")
+  func closedPort() async throws {
+    let task = try await Origin("1_80")
+    try await withPair([task], isOnNetwork: true) { nodes in
+      #expect(try await nodes[0].balancer.observe().closed == [])
+      try await task.stop()
+      try await eventually("it is closed") {
+        try await nodes[0].balancer.observe() == BalancerObservation(serving: [], closed: ["1_80"])
+      }
+    }
+  }
+
   @Test("draining ends long before the grace period if HAProxy does not run")
   func drainingWithoutHAProxy() async throws {
     try await HAProxy.inDirectory {

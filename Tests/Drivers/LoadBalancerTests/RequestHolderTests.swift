@@ -119,6 +119,83 @@ struct RequestHolderTests {
     }
   }
 
+  @Test("streams, downloads and long polls stop counting, and writes do not", arguments: [false, true])
+  func streams(reloads: Bool) async throws {
+    try await ProxyNode.run(1) { nodes in
+      let node = nodes[0]
+      let task = try await node.startTask(1)
+      try await node.serve([task])
+      var clients: [Connection] = []
+      for line in [
+        "GET /events", "POST /events", "GET /chunks", "POST /download", "GET /slow", "POST /chunks",
+      ] {
+        clients.append(try await node.connect())
+        try await clients.last?.send("\(line) HTTP/1.1\r\nhost: a\r\n\r\n")
+      }
+      let write = try await node.connect()
+      try await send("/slow", on: write)
+      try await eventually("all run") { try await node.balancer.servers().first?.currentSessions == 7 }
+      if reloads { try await node.reload() }
+      let running = Running(node)
+      try await running.hold(["web"])
+      #expect(try #require(running.seen?.running["web"]) <= 5)
+      try await eventually("only two writes count") { running.seen?.running["web"] == 2 }
+      try await idle()
+      #expect(running.seen?.running["web"] == 2 && running.seen?.connected == [])
+      #expect(clients.allSatisfy { $0.isOpen })
+      withExtendedLifetime((task, write, running)) {}
+    }
+  }
+
+  @Test(
+    "a read that fails after a hold has begun is repeated after it, and a write is not",
+    arguments: ["GET", "POST"])
+  func repetition(method: String) async throws {
+    try await ProxyNode.run(2) { nodes in
+      let task = try await nodes[0].startTask(1)
+      try await nodes[0].serve([task])
+      try await nodes[1].serve([])
+      #expect(try await nodes[1].connect().request("GET /500").status == 500)
+      let client = try await nodes[1].connect()
+      async let response = client.request("\(method) /flaky")
+      try await eventually("the request runs") { task.count(of: "/flaky") == 1 }
+      let running = Running(nodes[0])
+      try await running.hold(["web"])
+      task.release()
+      try await idle()
+      #expect(task.count(of: "/flaky") == 1 && task.count(of: "/500") == 1)
+      running.release()
+      #expect(try await response.status == (method == "GET" ? 200 : 500))
+      withExtendedLifetime(running) {}
+    }
+  }
+
+  @Test("new TCP connections wait on every path, and open ones go on and are reported")
+  func connections() async throws {
+    try await ProxyNode.run(2) { nodes in
+      let node = nodes[0]
+      let task = try await node.startTask(1, port: 4569, greeting: "hello\n")
+      let published = try await Origin("1_80", greeting: "hello\n")
+      try await node.serve([task], tcpPorts: [4569])
+      try await node.publish([published]) { $0.applicationProtocol = .tcp }
+      try await nodes[1].serve([], tcpPorts: [4569])
+      let open = try await node.visit()
+      #expect(try await open.read(until: "\n") == "hello\n")
+      let running = Running(node)
+      try await running.hold(["shop_web", "web"])
+      let held = [try await node.connect(4569), try await nodes[1].connect(4569), try await node.visit()]
+      try await eventually("the open connection is no longer waited for") {
+        running.seen?.running.isEmpty == true && running.seen?.connected == ["shop_web"]
+      }
+      try await idle()
+      #expect(try await open.ping() == "1_80")
+      #expect(try await node.balancer.servers().map(\.currentSessions) == [1, 0])
+      running.release()
+      for client in held { #expect(try await client.read(until: "\n") == "hello\n") }
+      withExtendedLifetime((task, published, running)) {}
+    }
+  }
+
   @Test("a hold that nobody renews ends by itself")
   func expiry() async throws {
     try await ProxyNode.run(1) { nodes in

@@ -165,6 +165,7 @@ extension Report {
     for place in holds.holds.indices {
       let own = state.network?.attachments.values.filter { $0.node == worker.name }.map(\.service) ?? []
       report.holds.holds[place].services.removeAll { !own.contains($0) }
+      report.holds.holds[place].partlyHeld.removeAll { !own.contains($0) }
     }
     report.caches.removeAll { state.caches[$0.cache, \.node] != worker.name }
     (report.databases, report.outside) = ([], nil)

@@ -5,7 +5,7 @@ import Cluster
 // HAProxy 2.6 cannot suspend a request until a condition holds, but it can retry a connection, which keeps a
 // body of any size unread. So a held request connects to port 0, which always refuses, and each retry chooses
 // its server anew, by a hash of whether the hold has expired or changed. The other server is the router,
-// which then decides again.
+// which then decides again. A new TCP connection is held in the same way.
 
 /// The state of a hold in HAProxy.
 struct HoldSettings: Hashable, Sendable {
@@ -24,7 +24,8 @@ struct HoldSettings: Hashable, Sendable {
 }
 
 extension Rendering {
-  private static let holdBackendName = "tercet:hold"
+  static let isHolding = "date(0,ms),sub(\(HoldSettings.untilVariable)) lt 0"
+  private static let holdBackendPrefix = "tercet:hold:"
   /// A line has at most 64 words. `RequestHolder` completes the lists after a reload.
   private static let mostPatterns = 50
 
@@ -44,25 +45,27 @@ extension Rendering {
   @Lines var useHold: [String] {
     let routes = (["none"] + hold.routes.prefix(Self.mostPatterns)).joined(separator: " ")
     let exempt = (["0.0.0.0"] + hold.exempt.prefix(Self.mostPatterns)).joined(separator: " ")
-    "acl holding date(0,ms),sub(\(HoldSettings.untilVariable)) lt 0"
+    "acl holding \(Self.isHolding)"
     "acl held_route var(sess.route) -m str -u \(HoldSettings.routesList) \(routes)"
     "acl exempt_client src -u \(HoldSettings.exemptList) \(exempt)"
-    "use_backend \(Self.holdBackendName) if holding is_http held_route !exempt_client"
+    "use_backend \(Self.holdBackendPrefix)%[var(sess.mode)] if holding held_route !exempt_client"
   }
 
   /// HAProxy pauses between retries, for `timeout connect`, only if the backend has at most one active
   /// server. So both are backups.
-  var holdBackend: String {
-    backend(Self.holdBackendName, .http) {
-      "option http-server-close"
-      "http-reuse never"
+  func holdBackend(_ mode: Mode) -> String {
+    backend("\(Self.holdBackendPrefix)\(mode)", mode) {
+      if mode == .http {
+        "option http-server-close"
+        "http-reuse never"
+      }
       "option allbackups"
       "timeout connect 50ms"
       "retries 1000"
-      // The router's `unique-id-format` then begins with `route/http/hops/port`, so a hold counts as no hop.
-      "http-request set-var-fmt(sess.mode) http/%[var(txn.hops)]/%[dst_port]"
-      "http-request set-dst-port int(0)"
-      "http-request set-var(txn.hold_version) var(\(HoldSettings.versionVariable))"
+      // The router's `unique-id-format` then begins with `route/mode/hops/port`, so a hold counts as no hop.
+      "\(mode.requestRule) set-var-fmt(sess.mode) \(mode)/%[var(txn.hops)]/%[dst_port]"
+      "\(mode.requestRule) set-dst-port int(0)"
+      "\(mode.requestRule) set-var(txn.hold_version) var(\(HoldSettings.versionVariable))"
       "hash-type map-based sdbm"
       "balance hash date(0,ms),div(\(HoldSettings.untilVariable)),add(\(HoldSettings.versionVariable)),"
         + "sub(txn.hold_version),bool,iif(1,0)"

@@ -6,8 +6,9 @@ extension Rendering {
   /// Server options that send the client's address and `route/mode/hops` in a PROXY header.
   static let sendRoute = "send-proxy-v2 proxy-v2-options unique-id"
 
-  /// Marks the 502 that a router generates when a server has received a request and not answered it.
-  private static let unansweredHeader = "x-tercet-unanswered"
+  /// Marks the 502 that a router generates when a server has received a request and not answered it, and other
+  /// responses that a second attempt should replace.
+  static let unansweredHeader = "x-tercet-unanswered"
 
   private static let unansweredError =
     "http-error status 502 content-type text/plain string \"The server gave no valid response.\\n\" "
@@ -36,7 +37,8 @@ extension Rendering {
   /// The end of each frontend that accepts clients.
   @Lines var useRelay: [String] {
     "unique-id-format %[var(sess.route)]/%[var(sess.mode)]/%[var(txn.hops,0)]"
-    "use_backend %[var(sess.route)]:local:tcp if !is_http !{ stopping } { \(hasServers(.local)) }"
+    "use_backend %[var(sess.route)]:local:tcp "
+      + "if !is_http !{ stopping } !{ \(Self.isHolding) } { \(hasServers(.local)) }"
     "use_backend tercet:relay:%[var(sess.mode)]"
   }
 

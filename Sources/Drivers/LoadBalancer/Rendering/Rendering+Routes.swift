@@ -33,6 +33,7 @@ extension Rendering {
   private func localBackends(of route: Route) -> [String] {
     Mode.allCases.map { mode in
       backend(of: route, .local, mode) {
+        recordSessions(mode)
         route.rules[mode, default: []]
         // The packet filter drops a reset that follows an error response. A probe draws another.
         if mode == .http { "srvtcpka-idle 2s" }

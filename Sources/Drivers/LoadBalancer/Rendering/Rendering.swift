@@ -55,7 +55,8 @@ struct Rendering {
       if let probe = routing.probe { sections += backends(of: probe) }
     }
     if !balancing.isEmpty {
-      sections += relays + [router, holdBackend, unavailable, loadTable] + routes.flatMap(backends)
+      sections += relays + [router, unavailable, loadTable] + Mode.allCases.map(holdBackend)
+      sections += routes.flatMap(backends)
     }
     return sections.joined(separator: "\n\n") + "\n"
   }

@@ -57,9 +57,11 @@ extension ViewReader {
   /// Nil unless a planned stop holds requests.
   private func heldRequests(of database: String) -> String? {
     let holds = state.nodes.keys.flatMap { freshReport(of: $0)?.holds.holds ?? [] }
-    let services = Set(holds.filter { $0.stop.database == database }.flatMap(\.services))
+      .filter { $0.stop.database == database }
+    let services = Set(holds.flatMap(\.services))
     guard !services.isEmpty else { return nil }
     return "holding requests to " + services.sorted().map(\.description).joined(separator: ", ")
+      + holds.exceptions
   }
 
   /// The primary, or the old primary of a switchover for as long as it waits for its successor's replay or its

@@ -38,8 +38,10 @@ public struct HoldObservation: Hashable, Sendable {
   /// The plan that was in force before the rest was observed.
   public var plan: HoldPlan
   public var clients: [Client]
-  /// The requests that this node's tasks run, by held route.
+  /// The requests that this node's tasks run and their new TCP connections, by held route. Streams do not count.
   public var running: SortedMap<String, Int>
+  /// The held routes with older TCP connections, on which requests can neither be seen nor held. Looked up only.
+  public var connected: Set<String> = []
 
   public init(plan: HoldPlan, clients: [Client], running: SortedMap<String, Int>) {
     self.plan = plan

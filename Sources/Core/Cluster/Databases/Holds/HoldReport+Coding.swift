@@ -18,6 +18,7 @@ extension HoldReport.Hold: WireRecord {
     coder.field(1, &stop)
     coder.field(2, &services)
     coder.field(3, &running)
+    coder.field(4, &partlyHeld)
     coder.skipUnknownFields()
   }
 }

@@ -2,7 +2,7 @@ public import Raft
 
 /// A node's announcement that it will stop a working database server, for a switchover or a restart.
 ///
-/// Every node then holds new HTTP requests to the services that use the database, and reports when their
+/// Every node then holds new requests and connections to the services that use the database, and reports when their
 /// running requests have finished. Nothing of this is in the log: a lost announcement or acknowledgement
 /// costs requests or time, never a commit.
 public struct PlannedStop: Hashable, Sendable {
@@ -57,6 +57,9 @@ public struct HoldReport: Hashable, Sendable {
     public var services: [ServiceName]
     /// The requests that the held services still run on this node; nil until the hold is in force.
     public var running: Int?
+    /// The held services that requests still reach on this node, on open TCP connections or past the load balancer;
+    /// sorted.
+    public var partlyHeld: [ServiceName] = []
 
     public init(stop: PlannedStop.ID, services: [ServiceName], running: Int?) {
       self.stop = stop
@@ -74,6 +77,14 @@ public struct HoldReport: Hashable, Sendable {
   public var isEmpty: Bool { stops.isEmpty && holds.isEmpty }
 
   public func hold(for stop: PlannedStop.ID) -> Hold? { holds.first { $0.stop == stop } }
+}
+
+extension [HoldReport.Hold] {
+  /// A clause for a sentence about the held services that names the exceptions; empty if there are none.
+  public var exceptions: String {
+    let names = Set(flatMap(\.partlyHeld)).sorted().map(\.description).joined(separator: ", ")
+    return names.isEmpty ? "" : "; not held: open TCP connections or direct traffic to \(names)"
+  }
 }
 
 extension State {

@@ -120,7 +120,13 @@ struct RequestHolds: Sendable {
       if hold.stop.phase == .draining {
         exempt.formUnion(attachments.filter { held.contains($0.service) }.map(\.address))
       }
-      report.holds.append(HoldReport.Hold(stop: id, services: users.sorted(), running: nil))
+      var own = HoldReport.Hold(stop: id, services: users.sorted(), running: nil)
+      let connected = isRecent ? observation?.connected ?? [] : []
+      own.partlyHeld = held.sorted().filter { service in
+        users.contains(service) && state.bypassesBalancer(service)
+          || routeNames(of: service, state, balancing).contains(where: connected.contains)
+      }
+      report.holds.append(own)
     }
     (next.routes, next.exempt) = (Set(routes.joined()).sorted(), exempt.sorted())
     plan = next.stops.isEmpty ? nil : next
@@ -168,6 +174,13 @@ extension Database {
 }
 
 extension State {
+  /// Whether clients connect to the service's tasks themselves.
+  fileprivate func bypassesBalancer(_ service: ServiceName) -> Bool {
+    services[service, \.specification].map {
+      $0.endpoint?.resolvesToTasks == true || $0.template.ports.contains { !$0.isProxied }
+    } ?? false
+  }
+
   /// The value of `tercet.hold`; nil if the service has none.
   fileprivate func holdLabel(of service: ServiceName) -> Bool? {
     services[service, \.specification.labels]?[ServiceLabel.hold.rawValue].flatMap { Bool($0) }
