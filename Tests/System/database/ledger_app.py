@@ -1,9 +1,11 @@
-"""An application without retry code, for test_holds.py. It touches the database only where a path asks for it."""
+"""An application without retry code, for ledger.py. It touches the database only where a path asks for it."""
 
 import os
 import queue
 import select
 import signal
+import ssl
+import threading
 import time
 import urllib.request
 from contextlib import contextmanager
@@ -12,6 +14,7 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 import psycopg2
 
 pool = queue.LifoQueue()
+running = set()
 
 
 def connection():
@@ -43,6 +46,9 @@ def fetch(path):
 def answer(action, argument, body):
     if action == "ok":
         return "ok"
+    if action == "poll":
+        time.sleep(float(argument))
+        return "nothing new"
     if action == "forward":
         return fetch("/read/0.1")
     with transaction() as cursor:
@@ -63,6 +69,9 @@ class Handler(BaseHTTPRequestHandler):
 
     def do_GET(self):
         action, _, argument = self.path[1:].partition("/")
+        if action == "stream":
+            self.stream(argument)
+            return
         body = self.rfile.read(int(self.headers.get("content-length", 0)))
         try:
             status, text = 200, answer(action, argument, body)
@@ -75,6 +84,20 @@ class Handler(BaseHTTPRequestHandler):
 
     do_POST = do_GET
 
+    def stream(self, media_type):
+        """Until the client has gone."""
+        running.add(self)
+        try:
+            self.send_response(200)
+            self.send_header("content-type", media_type)
+            self.send_header("transfer-encoding", "chunked")
+            self.end_headers()
+            while True:
+                self.wfile.write(b"9\r\ndata: 1\n\n\r\n")
+                time.sleep(0.2)
+        finally:
+            running.discard(self)
+
     def log_message(self, *_):
         pass
 
@@ -86,6 +109,18 @@ class Server(ThreadingHTTPServer):
         """HAProxy resets its idle connections."""
 
 
+def shut_down(*_):
+    """Like most servers, it waits for its open responses."""
+    while running:
+        time.sleep(0.05)
+    os._exit(0)
+
+
 if __name__ == "__main__":
-    signal.signal(signal.SIGTERM, lambda *_: os._exit(0))
+    signal.signal(signal.SIGTERM, shut_down)
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain("/ledger.pem")
+    secure = Server(("", 8443), Handler)
+    secure.socket = context.wrap_socket(secure.socket, server_side=True, do_handshake_on_connect=False)
+    threading.Thread(target=secure.serve_forever, daemon=True).start()
     Server(("", 8080), Handler).serve_forever()
