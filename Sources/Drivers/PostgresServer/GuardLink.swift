@@ -9,6 +9,8 @@ actor GuardLink {
   private let launcher: GuardLauncher?
   /// A renewal that waits behind a stalled one would arrive late, so it is dropped.
   private nonisolated let isRenewing = Atomic(false)
+  /// Keeps calls from piling up behind a stalled disk.
+  private nonisolated let isChecking = Atomic(false)
   /// The lease as this process has renewed it, for a server that starts while no guard runs.
   private nonisolated let fence = Mutex(PrimaryFence.lapsed)
   private nonisolated let executor: QueueExecutor
@@ -43,6 +45,15 @@ actor GuardLink {
   private func renew() async {
     if !GuardProcess.renewLease(in: directory) { await start() }
     await launcher?.replaceIfOutdated()
+  }
+
+  /// Starts a missing guard without a lease, when it is needed most. It does not block.
+  nonisolated func keepRunning() {
+    guard launcher != nil, !isChecking.exchange(true, ordering: .acquiring) else { return }
+    Task {
+      await start()
+      isChecking.store(false, ordering: .releasing)
+    }
   }
 
   /// Starts the guard unless it runs.

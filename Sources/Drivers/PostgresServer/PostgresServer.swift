@@ -258,6 +258,7 @@ public final class PostgresServer: Sendable {
     let observer = watched(database).observer
     while !Task.isCancelled {
       await observeOnce(database)
+      if watched(database).seen?.primary != nil { watched(database).steps.guardLink.keepRunning() }
       if isHurried(database) {
         await pause(for: .milliseconds(20))
       } else {

@@ -5,12 +5,15 @@ import Support
 import Synchronization
 import SystemPackage
 
-/// Starts a directory's guard as `PROGRAM COMMAND DIRECTORY`, in a session of its own. A guard that runs already is kept,
-/// whichever release has started it, until its files are replaced.
+/// Starts a directory's guard as `PROGRAM COMMAND DIRECTORY`, in a session of its own and under a shell that starts it
+/// again if it is killed. A guard that runs already is kept, unless it runs other files than this process would start.
 package final class GuardLauncher: Sendable {
   /// A new guard needs a moment to take its lock, and one that fails must not be started in a tight loop.
   private static let startInterval = Duration.seconds(2)
   private static let inspectionInterval = Duration.seconds(5)
+  /// The names are in its environment, so that a `pkill -f` for the guard or for tercetd does not end it.
+  private static let supervisor =
+    #"while "$GUARD_PROGRAM" "$GUARD_COMMAND" "$GUARD_DIRECTORY"; [ $? -gt 128 ]; do sleep 0.1; done"#
 
   private let program: String
   private let command: String
@@ -35,25 +38,38 @@ package final class GuardLauncher: Sendable {
     await start()
   }
 
-  /// Replaces a guard that runs a replaced program or library. Call it only while the lease is being renewed: a new
+  /// Replaces a guard that runs another program, or a replaced file. Call it only while the lease is being renewed: a new
   /// guard begins with a whole lease, which also bridges the moment without one.
   package nonisolated(nonsending) func replaceIfOutdated() async {
     let isDue = nextInspection.withLock { Self.take(&$0, interval: Self.inspectionInterval) }
-    guard isDue, let running = GuardProcess.running(in: directory), !ReplacedFiles.of(running).isEmpty,
+    guard isDue, let running = GuardProcess.running(in: directory), isOutdated(running),
       access(program, X_OK) == 0, takeTurn()
     else { return }
     logger.info("replacing the guard of \(directory) after an upgrade")
-    kill(running, SIGKILL)
+    // The group includes its supervisor.
+    let group = getpgid(running)
+    kill(group > 1 && group == getsid(running) && group != getpgrp() ? -group : running, SIGKILL)
     _ = try? await waitUntil(every: .milliseconds(2), within: .seconds(1)) {
       GuardProcess.running(in: directory) == nil
     }
     await start()
   }
 
+  private func isOutdated(_ process: pid_t) -> Bool {
+    var (running, installed) = (stat(), stat())
+    guard stat("/proc/\(process)/exe", &running) == 0, stat(program, &installed) == 0 else { return false }
+    return (running.st_dev, running.st_ino) != (installed.st_dev, installed.st_ino)
+      || !ReplacedFiles.of(process).isEmpty
+  }
+
   private nonisolated(nonsending) func start() async {
+    let environment = Environment.inherit.updating([
+      "GUARD_PROGRAM": program, "GUARD_COMMAND": command, "GUARD_DIRECTORY": directory,
+    ])
     do {
       _ = try await Subprocess.run(
-        .path(FilePath("/usr/bin/setsid")), arguments: ["--fork", program, command, directory],
+        .path(FilePath("/usr/bin/setsid")), arguments: ["--fork", "/bin/sh", "-c", Self.supervisor],
+        environment: environment,
         workingDirectory: FilePath("/"), output: .discarded, error: .discarded)
     } catch {
       logger.error("the guard of \(directory) cannot be started, so \(risk): \(error)")

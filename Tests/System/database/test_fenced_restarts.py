@@ -39,9 +39,25 @@ def test_replaced_primary_restarts(drill, guard):
     drill.check_failover(cut, 3)
     drill.check_fenced(session, since=cut)
     if guard == "killed":
-        servers.send(signal.SIGKILL, *servers.processes("a", "--exact", "tercet-guard"))
+        servers.send(signal.SIGKILL, *servers.guard_with_supervisor("a", "guard-database"))
     check(not crash_and_restart(), "a answered no client while it started")
     throughout(2, "a answers no client", lambda: not servers.answers_as_primary("a"), interval=0.05)
+    drill.recover()
+    drill.check_no_writes("a", cut)
+
+
+@pytest.mark.full
+@case()
+@pytest.mark.parametrize("survivor", ["supervisor", "manager"])
+def test_guard_is_killed(drill, survivor):
+    """Either starts the guard again, the manager also without a lease, and the replaced primary is fenced."""
+    session = drill.session("a")
+    supervisor, guard = servers.guard_with_supervisor("a", "guard-database")
+    other = servers.manager("a") if survivor == "supervisor" else supervisor
+    cut = lab.cut("a")
+    servers.send(signal.SIGKILL, other, guard)
+    drill.check_fenced(session, since=cut)
+    drill.check_failover(cut, 3)
     drill.recover()
     drill.check_no_writes("a", cut)
 

@@ -81,6 +81,12 @@ def manager(zone):
     return process(zone, "--oldest", "--exact", "tercetd")
 
 
+def guard_with_supervisor(zone, command):
+    """The supervisor comes first, and leads the session."""
+    guard = process(zone, "--full", command)
+    return [os.getsid(guard), guard]
+
+
 def auxiliary(zone, name):
     """Such as the walreceiver or the checkpointer."""
     return process(zone, "--full", f"^postgres: (.*: )?{name}")
