@@ -202,7 +202,8 @@ let package = Package(
     module(
       "NodeNetwork",
       [
-        "Cluster", "Raft", "Support", "Guards", "CMount", httpClient, nio, nioHTTP1, nioPosix, subprocess,
+        "Cluster", "Raft", "Support", "Guards", "CMount", crypto, httpClient, nio, nioHTTP1, nioPosix,
+        subprocess,
         system,
         logging,
       ]),

@@ -142,4 +142,10 @@ extension FeatureLevel {
   public static let changesMTU = FeatureLevel(rawValue: 9)
   /// The state follows a node to a new address: `AccessChange.moveWorker`, `State.follow`.
   public static let movesNodes = FeatureLevel(rawValue: 9)
+  /// The state has the keys that authenticate the guards' datagrams: `NodeDescription.guardKey`.
+  public static let authenticatesGuards = FeatureLevel(rawValue: 9)
+  /// An ingress address has a lifetime, which the guard of an older program would not extend.
+  public static let expiresAddresses = FeatureLevel(rawValue: 9)
+  /// An address that is added to an ingress waits for a probe: `IngressState.unprobedAddresses`.
+  public static let probesAddresses = FeatureLevel(rawValue: 9)
 }

@@ -98,7 +98,7 @@ extension Intent {
     case .ingress(let stack, let change):
       IntentRule(
         "ingress \(stack): \(change.summary)", in: change.isRequest ? .stack(stack) : .cluster,
-        needs: .runsIngresses
+        needs: change.requiredLevel
       ) { $0.change(ingress: stack, change, at: $1.index) }
 
     // MARK: Databases and caches
@@ -131,7 +131,10 @@ extension Intent {
 
     // MARK: Nodes and the cluster
     case .register(let node):
-      IntentRule("register node \(node.name) in zone \(node.zone)", needs: .first) {
+      IntentRule(
+        "register node \(node.name) in zone \(node.zone)",
+        needs: node.guardKey.isEmpty ? .first : .authenticatesGuards
+      ) {
         $0.register(node, at: $1.index)
       }
     case .health(let node, let health):

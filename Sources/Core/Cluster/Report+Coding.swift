@@ -24,6 +24,7 @@ extension Report: WireRecord {
     coder.field(11, &network)
     coder.field(58, &outside)
     coder.field(105, &ingresses)
+    coder.field(50, &guardKey)
     coder.field(64, &isShuttingDown)
     let tags = coder.value(74, problems.tags)
     coder.field(100, &holds, unless: .blank)

@@ -30,6 +30,8 @@ public struct Report: Hashable, Sendable {
   /// Nil if the node does not probe the outside, or has no result yet.
   public var outside: OutsideReport?
   public var ingresses: [IngressReport] = []
+  /// See `NodeDescription.guardKey`. Empty without an ingress.
+  public var guardKey: [UInt8] = []
   public var holds = HoldReport()
   /// The machine shuts down, and asks to be drained.
   public var isShuttingDown = false

@@ -17,6 +17,11 @@ struct PacketFilter {
   private var probe: IPAddress { topology.local.subnet.probeAddress }
   private var probes: String { list([probe] + topology.peers.map(\.subnet.probeAddress)) }
   private var nodes: String { list(([topology.local] + topology.peers).map(\.address)) }
+  /// Those of the underlay's IP version, a witness's included.
+  private var otherAddresses: [String] {
+    Set(topology.peers.map(\.address) + topology.otherNodes).compactMap(canonicalAddress)
+      .filter { $0.contains(":") == topology.isOverIPv6 }.sorted()
+  }
   private var underlay: String { topology.isOverIPv6 ? "ip6" : "ip" }
 
   /// One transaction: no packet sees half of it.
@@ -49,8 +54,7 @@ struct PacketFilter {
 
   /// The MTU also limits TCP between the nodes' own addresses, such as replication. The kernel never raises an MSS.
   private var segmentSizeChains: [String] {
-    let others = Set(topology.peers.map(\.address) + topology.otherNodes).compactMap(canonicalAddress)
-      .filter { $0.contains(":") == topology.isOverIPv6 }.sorted()
+    let others = otherAddresses
     guard !others.isEmpty else { return [] }
     let clamp = clamp(to: "\(topology.settings.mtu + topology.overhead - (topology.isOverIPv6 ? 60 : 40))")
     return [
@@ -82,6 +86,7 @@ struct PacketFilter {
     return [
       "udp dport \(port) iifname != \(bridge) \(underlay) saddr \(nodes) \(underlay) daddr \(topology.local.address) accept",
       "udp dport \(port) drop",
+      "iifname { \(bridge), \(tunnel), \"docker0\" } udp dport \(IngressPlan.guardPort) drop",
       "ip daddr \(gateway) ip saddr \(gateways) accept",
       "ip daddr \(gateway) tcp dport \(ClusterNetwork.proxyPort) ct status dnat accept",
       "ip daddr \(gateway) tcp dport \(ClusterNetwork.proxyPort)-\(peerPorts.upperBound) drop",
@@ -99,7 +104,7 @@ struct PacketFilter {
       // Masqueraded, a container's packet would pass for one of this node's tunnel.
       "\(underlay) daddr \(nodes) udp dport \(topology.settings.port) drop",
       // Or for one of its guard's.
-      "\(underlay) daddr \(nodes) udp dport \(IngressPlan.guardPort) drop",
+      "\(underlay) daddr \(list([topology.local.address] + otherAddresses)) udp dport \(IngressPlan.guardPort) drop",
       "oifname != { \(bridge), \(tunnel) } accept",
       "ct state established,related accept",
       "ct status dnat accept",

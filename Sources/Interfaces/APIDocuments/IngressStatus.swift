@@ -15,6 +15,8 @@ public struct IngressStatus: Hashable, Codable, Sendable {
   public var requestedHolder: String?
   /// The nodes that serve the stack's published ports, sorted by name.
   public var nodes: [Node] = []
+  /// The addresses for which another machine answers; missing if there are none.
+  public var conflicts: [Conflict]?
 
   package init(stack: String, addresses: [String], holder: String?, generation: UInt64) {
     (self.stack, self.addresses, self.holder, self.generation) = (stack, addresses, holder, generation)
@@ -28,12 +30,26 @@ public struct IngressStatus: Hashable, Codable, Sendable {
     package init(name: String, obstacle: String?) { (self.name, self.obstacle) = (name, obstacle) }
   }
 
+  public struct Conflict: Hashable, Codable, Sendable {
+    /// Without its prefix length.
+    public var address: String
+    /// The other machine's.
+    public var hardwareAddress: String
+
+    package init(address: String, hardwareAddress: String) {
+      (self.address, self.hardwareAddress) = (address, hardwareAddress)
+    }
+
+    public var summary: String { "\(address) is in use by another machine, \(hardwareAddress)" }
+  }
+
   public var fitNodes: [String] { nodes.filter { $0.obstacle == nil }.map(\.name) }
 
   /// Such as `a is drained; b cannot hold it: there is no interface eth1`.
   public var obstacles: String {
     guard !nodes.isEmpty else { return "no node has HAProxy, or runs containers for ports in host mode" }
-    return nodes.compactMap { node in node.obstacle.map { "\(node.name) \($0)" } }.joined(separator: "; ")
+    let ofNodes = nodes.compactMap { node in node.obstacle.map { "\(node.name) \($0)" } }
+    return ((conflicts ?? []).map(\.summary) + ofNodes).joined(separator: "; ")
   }
 
   public var summary: String {

@@ -116,7 +116,10 @@ extension DaemonConfiguration {
       network: docker != nil || haproxy != nil
         ? NodeNetwork(group: group, keyFile: "\(dataDirectory)/wireguard.key") : nil)
     drivers.outside = outside.map { OutsideProbe(configuration: $0, group: group, logger: logger) }
-    drivers.ingress = IngressDriver(guardProgram: Self.guardProgram, logger: logger)
+    drivers.ingress = IngressDriver(
+      guardProgram: Self.guardProgram,
+      secret: (try? credentials.keyMaterial) ?? Array(credentials.keyPEM.utf8),
+      logger: logger)
     drivers.host = HostWatch(
       addresses: localAddresses, runsDocker: docker != nil, network: drivers.network, ingress: drivers.ingress
     )

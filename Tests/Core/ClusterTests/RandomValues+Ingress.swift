@@ -4,7 +4,8 @@ extension RandomValues {
   mutating func ingress() -> Ingress { Ingress(addresses: texts(), interface: optional { $0.text() }) }
 
   mutating func ingressChange() -> IngressChange {
-    switch below(4) {
+    switch below(5) {
+    case 4: return .probed(address: text())
     case 0: return .move(to: text())
     case 1: return .decline(reason: text())
     case 2: return .endHandover(generation: uint())
@@ -19,7 +20,8 @@ extension RandomValues {
     (report.isHeld, report.isInUse, report.hasConnections) = (bool(), bool(), bool())
     (report.hearsHolder, report.isSettled, report.lacksPrimary) = (bool(), bool(), bool())
     report.obstacle = optional { $0.text() }
-    report.nextHops = texts()
+    (report.nextHops, report.freeAddresses) = (texts(), texts())
+    report.conflicts = list { .init(address: $0.text(), hardwareAddress: Array($0.text().utf8)) }
     return report
   }
 }

@@ -15,6 +15,7 @@ extension RandomValues {
     report.images = list { $0.imageReport() }
     (report.refusedImages, report.oneOffs) = (texts(), list { $0.taskID() })
     report.ingresses = list { $0.ingressReport() }
+    report.guardKey = Array(text().utf8)
     report.lacksEngine = bool()
     let stop = PlannedStop.ID(database: "db", epoch: uint(), request: uint(), isPrimary: bool())
     report.holds.stops = list { PlannedStop(id: stop, phase: $0.bool() ? .stopping : .draining) }

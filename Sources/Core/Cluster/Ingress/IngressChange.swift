@@ -8,8 +8,12 @@ public enum IngressChange: Hashable, Sendable {
   /// Names the next holder, unless the generation has changed meanwhile.
   case assign(String, after: UInt64, reason: String, handover: IngressState.Handover?)
   case endHandover(generation: UInt64)
+  /// No other machine has this one of `IngressState.unprobedAddresses`.
+  case probed(address: String)
 
   var isRequest: Bool { if case .move = self { true } else { false } }
+
+  var requiredLevel: FeatureLevel { if case .probed = self { .probesAddresses } else { .runsIngresses } }
 
   var summary: String {
     switch self {
@@ -17,6 +21,7 @@ public enum IngressChange: Hashable, Sendable {
     case .decline(let reason): "not moved: \(reason)"
     case .assign(let node, _, let reason, _): "on \(node)" + (reason.isEmpty ? "" : "; \(reason)")
     case .endHandover: "handover ended"
+    case .probed(let address): "no other machine has \(address)"
     }
   }
 }
@@ -44,6 +49,7 @@ extension IngressChange: WireRecord {
       $0.add(2, Self.move) { if case .move(let node) = $0 { node } else { nil } }
       $0.add(3, Self.decline) { if case .decline(let reason) = $0 { reason } else { nil } }
       $0.add(4, Self.endHandover) { if case .endHandover(let generation) = $0 { generation } else { nil } }
+      $0.add(8, Self.probed) { if case .probed(let address) = $0 { address } else { nil } }
       $0.add(5, at: 1, 2, 3, 4, Self.assign) {
         if case .assign(let node, let generation, let reason, let handover) = $0 {
           (node, generation, reason, handover)

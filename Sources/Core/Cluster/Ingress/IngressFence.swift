@@ -6,12 +6,18 @@ public import Raft
 /// keeps the addresses: the manager renews a lease, or the guards of a majority of the managers answer and
 /// none of them knows a later holder. The holder's questions also tell the other nodes that only its manager
 /// is away.
+///
+/// Nothing can act on a node whose guard is dead too, so the addresses also have a lifetime in the kernel.
 public struct IngressFence: Hashable, Sendable {
   /// How often a holder asks, and `step` is called.
   public static let interval = Duration.milliseconds(100)
+  /// In whole seconds. With `answerWithin`, it bounds how long a node that is cut off keeps an address.
+  public static let addressLifetime = Duration.seconds(2)
+  /// A renewal of the lease counts for this long as a reason to add or extend an address.
+  public static let renewalCounts = Duration.milliseconds(750)
   /// Ends before the leader takes a silent node for lost.
   private static let holderHeardWithin = Duration.milliseconds(350)
-  private static let answerWithin = Duration.seconds(1)
+  public static let answerWithin = Duration.seconds(1)
 
   /// A node's knowledge of one ingress. A question lists the held ones.
   public struct Claim: Hashable, Sendable {
@@ -28,6 +34,8 @@ public struct IngressFence: Hashable, Sendable {
     var claim: Claim
     var fence: PrimaryFence
     var isSuperseded = false
+    /// Outlasts a renewal, which may confirm a past state after a pause.
+    var supersededAt: Instant?
     /// Lasts until the lease is renewed: only the log gives the addresses back.
     var isDropped = false
     /// The latest holder that has asked.
@@ -40,11 +48,15 @@ public struct IngressFence: Hashable, Sendable {
   private var watches = SortedMap<String, Watch>()
   private var answeredAt = SortedMap<String, Instant>()
   private var renewedAt: Instant
+  /// False during the lease that a new guard begins with, which proves nothing.
+  private var wasRenewed = false
   private var lastStep: Instant
-  /// Silence counts from here at the earliest: the first question, or the end of a pause of this process.
+  /// The start of this process, or the end of its last pause.
+  private var runningSince: Instant
+  /// Silence counts from here at the earliest: the first question, or the end of a pause.
   private var askingSince: Instant
 
-  public init(at now: Instant) { (renewedAt, lastStep, askingSince) = (now, now, now) }
+  public init(at now: Instant) { (renewedAt, lastStep, runningSince, askingSince) = (now, now, now, now) }
 
   public mutating func adopt(_ claims: [Claim], on node: String, peers: [IngressPlan.Peer]) {
     self.node = node
@@ -59,7 +71,7 @@ public struct IngressFence: Hashable, Sendable {
   }
 
   public mutating func renew(at now: Instant) {
-    renewedAt = now
+    (renewedAt, wasRenewed) = (now, true)
     watches.updateAll {
       $0.fence.renew(at: now)
       ($0.isSuperseded, $0.isDropped) = (false, false)
@@ -86,12 +98,15 @@ public struct IngressFence: Hashable, Sendable {
   public mutating func take(_ answer: [Claim], from manager: String, at now: Instant) {
     answeredAt[manager] = now
     for claim in answer {
-      watches.update(claim.stack) { if claim.generation > $0.claim.generation { $0.isSuperseded = true } }
+      watches.update(claim.stack) {
+        if claim.generation > $0.claim.generation { ($0.isSuperseded, $0.supersededAt) = (true, now) }
+      }
     }
   }
 
   public mutating func step(at now: Instant) {
-    if question.isEmpty || (now - lastStep) * 2 > Self.answerWithin { askingSince = now }
+    if (now - lastStep) * 2 > Self.answerWithin { (runningSince, askingSince) = (now, now) }
+    if question.isEmpty { askingSince = now }
     lastStep = now
     let isCutOff = silentManagers(at: now).count * 2 >= managers.count
     watches.updateAll { watch in
@@ -106,6 +121,26 @@ public struct IngressFence: Hashable, Sendable {
       return now - renewedAt < PrimaryFence.leaseDuration
     }
     return !watch.isDropped
+  }
+
+  /// Whether the lifetime of the stack's addresses is extended. Unlike `keeps` it needs a proof, so that a guard
+  /// that is started again and again keeps nothing alive.
+  public func extends(_ stack: String, at now: Instant) -> Bool {
+    (wasRenewed && now - renewedAt < Self.renewalCounts) || isConfirmed(stack, at: now)
+  }
+
+  /// Whether addresses are added again that may have expired while this guard was starting or stalled.
+  public func restores(_ stack: String, at now: Instant) -> Bool {
+    now - runningSince < Self.addressLifetime && isConfirmed(stack, at: now)
+  }
+
+  private func isConfirmed(_ stack: String, at now: Instant) -> Bool {
+    func isRecent(_ time: Instant?) -> Bool { time.map { now - $0 < Self.answerWithin } ?? false }
+    guard let watch = watches[stack], watch.claim.isHeld, !watch.isDropped, !isRecent(watch.supersededAt)
+    else {
+      return false
+    }
+    return managers.count { $0 == node || isRecent(answeredAt[$0]) } * 2 > managers.count
   }
 
   public func silentManagers(at now: Instant) -> [String] {

@@ -2,6 +2,8 @@
 public struct IngressPlan: Hashable, Sendable {
   /// The UDP port at which the nodes' guards answer each other: see `IngressFence`.
   public static let guardPort = 7444
+  /// The length of an X25519 public key.
+  public static let guardKeyBytes = 32
 
   public enum Role: Hashable, Sendable {
     case standby
@@ -20,15 +22,22 @@ public struct IngressPlan: Hashable, Sendable {
     public var mayTake: Bool
     /// For a holder during a handover: see `IngressState.Handover`.
     public var nextHops: [String]
+    /// The addresses that the node probes, and must not take.
+    public var unprobed: [IPPrefix]
+
+    /// The addresses that a holder has.
+    public var addresses: [IPPrefix] { specification.interfaceAddresses.filter { !unprobed.contains($0) } }
   }
 
   public struct Peer: Hashable, Sendable {
     public var name: String
     public var address: String
     public var isManager: Bool
+    /// See `NodeDescription.guardKey`.
+    public var guardKey: [UInt8]
 
-    public init(name: String, address: String, isManager: Bool) {
-      (self.name, self.address, self.isManager) = (name, address, isManager)
+    public init(name: String, address: String, isManager: Bool, guardKey: [UInt8] = []) {
+      (self.name, self.address, self.isManager, self.guardKey) = (name, address, isManager, guardKey)
     }
   }
 
@@ -37,20 +46,28 @@ public struct IngressPlan: Hashable, Sendable {
   /// All nodes, this one included.
   public var peers: [Peer]
   public var entries: [Entry]
+  /// The kernel removes the addresses after `IngressFence.addressLifetime`, unless that is extended.
+  public var addressesExpire: Bool
 
   public init(for node: String, in state: State, mayTake: Bool) {
     (cluster, self.node) = (state.cluster, node)
+    addressesExpire = state.featureLevel >= .expiresAddresses
     entries = state.ingresses.map { stack, ingress in
       let role: Role =
         ingress.holder == node ? .holder : ingress.handover?.node == node ? .formerHolder : .standby
+      let unprobed = ingress.addressesToProbe
+      let probes = !unprobed.isEmpty && (role != .standby || state.mayHold(node, ingressOf: stack))
       return Entry(
         stack: stack, specification: ingress.specification, generation: ingress.generation, role: role,
-        mayTake: mayTake && role == .holder, nextHops: role == .holder ? ingress.handover?.nextHops ?? [] : []
-      )
+        mayTake: mayTake && role == .holder,
+        nextHops: role == .holder ? ingress.handover?.nextHops ?? [] : [],
+        unprobed: probes ? unprobed : [])
     }
     let nodes = state.ingresses.isEmpty ? [] : state.nodes.values
     peers = nodes.filter { !state.isRemovedWorker($0.name) }.map {
-      Peer(name: $0.name, address: $0.description.address, isManager: $0.description.isManager)
+      Peer(
+        name: $0.name, address: $0.description.address, isManager: $0.description.isManager,
+        guardKey: $0.description.guardKey)
     }
   }
 }

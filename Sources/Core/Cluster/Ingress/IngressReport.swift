@@ -2,6 +2,17 @@ public import WireFormat
 
 /// A node's observation of one ingress.
 public struct IngressReport: Hashable, Sendable {
+  /// An address for which another machine answers on the link.
+  public struct Conflict: Hashable, Sendable {
+    /// Without a prefix length.
+    public var address: String
+    public var hardwareAddress: [UInt8]
+
+    public init(address: String, hardwareAddress: [UInt8]) {
+      (self.address, self.hardwareAddress) = (address, hardwareAddress)
+    }
+  }
+
   public var stack: String
   /// Of the plan that the node has carried out.
   public var generation: UInt64
@@ -9,8 +20,11 @@ public struct IngressReport: Hashable, Sendable {
   public var isHeld = false
   /// Why the node could not hold it.
   public var obstacle: String?
-  /// One of the addresses is the machine's own.
+  /// One of the addresses is the machine's own. Before the first holder also: its probe has not found it free.
   public var isInUse = false
+  /// Those of `IngressPlan.Entry.unprobed` for which no other machine answers, without prefix lengths.
+  public var freeAddresses: [String] = []
+  public var conflicts: [Conflict] = []
   /// See `IngressState.Handover`.
   public var nextHops: [String] = []
   /// Of a former holder.
@@ -29,6 +43,8 @@ public struct IngressObservation: Hashable, Sendable {
   public var reports: [IngressReport]
   /// While this node holds an ingress, the managers whose guards do not answer its own.
   public var silentManagers: [String]
+  /// See `NodeDescription.guardKey`.
+  public var guardKey: [UInt8] = []
 
   public init(reports: [IngressReport] = [], silentManagers: [String] = []) {
     (self.reports, self.silentManagers) = (reports, silentManagers)
@@ -49,6 +65,18 @@ extension IngressReport: WireRecord {
     coder.field(8, &hearsHolder)
     coder.field(9, &isSettled)
     coder.field(10, &lacksPrimary)
+    coder.field(11, &freeAddresses)
+    coder.field(12, &conflicts)
+    coder.skipUnknownFields()
+  }
+}
+
+extension IngressReport.Conflict: WireRecord {
+  public static let blank = Self(address: "", hardwareAddress: [])
+
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.field(1, &address)
+    coder.field(2, &hardwareAddress)
     coder.skipUnknownFields()
   }
 }

@@ -24,6 +24,9 @@ public struct IngressState: Hashable, Sendable {
   /// The node that an operator has asked for, until the leader has decided.
   /// Invariant: it is not the holder.
   public var requestedHolder: String?
+  /// The addresses that were added after the first holder was named, until a probe has found them free.
+  /// Without prefix lengths.
+  public var unprobedAddresses: [String] = []
 
   public init(specification: Ingress, holder: String? = nil, generation: UInt64 = 0) {
     self.specification = specification
@@ -41,6 +44,7 @@ extension IngressState: WireRecord {
     coder.field(3, &generation)
     coder.field(4, &handover)
     coder.field(5, &requestedHolder)
+    coder.field(10, &unprobedAddresses)
   }
 }
 

@@ -72,6 +72,9 @@ extension State {
     ingresses[stack.name] = stack.ingress.map {
       IngressState(specification: $0, holder: old?.holder, generation: old?.generation ?? 0)
     }
+    if let old, featureLevel >= .probesAddresses {
+      ingresses.update(stack.name) { $0.noteUnprobed(after: old) }
+    }
     return true
   }
 
@@ -94,6 +97,8 @@ extension State {
       ingress.generation = max(generation &+ 1, index)
     case .endHandover(let generation):
       if generation == ingress.generation { ingress.handover = nil }
+    case .probed(let address):
+      ingress.unprobedAddresses.removeAll { $0 == address }
     }
     guard ingress != ingresses[stack] else { return .unchanged }
     ingresses[stack] = ingress

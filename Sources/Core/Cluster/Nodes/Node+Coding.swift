@@ -18,6 +18,7 @@ extension NodeDescription: WireRecord {
     coder.field(12, &runsBalancer)
     coder.field(13, &cache)
     coder.field(14, &version)
+    coder.field(15, &guardKey)
   }
 }
 

@@ -22,6 +22,9 @@ public struct NodeDescription: Hashable, Sendable {
   public var cache: String?
   /// The program's version.
   public var version: String
+  /// The public key of its ingress guard, which the leader adds from `Report.guardKey`. Empty until then, and
+  /// in reports, which older programs must be able to read.
+  public var guardKey: [UInt8] = []
 
   public init(name: String, zone: String, address: String) {
     self.name = name

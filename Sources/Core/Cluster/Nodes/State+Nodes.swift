@@ -7,6 +7,14 @@ extension State {
     nodes.values.contains { $0.name != node && $0.description.isManager && $0.health == .ready }
   }
 
+  /// The description to record for a reporting node. Its guard's key stays until it reports another.
+  public func description(from report: Report) -> NodeDescription {
+    var description = report.description
+    let isUsable = featureLevel >= .authenticatesGuards && report.guardKey.count == IngressPlan.guardKeyBytes
+    description.guardKey = isUsable ? report.guardKey : nodes[description.name, \.description.guardKey] ?? []
+    return description
+  }
+
   mutating func register(_ description: NodeDescription, at index: Index) -> Outcome {
     guard isValidName(description.name), isValidName(description.zone) else {
       return .refused(

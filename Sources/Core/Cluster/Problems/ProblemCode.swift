@@ -107,6 +107,7 @@ public enum ProblemCode: OpenEnum {
   case ingressUnheld
   case ingressFailed
   case ingressUnguarded
+  case ingressAddressInUse
 
   // Cluster network
   case networkFailed
@@ -209,6 +210,7 @@ public enum ProblemCode: OpenEnum {
     .ingressUnheld: "ingress_unheld",
     .ingressFailed: "ingress_failed",
     .ingressUnguarded: "ingress_unguarded",
+    .ingressAddressInUse: "ingress_address_in_use",
     .networkFailed: "network_failed",
     .networkNotActive: "network_not_active",
     .networkNotJoined: "network_not_joined",

@@ -38,6 +38,12 @@ public struct WorkerProjection: Sendable {
   /// Without purges and without the applied index, which `StateDelta` adds.
   public func state(for node: String) -> State {
     var result = shared
+    // A worker without a key has no use for the others', and may be too old to read them.
+    if full.nodes[node, \.description.guardKey.isEmpty] != false {
+      for (name, other) in shared.nodes where !other.description.guardKey.isEmpty {
+        result.nodes.update(name) { $0.description.guardKey = [] }
+      }
+    }
     var servesSwarmAPI = false
     for task in tasksByNode[node] ?? [] {
       guard let service = full.services[task.service], let template = service.template(of: task.revision)

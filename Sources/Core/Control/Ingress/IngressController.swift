@@ -17,6 +17,7 @@ extension Controllers {
     for (stack, ingress) in input.state.ingresses {
       let change =
         nextHolder(of: stack, ingress, input, &pass) ?? endOfHandover(of: stack, ingress, input, &pass)
+        ?? probedAddress(of: stack, ingress, input)
       guard let change else { continue }
       Self.check(change, of: stack, input.state, &pass)
       pass.propose(.ingress(stack, change))

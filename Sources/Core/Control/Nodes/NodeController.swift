@@ -4,14 +4,15 @@ import Raft
 extension Controllers {
   /// Registers new nodes and changed descriptions, and marks nodes as lost or ready.
   mutating func decideNodes(_ input: ControllerInput, _ pass: inout ControllerPass) {
-    for (name, report) in input.reports
-    where input.state.nodes[name, { $0.description == report.description }] != true {
+    for (name, report) in input.reports {
+      let description = input.state.description(from: report)
+      guard input.state.nodes[name, { $0.description == description }] != true else { continue }
       // A report from before a loss is stale, even if this manager has only just begun to listen.
       guard input.silence(of: name) < settings.nodeLostAfter, input.hasHeard(name) else { continue }
-      if let diagnostic = input.state.diagnostic(of: report.description) {
+      if let diagnostic = input.state.diagnostic(of: description) {
         pass.note(.cacheNameConflict, diagnostic, node: name)
       } else if mayRecordChange(of: name, input, &pass) {
-        pass.propose(.register(report.description))
+        pass.propose(.register(description))
       }
     }
     for (name, node) in input.state.nodes {

@@ -83,6 +83,7 @@ extension IngressReconciler: ResourceReconciler {
   }
 
   func fill(_ report: inout Report, _ state: State, _ facts: LocalFacts) {
+    if !state.ingresses.isEmpty { report.guardKey = observed.guardKey }
     report.ingresses = observed.reports.filter { state.ingresses.has($0.stack) }.map { seen in
       var seen = seen
       seen.isSettled = isSettled

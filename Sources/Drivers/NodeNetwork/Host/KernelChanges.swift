@@ -53,15 +53,17 @@ struct KernelChanges {
     return hasChanged
   }
 
-  /// ARP, and the router advertisements that renew IPv6 addresses and routes, never rest.
+  /// ARP, the lifetimes of ingress addresses, and the router advertisements that renew IPv6 addresses and routes never rest.
   private static func matters(_ message: UnsafeRawBufferPointer) -> Bool {
     switch message.loadUnaligned(fromByteOffset: 4, as: UInt16.self) {
     // RTM_NEWNEIGH, RTM_DELNEIGH
     case 28, 29:
       message.loadUnaligned(fromByteOffset: 20, as: UInt32.self)
         == if_nametoindex(ClusterNetwork.tunnelDevice)
-    // RTM_NEWADDR, RTM_NEWROUTE
-    case 20, 24: Int32(message[16]) == AF_INET
+    // RTM_NEWADDR. Without IFA_F_PERMANENT it may only extend a lifetime; a new address also brings a route.
+    case 20: Int32(message[16]) == AF_INET && message[18] & 0x80 != 0
+    // RTM_NEWROUTE
+    case 24: Int32(message[16]) == AF_INET
     default: true
     }
   }

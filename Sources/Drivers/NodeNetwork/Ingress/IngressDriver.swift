@@ -3,6 +3,7 @@ import Foundation
 import Glibc
 import Guards
 public import Logging
+import Raft
 import Support
 import Synchronization
 
@@ -30,12 +31,20 @@ public actor IngressDriver {
   private var changes = 0
   private var reports: [IngressReport] = []
   private var announcer = Announcer()
+  private var probes = AddressProbes()
+  private var keys: GuardKeys
+  private var nextExtension = ContinuousClock.now
   private var burstEnd = ContinuousClock.now
   private var nextAnnouncement = ContinuousClock.now
   private var nextInspection = ContinuousClock.now
 
-  /// - Parameter guardProgram: calls `IngressGuard.run` when it is started with `IngressGuard.command`.
-  public init(directory: String = "/run/tercet/ingress", guardProgram: String?, logger: Logger) {
+  /// - Parameters:
+  ///   - guardProgram: calls `IngressGuard.run` when it is started with `IngressGuard.command`.
+  ///   - secret: the node's private key, from which that of its guard is derived.
+  public init(
+    directory: String = "/run/tercet/ingress", guardProgram: String?, secret: [UInt8], logger: Logger
+  ) {
+    keys = GuardKeys(secret: secret)
     self.directory = directory
     launcher = guardProgram.map {
       GuardLauncher(
@@ -53,7 +62,7 @@ public actor IngressDriver {
 
   private var hasLease: Bool {
     guard let last = renewedAt.withLock({ $0 }) else { return false }
-    return ContinuousClock.now - last < .milliseconds(750)
+    return ContinuousClock.now - last < .milliseconds(IngressFence.renewalCounts.milliseconds)
   }
 
   // MARK: Changes
@@ -91,12 +100,12 @@ public actor IngressDriver {
     let (old, host) = (record, try HostInterfaces.read())
     let layout = IngressLayout(plan, on: host, after: old, hasLease: hasLease)
     var new = layout.record
-    new.tables = layout.rules.families
+    (new.tables, new.keys) = (layout.rules.families, keys.shared(in: plan))
     new.claims = plan.entries.map { entry in
       let own = new.addresses.filter { $0.stack == entry.stack && $0.device != HostInterfaces.loopback }
       return IngressFence.Claim(
         stack: entry.stack, generation: entry.generation,
-        isHeld: entry.role == .holder && own.count == entry.specification.addresses.count)
+        isHeld: entry.role == .holder && own.count == entry.addresses.count)
     }
     let staleAddresses = old.addresses.filter { each in !new.addresses.contains { $0.target == each.target } }
     let staleRoutes = old.routes.filter { each in !new.routes.contains { Self.route($0) == Self.route(each) }
@@ -135,11 +144,8 @@ public actor IngressDriver {
   {
     let missing = new.addresses.filter { $0.stack == stack && !$0.exists(on: host) }
     let routes = new.routes.filter { $0.stack == stack }
-    var commands = missing.map { binding -> String in
-      // A deprecated IPv6 address is not chosen as a source.
-      let scope = binding.device == HostInterfaces.loopback ? " scope host" : ""
-      return "address replace \(binding.target)"
-        + (binding.address.isIPv6 ? " nodad noprefixroute preferred_lft 0" : scope)
+    var commands = missing.map {
+      "address replace \($0.target) \(AddressLifetime.options(for: $0, expires: new.addressesExpire))"
     }
     commands += routes.map { "route replace \(Self.route($0))" }
     guard !missing.isEmpty else {
@@ -194,11 +200,14 @@ public actor IngressDriver {
       let status = record.claims.isEmpty ? nil : IngressGuard.status(in: directory)
       if status == nil, !record.claims.isEmpty { await launcher?.startUnlessRunning() }
       if status != nil, hasLease { await launcher?.replaceIfOutdated() }
+      if changes.isMultiple(of: 2), ContinuousClock.now >= nextExtension, hasLease { extendAddresses() }
+      probes.step()
       if changes.isMultiple(of: 2), ContinuousClock.now >= nextInspection { await inspect() }
       if changes.isMultiple(of: 2), ContinuousClock.now >= nextAnnouncement, hasLease {
         repeatAnnouncements()
       }
       var seen = IngressObservation(reports: reports, silentManagers: status?.silentManagers ?? [])
+      seen.guardKey = keys.publicKey
       if status == nil, reports.contains(where: \.isHeld) {
         seen.silentManagers = record.peers.filter(\.isManager).map(\.name)
       }
@@ -214,6 +223,7 @@ public actor IngressDriver {
   private func inspect() async {
     nextInspection = .now + .milliseconds(250)
     guard let plan = applied, !plan.entries.isEmpty else {
+      probes = AddressProbes()
       // An earlier process has left these. The reconciler answers with a plan.
       reports = record.claims.map { claim in
         var report = IngressReport(stack: claim.stack, generation: claim.generation)
@@ -233,7 +243,21 @@ public actor IngressDriver {
       if entry.role == .formerHolder { report.hasConnections = await hasConnections(entry.specification) }
       found.append(report)
     }
-    if changes == before { reports = found }
+    guard changes == before else { return }
+    probes.watch(
+      zip(plan.entries, found).flatMap { layout.probeTargets(of: $0, isHeld: $1.isHeld) }, on: host)
+    for place in found.indices { probes.fill(&found[place]) }
+    reports = found
+  }
+
+  /// The guard does the same, so either of the two processes keeps the addresses.
+  private func extendAddresses() {
+    nextExtension = .now + .milliseconds(AddressLifetime.intervalMilliseconds)
+    let lasting = record.lastingAddresses
+    guard record.addressesExpire, !lasting.isEmpty, let host = try? HostInterfaces.read() else { return }
+    for binding in lasting where binding.exists(on: host) {
+      do { try AddressLifetime.extend(binding) } catch { failures[binding.stack] = (error.description, .now) }
+    }
   }
 
   /// True if it cannot be told.

@@ -4,11 +4,8 @@ import Guards
 import Raft
 import Support
 
-/// The process that carries out `IngressFence` on one node. It only ever removes addresses, and ends when the
-/// node's record has had no ingress for a while.
-///
-/// A datagram is a line `tercet-ask CLUSTER NODE` or `tercet-answer CLUSTER NODE`, and a line for each claim.
-/// Like the cluster network's tunnel, it is trusted if it comes from that node's address.
+/// The process that carries out `IngressFence` on one node. It extends and removes the addresses that the node's
+/// record lists, and ends when that has had no ingress for a while.
 public struct IngressGuard {
   /// The first argument with which the guard program is started; the second is the record's directory.
   public static let command = "guard-ingress"
@@ -17,6 +14,8 @@ public struct IngressGuard {
   private let directory: String
   private var record = IngressRecord()
   private var fence = IngressFence(at: Self.now)
+  private var channel = GuardChannel()
+  private var nextExtension = Instant.origin
   private var socket: Descriptor?
   private var socketAddress: IPAddress?
   private var lastStatus: String?
@@ -48,14 +47,28 @@ public struct IngressGuard {
     openSocket()
     let question = fence.question
     for peer in record.peers where peer.isManager && peer.name != record.node && !question.isEmpty {
-      send("tercet-ask", question, to: peer.name)
+      send(channel.question(question, to: peer.name, record, at: Self.now), to: peer.name)
     }
     writeStatus(at: now)
-    let dropped = record.addresses.filter { !fence.keeps($0.stack, at: now) }
+    let dropped = extendAddresses() + record.addresses.filter { !fence.keeps($0.stack, at: now) }
     guard !dropped.isEmpty, let host = try? HostInterfaces.read() else { return }
     let commands = dropped.filter { $0.exists(on: host) }.map { "address delete \($0.target)" }
     // The next step repeats it.
     try? await Tool.runIP(commands)
+  }
+
+  /// Returns the addresses that tercetd has given up meanwhile, which the extension may have added again.
+  private mutating func extendAddresses() -> [IngressRecord.Binding] {
+    let now = Self.now
+    let proven = record.lastingAddresses.filter { fence.extends($0.stack, at: now) }
+    guard record.addressesExpire, now >= nextExtension, !proven.isEmpty, let host = try? HostInterfaces.read()
+    else { return [] }
+    nextExtension = now + .milliseconds(AddressLifetime.intervalMilliseconds)
+    let extended = proven.filter { $0.exists(on: host) || fence.restores($0.stack, at: now) }
+    // tercetd extends them too, and reports a failure.
+    for binding in extended { try? AddressLifetime.extend(binding) }
+    let lasting = IngressRecord(in: directory).lastingAddresses
+    return extended.filter { each in !lasting.contains { $0.target == each.target } }
   }
 
   /// Behind NAT no interface has the node's address.
@@ -69,28 +82,27 @@ public struct IngressGuard {
     }
   }
 
-  private func send(_ kind: String, _ claims: [IngressFence.Claim], to node: String) {
+  private func send(_ datagram: [UInt8], to node: String) {
     guard let socket, let address = record.address(of: node) else { return }
-    let text = "\(kind) \(record.cluster) \(record.node)\n" + claims.map(\.line).joined()
-    RawSocketAddress(address, port: IngressPlan.guardPort).send(Array(text.utf8), through: socket)
+    RawSocketAddress(address, port: IngressPlan.guardPort).send(datagram, through: socket)
   }
 
   private mutating func listen(until end: Instant) {
     repeat {
       var waiting = pollfd(fd: socket?.number ?? -1, events: Int16(POLLIN), revents: 0)
       guard poll(&waiting, 1, Int32(max(0, (end - Self.now).milliseconds + 1))) > 0,
-        let datagram = socket?.receive()
+        let datagram = socket?.receive(), let source = datagram.sender,
+        let message = channel.open(datagram.packet, from: source, record, at: Self.now)
       else { continue }
-      let rows = lines(in: datagram.packet)
-      guard let head = rows.first, head.count >= 3, head[1] == record.cluster, let sender = datagram.sender,
-        record.address(of: head[2])?.bytes == sender
-      else { continue }
-      let claims = rows.compactMap { IngressFence.Claim(words: $0) }
-      if head[0] == "tercet-ask" {
-        let answer = fence.answer(claims, at: Self.now)
-        send("tercet-answer", answer, to: head[2])
-      } else if head[0] == "tercet-answer" {
-        fence.take(claims, from: head[2], at: Self.now)
+      switch message.kind {
+      case .question:
+        // A question that may be a replay leaves no trace. Its answer lets a real holder send a fresh one.
+        var asked = fence
+        let answer = asked.answer(message.claims, at: Self.now)
+        if message.isFresh { fence = asked }
+        send(channel.answer(answer, to: message, record, at: Self.now), to: message.sender)
+      case .answer:
+        if message.isFresh { fence.take(message.claims, from: message.sender, at: Self.now) }
       }
     } while Self.now < end
   }

@@ -15,9 +15,11 @@ struct IngressLayout {
   init(_ plan: IngressPlan, on host: HostInterfaces, after old: IngressRecord, hasLease: Bool) {
     (self.host, self.old) = (host, old)
     (record.cluster, record.node, record.peers) = (plan.cluster, plan.node, plan.peers)
+    record.addressesExpire = plan.addressesExpire
     for entry in plan.entries where entry.role != .standby {
       let mayTake = entry.mayTake && hasLease && obstacle(to: entry) == nil
-      for (place, address) in entry.specification.interfaceAddresses.enumerated() {
+      for (place, address) in entry.specification.interfaceAddresses.enumerated()
+      where !entry.unprobed.contains(address) {
         let nextHop = entry.nextHops.dropFirst(place).first.flatMap { IPPrefix($0) }
         add(address, of: entry, mayTake: mayTake, nextHop: nextHop)
       }
@@ -49,7 +51,7 @@ struct IngressLayout {
     old.addresses.filter { $0.address.address == address.address && $0.exists(on: host) }
   }
 
-  private func interface(for address: IPPrefix, of entry: IngressPlan.Entry) -> HostInterfaces
+  func interface(for address: IPPrefix, of entry: IngressPlan.Entry) -> HostInterfaces
     .Interface?
   {
     if let name = entry.specification.interface { return host[name] }
@@ -88,7 +90,7 @@ struct IngressLayout {
     var report = IngressReport(stack: entry.stack, generation: entry.generation)
     (report.obstacle, report.isInUse) = (obstacle(to: entry), foreignAddress(of: entry) != nil)
     guard entry.role == .holder else { return report }
-    report.isHeld = addresses.allSatisfy { address in
+    report.isHeld = entry.addresses.allSatisfy { address in
       let link = interface(for: address, of: entry)?.name
       return bindings(of: address).contains { $0.device == link }
     }

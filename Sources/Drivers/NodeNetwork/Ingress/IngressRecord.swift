@@ -1,4 +1,5 @@
 import Cluster
+import Foundation
 import Glibc
 import Support
 
@@ -22,6 +23,10 @@ struct IngressRecord: Equatable, Sendable {
   var cluster = ""
   var node = ""
   var peers: [IngressPlan.Peer] = []
+  /// By peer: see `GuardKeys`.
+  var keys: [String: Data] = [:]
+  /// See `IngressPlan.addressesExpire`.
+  var addressesExpire = false
   var claims: [IngressFence.Claim] = []
   var addresses: [Binding] = []
   var routes: [Binding] = []
@@ -40,6 +45,8 @@ struct IngressRecord: Equatable, Sendable {
         guard words.count >= 4, let address = IPPrefix(words[2]) else { continue }
         let binding = Binding(stack: words[1], address: address, device: words[3])
         if words[0] == "route" { routes.append(binding) } else { addresses.append(binding) }
+      case "key" where words.count >= 3: keys[words[1]] = Data(base64Encoded: words[2])
+      case "addresses": addressesExpire = words[1] == "expire"
       case "table": tables.append(words[1])
       default: if let claim = IngressFence.Claim(words: words) { claims.append(claim) }
       }
@@ -51,6 +58,8 @@ struct IngressRecord: Equatable, Sendable {
     for peer in peers {
       text += "peer \(peer.name) \(peer.address) \(peer.isManager ? "manager" : "worker")\n"
     }
+    for (peer, key) in keys { text += "key \(peer) \(key.base64EncodedString())\n" }
+    if addressesExpire { text += "addresses expire\n" }
     for claim in claims { text += claim.line }
     for each in addresses { text += "address \(each.stack) \(each.address) \(each.device)\n" }
     for each in routes { text += "route \(each.stack) \(each.address) \(each.device)\n" }
@@ -59,6 +68,13 @@ struct IngressRecord: Equatable, Sendable {
       try AtomicFile(directory + "/plan").write(Array(text.utf8), mode: 0o600)
     } catch {
       throw .fileUnwritable(directory + "/plan", reason: error.description)
+    }
+  }
+
+  /// The addresses that are meant to stay: a holder's, and a former holder's on the loopback interface.
+  var lastingAddresses: [Binding] {
+    addresses.filter { each in
+      each.device == HostInterfaces.loopback || claims.contains { $0.stack == each.stack && $0.isHeld }
     }
   }
 

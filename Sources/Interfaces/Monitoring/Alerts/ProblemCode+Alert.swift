@@ -7,6 +7,7 @@ extension ProblemCode {
   var alert: (kind: String, holdMilliseconds: Int64)? {
     switch self {
     case .dockerNetworkMissing, .hostKeepsChanging, .hostUnfit, .nodeAddressMissing: ("host_changed", 5_000)
+    case .ingressAddressInUse: ("address_in_use", 5_000)
     case .packetsDropped: ("packets_dropped", 0)
     case .nodeCertificateInvalid, .nodeRejected: ("node_rejected", 10_000)
     case .databaseReplicationStalled: ("replication_stalled", 45_000)

@@ -112,7 +112,8 @@ struct ProblemCauses {
         secondaryHosts(of: problem).lazy.compactMap(linkFault(of:)).first,
       ]
     case .databaseHeldBack, .databaseCopyFailed: candidates = [outage, linkFault(of: problem.node)]
-    case .ingressUnheld: candidates = [quorum, sibling(.ingressFailed), outage]
+    case .ingressUnheld: candidates = [quorum, sibling(.ingressFailed, .ingressAddressInUse), outage]
+    case .ingressAddressInUse: candidates = []
     case .ingressFailed: candidates = [outage, local(.balancerFailed)]
     case .databaseMovePending: candidates = [outage, local(.outsideUnreachable)]
     case .serviceDegraded:

@@ -127,6 +127,7 @@ extension Problem {
       "Change varnish.name in tercetd.yaml on one of the nodes, and restart its tercetd."
     case .ingressUnheld: "A move takes a second. If this lasts, read `tercet ingress`."
     case .ingressFailed: "Remove that cause on \(node), or correct x-ingress; Tercet retries by itself."
+    case .ingressAddressInUse: "Remove the address from that machine, or choose another in x-ingress."
     case .ingressUnguarded: "Open that port in the firewalls of all nodes, the witness included."
     case .networkFailed: "Follow the message, and test the links with `tercet doctor`."
     case .networkNotActive: "Read `tercet network ls`."

@@ -22,6 +22,7 @@ extension ViewReader {
         let detail = ingressReport(stack, of: node)?.obstacle.map { ": \($0)" } ?? ""
         return IngressStatus.Node(name: node, obstacle: fitness == .fit ? nil : fitness.summary + detail)
       }
+      addConflicts(to: &status)
       return status
     }
   }
@@ -29,7 +30,7 @@ extension ViewReader {
   var ingressProblems: [Problem] {
     ingresses.flatMap { ingress -> [Problem] in
       let stack = ingress.stack
-      var problems: [Problem] = []
+      var problems = ingress.conflictProblems
       if !ingress.held {
         let details = [ingress.summary, ingress.obstacles].filter { !$0.isEmpty }.joined(separator: "; ")
         problems.append(

@@ -1,0 +1,108 @@
+import Cluster
+import Raft
+import Testing
+
+@testable import NodeNetwork
+
+@Suite("The guards' datagrams")
+struct GuardChannelTests {
+  private static let claims = [IngressFence.Claim(stack: "shop", generation: 7, isHeld: true)]
+  private static let (addressOfA, addressOfB): ([UInt8], [UInt8]) = ([10, 0, 0, 1], [10, 0, 0, 2])
+  private static let released = Array("tercet-ask c1 a\nclaim shop 7 held\n".utf8)
+
+  private var (a, b) = (GuardChannel(), GuardChannel())
+  private var (recordOfA, recordOfB) = (Self.record(of: "a"), Self.record(of: "b"))
+  private var now = Instant.origin + .seconds(100)
+
+  private static func record(of node: String, keyed: String = "abc") -> IngressRecord {
+    var plan = IngressPlan(for: node, in: State(cluster: "c1"), mayTake: false)
+    plan.peers = ["a", "b", "c"].enumerated().map { place, name in
+      let key = keyed.contains(Character(name)) ? GuardKeys(secret: Array(name.utf8)).publicKey : []
+      return IngressPlan.Peer(name: name, address: "10.0.0.\(place + 1)", isManager: true, guardKey: key)
+    }
+    var (record, keys) = (IngressRecord(), GuardKeys(secret: Array(node.utf8)))
+    (record.cluster, record.node, record.peers) = (plan.cluster, node, plan.peers)
+    record.keys = keys.shared(in: plan)
+    return record
+  }
+
+  private mutating func atA(_ datagram: [UInt8]) -> GuardChannel.Message? {
+    a.open(datagram[...], from: Self.addressOfB, recordOfA, at: now)
+  }
+
+  private mutating func atB(_ datagram: [UInt8]) -> GuardChannel.Message? {
+    b.open(datagram[...], from: Self.addressOfA, recordOfB, at: now)
+  }
+
+  private mutating func ask() -> [UInt8] {
+    now = now + IngressFence.interval
+    return a.question(Self.claims, to: "b", recordOfA, at: now)
+  }
+
+  /// One question of a and its answer.
+  @discardableResult
+  private mutating func exchange() throws -> (question: [UInt8], answer: [UInt8], fresh: [Bool]) {
+    let question = ask()
+    let opened = atB(question)
+    let asked = try #require(opened)
+    #expect(asked.claims == Self.claims && asked.sender == "a" && asked.kind == .question)
+    let answer = b.answer(Self.claims, to: asked, recordOfB, at: now)
+    return (question, answer, [asked.isFresh, atA(answer)?.isFresh == true])
+  }
+
+  @Test("the first answer counts, and questions from the second on, also after either guard's restart")
+  mutating func starts() throws {
+    for restarted in ["", "a", "b"] {
+      if restarted == "a" { a = GuardChannel() }
+      if restarted == "b" { b = GuardChannel() }
+      let rounds = [try exchange().fresh, try exchange().fresh]
+      #expect(rounds == [[false, true], [true, true]])
+    }
+  }
+
+  @Test("a datagram does not count twice, late, or for the next guard")
+  mutating func replays() throws {
+    try exchange()
+    let (question, answer, _) = try exchange()
+    var fresh = [atB(question)?.isFresh, atA(answer)?.isFresh]
+    let withheld = ask()
+    now = now + IngressFence.answerWithin
+    fresh.append(atB(withheld)?.isFresh)
+    try exchange()
+    let last = try exchange()
+    (a, b) = (GuardChannel(), GuardChannel())
+    fresh += [atB(last.question)?.isFresh, atA(last.answer)?.isFresh]
+    #expect(fresh == [false, false, false, false, false])
+  }
+
+  @Test("a datagram is refused if it is changed, cut short, reflected, unsigned or signed by a third node")
+  mutating func forgeries() throws {
+    try exchange()
+    let question = ask()
+    var third = Self.record(of: "c")
+    third.node = "a"
+    var forged = [Self.released, a.question(Self.claims, to: "b", third, at: now)]
+    forged.append(a.question(Self.claims, to: "c", recordOfA, at: now))
+    for place in question.indices {
+      forged.append(Array(question[..<place]))
+      var changed = question
+      changed[place] ^= 0x40
+      forged.append(changed)
+    }
+    let accepted = forged.filter { atB($0) != nil }
+    let reflected = a.open(question[...], from: Self.addressOfA, recordOfA, at: now)
+    let genuine = atB(question)
+    #expect(accepted == [] && reflected == nil && genuine?.isFresh == true)
+  }
+
+  @Test(
+    "until both nodes have a key, they exchange the datagrams of version 0.2", arguments: ["", "a", "bc"])
+  mutating func released(keyed: String) throws {
+    (recordOfA, recordOfB) = (Self.record(of: "a", keyed: keyed), Self.record(of: "b", keyed: keyed))
+    let (question, answer, fresh) = try exchange()
+    #expect(question == Self.released && fresh == [true, true])
+    #expect(answer == Array("tercet-answer c1 b\nclaim shop 7 held\n".utf8))
+    let misplaced = b.open(question[...], from: [10, 0, 0, 9], recordOfB, at: now)
+    #expect(misplaced == nil)
+  }
+}
