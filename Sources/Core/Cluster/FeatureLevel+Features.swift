@@ -138,6 +138,12 @@ extension FeatureLevel {
   public static let recordsBackupOrigins = FeatureLevel(rawValue: 9)
   /// An entry that changes a service twice gives it one revision. Before, tasks got only the first change.
   public static let mergesRevisions = FeatureLevel(rawValue: 9)
+  /// Certificates with the same issuer and contact get the same account.
+  public static let sharesACMEAccounts = FeatureLevel(rawValue: 9)
+  /// An issuer's answers decide the time and the domains of the next order: `CertificateChange.reject`, `.advise`.
+  public static let followsIssuers = FeatureLevel(rawValue: 9)
+  /// An order waits until the nodes report that they answer its challenge: `Report.challenges`.
+  public static let reportsChallenges = FeatureLevel(rawValue: 9)
   /// The cluster network's MTU can be changed while tasks have addresses.
   public static let changesMTU = FeatureLevel(rawValue: 9)
   /// The state follows a node to a new address: `AccessChange.moveWorker`, `State.follow`.

@@ -93,7 +93,7 @@ extension Intent {
       IntentRule(
         "certificate \(name): \(change.summary)",
         in: change == .renew ? .stack(String(name.prefix { $0 != "/" })) : .cluster,
-        needs: .obtainsCertificates
+        needs: change.requiredLevel
       ) { $0.change(certificate: name, change, at: $1.index, time: $1.time) }
     case .ingress(let stack, let change):
       IntentRule(

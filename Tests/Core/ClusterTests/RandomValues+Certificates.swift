@@ -41,16 +41,29 @@ extension RandomValues {
     (state.replacedAt, state.resultIndex, state.orderedMilliseconds) = (uint(), uint(), int64())
     (state.isRequested, state.failures) = (bool(), int())
     (state.failedNode, state.failure) = (text(), text())
+    let omitted = texts()
+    state.order?.omittedDomains = omitted
+    (state.isAccountRetired, state.advisedMilliseconds) = (bool(), optional { $0.int64() })
+    (state.failedDomains, state.lapsedDomains, state.issuerDelayMilliseconds) = (texts(), texts(), int64())
     return state
   }
 
   mutating func certificateChange() -> CertificateChange {
-    switch below(5) {
+    switch below(7) {
     case 0: .renew
     case 1: .prepare(certificateKeys())
     case 2: .begin(node: text())
     case 3: .issue(order: uint(), certificateBundle())
+    case 4: .reject(order: uint(), orderRejection())
+    case 5: .advise(serial: text(), renewalMilliseconds: int64())
     default: .fail(order: uint(), reason: text())
     }
+  }
+
+  private mutating func orderRejection() -> OrderRejection {
+    var rejection = OrderRejection(reason: text())
+    (rejection.domains, rejection.retryAfterMilliseconds) = (texts(), int64())
+    rejection.closedAccount = optional { $0.text() }
+    return rejection
   }
 }

@@ -16,7 +16,7 @@ extension RandomValues {
     (report.refusedImages, report.oneOffs) = (texts(), list { $0.taskID() })
     report.ingresses = list { $0.ingressReport() }
     report.guardKey = Array(text().utf8)
-    report.lacksEngine = bool()
+    (report.lacksEngine, report.challenges) = (bool(), list { $0.uint() })
     let stop = PlannedStop.ID(database: "db", epoch: uint(), request: uint(), isPrimary: bool())
     report.holds.stops = list { PlannedStop(id: stop, phase: $0.bool() ? .stopping : .draining) }
     report.holds.holds = list {

@@ -75,6 +75,69 @@ struct CertificateStories {
     #expect(simulation.issuer?.placed.count == 3 && simulation.violation == nil)
   }
 
+  @Test("a domain that no longer leads here does not make the other expire, and returns when it does")
+  func strayDomain() {
+    var simulation = Self.deployed(seed: 9, lifetime: 120)
+    var stack = Self.stack()
+    stack.certificates?[0].domains.append("old.shop.test")
+    #expect(simulation.run(within: .seconds(30)) { $0.certificate?.issued != nil })
+    simulation.submit(.deploy(stack), to: 0)
+    #expect(simulation.run(within: .seconds(30)) { $0.certificate?.issued?.domains.count == 2 })
+    simulation.issuer?.strayDomains = ["old.shop.test"]
+    let hasExpired = simulation.run(within: .seconds(240)) {
+      $0.certificate?.issued?.notAfterMilliseconds ?? 0 < $0.wallMilliseconds(of: 0)
+    }
+    #expect(!hasExpired && simulation.certificate?.missingDomains == ["old.shop.test"])
+    simulation.issuer?.strayDomains = []
+    #expect(simulation.run(within: .seconds(20)) { $0.certificate?.isAsSpecified == true })
+    #expect(simulation.certificate?.failures == 0 && simulation.violation == nil)
+  }
+
+  @Test("twelve certificates share an account through a change of leader, and share its successor")
+  func oneAccount() {
+    var simulation = Self.deployed(seed: 10, lifetime: 90 * 86_400)
+    var stack = Stack(name: "many", services: [Service(name: "web", template: TaskTemplate(image: "web:1"))])
+    stack.certificates = (10...20).map {
+      CertificateSpecification(
+        name: "c\($0)", domains: ["c\($0).test"], email: "a@shop.test", directory: "https://issuer.test/dir")
+    }
+    simulation.submit(.deploy(stack), to: 0)
+    simulation.run(within: .seconds(10)) { $0.newestState?.certificates.count == 12 }
+    simulation.kill(2)
+    let isIssued = simulation.run(within: .seconds(90)) {
+      $0.newestState?.certificates.values.count(where: \.isAsSpecified) == 12
+    }
+    let (accounts, serial) = (simulation.issuer?.accounts ?? [], simulation.certificate?.issued?.serial)
+    #expect(isIssued && accounts.count == 1)
+    simulation.issuer?.closedAccounts = accounts
+    simulation.submit(.certificate("example/site", .renew), to: 0)
+    #expect(simulation.run(within: .seconds(60)) { $0.certificate?.issued?.serial != serial })
+    #expect(Set(simulation.newestState?.httpChallenges.map(\.thumbprint) ?? []).count == 1)
+    #expect(simulation.issuer?.accounts.count == 2 && simulation.violation == nil)
+  }
+
+  @Test("no order comes before the time that the issuer gave")
+  func retryAfter() {
+    var simulation = Self.deployed(seed: 11, lifetime: 90 * 86_400)
+    let end = simulation.now + .seconds(60)
+    simulation.issuer?.busyUntil = end
+    #expect(simulation.run(within: .seconds(75)) { $0.certificate?.issued != nil })
+    #expect(simulation.issuer?.placed.count == 2 && simulation.violation == nil)
+  }
+
+  @Test("the first order waits for the load balancers, and no longer", arguments: [0, 25])
+  func awaitsBalancers(seconds: Int) {
+    var simulation = Self.deployed(seed: 12, lifetime: 90 * 86_400)
+    if seconds > 0 {
+      simulation.inject(.haproxy(.all, .failing))
+      simulation.run(for: .seconds(seconds))
+      #expect(simulation.issuer?.placed.isEmpty == true)
+      simulation.inject(.haproxy(.all, .healthy))
+    }
+    #expect(simulation.run(within: .seconds(8)) { $0.certificate?.issued != nil })
+    #expect(simulation.issuer?.placed.count == 1 && simulation.violation == nil)
+  }
+
   @Test("the simulator objects to a sixth failed order in an hour")
   func checkObjects() {
     var simulation = Self.deployed(seed: 8, lifetime: 90 * 86_400, isDown: true)

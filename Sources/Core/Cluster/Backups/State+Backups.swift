@@ -146,10 +146,7 @@ extension State {
     for name in databases.keys { endOpenedRestore(of: name, time: time) }
   }
 
-  /// FNV-1a.
-  static func hash(_ text: String) -> UInt64 {
-    text.utf8.reduce(0xcbf2_9ce4_8422_2325) { ($0 ^ UInt64($1)) &* 0x100_0000_01b3 } &* 0x9e37_79b9_7f4a_7c15
-  }
+  static func hash(_ text: String) -> UInt64 { fnv1a(text.utf8) &* 0x9e37_79b9_7f4a_7c15 }
 }
 
 extension Backups {

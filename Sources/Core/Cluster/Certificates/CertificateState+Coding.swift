@@ -17,6 +17,11 @@ extension CertificateState: WireRecord {
     coder.field(11, &failures)
     coder.field(12, &failedNode)
     coder.field(13, &failure)
+    coder.field(14, &isAccountRetired)
+    coder.field(15, &advisedMilliseconds)
+    coder.field(16, &failedDomains)
+    coder.field(17, &lapsedDomains)
+    coder.field(18, &issuerDelayMilliseconds)
   }
 }
 
@@ -26,6 +31,18 @@ extension CertificateState.Order: WireRecord {
   public mutating func describe(to coder: inout WireCoder) {
     coder.field(1, &id)
     coder.field(2, &node)
+    coder.field(3, &omittedDomains)
+  }
+}
+
+extension OrderRejection: WireRecord {
+  public static let blank = Self(reason: "")
+
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.field(1, &reason)
+    coder.field(2, &domains)
+    coder.field(3, &retryAfterMilliseconds)
+    coder.field(4, &closedAccount)
   }
 }
 
@@ -42,6 +59,12 @@ extension CertificateChange: WireRecord {
       }
       $0.add(5, at: 1, 3, Self.fail) {
         if case .fail(let order, let reason) = $0 { (order, reason) } else { nil }
+      }
+      $0.add(6, at: 1, 2, Self.reject) {
+        if case .reject(let order, let rejection) = $0 { (order, rejection) } else { nil }
+      }
+      $0.add(7, at: 1, 2, Self.advise) {
+        if case .advise(let serial, let time) = $0 { (serial, time) } else { nil }
       }
     }
   }

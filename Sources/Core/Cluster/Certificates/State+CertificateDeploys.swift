@@ -35,6 +35,11 @@ extension State {
       var certificate = certificates[fresh.name] ?? fresh
       if !certificates.has(fresh.name) { setMountedVersions(of: fresh.files, pinning: false) }
       if certificate.specification != fresh.specification {
+        if featureLevel >= .sharesACMEAccounts, certificate.accountKey != nil, specification.directory != nil,
+          !certificate.specification.hasAccount(of: specification)
+        {
+          certificate.isAccountRetired = true
+        }
         // The running order and the failures were those of other settings.
         certificate.specification = fresh.specification
         certificate.isRequested = certificate.isRequested || certificate.order != nil

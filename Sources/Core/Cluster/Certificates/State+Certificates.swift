@@ -32,7 +32,7 @@ extension State {
 
   /// Whether it waits for `CertificateChange.prepare`.
   public func needsKeys(_ certificate: CertificateState) -> Bool {
-    certificate.accountKey == nil || needsSelfSigned(certificate)
+    certificate.needsAccount || needsSelfSigned(certificate)
   }
 
   private func needsSelfSigned(_ certificate: CertificateState) -> Bool {
@@ -56,14 +56,7 @@ extension State {
   }
 
   /// The challenges that every load balancer answers.
-  public var httpChallenges: [HTTPChallenge] {
-    certificates.values.compactMap { certificate in
-      guard certificate.specification.usesHTTPChallenge, let thumbprint = certificate.thumbprint else {
-        return nil
-      }
-      return HTTPChallenge(domains: certificate.specification.domains, thumbprint: thumbprint)
-    }
-  }
+  public var httpChallenges: [HTTPChallenge] { certificates.values.compactMap(\.httpChallenge) }
 
   /// The service that keeps the load balancers from reading HTTP on port 80.
   public var serviceBlockingChallenges: ServiceName? {
@@ -94,23 +87,42 @@ extension State {
       if certificate.order == nil { certificate.isRequested = true }
     case .prepare(let keys):
       if let error = keys.error { return .refused(reason: "certificate \(name): \(error)") }
-      adopt(keys, for: &certificate, at: index, time: time)
+      adopt(sharingAccount(keys, with: certificate), for: &certificate, at: index, time: time)
     case .begin(let node):
       guard certificate.order == nil, certificate.specification.directory != nil, !needsKeys(certificate)
       else { return .refused(reason: "certificate \(name) cannot be ordered now") }
-      certificate.order = CertificateState.Order(id: index, node: node)
+      var order = CertificateState.Order(id: index, node: node)
+      order.omittedDomains = certificate.domainsToOmit(at: time)
+      (certificate.order, certificate.issuerDelayMilliseconds) = (order, 0)
       (certificate.orderedMilliseconds, certificate.isRequested) = (time, false)
-    case .issue(let order, let bundle):
-      guard certificate.order?.id == order else { return ended }
+    case .issue(let id, let bundle):
+      guard let order = certificate.order, order.id == id else { return ended }
       if let error = bundle.error { return .refused(reason: "certificate \(name): \(error)") }
       install(bundle, for: &certificate, at: index, time: time)
       (certificate.order, certificate.resultIndex) = (nil, index)
-      certificate.forgetFailures()
+      if order.omittedDomains.isEmpty {
+        certificate.forgetFailures()
+      } else {
+        // The omitted domains remain a problem, and their back-off continues.
+        certificate.failedDomains = order.omittedDomains
+      }
     case .fail(let id, let reason):
+      return self.change(
+        certificate: name, .reject(order: id, OrderRejection(reason: reason)), at: index, time: time)
+    case .reject(let id, let rejection):
       guard let order = certificate.order, order.id == id else { return ended }
       (certificate.order, certificate.resultIndex) = (nil, index)
-      certificate.failures += 1
-      (certificate.failedNode, certificate.failure) = (order.node, String(reason.prefix(500)))
+      certificate.note(rejection, of: order, at: time)
+      certificates[name] = certificate
+      if let account = rejection.closedAccount {
+        retireAccount(account, at: certificate.specification.directory)
+      }
+      return .accepted
+    case .advise(let serial, let renewal):
+      guard certificate.issued?.serial == serial, let planned = certificate.renewalMilliseconds else {
+        return .refused(reason: "certificate \(name) has been replaced")
+      }
+      if renewal < planned { certificate.advisedMilliseconds = renewal }
     }
     guard certificate != certificates[name] else { return .unchanged }
     certificates[name] = certificate
@@ -121,8 +133,9 @@ extension State {
   mutating func adopt(
     _ keys: CertificateKeys, for certificate: inout CertificateState, at index: Index, time: Int64
   ) {
-    if certificate.accountKey == nil {
+    if certificate.needsAccount {
       (certificate.accountKey, certificate.thumbprint) = (keys.accountKey, keys.thumbprint)
+      certificate.isAccountRetired = false
     }
     guard let bundle = keys.bundle else { return }
     let isBetter =
@@ -144,12 +157,20 @@ extension State {
       secret.versions = [StoredSecret.Version(version: bundle.leaf.serial, content: content)]
       secrets[id] = secret
     }
-    certificate.leaf = bundle.leaf
+    (certificate.leaf, certificate.advisedMilliseconds) = (bundle.leaf, nil)
   }
 }
 
 extension CertificateState {
-  mutating func forgetFailures() { (failures, failedNode, failure) = (0, "", "") }
+  fileprivate mutating func note(_ rejection: OrderRejection, of order: Order, at time: Int64) {
+    failures += 1
+    (failedNode, failure) = (order.node, String(rejection.reason.prefix(500)))
+    noteFailed(rejection.domains, in: order)
+    guard rejection.retryAfterMilliseconds > 0 else { return }
+    let limit = Self.longestIssuerDelayMilliseconds
+    let elapsed = min(max(time &- orderedMilliseconds, 0), limit)
+    issuerDelayMilliseconds = elapsed + min(rejection.retryAfterMilliseconds, limit)
+  }
 
   /// The part that a worker's load balancer needs.
   var challengePart: CertificateState {

@@ -28,10 +28,6 @@ extension State {
     return Self.version(of: writer.bytes)
   }
 
-  /// FNV-1a, cut to the 53 bits that every JSON reader holds exactly.
-  private static func version(of bytes: [UInt8]) -> UInt64 {
-    var hash: UInt64 = 0xcbf2_9ce4_8422_2325
-    for byte in bytes { hash = (hash ^ UInt64(byte)) &* 0x100_0000_01b3 }
-    return hash >> 11
-  }
+  /// Cut to the 53 bits that every JSON reader holds exactly.
+  private static func version(of bytes: [UInt8]) -> UInt64 { fnv1a(bytes) >> 11 }
 }

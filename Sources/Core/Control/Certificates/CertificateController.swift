@@ -2,12 +2,12 @@ import Cluster
 import Raft
 
 extension Controllers {
-  /// Load balancers get this long to learn of a new domain: on a busy machine, two reloads take seconds.
-  static let challengeReadyAfter = Duration.seconds(10)
+  /// An order waits at most this long for a load balancer, because its domains may lead to the others.
+  static let challengeReadyWithinMilliseconds: Int64 = 60_000
   /// A rollout of a new certificate that has failed is repeated after this time.
   static let certificateRolloutRetry = Duration.seconds(300)
-  /// A little more than the manager gives lego.
-  static let orderWithinMilliseconds: Int64 = 1_860_000
+  /// The time that a manager has to report that an order has exceeded its limit.
+  static let orderReportWithinMilliseconds: Int64 = 60_000
 
   /// Begins the orders that are due, ends those whose manager is gone, and restarts services with an old pair.
   mutating func decideCertificates(_ input: ControllerInput, _ pass: inout ControllerPass) {
@@ -31,19 +31,35 @@ extension Controllers {
       if input.state.nodes[order.node, \.health] != .ready {
         return .fail(order: order.id, reason: "node \(order.node) was lost during the order")
       }
-      let isOverdue = now &- certificate.orderedMilliseconds > Self.orderWithinMilliseconds
+      let limit = certificate.specification.orderLimitMilliseconds + Self.orderReportWithinMilliseconds
+      let isOverdue = now &- certificate.orderedMilliseconds > limit
       return isOverdue ? .fail(order: order.id, reason: "the manager reported no result") : nil
     }
     guard !input.state.needsKeys(certificate), certificate.nextOrderMilliseconds(at: now) == now else {
       return nil
     }
-    let isNew = !certificate.isAsSpecified && certificate.specification.usesHTTPChallenge
-    if isNew, certificate.failures == 0,
-      !timers.hasHeld(.certificateDue(certificate.name), for: Self.challengeReadyAfter, &pass)
+    if let limit = balancerWait(for: certificate, input),
+      !timers.hasHeld(.certificateDue(certificate.name), for: limit, &pass)
     {
       return nil
     }
     return orderingNode(for: certificate, input).map { .begin(node: $0) }
+  }
+
+  /// The longest wait for load balancers that do not answer the certificate's challenge yet; nil if all do.
+  private func balancerWait(for certificate: CertificateState, _ input: ControllerInput) -> Duration? {
+    guard let digest = certificate.httpChallenge?.digest else { return nil }
+    let isAnswered = input.state.nodes.values.allSatisfy { node in
+      !node.description.runsBalancer || node.health != .ready
+        || input.reports[node.name, \.challenges]?.contains(digest) == true
+    }
+    guard !isAnswered else { return nil }
+    guard input.state.featureLevel >= .reportsChallenges else {
+      return certificate.isAsSpecified || certificate.failures > 0 ? nil : .seconds(10)
+    }
+    // One broken load balancer must not use up a short-lived certificate's time for renewal.
+    let spare = certificate.issued.map { max($0.lifetimeMilliseconds / 24, 10_000) }
+    return .milliseconds(Int(min(Self.challengeReadyWithinMilliseconds, spare ?? .max)))
   }
 
   /// The leader; after a failure the next manager, because the fault may lie in one machine or its uplink.

@@ -182,6 +182,7 @@ extension ServiceReconciler: ResourceReconciler {
   func fill(_ report: inout Report, _ state: State, _ facts: LocalFacts) {
     report.tasks = taskReports(state)
     report.images = fetched.values
+    report.challenges = balancing?.frontends.flatMap(\.challenges).map(\.digest) ?? []
     if state.featureLevel >= .skipsUnknownFields {
       (report.refusedImages, report.oneOffs) = (faults.keys, oneOffs)
     }

@@ -99,7 +99,8 @@ public enum Invariant: String, Hashable, CaseIterable, Sendable {
   case dataStaysWithTask = "data-stays-with-task"
   /// A container starts with the secrets of its own revision, also after a rollback.
   case secretsMatchRevision = "secrets-match-revision"
-  /// An order reaches the issuer once, and no hour has more than five that fail in a row.
+  /// An order reaches the issuer once, not before the time that the issuer gave, and with the one account of its
+  /// contact. No hour has more than five that fail in a row.
   case certificateOrderedOnce = "certificate-ordered-once"
   /// Neither the log nor a new task goes back to an earlier certificate, and a task's chain and key belong together.
   case certificatesMoveForward = "certificates-move-forward"

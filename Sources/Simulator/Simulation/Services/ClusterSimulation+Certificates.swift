@@ -14,11 +14,21 @@ struct IssuerModel: Sendable {
 
   var lifetime: Duration
   var isDown = false
+  /// Domains that do not lead to the cluster.
+  var strayDomains: [String] = []
+  /// The accounts that have placed an order, by thumbprint, and those among them that the issuer has closed.
+  var accounts: [String] = []
+  var closedAccounts: [String] = []
+  /// The issuer refuses orders until then, and says so in `Retry-After`.
+  var busyUntil = Instant.origin
+  /// The certificates that have been told to wait.
+  var deferred: [String] = []
+  var keysMade = 0
   var lastSerial = 0
   /// The start of each order that reached the issuer.
   var placed: [UInt64: Instant] = [:]
-  /// Those since the last certificate.
-  var unsuccessful: [Instant] = []
+  /// For each certificate, those since its last success.
+  var unsuccessful: [String: [Instant]] = [:]
   var daemons: [Int: Daemon] = [:]
   /// The serial in the log, and for each task the one that was there when the task was first seen.
   var committed = 0
@@ -54,9 +64,10 @@ extension ClusterSimulation {
     for (_, intent) in daemon.results { submit(intent, to: index) }
     for certificate in view.state.certificates.values where view.leadership.isLeader {
       guard view.state.needsKeys(certificate) else { continue }
+      issuer?.keysMade += 1
       let keys = CertificateKeys(
-        accountKey: SecretContent([1]), thumbprint: "account-\(view.node)",
-        bundle: bundle(serial: 0, for: certificate.specification, on: index))
+        accountKey: SecretContent([1]), thumbprint: "account-\(issuer?.keysMade ?? 0)",
+        bundle: bundle(serial: 0, for: certificate, on: index))
       submit(.certificate(certificate.name, .prepare(keys)), to: index)
     }
   }
@@ -67,36 +78,57 @@ extension ClusterSimulation {
     if model.placed.updateValue(time, forKey: work.order) != nil {
       violate(.certificateOrderedOnce, "order \(work.order) reaches the issuer twice")
     }
-    model.unsuccessful = model.unsuccessful.filter { time - $0 < Duration.seconds(3_600) } + [time]
-    if model.unsuccessful.count > 5, model.lifetime >= Duration.seconds(86_400) {
+    let (name, account) = (work.certificate.name, work.certificate.thumbprint ?? "")
+    let recent = model.unsuccessful[name, default: []].filter { time - $0 < Duration.seconds(3_600) } + [time]
+    model.unsuccessful[name] = recent
+    if recent.count > 5, model.lifetime >= Duration.seconds(86_400) {
       violate(.certificateOrderedOnce, "a sixth order within an hour follows five that failed")
+    }
+    if time < model.busyUntil, model.deferred.contains(name) {
+      violate(.certificateOrderedOnce, "\(name) is ordered before the time that the issuer gave")
+    }
+    if !model.accounts.contains(account) {
+      if model.accounts.count > model.closedAccounts.count {
+        violate(.certificateOrderedOnce, "\(name) opens a second account for the same contact")
+      }
+      model.accounts.append(account)
     }
     issuer = model
   }
 
   private mutating func result(of work: CertificateOrders.Work, on index: Int) -> CertificateChange {
     let certificate = work.certificate
-    let expected = HTTPChallenge(
-      domains: certificate.specification.domains, thumbprint: certificate.thumbprint ?? "")
-    let isAnswered = machines.contains { machine in
-      machine.isOn && machine.balancer.balancing.frontends.contains { $0.challenges.contains(expected) }
-    }
-    guard !work.isInterrupted, isAnswered, var model = issuer, !model.isDown else {
+    guard !work.isInterrupted, var model = issuer, !model.isDown else {
       return .fail(order: work.order, reason: "no certificate")
     }
-    model.lastSerial += 1
-    model.unsuccessful = []
-    issuer = model
-    return .issue(
-      order: work.order, bundle(serial: model.lastSerial, for: certificate.specification, on: index))
+    defer { issuer = model }
+    let isAnswered = machines.contains { machine in
+      machine.isOn
+        && machine.balancer.balancing.frontends.flatMap(\.challenges).contains {
+          $0 == certificate.httpChallenge
+        }
+    }
+    var rejection = OrderRejection(reason: "no certificate")
+    let failing = certificate.orderedDomains.filter { !isAnswered || model.strayDomains.contains($0) }
+    if model.closedAccounts.contains(certificate.thumbprint ?? "") {
+      rejection.closedAccount = certificate.thumbprint
+    } else if now < model.busyUntil {
+      rejection.retryAfterMilliseconds = Int64((model.busyUntil - now).milliseconds) + 1_000
+      model.deferred.append(certificate.name)
+    } else if !failing.isEmpty {
+      rejection.domains = failing
+    } else {
+      model.lastSerial += 1
+      model.unsuccessful[certificate.name] = nil
+      return .issue(order: work.order, bundle(serial: model.lastSerial, for: certificate, on: index))
+    }
+    return .failure(of: work.order, rejection, at: newestState?.featureLevel ?? .first)
   }
 
-  private func bundle(serial: Int, for specification: CertificateSpecification, on index: Int)
-    -> CertificateBundle
-  {
+  private func bundle(serial: Int, for certificate: CertificateState, on index: Int) -> CertificateBundle {
     let (content, time) = (SecretContent(Array("\(serial)".utf8)), wallMilliseconds(of: index))
     let leaf = LeafCertificate(
-      domains: specification.domains, directory: serial == 0 ? nil : specification.directory,
+      domains: certificate.orderedDomains, directory: serial == 0 ? nil : certificate.specification.directory,
       serial: "\(serial)", issuedMilliseconds: time,
       notAfterMilliseconds: time + Int64(issuer?.lifetime.milliseconds ?? 1))
     return CertificateBundle(chain: content, key: content, leaf: leaf)
