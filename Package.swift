@@ -207,7 +207,12 @@ let package = Package(
         system,
         logging,
       ]),
-    module("LegoClient", ["Cluster", "Support", x509, crypto, asn1, subprocess, system]),
+    module(
+      "LegoClient",
+      [
+        "Cluster", "Support", x509, crypto, asn1, httpClient, nio, nioHTTP1, nioPosix, nioSSL, subprocess,
+        system,
+      ]),
     // The shell.
     module("LogStore", ["Raft", "WireFormat", "CSQLite"]),
     module("ClusterAuthority", ["Support", x509, crypto, asn1]),
@@ -342,7 +347,7 @@ let package = Package(
     tests("PostgresServer", ["Eventually", "FreePorts", "Cluster", "Raft", logging]),
     tests("VarnishCache", ["Eventually", "FreePorts", "Cluster", "Raft", nio, nioPosix, nioHTTP1, logging]),
     tests("LoadBalancer", ["Eventually", "FreePorts", "Cluster", "Raft", nio, nioPosix, nioHTTP1, logging]),
-    tests("LegoClient", ["Cluster", x509, crypto, asn1]),
+    tests("LegoClient", ["Eventually", "FreePorts", "Cluster", x509, crypto, asn1]),
     tests("NodeNetwork", ["Eventually", "Cluster", "Raft", nioPosix, subprocess, system, logging]),
     tests(
       "ManagerRuntime",

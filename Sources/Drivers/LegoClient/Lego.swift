@@ -11,51 +11,149 @@ package struct Lego: Sendable {
   /// lego runs as this user and group if the daemon is root. No account has the number, which neither Debian nor
   /// systemd assigns, so lego can read only public files and no other process can read its environment.
   private static let user = 61_080
-  /// Some DNS providers need many minutes.
-  private static let timeLimit = Swift.Duration.seconds(1_800)
   private static let missing = OrderFailure(
     "lego is not installed; run `apt-get install lego` on every manager")
 
   /// Holds a directory for each running order.
   private let directory: String
+  private let proxy: [String: String]
+  private let searchPath: String
+  private let registrations = RegistrationQueue()
 
-  package init(directory: String) { self.directory = directory }
+  /// - Parameter environment: the daemon's, for `PATH` and the proxy variables.
+  package init(directory: String, environment: [String: String] = ProcessInfo.processInfo.environment) {
+    (self.directory, searchPath) = (directory, environment["PATH"] ?? "")
+    proxy = OutboundProxy.settings(in: environment)
+  }
 
   /// Removes the keys that a killed daemon has left.
   package func removeOrphans() { try? FileManager.default.removeItem(atPath: directory) }
 
   /// Such as `4.9.1-1`.
   package static func version() async throws -> String {
-    let words = try await output(of: try program(), ["--version"]).split(separator: " ")
+    let program = try program(in: ProcessInfo.processInfo.environment["PATH"] ?? "")
+    let words = try await output(of: program, ["--version"]).split(separator: " ")
     if words.count > 2, words[2].contains(where: \.isNumber) { return String(words[2]) }
     // Debian's build calls itself `dev`.
     return (try? await output(of: "/usr/bin/dpkg-query", ["--show", "--showformat=${Version}", "lego"])) ?? ""
   }
 
+  /// Orders the certificate's `orderedDomains`.
+  ///
   /// - Parameter content: gives the secrets and the config that the certificate names.
   package func order(_ certificate: CertificateState, content: (SecretID) -> SecretContent?)
     async throws(OrderFailure) -> CertificateBundle
   {
+    let first = try await attempt(certificate, content: content)
+    // An interrupted order leaves its authorisations valid, and its domains may since have passed to another stack.
+    let unproven = first.output.reused(among: certificate.orderedDomains).filter {
+      certificate.issued?.directory != certificate.specification.directory
+        || certificate.missingDomains.contains($0)
+    }
+    guard let domain = unproven.first else { return first.bundle }
+    guard !first.output.keptAuthorizations else {
+      throw OrderFailure("the issuer relies on an earlier validation of \(domain), and did not deactivate it")
+    }
+    return try await attempt(certificate, content: content).bundle
+  }
+
+  /// Asks the issuer when to renew the certificate. Debian's lego cannot.
+  package func renewalInformation(for certificate: CertificateState, content: (SecretID) -> SecretContent?)
+    async throws(OrderFailure) -> RenewalInformation
+  {
+    guard let chain = content(certificate.files[0])?.text,
+      let identifier = SiteCertificate.identifier(ofChain: chain)
+    else { return RenewalInformation() }
+    // It is not run, and only says how an order would reach the issuer.
+    let invocation = try LegoInvocation(
+      certificate, version: .four, in: directory, proxy: proxy, content: content)
+    return try await invocation.withIssuer { try await $0.renewalInformation(forCertificate: identifier) }
+  }
+
+  private func attempt(_ certificate: CertificateState, content: (SecretID) -> SecretContent?)
+    async throws(OrderFailure) -> (bundle: CertificateBundle, output: LegoOutput)
+  {
     let scratch = "\(directory)/\(UUID().uuidString)"
     defer { try? FileManager.default.removeItem(atPath: scratch) }
-    let invocation = try LegoInvocation(certificate, in: scratch, content: content)
-    let files: (chain: String, key: String)
+    var secrets: [String] = []
     do {
-      let program = try Self.program()
-      // lego 5 takes its options after `run`, and replaces an account key that it has not registered itself.
-      guard try await Self.output(of: program, ["--help"]).contains("--domains") else {
-        throw OrderFailure("this version of lego is not supported; install lego 4, as Debian has it")
+      let program = try Self.program(in: searchPath)
+      // lego 5 takes its options after `run`. Debian's build does not tell its version.
+      let isFour = try await Self.output(of: program, ["--help"]).contains("--domains")
+      let invocation = try LegoInvocation(
+        certificate, version: isFour ? .four : .five, in: scratch, proxy: proxy, content: content)
+      secrets = invocation.secrets
+      let account = try AccountKey(of: certificate)
+      let (key, request) = try SiteCertificate.request(for: invocation.domains)
+      let limit = certificate.specification.orderLimitMilliseconds
+      let result: (isSuccess: Bool, output: LegoOutput)
+      do {
+        result = try await withDeadline(.milliseconds(limit)) {
+          try await run(program, invocation, as: account, request: request, in: scratch)
+        }
+      } catch is DeadlineExceeded {
+        // Newer versions of lego sleep for the time in `Retry-After`.
+        let failure = OrderFailure("lego did not finish within \(limit / 60_000) minutes")
+        throw await complete(failure, of: invocation, as: account, isThrottled: true)
       }
-      try write(invocation.files, in: scratch)
-      try await run(program, invocation, in: scratch)
-      files = (
-        try String(contentsOfFile: invocation.result + ".crt", encoding: .utf8),
-        try String(contentsOfFile: invocation.result + ".key", encoding: .utf8)
-      )
+      guard result.isSuccess else { throw await failure(in: result.output, of: invocation, as: account) }
+      let chain = try String(contentsOfFile: "\(scratch)/\(LegoInvocation.chainFile)", encoding: .utf8)
+      let bundle = try SiteCertificate.verify(
+        chain: chain, key: key, for: invocation.domains, from: invocation.directory)
+      return (bundle, result.output)
     } catch {
-      throw error as? OrderFailure ?? OrderFailure(output: "lego: \(error)", secrets: invocation.secrets)
+      throw error as? OrderFailure ?? OrderFailure(output: "lego: \(error)", secrets: secrets)
     }
-    return try SiteCertificate.verify(chain: files.chain, key: files.key, for: certificate.specification)
+  }
+
+  private func failure(in output: LegoOutput, of invocation: LegoInvocation, as account: AccountKey) async
+    -> OrderFailure
+  {
+    var failure = OrderFailure(output: output.error, secrets: invocation.secrets)
+    failure.rejection.domains = output.failed(among: invocation.domains)
+    guard output.isThrottled || output.isUnauthorized && failure.rejection.domains.isEmpty else {
+      return failure
+    }
+    return await complete(failure, of: invocation, as: account, isThrottled: output.isThrottled)
+  }
+
+  /// Repeats the refused request, because lego does not show `Retry-After`, and because its output, which quotes DNS
+  /// providers, must not be able to close an account that other stacks use.
+  private func complete(
+    _ failure: OrderFailure, of invocation: LegoInvocation, as account: AccountKey, isThrottled: Bool
+  ) async -> OrderFailure {
+    var failure = failure
+    do {
+      _ = try await invocation.withIssuer {
+        try await $0.register(
+          account, email: invocation.email, ordering: isThrottled ? invocation.domains : nil)
+      }
+    } catch {
+      failure.rejection.retryAfterMilliseconds = error.rejection.retryAfterMilliseconds
+      failure.rejection.closedAccount = error.rejection.closedAccount
+    }
+    return failure
+  }
+
+  private func run(
+    _ program: String, _ invocation: LegoInvocation, as account: AccountKey, request: SecretContent,
+    in scratch: String
+  ) async throws -> (isSuccess: Bool, output: LegoOutput) {
+    let accountFile = "\(scratch)/\(invocation.accountFile)"
+    return try await registrations.inTurn(
+      for: account.thumbprint, order: scratch, isRegistered: { access(accountFile, F_OK) == 0 },
+      {
+        var files = invocation.files
+        files[LegoInvocation.requestFile] = request
+        if invocation.version == .five {
+          let url = try await invocation.withIssuer {
+            try await $0.register(account, email: invocation.email)
+          }
+          files[invocation.accountFile] = try invocation.registration(at: url)
+        }
+        try write(files, in: scratch)
+        return try await launch(program, invocation, in: scratch)
+      })
   }
 
   private func write(_ files: [String: SecretContent], in scratch: String) throws {
@@ -81,22 +179,23 @@ package struct Lego: Sendable {
     }
   }
 
-  private func run(_ program: String, _ invocation: LegoInvocation, in scratch: String) async throws {
+  private func launch(_ program: String, _ invocation: LegoInvocation, in scratch: String) async throws
+    -> (isSuccess: Bool, output: LegoOutput)
+  {
     let user = ["--reuid", "\(Self.user)", "--regid", "\(Self.user)", "--clear-groups"]
     let arguments = (geteuid() == 0 ? user : []) + ["--no-new-privs", "--", program] + invocation.arguments
-    try await withDeadline(Self.timeLimit, throwing: OrderFailure("lego did not finish within 30 minutes")) {
-      var variables: [Environment.Key: String] = [:]
-      for (name, value) in invocation.environment { variables[Environment.Key(stringLiteral: name)] = value }
-      let result = try await Subprocess.run(
-        .path("/usr/bin/setpriv"), arguments: Arguments(arguments), environment: .custom(variables),
-        workingDirectory: FilePath(scratch), output: .discarded, error: .string(limit: 4 << 20))
-      guard !result.terminationStatus.isSuccess else { return }
-      throw OrderFailure(output: result.standardError, secrets: invocation.secrets)
-    }
+    var variables: [Environment.Key: String] = [:]
+    for (name, value) in invocation.environment { variables[Environment.Key(stringLiteral: name)] = value }
+    let result = try await Subprocess.run(
+      .path("/usr/bin/setpriv"), arguments: Arguments(arguments), environment: .custom(variables),
+      workingDirectory: FilePath(scratch), output: .string(limit: 4 << 20), error: .string(limit: 4 << 20))
+    // lego 5 logs to its standard output, where lego 4 only advises a backup.
+    let log = (invocation.version == .five ? result.standardOutput : "") + result.standardError
+    return (result.terminationStatus.isSuccess, LegoOutput(log))
   }
 
-  private static func program() throws -> String {
-    let path = (ProcessInfo.processInfo.environment["PATH"] ?? "") + ":/usr/bin"
+  private static func program(in searchPath: String) throws -> String {
+    let path = searchPath + ":/usr/bin"
     let candidates = path.split(separator: ":").filter { $0.hasPrefix("/") }.map { "\($0)/lego" }
     guard let found = candidates.first(where: { FileManager.default.isExecutableFile(atPath: $0) }) else {
       throw missing

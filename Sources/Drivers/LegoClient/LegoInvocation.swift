@@ -1,19 +1,35 @@
 import Cluster
+import Foundation
 
 /// The arguments, the whole environment and the input files of one order.
 struct LegoInvocation: Sendable {
-  private(set) var arguments: [String]
+  enum Version: Sendable {
+    case four, five
+  }
+
+  let version: Version
+  let directory: String
+  let email: String
+  let domains: [String]
+  private(set) var authority: SecretContent?
+  private(set) var arguments: [String] = []
   private(set) var environment: [String: String]
   /// By path in the order's directory.
   private(set) var files: [String: SecretContent] = [:]
   /// The values to hide in lego's output.
   private(set) var secrets: [String] = []
-  /// The path of the chain and the key, without their extensions.
-  let result: String
+  /// The path in the order's directory at which lego notes a registered account.
+  let accountFile: String
 
-  init(_ certificate: CertificateState, in scratch: String, content: (SecretID) -> SecretContent?)
-    throws(OrderFailure)
-  {
+  /// The input and the result, in the order's directory. A domain can be too long for a file's name.
+  static let requestFile = "request.pem"
+  static let chainFile = "certificates/order.crt"
+
+  /// - Parameter proxy: the daemon's proxy variables.
+  init(
+    _ certificate: CertificateState, version: Version, in scratch: String, proxy: [String: String],
+    content: (SecretID) -> SecretContent?
+  ) throws(OrderFailure) {
     let specification = certificate.specification
     // The state has checked them, but perhaps by an earlier version's rules.
     if let error = specification.error(inStack: certificate.stack) { throw OrderFailure(error) }
@@ -25,25 +41,56 @@ struct LegoInvocation: Sendable {
       guard let found = content(id) else { throw OrderFailure("\(id) does not exist") }
       return found
     }
-    let email = specification.email
-    result = "\(scratch)/certificates/" + String(specification.domains[0].map { $0 == "*" ? "_" : $0 })
-    arguments = ["--path=\(scratch)", "--server=\(directory)", "--email=\(email)", "--accept-tos"]
-    // Some providers' libraries would look for a cloud's command line tools.
-    environment = ["HOME": scratch, "PATH": "/nonexistent"]
-    arguments += ["--key-type=ec256", "--cert.timeout=120"] + specification.domains.map { "--domains=\($0)" }
+    (self.version, self.directory) = (version, directory)
+    (email, domains) = (specification.email, certificate.orderedDomains)
     let server = String(CertificateRules.server(ofDirectory: directory).map { $0 == ":" ? "_" : $0 })
-    files["accounts/\(server)/\(email)/keys/\(email).key"] = accountKey
-    if let authority = specification.authority {
-      files["authority.pem"] = try load(SecretID(.config, authority))
+    accountFile = "accounts/\(server)/\(email)/account.json"
+    // Some providers' libraries would look for a cloud's command line tools.
+    environment = proxy.merging(["HOME": scratch, "PATH": "/nonexistent"]) { $1 }
+    files["accounts/\(server)/\(email)/\(version == .four ? "keys/" : "")\(email).key"] = accountKey
+    if let name = specification.authority {
+      authority = try load(SecretID(.config, name))
+      files["authority.pem"] = authority
       environment["LEGO_CA_CERTIFICATES"] = "\(scratch)/authority.pem"
     }
-    guard let dns = specification.dns else {
+    var options = ["--path=\(scratch)", "--server=\(directory)", "--email=\(email)", "--accept-tos"]
+    options += ["--key-type=ec256", "--cert.timeout=120", "--csr=\(scratch)/\(Self.requestFile)"]
+    if let dns = specification.dns {
+      options += ["--dns=\(dns.provider)"] + dns.resolvers.map { "--dns.resolvers=\($0)" }
+      options += Self.propagationOptions(dns, version)
+      try addVariables(of: dns, in: scratch, load: load)
+    } else {
       // The load balancers answer, so nobody reads the file that lego writes there.
-      arguments += ["--http", "--http.webroot=\(scratch)", "run"]
-      return
+      options += ["--http", "--http.webroot=\(scratch)"]
     }
-    arguments += ["--dns=\(dns.provider)"] + dns.resolvers.map { "--dns.resolvers=\($0)" }
-    arguments += (dns.checksPropagation ? [] : ["--dns.disable-cp"]) + ["run"]
+    // Stacks share the account, and an issuer would let it order a validated domain again without a challenge.
+    let run = ["run", "--always-deactivate-authorizations=true"]
+    arguments =
+      switch version {
+      case .four: options + ["--filename=order"] + run
+      case .five: ["--log.format=json"] + run + options + ["--cert.name=order"]
+      }
+  }
+
+  /// lego 5 would also wait for the resolvers, which may have cached that the record is missing.
+  private static func propagationOptions(_ dns: DNSChallenge, _ version: Version) -> [String] {
+    switch version {
+    case .four: dns.checksPropagation ? [] : ["--dns.disable-cp"]
+    case .five:
+      ["--dns.propagation.disable-rns"] + (dns.checksPropagation ? [] : ["--dns.propagation.disable-ans"])
+    }
+  }
+
+  private mutating func addVariables(
+    of dns: DNSChallenge, in scratch: String, load: (SecretID) throws(OrderFailure) -> SecretContent
+  ) throws(OrderFailure) {
+    // lego pauses for a minute between two domains, so that caches forget a record whose name the next domain uses too,
+    // as a wildcard and its base do.
+    if dns.provider == "rfc2136", domains.count > 20,
+      !domains.contains(where: { domains.contains("*.\($0)") })
+    {
+      environment["RFC2136_SEQUENCE_INTERVAL"] = "1"
+    }
     for variable in dns.environment {
       environment[variable.name] = variable.value
       if Setting.soundsSecret(variable.name), variable.value.count >= 6 { secrets.append(variable.value) }
@@ -58,5 +105,18 @@ struct LegoInvocation: Sendable {
       environment[variable.name] = isFile ? "\(scratch)/\(variable.name)" : text
       secrets.append(text)
     }
+  }
+
+  /// The content of `accountFile` for lego 5, which uses a key only if it finds its registration there.
+  func registration(at url: String) throws -> SecretContent {
+    let account: [String: Any] = [
+      "id": email, "email": email, "keyType": "EC256", "server": directory,
+      "registration": ["status": "valid", "accountURL": url],
+    ]
+    return SecretContent(Array(try JSONSerialization.data(withJSONObject: account)))
+  }
+
+  func withIssuer<Value>(_ body: (Issuer) async throws -> Value) async throws(OrderFailure) -> Value {
+    try await Issuer.with(directory: directory, authority: authority, environment: environment, body)
   }
 }

@@ -1,13 +1,16 @@
+package import Cluster
 import Foundation
 
-/// Why an order gave no certificate. Every operator can read the text, so it holds no secret.
+/// Why a request to an issuer gave no result.
 package struct OrderFailure: Error, Hashable, CustomStringConvertible {
-  package let description: String
+  package var rejection: OrderRejection
 
-  package init(_ description: String) { self.description = description }
+  package var description: String { rejection.reason }
 
-  /// From lego's output, without its progress lines. Providers quote URLs and responses, which may hold credentials.
-  init(output: String, secrets: [String]) {
+  package init(_ description: String) { rejection = OrderRejection(reason: description) }
+
+  /// From another program's words. Providers quote URLs and responses, which may hold credentials.
+  init(output: String, secrets: [String] = []) {
     var text = output
     let unreserved = CharacterSet.alphanumerics.union(CharacterSet(charactersIn: "-._~"))
     var forms = secrets
@@ -20,18 +23,15 @@ package struct OrderFailure: Error, Hashable, CustomStringConvertible {
     for form in forms.filter({ !$0.isEmpty }).sorted(by: { $0.count > $1.count }) {
       text = text.replacingOccurrences(of: form, with: "(hidden)")
     }
-    let lines = text.split(separator: "\n").map { String($0) }
-    let afterProgress = lines.lastIndex { $0.contains(" [INFO] ") }.map { $0 + 1 } ?? 0
-    text = lines[afterProgress...].joined(separator: " ")
     for (pattern, replacement) in [
       (#"\d{4}/\d\d/\d\d \d\d:\d\d:\d\d "#, ""), (#"(://[^\s?"]*)\?[^\s"]*"#, "$1"),
       (#"://[^\s/"]*@"#, "://"),
       (#"[\s\p{Cc}]+"#, " "),
-      ("Could not obtain certificates: error: one or more domains had a problem: ", ""),
+      ("^.*?one or more domains had a problem: ", ""),
     ] {
       text = text.replacingOccurrences(of: pattern, with: replacement, options: .regularExpression)
     }
     text = text.trimmingCharacters(in: .whitespaces)
-    description = text.isEmpty ? "lego failed without a message" : String(text.prefix(500))
+    self.init(text.isEmpty ? "lego failed without a message" : String(text.prefix(500)))
   }
 }

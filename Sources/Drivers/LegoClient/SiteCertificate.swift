@@ -11,7 +11,7 @@ package enum SiteCertificate {
 
   /// A new ACME account key, and a self-signed certificate for the domains.
   package static func initialKeys(for domains: [String], at now: Date = Date()) throws -> CertificateKeys {
-    let account = P256.Signing.PrivateKey()
+    let account = AccountKey()
     let key = P256.Signing.PrivateKey()
     let subject = try DistinguishedName { CommonName("Tercet self-signed") }
     let names: [GeneralName] = domains.map { .dnsName($0) }
@@ -28,13 +28,40 @@ package enum SiteCertificate {
       chain: file(try certificate.serializeAsPEM().pemString), key: file(key.pemRepresentation),
       leaf: leaf(certificate, domains: domains, directory: nil, at: now))
     return CertificateKeys(
-      accountKey: file(try legoFormat(of: account)), thumbprint: thumbprint(of: account.publicKey),
+      accountKey: file(try account.pem()), thumbprint: account.thumbprint,
       bundle: bundle)
   }
 
+  /// A new key, and the signing request for it. lego's own request takes the first domain as the common name, which
+  /// has at most 64 bytes (RFC 5280, A.1).
+  static func request(for domains: [String]) throws -> (key: String, request: SecretContent) {
+    let key = P256.Signing.PrivateKey()
+    let subject = try DistinguishedName {
+      if let name = domains.first(where: { $0.utf8.count <= 64 }) { CommonName(name) }
+    }
+    let names: [GeneralName] = domains.map { .dnsName($0) }
+    let extensions = try Certificate.Extensions { SubjectAlternativeNames(names) }
+    let request = try CertificateSigningRequest(
+      version: .v1, subject: subject, privateKey: Certificate.PrivateKey(key),
+      attributes: CertificateSigningRequest.Attributes([.init(ExtensionRequest(extensions: extensions))]),
+      signatureAlgorithm: .ecdsaWithSHA256)
+    return (key.pemRepresentation + "\n", file(try request.serializeAsPEM().pemString))
+  }
+
+  /// The name of a chain's first certificate in a request for renewal information (RFC 9773, 4.1); nil if it has none.
+  static func identifier(ofChain chain: String) -> String? {
+    guard let document = try? PEMDocument.parseMultiple(pemString: chain).first,
+      let certificate = try? Certificate(pemDocument: document),
+      let authority = try? certificate.extensions.authorityKeyIdentifier?.keyIdentifier
+    else { return nil }
+    // As DER has it: with a leading zero if the first bit is set.
+    let serial = Array(certificate.serialNumber.bytes)
+    return base64URL(authority) + "." + base64URL(serial.first ?? 0x80 < 0x80 ? serial : [0] + serial)
+  }
+
   /// Checks that the pair can replace the one in use.
-  package static func verify(
-    chain: String, key: String, for specification: CertificateSpecification, at now: Date = Date()
+  static func verify(
+    chain: String, key: String, for domains: [String], from directory: String, at now: Date = Date()
   ) throws(OrderFailure) -> CertificateBundle {
     func failure(_ text: String) -> OrderFailure { OrderFailure("the issued certificate \(text)") }
     guard max(chain.utf8.count, key.utf8.count) < CertificateBundle.maximumBytes else {
@@ -56,7 +83,7 @@ package enum SiteCertificate {
     if let alternatives = try? first.extensions.subjectAlternativeNames {
       for case .dnsName(let name) in alternatives { names.append(name.lowercased()) }
     }
-    if let missing = specification.domains.first(where: { !names.contains($0) }) {
+    if let missing = domains.first(where: { !names.contains($0) }) {
       throw failure("lacks the domain \(missing)")
     }
     guard first.notValidBefore <= now.addingTimeInterval(clockTolerance),
@@ -64,7 +91,7 @@ package enum SiteCertificate {
     else { throw failure("is not valid now; check this manager's clock") }
     let bundle = CertificateBundle(
       chain: file(documents.map(\.pemString).joined(separator: "\n")), key: SecretContent(Array(key.utf8)),
-      leaf: leaf(first, domains: specification.domains, directory: specification.directory, at: now))
+      leaf: leaf(first, domains: domains, directory: directory, at: now))
     guard bundle.error == nil else { throw failure("cannot be stored") }
     return bundle
   }
@@ -80,28 +107,4 @@ package enum SiteCertificate {
   }
 
   private static func file(_ pem: String) -> SecretContent { SecretContent(Array((pem + "\n").utf8)) }
-
-  /// SEC 1 with the curve's name (RFC 5915): lego 4.9 reads no account key in PKCS #8.
-  private static func legoFormat(of key: P256.Signing.PrivateKey) throws -> String {
-    var serializer = DER.Serializer()
-    try serializer.appendConstructedNode(identifier: .sequence) { coder in
-      try coder.serialize(1)
-      try coder.serialize(ASN1OctetString(contentBytes: ArraySlice(key.rawRepresentation)))
-      let curve: ASN1ObjectIdentifier = [1, 2, 840, 10_045, 3, 1, 7]
-      try coder.serialize(curve, explicitlyTaggedWithTagNumber: 0, tagClass: .contextSpecific)
-    }
-    return PEMDocument(type: "EC PRIVATE KEY", derBytes: serializer.serializedBytes).pemString
-  }
-
-  /// RFC 7638.
-  static func thumbprint(of key: P256.Signing.PublicKey) -> String {
-    func encoded(_ bytes: [UInt8]) -> String {
-      Data(bytes).base64EncodedString().replacingOccurrences(of: "+", with: "-")
-        .replacingOccurrences(of: "/", with: "_").replacingOccurrences(of: "=", with: "")
-    }
-    let point = Array(key.rawRepresentation)
-    let (x, y) = (encoded(Array(point[..<32])), encoded(Array(point[32...])))
-    let json = #"{"crv":"P-256","kty":"EC","x":"\#(x)","y":"\#(y)"}"#
-    return encoded(Array(SHA256.hash(data: Array(json.utf8))))
-  }
 }

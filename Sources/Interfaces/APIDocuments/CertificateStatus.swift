@@ -18,6 +18,8 @@ public struct CertificateStatus: Hashable, Codable, Sendable {
   public var state: Phase
   /// As the stack file has them.
   public var domains: [String]
+  /// Those that the issued certificate lacks; missing if there are none.
+  public var missingDomains: [String]?
   /// Missing for the HTTP challenge.
   public var dnsProvider: String?
   /// Both are missing until a certificate is issued. Times are milliseconds since 1970.
@@ -29,7 +31,7 @@ public struct CertificateStatus: Hashable, Codable, Sendable {
   public var orderingOn: String?
   /// The index at which an order last ended; 0 before the first.
   public var resultIndex: UInt64 = 0
-  /// Orders that failed in a row.
+  /// Orders that failed since the last one for all domains succeeded.
   public var failures = 0
   public var lastError: String?
   /// The services that mount it, as `stack/service`.

@@ -12,7 +12,7 @@ public struct ProgramVersion: Hashable, Codable, Sendable {
       case .varnish: ([7, 1], [7, 7])
       case .postgres: ([15], [18])
       case .pgbackrest: ([2, 45], [2, 55])
-      case .lego: ([4, 9], [4, 9])
+      case .lego: ([4, 9], [4, 35])
       }
     }
 

@@ -1,5 +1,6 @@
 import Foundation
 package import NIOHTTP1
+import Support
 import WireFormat
 
 /// The result of a request to a receiver.
@@ -56,12 +57,10 @@ extension Delivery {
     delay = seconds.map { .seconds(Int(min(max($0, 1), Self.maximumDelaySeconds).rounded(.up))) }
   }
 
-  /// Seconds or a date (RFC 9110, section 10.2.3). A date is compared with the receiver's own clock, if it tells that.
   private static func retryAfter(_ headers: HTTPHeaders, nowMilliseconds: Int64) -> Double? {
-    guard let text = headers.first(name: "retry-after") else { return nil }
-    if let seconds = number(text) { return seconds }
-    let now = headers.first(name: "date").flatMap(date) ?? Double(nowMilliseconds) / 1_000
-    return date(text).map { $0 - now }
+    headers.first(name: "retry-after").flatMap {
+      RetryAfter.seconds($0, serverDate: headers.first(name: "date"), nowMilliseconds: nowMilliseconds)
+    }
   }
 
   /// The longest of the limits, each `seconds:category;category:…`, that covers events. No category means all.
@@ -78,21 +77,6 @@ extension Delivery {
 
   private static func number(_ text: String) -> Double? {
     Double(text).flatMap { $0.isNaN || $0 < 0 ? nil : $0 }
-  }
-
-  /// Seconds since 1970, from any of HTTP's three formats.
-  private static func date(_ text: String) -> Double? {
-    let formatter = DateFormatter()
-    formatter.locale = Locale(identifier: "en_US_POSIX")
-    formatter.timeZone = TimeZone(secondsFromGMT: 0)
-    let spaced = text.split(separator: " ").joined(separator: " ")
-    for format in [
-      "EEE, dd MMM yyyy HH:mm:ss 'GMT'", "EEEE, dd-MMM-yy HH:mm:ss 'GMT'", "EEE MMM d HH:mm:ss yyyy",
-    ] {
-      formatter.dateFormat = format
-      if let date = formatter.date(from: spaced) { return date.timeIntervalSince1970 }
-    }
-    return nil
   }
 }
 

@@ -27,6 +27,8 @@ struct CertificateOrdering: ServiceLifecycle.Service {
   func run() async throws {
     lego.removeOrphans()
     await cancelWhenGracefulShutdown {
+      let advice = CertificateAdvice(node: node, lego: lego, runtime: runtime, logger: logger)
+      let asking = _Concurrency.Task { await advice.run() }
       var orders = CertificateOrders(node: node)
       var running: [UInt64: _Concurrency.Task<Void, Never>] = [:]
       repeat {
@@ -42,8 +44,8 @@ struct CertificateOrdering: ServiceLifecycle.Service {
           if state.needsKeys(certificate) { await prepare(certificate) }
         }
       } while await pause(for: .milliseconds(500))
-      for task in running.values { task.cancel() }
-      for task in running.values { await task.value }
+      for task in running.values + [asking] { task.cancel() }
+      for task in running.values + [asking] { await task.value }
     }
   }
 
@@ -70,7 +72,7 @@ struct CertificateOrdering: ServiceLifecycle.Service {
         "a certificate was issued", metadata: ["certificate": "\(name)", "serial": "\(bundle.leaf.serial)"])
     } catch {
       guard !_Concurrency.Task.isCancelled else { return }
-      result = .fail(order: work.order, reason: error.description)
+      result = .failure(of: work.order, error.rejection, at: state.featureLevel)
       logger.warning(
         "a certificate's order failed", metadata: ["certificate": "\(name)", "reason": "\(error)"])
     }

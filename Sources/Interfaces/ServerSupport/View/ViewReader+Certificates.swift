@@ -14,6 +14,7 @@ extension ViewReader {
       status.state = now < issued.notAfterMilliseconds ? .issued : .expired
       (status.serial, status.notAfterMilliseconds) = (issued.serial, issued.notAfterMilliseconds)
     }
+    if !certificate.missingDomains.isEmpty { status.missingDomains = certificate.missingDomains }
     status.dnsProvider = certificate.specification.dns?.provider
     status.orderingOn = certificate.order?.node
     if certificate.order == nil { status.nextOrderMilliseconds = certificate.nextOrderMilliseconds(at: now) }
@@ -49,14 +50,21 @@ extension ViewReader {
     } else if certificate.issued == nil {
       add(
         .certificateNotIssued, " is not issued yet" + (certificate.leaf == nil ? "" : ", and is self-signed"))
+    } else if certificate.missingDomains.contains(where: certificate.lapsedDomains.contains) {
+      add(
+        .certificateNotIssued,
+        " is issued without \(Self.list(certificate.missingDomains)); make the validation succeed, or change `domains`"
+      )
     } else if !certificate.isAsSpecified {
       add(.certificateNotIssued, " is not issued yet for its new domains or by its new issuer")
     }
     if certificate.failures > 0 {
       let count = certificate.failures == 1 ? "an order" : "\(certificate.failures) orders"
+      let wait = certificate.issuerDelayMilliseconds
       add(
         .certificateOrderFailed,
-        ": \(count) failed, last on \(certificate.failedNode): \(certificate.failure)")
+        ": \(count) failed, last on \(certificate.failedNode): \(certificate.failure)"
+          + (wait > 0 ? "; the issuer asked for a pause of \(Self.roughTime(wait))" : ""))
     }
     // An update that never ends holds the restart up too.
     let age = view.wallClockMilliseconds - (state.secrets[certificate.files[0]]?.updatedMilliseconds ?? 0)
@@ -69,6 +77,10 @@ extension ViewReader {
       add(.certificateNotInUse, ": \(service) still runs with an earlier one")
     }
     return problems
+  }
+
+  private static func list(_ domains: [String]) -> String {
+    domains.prefix(3).joined(separator: ", ") + (domains.count > 3 ? " and \(domains.count - 3) more" : "")
   }
 
   private static func roughTime(_ milliseconds: Int64) -> String {

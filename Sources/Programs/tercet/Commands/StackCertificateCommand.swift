@@ -37,7 +37,7 @@ struct StackCertificateCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
       abstract: "Orders a certificate now, and waits until its services run with it.",
       discussion: """
-        It does not wait out the delay after a failure, and joins an order that is running. Issuers limit orders: \
+        It orders all domains, does not wait out the delay after a failure, and joins an order that is running. Issuers limit orders: \
         Let's Encrypt issues five certificates a week for the same domains.
 
         Exit codes: 1 if the order fails, 3 if a service was rolled back, 4 if the wait timed out or a rollout is \
@@ -76,11 +76,12 @@ struct CertificateReport: Encodable {
     var errors = ""
     for entry in certificates {
       let users = entry.services.map { entry.outdatedServices.contains($0) ? "\($0) (outdated)" : $0 }
+      let domains = entry.domains.map { entry.missingDomains?.contains($0) == true ? "\($0) (missing)" : $0 }
       table.add([
         entry.name, entry.state == .selfSigned ? "self-signed" : entry.state.description,
         time(entry.notAfterMilliseconds),
         entry.orderingOn.map { "running on \($0)" } ?? time(entry.nextOrderMilliseconds),
-        users.isEmpty ? "-" : users.joined(separator: ", "), entry.domains.joined(separator: ", "),
+        users.isEmpty ? "-" : users.joined(separator: ", "), domains.joined(separator: ", "),
       ])
       if let error = entry.lastError { errors += "\n\(entry.name): the last order failed \(error)" }
     }
