@@ -12,6 +12,7 @@ import time
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
+import acme_front
 import lab
 import pytest
 from checks import Failure, check, step, wait_until
@@ -167,6 +168,38 @@ def signal_issuer(signal):
     subprocess.run(["nsenter", "--target", lab.init_of("net"), "--pid", "kill", f"-{signal}", pid], check=True)
 
 
+def set_address(name, address=None):
+    """Leads a name away from the cluster, or without an address back to it."""
+    change = f"add {name}. 1 A {address}" if address else f"delete {name}. A"
+    commands = f"server {issuer('ACME_NAME_SERVER').replace(':', ' ')}\nzone test.\nupdate {change}\nsend\n"
+    key = f"key hmac-sha256:lab {Path(issuer('ACME_TSIG_FILE')).read_text().strip()}\n"
+    subprocess.run(["nsupdate"], input=key + commands, text=True, check=True, timeout=30)
+
+
+@contextmanager
+def front():
+    """Yields the directory URL of a front for the issuer, and the directory with its files."""
+    address = issuer("ACME_NAME_SERVER").split(":")[0]
+    with tempfile.TemporaryDirectory() as files:
+        server = acme_front.start_front((address, 14001), (address, 14000), Path(files), ISSUER)
+        try:
+            yield f"https://{address}:14001/dir", Path(files)
+        finally:
+            server.shutdown()
+            server.server_close()
+
+
+def deploy_certificates(name, directory, domains, more=""):
+    """A stack with a certificate for each list of domains, named c0, c1 and so on."""
+    text = "services: {idle: {image: example/tls:1, deploy: {replicas: 0}}}\n"
+    text += f"configs: {{issuer: {{file: {ISSUER}/api.pem}}}}\n"
+    text += f"secrets: {{tsig: {{file: {ISSUER}/tsig}}}}\nx-certificates:\n"
+    for number, names in enumerate(domains):
+        settings = f"email: ops@shop.test, directory: '{directory}', authority: issuer{more}"
+        text += f"  c{number}: {{domains: {names}, {settings}}}\n"
+    lab.tercet("deploy", "--stack", name, stack_file(text))
+
+
 def challenge(zone, host, token="token"):
     connection = http.client.HTTPConnection(lab.address(zone), 80, timeout=10)
     try:
@@ -292,3 +325,85 @@ secrets:
     wait_until_current()
     check(certificate()["serial"] == before, "it is the exported certificate")
     lab.run("issuer", "unblock")
+
+
+@pytest.mark.full
+def test_domain_that_leads_elsewhere():
+    """The certificate is renewed in time for its other domain. The missing one is a problem until it is back."""
+    gone = "old.shop.test"
+    deploy(stack_file(Path(stack()).read_text().replace(f"[{DOMAIN}]", f"[{gone}, {DOMAIN}]")))
+    wait_until("both domains are issued", lambda: "missingDomains" not in certificate())
+    wait_until_current()
+    before = certificate()["serial"]
+    set_address(gone, lab.address("c"))
+    with visitors():
+        wait_until_current(after=before, seconds=LIFETIME)
+        check(certificate().get("missingDomains") == [gone], "the new certificate lacks only that domain")
+        check(f"is issued without {gone}" in str(lab.status()["problemDetails"]), "status names it")
+        check(f"{gone} (missing)" in lab.tercet("certificate", "ls"), "so does the list")
+        set_address(gone)
+        wait_until("the domain is back", lambda: "missingDomains" not in certificate())
+        wait_until_current()
+    check(not any(code.startswith("certificate") for code in problems()), "the problems have ended")
+    deploy(stack())
+    renew()
+
+
+@pytest.mark.full
+def test_one_account():
+    """Twelve certificates of two stacks share an account, and its successor once the issuer has closed it."""
+    names = [f"{stack}/c{number}" for stack in ("one", "two") for number in range(6)]
+    with front() as (directory, files):
+        for name in "one", "two":
+            deploy_certificates(name, directory, [[f"{name}{number}.test"] for number in range(6)])
+        wait_until("all are issued", lambda: all(certificate(name)["state"] == "issued" for name in names), 120)
+        check(not any(f"{name}: the order failed" in lab.tercet("log") for name in names), "no order failed")
+        check(len(set((files / "keys").read_text().split())) == 1, "they have one account")
+
+        step("The issuer closes the account")
+        shutil.copy(files / "keys", files / "closed")
+        before = certificate("one/c0")["serial"]
+        refused("deactivated", "certificate", "renew", "one/c0")
+        wait_until("the next order succeeds", lambda: certificate("one/c0")["serial"] != before)
+        renew(name="two/c0")
+        check(len(set((files / "keys").read_text().split())) == 2, "both stacks have the same new account")
+        for name in "one", "two":
+            lab.tercet("remove", name, "--yes")
+
+
+@pytest.mark.full
+def test_retry_after_and_revocation():
+    """The issuer can delay an order, and bring one forward."""
+    with front() as (directory, files):
+        (files / "throttled").write_text(f"{acme_front.ORDER} 3600")
+        deploy_certificates("busy", directory, [["busy.test"]])
+        wait_until("the order is refused", lambda: certificate("busy/c0")["failures"])
+        delay = certificate("busy/c0")["nextOrderMilliseconds"] / 1000 - time.time()
+        check(3500 < delay <= 3600, f"the next order waits for the hour ({delay:.0f} s)")
+        check("the issuer asked for a pause" in str(lab.status()["problemDetails"]), "status says why")
+        (files / "throttled").unlink()
+        renew(name="busy/c0")
+
+        step("The issuer revokes the certificate")
+        before = certificate("busy/c0")
+        wait_until("the leader asks about it", lambda: "/ari/" in (files / "requests").read_text())
+        (files / "revoked").write_text(re.findall(r"/ari/(\S+)", (files / "requests").read_text())[-1])
+        wait_until("it is replaced", lambda: certificate("busy/c0")["serial"] != before["serial"], 120)
+        check(time.time() < before["nextOrderMilliseconds"] / 1000, "that is before its regular renewal")
+        lab.tercet("remove", "busy", "--yes")
+
+
+@pytest.mark.full
+def test_many_domains_by_dns():
+    """Thirty domains by RFC 2136 take minutes. The first is too long for a common name."""
+    server = issuer("ACME_NAME_SERVER")
+    variables = f"RFC2136_NAMESERVER: '{server}', RFC2136_TSIG_KEY: lab, RFC2136_TSIG_ALGORITHM: hmac-sha256."
+    dns = (
+        f", dns: {{provider: rfc2136, environment: {{{variables}}}, secrets: {{RFC2136_TSIG_SECRET: tsig}},"
+        f" resolvers: ['{server}'], check_propagation: false}}"
+    )
+    domains = ["a" * 63 + ".test", *(f"many{number}.test" for number in range(29))]
+    deploy_certificates("many", issuer("ACME_DIRECTORY"), [domains], dns)
+    wait_until("the order ends", lambda: certificate("many/c0")["resultIndex"], 360)
+    check(certificate("many/c0")["state"] == "issued", f"it is issued ({certificate('many/c0').get('lastError')})")
+    lab.tercet("remove", "many", "--yes")
