@@ -130,6 +130,13 @@ struct CertificateOrderTests {
     #expect(story.order() == "abc" && story["shop"]?.failures == 0)
   }
 
+  @Test("just before the expiry, one failure is enough")
+  func omitsAtOnce() {
+    var story = issued()
+    story.time = 90 * Self.day - 60_000
+    #expect((1...2).map { _ in story.order(failing: "a") } == ["abc", "bc"])
+  }
+
   @Test("no domain is left out of a first order or an operator's, or if all fail")
   func omitsNothing() {
     var story = Story()

@@ -42,10 +42,12 @@ extension CertificateState {
   /// is for all domains.
   func domainsToOmit(at now: Int64) -> [String] {
     guard !isRequested, let issued, let renewalMilliseconds,
-      now >= renewalMilliseconds + issued.lifetimeMilliseconds / 12,
-      lapsedDomains.count < specification.domains.count
+      now >= renewalMilliseconds + issued.lifetimeMilliseconds / 12
     else { return [] }
-    return lapsedDomains
+    // One failure may be the issuer's, but there is not always time for a second attempt.
+    let isUrgent = now >= issued.notAfterMilliseconds - 3 * retryDelayMilliseconds
+    let failing = isUrgent ? failedDomains : lapsedDomains
+    return failing.count < specification.domains.count ? failing : []
   }
 
   /// Those of the running order.

@@ -104,7 +104,7 @@ extension State {
         certificate.forgetFailures()
       } else {
         // The omitted domains remain a problem, and their back-off continues.
-        certificate.failedDomains = order.omittedDomains
+        (certificate.failedDomains, certificate.lapsedDomains) = (order.omittedDomains, order.omittedDomains)
       }
     case .fail(let id, let reason):
       return self.change(
