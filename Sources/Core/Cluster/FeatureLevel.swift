@@ -45,6 +45,7 @@ extension Stack {
       (.fullStackFormat, needsFullFormat),
       (.runsJobs, hasJobs),
       (.runsIngresses, ingress != nil),
+      (.pacesIngresses, ingress?.hasMoveSettings == true),
       (.obtainsCertificates, certificates != nil),
       (.runsJobsOnEvents, jobs.contains { $0.runsAfterIngressMove != nil || $0.runsAfterOutageOf != nil }),
       (.limitsJobTime, jobs.contains { $0.timeLimit != nil }),

@@ -99,7 +99,7 @@ extension Intent {
       IntentRule(
         "ingress \(stack): \(change.summary)", in: change.isRequest ? .stack(stack) : .cluster,
         needs: change.requiredLevel
-      ) { $0.change(ingress: stack, change, at: $1.index) }
+      ) { $0.change(ingress: stack, change, proposedAt: $1.time, at: $1.index) }
 
     // MARK: Databases and caches
     case .promote(let database):

@@ -26,6 +26,7 @@ extension Report: WireRecord {
     coder.field(58, &outside)
     coder.field(105, &ingresses)
     coder.field(50, &guardKey)
+    coder.field(30, boxed: &unheard)
     coder.field(64, &isShuttingDown)
     let tags = coder.value(74, problems.tags)
     coder.field(100, &holds, unless: .blank)

@@ -34,6 +34,8 @@ public struct Report: Hashable, Sendable {
   public var ingresses: [IngressReport] = []
   /// See `NodeDescription.guardKey`. Empty without an ingress.
   public var guardKey: [UInt8] = []
+  /// The managers that this manager does not hear; sorted. Nil for a worker, and until it has listened for long enough.
+  public var unheard: [String]?
   public var holds = HoldReport()
   /// The machine shuts down, and asks to be drained.
   public var isShuttingDown = false

@@ -23,6 +23,8 @@ public struct Controllers: Hashable, Sendable {
   /// By database.
   var flapDampers = SortedMap<String, FlapDamper>()
   var outsideMoves = SortedMap<String, OutsideMoves>()
+  /// The stacks whose ingress was about to move again after a failover.
+  var unsteadyIngresses: [String] = []
 
   public init(settings: ControlSettings = ControlSettings()) {
     self.settings = settings

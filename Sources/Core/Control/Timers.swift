@@ -43,7 +43,13 @@ enum Condition: Hashable, Comparable, Sendable {
 
   /// Another node is fitter than the holder.
   case ingressMayMove(stack: String, generation: UInt64)
+  /// Another node is fitter, and visitors may not reach the holder at all.
+  case ingressUnreached(stack: String, generation: UInt64)
+  /// No node is.
+  case ingressSteady(stack: String, generation: UInt64)
   case ingressRequested(stack: String)
+  /// The jobs of the move have succeeded.
+  case ingressRerouted(stack: String, generation: UInt64)
   case ingressHandover(stack: String, generation: UInt64)
   /// The former holder has no connections left.
   case ingressIdle(stack: String)

@@ -123,6 +123,15 @@ extension Manager {
     }
   }
 
+  /// See `Report.unheard`. After a start or a pause of this process, the silence may be its own.
+  private func unheardManagers(at now: Instant) -> [String]? {
+    let control = configuration.control
+    guard state.featureLevel >= .skipsUnknownFields, now - contact.listeningSince >= control.nodeLostAfter
+    else { return nil }
+    let silent = others.filter { now - (contact.heard[$0.name] ?? .origin) >= control.nodeHeardWithin }
+    return Set(silent.map(\.name)).subtracting([configuration.node.name]).sorted()
+  }
+
   /// Drops the last report of a forgotten node, unless the node is still heard.
   mutating func forgetSilent(_ node: String, at now: Instant) {
     guard node != configuration.node.name,
@@ -139,6 +148,7 @@ extension Manager {
       sequence: reporting.reportSequence + 1,
       appliedIndex: state.appliedIndex)
     reconciler.fill(&report, state)
+    report.unheard = unheardManagers(at: now)
     if raft.isLeader {
       report.problems += leading?.controllers.problems ?? []
       if let text = managers.membershipProblem {

@@ -11,6 +11,12 @@ public struct IngressStatus: Hashable, Codable, Sendable {
   public var held = false
   /// The former holder, while it finishes its connections.
   public var handoverFrom: String?
+  /// For people: the job or the delay that has to pass before visitors no longer reach the former holder.
+  public var handoverAwaits: String?
+  /// For people: why that job does not succeed.
+  public var handoverFailure: String?
+  /// The time until the rate limit allows a planned move; missing if it does now.
+  public var rateLimitedSeconds: Int?
   /// The node that an operator has asked for, until the leader has decided.
   public var requestedHolder: String?
   /// The nodes that serve the stack's published ports, sorted by name.
@@ -47,14 +53,24 @@ public struct IngressStatus: Hashable, Codable, Sendable {
 
   /// Such as `a is drained; b cannot hold it: there is no interface eth1`.
   public var obstacles: String {
-    guard !nodes.isEmpty else { return "no node has HAProxy, or runs containers for ports in host mode" }
-    let ofNodes = nodes.compactMap { node in node.obstacle.map { "\(node.name) \($0)" } }
-    return ((conflicts ?? []).map(\.summary) + ofNodes).joined(separator: "; ")
+    guard !nodes.isEmpty else {
+      return "no node fits the constraints and has HAProxy, or runs containers for ports in host mode"
+    }
+    let unfit = nodes.compactMap { node in node.obstacle.map { "\(node.name) \($0)" } }
+    let delays = [rateLimit, handoverFailure].compactMap(\.self)
+    return ((conflicts ?? []).map(\.summary) + unfit + delays).joined(separator: "; ")
+  }
+
+  /// Says when the next planned move can be; nil if it can be now.
+  public var rateLimit: String? {
+    rateLimitedSeconds.map { "the rate limit allows the next planned move in \($0) s" }
   }
 
   public var summary: String {
     guard let holder else { return "no holder" }
     guard held else { return "not yet on \(holder)" }
-    return "on \(holder)" + (handoverFrom.map { ", \($0) finishes its connections" } ?? "")
+    guard let former = handoverFrom else { return "on \(holder)" }
+    return "on \(holder), \(former) "
+      + (handoverAwaits.map { "serves and waits for \($0)" } ?? "finishes its connections")
   }
 }

@@ -8,7 +8,7 @@ extension DeployReader {
     placement.maximumPerNode = record["max_replicas_per_node"]?.integer(0...Int(Int32.max)) ?? 0
   }
 
-  private static func constraint(_ element: Element) -> Constraint? {
+  static func constraint(_ element: Element) -> Constraint? {
     guard let text = element.nonEmptyText() else { return nil }
     guard let comparison = text.firstRange(of: "==") ?? text.firstRange(of: "!=") else {
       element.error(

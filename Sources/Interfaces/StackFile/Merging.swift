@@ -71,7 +71,8 @@ enum Merging {
     let isSetting = ["labels", "sysctls", "options"].contains(path.dropLast().last) && path.count > 3
     if override.isNull { return isDefinition || isSetting ? override : base }
     var merged = override
-    switch rule(at: path) {
+    let extendsIngress = path == ["x-ingress"] && IngressReader.extends(override)
+    switch extendsIngress ? Rule.keys : rule(at: path) {
     case .replace: return override
     case .replaceUnlessZero: return keepsBase(base, override, key: path.last) ? base : override
     case .layers: break

@@ -85,6 +85,25 @@ struct IngressTests {
     #expect(replica.state.ingresses.isEmpty)
   }
 
+  @Test("constraints limit the holders, and need the level that has them")
+  func constraints() {
+    var replica = Self.cluster()
+    var stack = Self.site("10.0.0.9/24")
+    stack.ingress?.constraints = [Constraint(attribute: .zone, isEqual: true, value: "b")]
+    #expect(Intent.deploy(stack).requiredLevel == .pacesIngresses)
+    replica.accept(.deploy(stack))
+    #expect(replica.state.ingressNodes(ofStack: "shop").map(\.name) == ["b"])
+    #expect(replica.apply(.ingress("shop", .move(to: "a"))).isRefused)
+  }
+
+  @Test("a large rate limit is enforced in equal shares", arguments: [2, 50, 100, 101, 3_600, 100_000])
+  func shares(count: Int) {
+    let window = RateLimit(count: count, period: .seconds(3_600)).window
+    let shares = (3_600_000 + window.period.milliseconds - 1) / window.period.milliseconds
+    #expect(window.count <= 100 && window.count > window.reserve)
+    #expect((count * 9 / 10...count).contains(window.count * shares))
+  }
+
   @Test("a plain deployer keeps an ingress, and neither adds, changes nor moves one")
   func roles() {
     var replica = Self.cluster()

@@ -17,6 +17,7 @@ extension RandomValues {
     report.ingresses = list { $0.ingressReport() }
     report.guardKey = Array(text().utf8)
     (report.lacksEngine, report.challenges) = (bool(), list { $0.uint() })
+    report.unheard = optional { $0.texts() }
     let stop = PlannedStop.ID(database: "db", epoch: uint(), request: uint(), isPrimary: bool())
     report.holds.stops = list { PlannedStop(id: stop, phase: $0.bool() ? .stopping : .draining) }
     report.holds.holds = list {

@@ -49,6 +49,49 @@ struct IngressControllerTests {
     #expect(ingress?.holder == "b1")
   }
 
+  /// Lets each holder in turn seem unable for `seconds`, and counts the moves.
+  private mutating func flap(times: Int, seconds: Int) -> Int {
+    var moves = 0
+    for _ in 0..<times {
+      let holder = ingress?.holder
+      run(seconds: seconds) { if $0 == holder { $1.obstacle = "HAProxy does not answer" } }
+      if ingress?.holder != holder { moves += 1 }
+      run(seconds: 3)
+    }
+    return moves
+  }
+
+  @Test("of twenty short faults in two minutes, the first moves it at once and hardly any other does")
+  mutating func damping() {
+    run(seconds: 2)
+    #expect(flap(times: 1, seconds: 2) == 1)
+    #expect(flap(times: 19, seconds: 3) == 1)
+    // A lasting fault still moves it, and a quiet time ends the damping.
+    #expect(flap(times: 1, seconds: 5) == 1)
+    run(seconds: 121)
+    #expect(ingress?.failovers == 0 && flap(times: 1, seconds: 2) == 1)
+  }
+
+  @Test("a failover is not damped if the last one was followed by a quiet time")
+  mutating func separateFailovers() {
+    for _ in 0..<4 {
+      run(seconds: 10)
+      #expect(flap(times: 1, seconds: 2) == 1)
+    }
+  }
+
+  @Test("it leaves a holder that no longer fits its constraints, with a handover")
+  mutating func constraints() throws {
+    run(seconds: 2)
+    let web = try #require(scene.state.services[.web]?.specification)
+    var stack = Stack(name: "shop", services: [web])
+    stack.ingress = ingress?.specification
+    stack.ingress?.constraints = [Constraint(attribute: .hostname, isEqual: true, value: "a2")]
+    scene.accept(.deploy(stack))
+    run(seconds: 1) { $1.hasConnections = true }
+    #expect(ingress?.holder == "a2" && ingress?.handover?.node == "a1")
+  }
+
   @Test("a move to an unfit node is declined")
   mutating func declined() {
     run(seconds: 2)

@@ -1,4 +1,5 @@
 import Cluster
+import Raft
 import StackFile
 import Testing
 
@@ -17,6 +18,15 @@ struct IngressFileTests {
     #expect(try parse(Self.file("{}")).0.ingress == Ingress())
   }
 
+  @Test("it takes a propagation delay, a rate limit and constraints")
+  func moveSettings() throws {
+    let value = "{propagation_delay: 0s, rate_limit: 50/1h, placement: {constraints: [node.zone != c]}}"
+    let ingress = try #require(try parse(Self.file(value)).0.ingress)
+    #expect(ingress.propagationDelay == .zero)
+    #expect(ingress.rateLimit == RateLimit(count: 50, period: .seconds(3_600)))
+    #expect(ingress.constraints == [Constraint(attribute: .zone, isEqual: false, value: "c")])
+  }
+
   @Test("a key that holds a YAML anchor is not an ingress")
   func anchor() throws {
     let (stack, warnings) = try parse(Self.file("&common {restart: always}"))
@@ -33,7 +43,9 @@ struct IngressFileTests {
     "a mistake is an error at its line",
     arguments: [
       "{address: www.example.org}", "{address: 127.0.0.1}", "{address: 203.0.113.10, device: eth0}",
-      "{interface: eth0}",
+      "{interface: eth0}", "{propagation_delay: 2h}", "{propagation_delay: soon}", "{rate_limit: 50}",
+      "{rate_limit: 1/1h}", "{rate_limit: 50/0s}", "{placement: {constraints: [zone]}}",
+      "{placement: {preferences: []}}",
       "{address: [203.0.113.10, 203.0.113.10/24]}", "{address: 203.0.113.10, interface: 'eth0 up'}",
     ])
   func mistakes(value: String) {

@@ -7,21 +7,34 @@ public enum IngressChange: Hashable, Sendable {
   case decline(reason: String)
   /// Names the next holder, unless the generation has changed meanwhile.
   case assign(String, after: UInt64, reason: String, handover: IngressState.Handover?)
+  /// New visitors no longer reach the former holder.
+  case rerouted(generation: UInt64)
   case endHandover(generation: UInt64)
   /// No other machine has this one of `IngressState.unprobedAddresses`.
   case probed(address: String)
+  /// The holder has been fit for long enough to end the damping.
+  case steady(generation: UInt64)
+
+  var requiredLevel: FeatureLevel {
+    switch self {
+    case .probed: .probesAddresses
+    case .rerouted, .steady: .pacesIngresses
+    case .assign(_, _, _, let handover): handover?.isRerouting == true ? .pacesIngresses : .runsIngresses
+    case .move, .decline, .endHandover: .runsIngresses
+    }
+  }
 
   var isRequest: Bool { if case .move = self { true } else { false } }
-
-  var requiredLevel: FeatureLevel { if case .probed = self { .probesAddresses } else { .runsIngresses } }
 
   var summary: String {
     switch self {
     case .move(let node): "move to \(node)"
     case .decline(let reason): "not moved: \(reason)"
     case .assign(let node, _, let reason, _): "on \(node)" + (reason.isEmpty ? "" : "; \(reason)")
+    case .rerouted: "visitors have followed"
     case .endHandover: "handover ended"
     case .probed(let address): "no other machine has \(address)"
+    case .steady: "steady again"
     }
   }
 }
@@ -50,6 +63,8 @@ extension IngressChange: WireRecord {
       $0.add(3, Self.decline) { if case .decline(let reason) = $0 { reason } else { nil } }
       $0.add(4, Self.endHandover) { if case .endHandover(let generation) = $0 { generation } else { nil } }
       $0.add(8, Self.probed) { if case .probed(let address) = $0 { address } else { nil } }
+      $0.add(6, Self.rerouted) { if case .rerouted(let generation) = $0 { generation } else { nil } }
+      $0.add(7, Self.steady) { if case .steady(let generation) = $0 { generation } else { nil } }
       $0.add(5, at: 1, 2, 3, 4, Self.assign) {
         if case .assign(let node, let generation, let reason, let handover) = $0 {
           (node, generation, reason, handover)

@@ -33,8 +33,6 @@ public struct IngressReport: Hashable, Sendable {
   public var hearsHolder = false
   /// The node trusts its state enough to take the addresses.
   public var isSettled = false
-  /// The node does not hear the node of one of the stack's primaries, although the leader does.
-  public var lacksPrimary = false
 
   public init(stack: String, generation: UInt64) { (self.stack, self.generation) = (stack, generation) }
 }
@@ -64,7 +62,7 @@ extension IngressReport: WireRecord {
     coder.field(7, &hasConnections)
     coder.field(8, &hearsHolder)
     coder.field(9, &isSettled)
-    coder.field(10, &lacksPrimary)
+    // Field 10 was used by a release.
     coder.field(11, &freeAddresses)
     coder.field(12, &conflicts)
     coder.skipUnknownFields()

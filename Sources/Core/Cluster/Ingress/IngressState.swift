@@ -8,6 +8,8 @@ public struct IngressState: Hashable, Sendable {
     public var node: String
     /// For each address, the former holder's own address on the same link; empty if it has none.
     public var nextHops: [String]
+    /// New visitors may still reach the former holder, because a provider or DNS has to follow the move.
+    public var isRerouting = false
 
     public init(node: String, nextHops: [String]) { (self.node, self.nextHops) = (node, nextHops) }
   }
@@ -27,6 +29,10 @@ public struct IngressState: Hashable, Sendable {
   /// The addresses that were added after the first holder was named, until a probe has found them free.
   /// Without prefix lengths.
   public var unprobedAddresses: [String] = []
+  /// The moves that no operator has caused, since the ingress was last steady. They damp the next one.
+  public var failovers = 0
+  /// When the latest attempts that count against the rate limit began, by the leaders' clocks.
+  var attemptMilliseconds: [Int64] = []
 
   public init(specification: Ingress, holder: String? = nil, generation: UInt64 = 0) {
     self.specification = specification
@@ -45,6 +51,8 @@ extension IngressState: WireRecord {
     coder.field(4, &handover)
     coder.field(5, &requestedHolder)
     coder.field(10, &unprobedAddresses)
+    coder.field(6, &failovers)
+    coder.field(7, &attemptMilliseconds)
   }
 }
 
@@ -54,5 +62,6 @@ extension IngressState.Handover: WireRecord {
   public mutating func describe(to coder: inout WireCoder) {
     coder.field(1, &node)
     coder.field(2, &nextHops)
+    coder.field(3, &isRerouting)
   }
 }

@@ -3,10 +3,10 @@ import Raft
 // MARK: Ingresses
 
 extension State {
-  /// The services of a stack that publish ports.
-  public func publishers(ofStack stack: String) -> [(name: ServiceName, ports: [Port])] {
+  /// The services that publish ports, of one stack or of all.
+  public func publishers(ofStack stack: String?) -> [(name: ServiceName, ports: [Port])] {
     services.keys.compactMap { name -> (name: ServiceName, ports: [Port])? in
-      guard name.stack == stack, services[name, { $0.specification.job == nil }] == true,
+      guard name.stack == stack ?? name.stack, services[name, { $0.specification.job == nil }] == true,
         let ports = services[name, \.specification.template.ports], !ports.isEmpty
       else { return nil }
       return (name, ports)
@@ -17,11 +17,12 @@ extension State {
     publishers(ofStack: stack).contains { $0.ports.contains { $0.mode == mode } }
   }
 
-  /// The nodes that have the programs to serve a stack's published ports.
+  /// The nodes that have the programs to serve a stack's published ports, and fit its ingress's constraints.
   public func ingressNodes(ofStack stack: String) -> [Node] {
     let needsBalancer = publishesPorts(.balanced, inStack: stack)
+    let constraints = ingresses[stack]?.specification.constraints ?? []
     return nodes.values.filter {
-      !isRemovedWorker($0.name)
+      !isRemovedWorker($0.name) && $0.satisfies(constraints)
         && (needsBalancer ? $0.description.runsBalancer : $0.description.runsContainers)
     }
   }
@@ -69,8 +70,14 @@ extension State {
   mutating func deployIngress(of stack: Stack) -> Bool {
     guard ingresses[stack.name]?.specification != stack.ingress else { return false }
     let old = ingresses[stack.name]
-    ingresses[stack.name] = stack.ingress.map {
-      IngressState(specification: $0, holder: old?.holder, generation: old?.generation ?? 0)
+    ingresses[stack.name] = stack.ingress.map { specification in
+      var new = IngressState(
+        specification: specification, holder: old?.holder, generation: old?.generation ?? 0)
+      guard let old else { return new }
+      if specification.rateLimit != nil { new.attemptMilliseconds = old.attemptMilliseconds }
+      if old.handover?.isRerouting == true { new.handover = old.handover }
+      if specification.addresses != old.specification.addresses { new.handover?.nextHops = [] }
+      return new
     }
     if let old, featureLevel >= .probesAddresses {
       ingresses.update(stack.name) { $0.noteUnprobed(after: old) }
@@ -78,7 +85,9 @@ extension State {
     return true
   }
 
-  mutating func change(ingress stack: String, _ change: IngressChange, at index: Index) -> Outcome {
+  mutating func change(
+    ingress stack: String, _ change: IngressChange, proposedAt time: Int64, at index: Index
+  ) -> Outcome {
     guard var ingress = ingresses[stack] else {
       return .refused(reason: "stack \(stack) has no ingress; add `x-ingress` to its file")
     }
@@ -92,9 +101,20 @@ extension State {
       guard generation == ingress.generation, node != ingress.holder, nodes.has(node) else {
         return .refused(reason: "the ingress of \(stack) has changed meanwhile")
       }
+      if featureLevel >= .pacesIngresses, let old = ingress.holder {
+        let isIntended =
+          ingress.requestedHolder == node || nodes[old, \.availability] == .drained
+          || !ingressNodes(ofStack: stack).contains { $0.name == old }
+        ingress.failovers = isIntended ? 0 : ingress.failovers + 1
+        if reroutingJobs(ofStack: stack).isEmpty { ingress.countAttempts(1, at: time) }
+      }
       (ingress.holder, ingress.handover, ingress.requestedHolder) = (node, handover, nil)
       // The index keeps it rising when an ingress is removed and added again.
       ingress.generation = max(generation &+ 1, index)
+    case .rerouted(let generation):
+      if generation == ingress.generation { ingress.handover?.isRerouting = false }
+    case .steady(let generation):
+      if generation == ingress.generation { ingress.failovers = 0 }
     case .endHandover(let generation):
       if generation == ingress.generation { ingress.handover = nil }
     case .probed(let address):
@@ -107,6 +127,9 @@ extension State {
 
   private func refusal(ofHolder name: String, for stack: String) -> String? {
     guard let node = nodes[name] else { return "there is no node \(name)" }
+    if let unmet = ingresses[stack]?.specification.constraints?.first(where: { !node.satisfies([$0]) }) {
+      return "node \(name) does not fit the ingress's constraint `\(unmet)`"
+    }
     guard ingressNodes(ofStack: stack).contains(node) else {
       return "node \(name) does not serve the published ports of stack \(stack)"
     }

@@ -63,6 +63,8 @@ public struct JobRun: Hashable, Sendable {
   static let attemptsKept = 3
   /// The reason of a run that made way for an event's run, which is no failure.
   public static let replacedByEvent = "the run for a newer event replaced it"
+  /// The beginning of the reason of a run that waits for a node.
+  public static let unplaceable = "no node can run it"
 
   init(number: Int, trigger: Trigger, due: Int64, phase: Phase) {
     (self.number, self.trigger, self.due, lastDue, self.phase) = (number, trigger, due, due, phase)

@@ -64,6 +64,7 @@ extension State {
       if let refusal = start(assignments, of: &state.runs[place], service, proposedAt: time, at: index) {
         return refusal
       }
+      countAttempts(assignments.count, of: name, at: time)
       if job.runsOnDeploy, service.specification.mode == .global {
         state.coveredNodes = Set(state.coveredNodes + assignments.map(\.node)).sorted()
       }

@@ -105,6 +105,7 @@ public enum ProblemCode: OpenEnum {
 
   // Ingress
   case ingressUnheld
+  case ingressMoveDelayed
   case ingressFailed
   case ingressUnguarded
   case ingressAddressInUse
@@ -208,6 +209,7 @@ public enum ProblemCode: OpenEnum {
     .purgeFailed: "purge_failed",
     .cacheNameConflict: "cache_name_conflict",
     .ingressUnheld: "ingress_unheld",
+    .ingressMoveDelayed: "ingress_move_delayed",
     .ingressFailed: "ingress_failed",
     .ingressUnguarded: "ingress_unguarded",
     .ingressAddressInUse: "ingress_address_in_use",

@@ -9,16 +9,19 @@ extension Controllers {
   private static let firstHolderAfter = Duration.milliseconds(700)
   /// Longer than a returning node needs to trust its state.
   private static let takenWithin = Duration.seconds(4)
-  private static let handoverWithin = Duration.seconds(30)
-  /// While a drained node's tasks still run: they close their connections without a failed request.
-  private static let drainedHandoverWithin = Duration.seconds(300)
 
   mutating func decideIngresses(_ input: ControllerInput, _ pass: inout ControllerPass) {
+    unsteadyIngresses.removeAll { input.state.ingresses[$0, \.failovers] ?? 0 == 0 }
+    guard !input.state.ingresses.isEmpty else { return }
+    let evidence = input.reports.filter { node, _ in input.hasHeard(node) }.map {
+      ServingJudge.Evidence($1, silence: input.silence(of: $0))
+    }
     for (stack, ingress) in input.state.ingresses {
-      let change =
-        nextHolder(of: stack, ingress, input, &pass) ?? endOfHandover(of: stack, ingress, input, &pass)
-        ?? probedAddress(of: stack, ingress, input)
-      guard let change else { continue }
+      let judge = ServingJudge(input.state, evidence, maximumAge: settings.nodeLostAfter, ingress: stack)
+      // Both run in every pass, to keep their timers.
+      let move = nextHolder(of: stack, ingress, judge, input, &pass)
+      let handover = progressOfHandover(of: stack, ingress, input, &pass)
+      guard let change = move ?? handover ?? probedAddress(of: stack, ingress, input) else { continue }
       Self.check(change, of: stack, input.state, &pass)
       pass.propose(.ingress(stack, change))
     }
@@ -30,55 +33,73 @@ extension Controllers {
     pass.check(
       state.ingressNodes(ofStack: stack).contains { $0.name == node && $0.health == .ready },
       "an ingress moves to a ready node that serves its ports")
+    let ingress = state.ingresses[stack]
     pass.check(
-      handover == nil || handover?.node == state.ingresses[stack]?.holder,
+      handover == nil || handover?.node == ingress?.holder
+        || handover?.isRerouting == true && handover == ingress?.handover,
       "a handover is from the last holder")
   }
 
   private struct Candidate {
     let name: String
-    let fitness: IngressFitness
+    let fitness: ServingFitness
     /// Among equally fit nodes, the lowest wins.
     let rank: Int
   }
 
   private mutating func nextHolder(
-    of stack: String, _ ingress: IngressState, _ input: ControllerInput, _ pass: inout ControllerPass
+    of stack: String, _ ingress: IngressState, _ judge: ServingJudge, _ input: ControllerInput,
+    _ pass: inout ControllerPass
   ) -> IngressChange? {
-    let candidates = candidates(for: stack, besides: ingress.holder, input)
-    let best = candidates.filter { $0.fitness < .unable }.min {
-      ($0.fitness, $0.rank) < ($1.fitness, $1.rank)
+    let candidates = candidates(for: stack, besides: ingress.holder, judge, input)
+    let best = candidates.filter { $0.fitness.grade < .unable }.min {
+      $0.fitness.isBetter(than: $1.fitness) || !$1.fitness.isBetter(than: $0.fitness) && $0.rank < $1.rank
     }
-    let timer = Condition.ingressMayMove(stack: stack, generation: ingress.generation)
     guard let holder = ingress.holder else {
+      let timer = Condition.ingressMayMove(stack: stack, generation: 0)
       guard let best, !reports(on: stack, input).contains(where: \.isInUse),
         timers.hasHeld(timer, for: Self.firstHolderAfter, &pass)
       else { return nil }
       return .assign(best.name, after: ingress.generation, reason: "", handover: nil)
     }
-    let (fitness, patience) = condition(of: holder, stack, ingress, input, &pass)
-    // A holder that visitors reach finishes its connections, and only one node can do so at a time.
-    let isPlanned = fitness < .withoutOutside
-    if fitness < .degraded, ingress.handover != nil { return nil }
+    let condition = condition(of: holder, stack, ingress, judge, input, &pass)
+    let fitness = condition.fitness
     func assign(_ node: String, _ reason: String) -> IngressChange {
-      let reported = input.reports[holder]?.ingress(of: stack)?.nextHops ?? []
-      let nextHops = reported.prefix(Ingress.maximumAddresses).map { IPPrefix($0)?.host ?? "" }
-      return .assign(
-        node, after: ingress.generation, reason: reason,
-        handover: isPlanned ? IngressState.Handover(node: holder, nextHops: nextHops) : nil)
+      let handover = Self.handover(of: stack, to: node, isPlanned: condition.isPlanned, input)
+      return .assign(node, after: ingress.generation, reason: reason, handover: handover)
     }
-    if let best, best.fitness < fitness, timers.hasHeld(timer, for: patience, &pass) {
-      return assign(best.name, "\(holder) \(fitness.summary)")
+    // Only one node can finish its connections at a time. The way back is open while visitors still go there.
+    func mayMove(to node: String) -> Bool {
+      guard fitness.grade <= .leaving, let handover = ingress.handover else { return true }
+      return handover.isRerouting && handover.node == node
     }
-    guard let requested = ingress.requestedHolder else { return nil }
-    let offered = candidates.first { $0.name == requested }?.fitness ?? .unable
-    if offered <= fitness, offered < .returning { return assign(requested, "as requested") }
+    let isLimited =
+      ingress.rateLimitDelay(isUrgent: fitness.grade >= .degraded, at: input.wallClockMilliseconds) != nil
+    let fitter = best.flatMap { $0.fitness.isBetter(than: fitness) && mayMove(to: $0.name) ? $0 : nil }
+    if let fitter {
+      let reason = "\(holder) \(fitness.summary)"
+      if isDue(condition, of: stack, ingress, reason: reason, &pass) {
+        guard isLimited else { return assign(fitter.name, reason) }
+        pass.note(
+          .ingressMoveDelayed, "ingress \(stack): \(reason), but its rate limit allows no move now",
+          subject: stack)
+      }
+    }
+    let steady = fitter == nil ? steadiness(of: stack, ingress, &pass) : nil
+    guard let requested = ingress.requestedHolder, mayMove(to: requested) else { return steady }
+    if isLimited { return .decline(reason: "its rate limit allows no move now") }
+    let offered =
+      candidates.first { $0.name == requested }?.fitness ?? ServingFitness(.unable, "cannot hold it")
+    if !fitness.isBetter(than: offered), offered.grade < .returning {
+      return assign(requested, "as requested")
+    }
     return timers.hasHeld(.ingressRequested(stack: stack), for: Self.takenWithin, &pass)
-      ? .decline(reason: "\(requested) \(offered.summary)") : nil
+      ? .decline(reason: "\(requested) \(offered.summary)") : steady
   }
 
-  private func candidates(for stack: String, besides holder: String?, _ input: ControllerInput) -> [Candidate]
-  {
+  private func candidates(
+    for stack: String, besides holder: String?, _ judge: ServingJudge, _ input: ControllerInput
+  ) -> [Candidate] {
     let services = input.state.publishers(ofStack: stack).map(\.name)
     let zone = holder.flatMap { input.state.nodes[$0, \.zone] }
     return input.state.ingressNodes(ofStack: stack).filter { $0.name != holder }.map { node in
@@ -87,76 +108,69 @@ extension Controllers {
       // The holder's neighbours may be about to fall silent too.
       let flaws = [node.zone == zone, !hasTasks, !node.description.isManager]
       return Candidate(
-        name: node.name, fitness: input.state.fitness(of: node, forIngress: stack, report: report),
+        name: node.name, fitness: judge.fitness(asHolder: node, report: report),
         rank: flaws.reduce(0) { $0 * 2 + ($1 ? 1 : 0) })
     }
   }
 
-  /// The holder's fitness, and for how long another node must be fitter before it takes over.
+  struct HolderCondition {
+    let fitness: ServingFitness
+    /// For how long another node must be fitter before it takes over.
+    let patience: Duration
+    /// No node is known to have the addresses.
+    var isUnheld = false
+    /// It has not had the time to take them.
+    var isTaking = false
+
+    /// Visitors still reach the holder, so it can finish its connections.
+    var isPlanned: Bool { fitness.grade < .withoutOutside }
+  }
+
   private func condition(
-    of holder: String, _ stack: String, _ ingress: IngressState, _ input: ControllerInput,
-    _ pass: inout ControllerPass
-  ) -> (IngressFitness, Duration) {
+    of holder: String, _ stack: String, _ ingress: IngressState, _ judge: ServingJudge,
+    _ input: ControllerInput, _ pass: inout ControllerPass
+  ) -> HolderCondition {
     // Only the manager is away, as in an upgrade.
     let isHeard = reports(on: stack, input).contains { $0.hearsHolder && $0.generation == ingress.generation }
     let silence = input.silenceAsLeader(of: holder)
     guard silence < settings.databaseFailoverAfter, let node = input.state.nodes[holder] else {
-      return (.lost, isHeard ? settings.databaseManagerGrace : .zero)
+      let patience = isHeard ? settings.databaseManagerGrace : .zero
+      return HolderCondition(fitness: .lost, patience: patience, isUnheld: !isHeard)
     }
     pass.wait(
       until: input.now
         + Duration(nanoseconds: settings.databaseFailoverAfter.nanoseconds - silence.nanoseconds))
     guard node.health == .ready, let report = input.reports[holder], let seen = report.ingress(of: stack)
     else {
-      return (.returning, isHeard ? settings.databaseManagerGrace : .seconds(1))
+      let patience = isHeard ? settings.databaseManagerGrace : .seconds(1)
+      return HolderCondition(fitness: .returning, patience: patience, isUnheld: !isHeard)
     }
-    let fitness = input.state.fitness(of: node, forIngress: stack, report: report)
-    if fitness < .returning, !seen.isHeld || seen.generation != ingress.generation {
-      return (.returning, Self.takenWithin)
+    let fitness = judge.fitness(asHolder: node, report: report)
+    if fitness.grade < .returning, !seen.isHeld || seen.generation != ingress.generation {
+      return HolderCondition(
+        fitness: .returning, patience: Self.takenWithin, isUnheld: true,
+        isTaking: seen.generation != ingress.generation || seen.isSettled)
     }
-    switch fitness {
-    case .fit: return seen.isSettled ? (.fit, .zero) : (.returning, settings.databaseManagerGrace)
-    case .drained, .lost: return (fitness, .zero)
-    case .degraded: return (fitness, .seconds(2))
-    // Probes that fail everywhere do so up to one interval apart.
-    case .withoutOutside: return (fitness, .milliseconds(1_100))
-    case .returning, .unable: return (fitness, .seconds(1))
+    if fitness.grade <= .doubtful, !seen.isSettled {
+      return HolderCondition(fitness: .returning, patience: settings.databaseManagerGrace)
     }
-  }
-
-  private mutating func endOfHandover(
-    of stack: String, _ ingress: IngressState, _ input: ControllerInput, _ pass: inout ControllerPass
-  ) -> IngressChange? {
-    guard let former = ingress.handover?.node else { return nil }
-    let end = IngressChange.endHandover(generation: ingress.generation)
-    guard input.state.nodes[former, \.health] == .ready else { return end }
-    let report = input.reports[former]
-    let seen = report?.ingress(of: stack)
-    let isTaken = reports(on: stack, input).contains { $0.isHeld && $0.generation == ingress.generation }
-    // Visitors may still come by a cached DNS record, and the host sees no socket for a port in host mode.
-    let isObservable =
-      !ingress.specification.addresses.isEmpty && !input.state.publishesPorts(.host, inStack: stack)
-    if isObservable, isTaken, seen?.generation == ingress.generation, seen?.hasConnections == false,
-      timers.hasHeld(.ingressIdle(stack: stack), for: .seconds(1), &pass)
-    {
-      return end
-    }
-    let isStopping =
-      input.state.nodes[former, \.availability] == .drained && seen?.hasConnections == true
-      && input.state.publishers(ofStack: stack).contains { publisher in
-        input.state.pinnedNode(of: publisher.name) != former
-          && report?.containers(of: publisher.name).contains { !$0.phase.hasEnded } == true
+    let patience: Duration =
+      switch fitness.grade {
+      case .fit, .leaving, .lost: .zero
+      case .doubtful: .seconds(10)
+      case .partial, .withoutPorts: .seconds(2)
+      // Probes that fail everywhere do so up to one interval apart.
+      case .withoutOutside: .milliseconds(1_100)
+      case .degraded, .returning, .unable: .seconds(1)
       }
-    let limit = isStopping ? Self.drainedHandoverWithin : Self.handoverWithin
-    return timers.hasHeld(.ingressHandover(stack: stack, generation: ingress.generation), for: limit, &pass)
-      ? end : nil
+    return HolderCondition(fitness: fitness, patience: patience, isUnheld: !seen.isHeld)
   }
 
   private func recentReport(of node: String, _ input: ControllerInput) -> Report? {
     input.hasHeard(node) ? input.report(of: node, within: settings.databaseFailoverAfter) : nil
   }
 
-  private func reports(on stack: String, _ input: ControllerInput) -> [IngressReport] {
+  func reports(on stack: String, _ input: ControllerInput) -> [IngressReport] {
     input.reports.keys.compactMap { recentReport(of: $0, input)?.ingress(of: stack) }
   }
 }

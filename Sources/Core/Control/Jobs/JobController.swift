@@ -33,7 +33,8 @@ extension Controllers {
   ///
   /// - Returns: why the run must wait, or nil. Each new text is committed, so it must not contain the present time.
   private mutating func hold(_ run: JobRun, of plan: JobPlan, _ pass: inout ControllerPass) -> String? {
-    plan.outageHold(of: run) ?? backupHold(of: run, plan, &pass)
+    plan.outageHold(of: run) ?? plan.rateLimitHold(isUrgent: run.trigger == .ingress, &pass)
+      ?? backupHold(of: run, plan, &pass)
   }
 }
 
@@ -128,7 +129,7 @@ struct JobPlan {
         assignments.append(
           Assignment(service: name, slot: slot, node: node, revision: revision, attempt: attempt))
       case .failure(let unplaceable):
-        return (assignments, "no node can run it: \(unplaceable.cause)")
+        return (assignments, "\(JobRun.unplaceable): \(unplaceable.cause)")
       }
     }
     return (assignments, nil)

@@ -18,12 +18,37 @@ extension JobPlan {
     return "it waits for the return of " + state.awaitedServices.joined(separator: ", ")
   }
 
-  /// After an event the restart delay doubles with each attempt.
+  /// Why the rate limit of the stack's ingress keeps a task from starting; nil if it does not.
+  func rateLimitHold(isUrgent: Bool, starting: Int = 0, _ pass: inout ControllerPass) -> String? {
+    guard job.runsAfterIngressMove == true, let ingress = input.state.ingresses[name.stack] else {
+      return nil
+    }
+    var starting = starting
+    for case .job(let other, .start(_, let tasks)) in pass.intents
+    where other.stack == name.stack && input.state.reroutes(other) {
+      starting += tasks.count
+    }
+    guard
+      let delay = ingress.rateLimitDelay(
+        isUrgent: isUrgent, starting: starting, at: input.wallClockMilliseconds)
+    else { return nil }
+    pass.wait(until: input.now + delay)
+    return "it waits for the rate limit of the ingress"
+  }
+
+  /// After an event the restart delay doubles with each attempt. From the fourth on, attempts are spread over the
+  /// period of a rate limit.
   func retryDelay(after task: JobTask, of run: JobRun) -> Duration {
-    let delay = service.specification.restart.delay
-    guard run.trigger.isEvent, delay < Self.longestRetryDelay else { return delay }
-    let policy = RetryPolicy(first: max(delay, .seconds(1)), limit: Self.longestRetryDelay)
-    return policy.delay(afterFailures: task.attempt + 1)
+    var delay = service.specification.restart.delay
+    guard run.trigger.isEvent else { return delay }
+    if delay < Self.longestRetryDelay {
+      let policy = RetryPolicy(first: max(delay, .seconds(1)), limit: Self.longestRetryDelay)
+      delay = policy.delay(afterFailures: task.attempt + 1)
+    }
+    guard job.runsAfterIngressMove == true, task.attempt >= Rerouting.toleratedFailures,
+      let limit = input.state.ingresses[name.stack]?.specification.rateLimit
+    else { return delay }
+    return max(delay, limit.spacing)
   }
 
   /// The holder of the ingress is known to reach the outside, so its run goes there first.

@@ -106,6 +106,7 @@ extension JobPlan {
     for task in retries
     where timers.hasHeld(.failed(task.id), for: retryDelay(after: task, of: run), &pass) {
       guard assignments.count < ServicePlan.startsAtOnce,
+        rateLimitHold(isUrgent: false, starting: assignments.count, &pass) == nil,
         !input.hasOrphan(of: name, slot: task.slot, on: task.node)
       else { continue }
       if run.replicas == 0 {

@@ -61,7 +61,7 @@ extension ServicePlan {
     let serves = (newest.standing.isServing || moves) && contribution(of: newest.task) == .serves
     switch newest.standing {
     case _ where serves:
-      for old in older { drop(old.task) }
+      for old in older where !staysForVisitors(old) { drop(old.task) }
     case .good,
       .outdated where moves:
       for old in older where old.standing.isFailed { drop(old.task) }
@@ -97,7 +97,7 @@ extension ServicePlan {
     case .lost where place.node != nil:
       break
     case .leaving where place.node != nil:
-      for entry in place.tasks { drop(entry.task) }
+      for entry in place.tasks where !staysForVisitors(entry) { drop(entry.task) }
     case .lost, .leaving, .outdated, .finished:
       giveBack(place, newest.task, to: older, &pass)
     }
@@ -150,7 +150,7 @@ extension ServicePlan {
       let isDrained = input.state.nodes[task.node, \.availability] == .drained
       if isNeverRestarted, isDrained, !hasNewRevision(for: task) { return }
       if place.node != nil {
-        drop(task)
+        if !staysForVisitors((task, standing)) { drop(task) }
       } else {
         scheduler.release(task)
         let isMoving = service.rollout?.isMoving == true
@@ -159,6 +159,10 @@ extension ServicePlan {
         _ = start(slot: task.slot, on: nil, revision: revision, &pass)
       }
     }
+  }
+
+  private func staysForVisitors(_ entry: (task: Task, standing: Standing)) -> Bool {
+    entry.standing == .leaving && input.state.isNeededByVisitors(entry.task)
   }
 
   /// A task of such a service may have begun its work, so only a new revision takes its place. A server has no

@@ -126,6 +126,9 @@ extension Report {
     // For the worker's data path probe and its `/serving`.
     summary.network?.isEncrypted = network?.isEncrypted == true
     summary.network?.dataPath = network?.dataPath
+    summary.network?.error = network?.error.map { _ in "its network has failed" }
+    summary.problems = servingProblems.map { Problem($0.code, "\($0.code)") }
+    (summary.outside, summary.unheard) = (outside, unheard)
     (summary.lacksEngine, summary.isShuttingDown) = (lacksEngine, isShuttingDown)
     summary.databases = databases.filter(\.acceptsClients).map {
       DatabaseObservation(

@@ -12,8 +12,6 @@ struct IngressReconciler: Sendable {
   private var observed = IngressObservation()
   /// In the last pass, the state could not be stale from an absence.
   private var isSettled = false
-  /// See `IngressReport.lacksPrimary`.
-  private var stacksWithoutPrimary: [String] = []
   /// When a pass is due that no input would cause.
   private(set) var nextPass = Instant.never
   /// Managers that are heard while their guards do not answer, with when that began.
@@ -55,11 +53,6 @@ extension IngressReconciler: ResourceReconciler {
     // Without ingresses, the driver reports the addresses that an earlier process has left.
     let hasRemains = needsRepair || applied?.entries.isEmpty == false || !observed.reports.isEmpty
     guard !state.ingresses.isEmpty || hasRemains else { return }
-    stacksWithoutPrimary = state.databases.values.filter { database in
-      guard let primary = database.primary, primary != node else { return false }
-      return state.nodes[primary, \.health] == .ready
-        && !pass.others.contains { $0.description.name == primary }
-    }.map(\.stack)
     let plan = IngressPlan(for: node, in: state, mayTake: isSettled)
     let missing = observed.reports.filter { seen in
       !seen.isHeld && plan.entries.contains { $0.stack == seen.stack && $0.mayTake }
@@ -87,7 +80,6 @@ extension IngressReconciler: ResourceReconciler {
     report.ingresses = observed.reports.filter { state.ingresses.has($0.stack) }.map { seen in
       var seen = seen
       seen.isSettled = isSettled
-      seen.lacksPrimary = isSettled && stacksWithoutPrimary.contains(seen.stack)
       if facts.isBalancerDown, state.publishesPorts(.balanced, inStack: seen.stack) {
         seen.obstacle = "HAProxy does not answer"
       }

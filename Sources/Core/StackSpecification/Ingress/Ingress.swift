@@ -1,13 +1,21 @@
+public import Raft
 public import WireFormat
 
 /// `x-ingress`: one node at a time receives the stack's visitors.
 public struct Ingress: Hashable, Codable, Sendable {
   public static let maximumAddresses = 16
+  public static let longestPropagationDelay = Duration.seconds(3_600)
 
   /// As `IPPrefix` writes them. Empty if only a job follows the holder.
   public var addresses: [String]
   /// Nil for the interface through which each node reaches the address's network.
   public var interface: String?
+  /// For how long visitors may still reach a former holder after the move's jobs have succeeded; nil for the default.
+  public var propagationDelay: Duration?
+  /// Limits the attempts of the jobs that follow the holder, or the moves if there is no such job.
+  public var rateLimit: RateLimit?
+  /// The nodes that may hold it; nil if there are none.
+  public var constraints: [Constraint]?
 
   public init(addresses: [String] = [], interface: String? = nil) {
     self.addresses = addresses
@@ -16,10 +24,19 @@ public struct Ingress: Hashable, Codable, Sendable {
 
   public var interfaceAddresses: [IPPrefix] { addresses.compactMap { IPPrefix($0) } }
 
+  /// Whether it has fields that programs below feature level 9 cannot read.
+  public var hasMoveSettings: Bool { propagationDelay != nil || rateLimit != nil || constraints != nil }
+
   /// Describes the first invalid value; nil if there is none.
   public var error: String? {
     guard addresses.count <= Self.maximumAddresses else {
       return "it has more than \(Self.maximumAddresses) addresses"
+    }
+    if let delay = propagationDelay, delay < .zero || delay > Self.longestPropagationDelay {
+      return "the propagation delay is not from 0s to 1h"
+    }
+    if rateLimit?.isValid == false {
+      return "the rate limit is not from 2 to 100000 attempts in a period from 1s to 24h"
     }
     var seen: [IPAddress] = []
     for text in addresses {
@@ -50,5 +67,8 @@ extension Ingress: WireRecord {
   public mutating func describe(to coder: inout WireCoder) {
     coder.field(1, &addresses)
     coder.field(2, &interface)
+    coder.field(3, boxed: &propagationDelay)
+    coder.field(4, &rateLimit)
+    coder.field(5, nonEmpty: &constraints)
   }
 }

@@ -97,8 +97,9 @@ package struct ClusterMetrics {
   private func writeDataPaths(to text: inout PrometheusText) {
     text.family(
       "tercet_data_path_broken", .gauge, help: "1 if the labelled step of the node's data path fails.")
+    let judge = reader.view.servingJudge()
     for node in reader.state.nodes.values {
-      guard let path = reader.dataPath(of: node.name) else { continue }
+      guard let path = reader.dataPath(of: node.name, judge) else { continue }
       for step in ["name", "service", "database", "peer", "probe"] {
         text.sample(
           path.faults.contains { $0.step.rawValue == step } ? 1 : 0,

@@ -125,6 +125,8 @@ extension Problem {
     case .purgeFailed: "Check the cache's VCL; Tercet retries by itself."
     case .cacheNameConflict:
       "Change varnish.name in tercetd.yaml on one of the nodes, and restart its tercetd."
+    case .ingressMoveDelayed:
+      "Read `tercet ingress`, and `tercet log` for the reasons of the last moves. Tercet continues by itself."
     case .ingressUnheld: "A move takes a second. If this lasts, read `tercet ingress`."
     case .ingressFailed: "Remove that cause on \(node), or correct x-ingress; Tercet retries by itself."
     case .ingressAddressInUse: "Remove the address from that machine, or choose another in x-ingress."
@@ -136,20 +138,6 @@ extension Problem {
     case .networkKeyConflict: "Delete wireguard.key in the data directory of \(node)."
     case .dataPathBroken: "Run `tercet doctor`, which gives the remedy for this cause."
     case .dataPathUnknown: "Run tercetd on \(node) as root with all capabilities, and load the veth module."
-    }
-  }
-}
-
-extension ProblemCode {
-  /// Whether visitors may get errors through the node that has this problem. An unknown problem counts.
-  var endangersVisitorsOfNode: Bool {
-    switch self {
-    case .balancerFailed, .networkFailed, .networkKeyConflict, .dataPathBroken, .dockerUnavailable,
-      .outsideUnreachable, .dockerNetworkMissing, .hostKeepsChanging, .hostUnfit, .nodeAddressMissing,
-      .packetsDropped,
-      .cacheUnreachable, .varnishUnavailable, .other, .unrecognized:
-      true
-    default: false
     }
   }
 }

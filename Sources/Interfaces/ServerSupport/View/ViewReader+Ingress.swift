@@ -1,6 +1,7 @@
 import APIDocuments
 import Cluster
 import Manager
+import Raft
 
 extension ViewReader {
   /// Sorted by stack.
@@ -20,10 +21,31 @@ extension ViewReader {
       }
       status.nodes = view.ingressFitness(ofStack: stack).map { node, fitness in
         let detail = ingressReport(stack, of: node)?.obstacle.map { ": \($0)" } ?? ""
-        return IngressStatus.Node(name: node, obstacle: fitness == .fit ? nil : fitness.summary + detail)
+        return IngressStatus.Node(
+          name: node, obstacle: fitness.grade == .fit ? nil : fitness.summary + detail)
+      }
+      if ingress.handover?.isRerouting == true { describeRerouting(in: &status) }
+      if let delay = ingress.rateLimitDelay(isUrgent: false, at: view.wallClockMilliseconds) {
+        status.rateLimitedSeconds = (delay.milliseconds + 999) / 1_000
       }
       addConflicts(to: &status)
       return status
+    }
+  }
+
+  private func describeRerouting(in status: inout IngressStatus) {
+    switch state.rerouting(ofStack: status.stack) {
+    case .done:
+      let delay = state.propagationDelay(ofStack: status.stack) ?? .zero
+      status.handoverAwaits = "the propagation delay of \(delay.milliseconds / 1_000) s"
+    case .pending(let job, let reason):
+      status.handoverAwaits = "job \(job)" + (reason.isEmpty ? "" : " (\(reason))")
+    case .failed(let job, let reason, let task):
+      var text = task?.message ?? ""
+      // The log does not have the container's output.
+      if case .ended(_, let reported)? = task.flatMap({ report(of: $0.id) })?.phase { text = reported }
+      status.handoverAwaits = "job \(job)"
+      status.handoverFailure = "job \(job): \(reason)" + (message(text, of: job).map { ": \($0)" } ?? "")
     }
   }
 
@@ -36,6 +58,19 @@ extension ViewReader {
         problems.append(
           Problem(
             .ingressUnheld, "ingress \(stack) is not held: \(details)", subject: stack, node: ingress.holder))
+      }
+      if let former = ingress.handoverFrom, state.ingresses[stack]?.handover?.isRerouting == true,
+        case .failed(let job, let reason, _) = state.rerouting(ofStack: stack)
+      {
+        let message = "ingress \(stack): visitors may still reach \(former), because of job \(job): \(reason)"
+        problems.append(Problem(.ingressMoveDelayed, message, subject: stack))
+      }
+      if let holder = ingress.holder, state.nodes.has(holder), ingress.fitNodes.isEmpty,
+        state.nodes[holder]?.satisfies(state.ingresses[stack]?.specification.constraints ?? []) == false
+      {
+        let message =
+          "ingress \(stack): \(holder) does not fit its constraints, and no other node can take it"
+        problems.append(Problem(.ingressMoveDelayed, message, subject: stack))
       }
       // A node that could not take over matters only if no other one could.
       let hasStandby = ingress.fitNodes.contains { $0 != ingress.holder }

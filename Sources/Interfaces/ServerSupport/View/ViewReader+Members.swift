@@ -34,14 +34,18 @@ extension ViewReader {
 
   /// Why a load balancer should not send visitors to this node; nil if it may. It does not depend on a quorum.
   package var obstacleToServing: String? {
-    guard view.isCurrent, let node = state.nodes[view.node] else {
+    // Only the process itself knows whether it has finished its start.
+    guard view.isCurrent, state.nodes.has(view.node), let report = freshReport(of: view.node) else {
       return "it has not heard from the cluster yet"
     }
-    let report = freshReport(of: view.node)
-    if node.availability == .drained || report?.isShuttingDown == true { return "it is drained" }
+    let judge = view.servingJudge()
+    if let fitness = judge.withdrawal(of: view.node) {
+      let fault = fitness.grade == .degraded ? dataPath(of: view.node, judge)?.faults.first?.message : nil
+      return "it \(fitness.summary)" + (fault.map { ": \($0)" } ?? "")
+    }
     if !view.isBalancing { return "it has no working HAProxy" }
-    let lacksNetwork = state.network?.isActive == true && report?.network?.settings == nil
-    return lacksNetwork ? "its part of the cluster network is not set up" : dataPathObstacle
+    let lacksNetwork = state.network?.isActive == true && report.network?.settings == nil
+    return lacksNetwork ? "its part of the cluster network is not set up" : nil
   }
 }
 

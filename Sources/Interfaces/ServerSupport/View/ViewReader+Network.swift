@@ -1,9 +1,11 @@
 import APIDocuments
 import Cluster
+import Manager
 
 extension ViewReader {
   var network: NetworkStatus? {
     guard let network = state.network else { return nil }
+    let judge = view.servingJudge()
     let nodes = network.nodes.map { name, pool in
       let report = freshReport(of: name)?.network
       var node = NetworkStatus.Node(
@@ -11,7 +13,7 @@ extension ViewReader {
         reaches: report?.reached ?? [], error: report?.error)
       if report?.isEncrypted == true { node.encrypted = true }
       node.mtu = report?.settings?.mtu
-      node.dataPath = dataPath(of: name)
+      node.dataPath = dataPath(of: name, judge)
       return node
     }
     var status = NetworkStatus(

@@ -24,21 +24,24 @@ struct VisitorOutlook {
       return VisitorStatus(.down, "Visitors are not served: no published service has a ready task.")
     }
     let entries = entryNodes(of: published)
-    let usable = entries.filter(takesVisitors)
+    let judge = reader.view.servingJudge()
+    let usable = entries.filter { judge.withdrawal(of: $0) == nil }
+    let others = entries.filter { !usable.contains($0) }
+    let advice = others.isEmpty || usable.isEmpty ? "" : " Send none to \(others.joined(separator: ", "))."
     var doubts = services.filter { $0.serving == 0 }.map { "\($0.name) has no ready task" }
     doubts += status.databases.compactMap(doubt(about:)) + failedProbes
     doubts += (status.ingresses ?? []).filter { !$0.held }.map { "no node holds the ingress of \($0.stack)" }
+    doubts += usable.compactMap { doubt(aboutNode: $0, judge) }
     if usable.isEmpty, !published.isEmpty { doubts.append("no node is known to take them") }
     guard doubts.isEmpty else {
       return VisitorStatus(
-        .impaired, "Visitors may get errors: \(doubts.joined(separator: "; ")).", nodes: usable)
+        .impaired, "Visitors may get errors: \(doubts.joined(separator: "; "))." + advice, nodes: usable)
     }
     guard !usable.isEmpty else { return nil }
-    let others = entries.filter { !usable.contains($0) }
     let summary =
       "Visitors can be served through \(usable.joined(separator: ", ")): every service has a ready task"
       + (status.databases.isEmpty ? "." : ", and every database takes writes.")
-      + (others.isEmpty ? "" : " Send none to \(others.joined(separator: ", ")).")
+      + advice
     return VisitorStatus(.ready, summary, nodes: usable)
   }
 
@@ -90,17 +93,12 @@ struct VisitorOutlook {
     }
   }
 
-  private func takesVisitors(_ name: String) -> Bool {
-    guard let node = reader.state.nodes[name], let report = reader.freshReport(of: name),
-      node.health == .ready,
-      node.availability == .active, !report.isShuttingDown, report.outside?.isReachable != false,
-      reader.state.network?.isActive != true || !node.description.runsContainers
-        || report.network?.settings != nil,
-      !problems.contains(where: { $0.node == name && $0.code.endangersVisitorsOfNode })
-    else { return false }
-    return hostPortTasks.filter { $0.node == name }.allSatisfy { task in
-      reader.state.services[task.service].map { reader.isReady(task, $0) } == true
-    }
+  /// The faults of a node that takes visitors although it has some.
+  private func doubt(aboutNode name: String, _ judge: ServingJudge) -> String? {
+    let fitness = judge.fitness(of: name)
+    if fitness.grade > .doubtful { return "\(name) \(fitness.summary)" }
+    return problems.first { $0.node == name && $0.code.endangersVisitorsOfNode }
+      .map { "\(name) has the problem \($0.code)" }
   }
 
   private func doubt(about database: DatabaseStatus) -> String? {

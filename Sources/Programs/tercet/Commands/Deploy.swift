@@ -40,6 +40,14 @@ struct Deploy: ClusterCommand {
       throw CommandFailure(
         .error, "nothing was changed: this manager's version lacks x-ingress; upgrade the managers")
     }
+    if stack.ingress?.hasMoveSettings == true,
+      try await client.nodes()?.featureLevel ?? 0 < FeatureLevel.pacesIngresses.rawValue
+    {
+      throw CommandFailure(
+        .error,
+        "nothing was changed: propagation_delay, rate_limit and placement in x-ingress need newer managers; "
+          + "upgrade all of them")
+    }
     // A manager that lists no ingresses would drop these fields of a job.
     if stack.hasJobEventsOrLimits, try await client.status(isCurrent: true).ingresses == nil {
       throw CommandFailure(

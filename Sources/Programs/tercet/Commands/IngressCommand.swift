@@ -37,8 +37,9 @@ struct IngressCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
       abstract: "Moves a stack's ingress to another node.",
       discussion: """
-        New connections go to the new holder at once. The command then waits, for up to 30 s, until the old \
-        holder has finished its connections. The ingress stays until its node is lost, drained or unfit.
+        The old holder serves until the jobs that follow the move have succeeded and the propagation delay has \
+        passed, and then finishes its connections. The command waits for that, and fails if a job fails three \
+        times. The ingress stays until its node is lost, drained or unfit.
 
         Examples:
           tercet ingress move shop

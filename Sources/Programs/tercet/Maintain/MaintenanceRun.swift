@@ -56,16 +56,16 @@ struct MaintenanceRun {
     let deadline = ContinuousClock.now + timeout.duration
     do {
       _ = try await Waiting(client: client, options: .until(timeout), isSilent: isSilent).wait(for: goal)
-    } catch let failure as CommandFailure where failure.code == .unfinished {
+    } catch let failure as CommandFailure where failure.code == .unfinished || failure.code == .error {
       let reason = failure.message ?? ""
-      let hasNoPlace = ContinuousClock.now < deadline
+      let hasNoPlace = failure.code == .unfinished && ContinuousClock.now < deadline
       guard hasNoPlace, record.allowsDowntime else {
         // Nothing was done to the machine yet.
         _ = try await client.submit(.activate(node: node))
         record.step = .check
         try record.save(to: file)
         throw CommandFailure(
-          .unfinished, reason + (hasNoPlace ? "; add --allow-downtime to accept that" : ""))
+          failure.code, reason + (hasNoPlace ? "; add --allow-downtime to accept that" : ""))
       }
       StandardError.line("tercet: warning: \(reason)")
     }

@@ -177,6 +177,9 @@ extension Purger {
 extension Ingress {
   var attributes: [Attribute] {
     Attribute.list("address", addresses) + Attribute.optional("interface", interface)
+      + Attribute.optional("propagation_delay", propagationDelay?.text)
+      + Attribute.optional("rate_limit", rateLimit.map { "\($0.count)/\($0.period.text)" })
+      + Attribute.list("placement.constraints", (constraints ?? []).map(\.description))
   }
 }
 

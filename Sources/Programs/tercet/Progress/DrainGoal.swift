@@ -9,6 +9,12 @@ struct DrainGoal: Goal {
 
   func progress(in report: ProgressReport) -> Progress {
     let status = DrainStatus(report.drainInput(of: node, managers: managers))
+    // A holder cannot leave before the handover to it has ended, except to the node that it came from.
+    let stuck = (report.ingresses ?? []).filter { ingress in
+      ingress.handoverFrom == node
+        || ingress.holder == node && !ingress.fitNodes.contains { $0 == ingress.handoverFrom }
+    }
+    if status.phase != .notDrained, let failure = stuck.compactMap(\.failure).first { return failure }
     return switch status.phase {
     case .notDrained: .failed("\(node) was activated meanwhile")
     case .moving, .waiting: .moving
@@ -56,7 +62,11 @@ struct DrainGoal: Goal {
     case .switchover(let name), .noSuccessor(let name), .noPrimary(let name), .onlyCopy(let name):
       report.databases.first { $0.name == name }.map { .init(name: name, text: $0.summary) }
     case .leadershipTransfer, .noOtherLeader, .election: .init(name: "leader", text: report.leader ?? "none")
-    case .movingIngress(let stack), .onlyIngressNode(let stack): report.ingress(of: stack)?.progressItem
+    case .movingIngress(let stack), .onlyIngressNode(let stack):
+      report.ingress(of: stack).map { ingress in
+        guard ingress.holder == node, ingress.rateLimit != nil else { return ingress.progressItem }
+        return .init(name: "ingress \(stack)", text: "waiting for its rate limit")
+      }
     case .noIngressSuccessor(let stack):
       report.ingress(of: stack).map { .init(name: "ingress \(stack)", text: $0.obstacles) }
     case .movingTask, .stoppingContainer, .taskInRollout, .unplacedTask, .pinnedService: nil

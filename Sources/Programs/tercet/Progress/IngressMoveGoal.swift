@@ -10,12 +10,17 @@ struct IngressMoveGoal: Goal {
     guard let ingress = report.ingress(of: stack) else {
       return .failed("the ingress of \(stack) was removed meanwhile")
     }
-    if ingress.requestedHolder == target { return .moving }
-    guard ingress.holder == target else {
-      let obstacle = ingress.nodes.first { $0.name == target }?.obstacle
-      return .failed(
-        "the ingress is \(ingress.summary); " + (obstacle.map { "\(target) \($0)" } ?? "see `tercet log`"))
+    // A request waits for the handover before it, unless it leads back.
+    if ingress.requestedHolder == target {
+      return ingress.handoverFrom == target ? .moving : ingress.failure ?? .moving
     }
+    guard ingress.holder == target else {
+      let obstacle = ingress.nodes.first { $0.name == target }?.obstacle.map { "\(target) \($0)" }
+      return .failed(
+        "the ingress is \(ingress.summary); " + (obstacle ?? ingress.rateLimit ?? "see `tercet log`"))
+    }
+    if let failure = ingress.failure { return failure }
+    if ingress.conflicts != nil { return .halted(ingress.obstacles) }
     return ingress.held && ingress.handoverFrom == nil ? .done : .moving
   }
 
@@ -29,5 +34,13 @@ extension ProgressReport {
 }
 
 extension IngressStatus {
+  /// Set if the handover cannot end, because a job does not succeed.
+  var failure: Progress? {
+    guard let former = handoverFrom, let handoverFailure else { return nil }
+    return .failed(
+      "visitors of \(stack) may still reach \(former), which keeps serving them: \(handoverFailure)"
+        .escapingControls)
+  }
+
   var progressItem: ProgressDisplay.Item { ProgressDisplay.Item(name: "ingress \(stack)", text: summary) }
 }

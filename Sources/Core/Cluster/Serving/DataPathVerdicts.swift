@@ -1,7 +1,5 @@
-package import Cluster
-
-/// Decides from all nodes' probes which nodes should get no visitors. Pure.
-package struct DataPathVerdicts {
+/// Decides from all nodes' probes whose data path is broken.
+package struct DataPathVerdicts: Sendable {
   private let reports: [String: DataPathReport]
 
   /// - Parameter reports: by node; only recent ones.
@@ -20,7 +18,9 @@ package struct DataPathVerdicts {
     return passed.contains(.name) && passed.contains(.service) && !isBroken(node)
   }
 
-  private func isBroken(_ node: String) -> Bool {
+  func faults(of node: String) -> [DataPathStep] { reports[node]?.faults.map(\.step) ?? [] }
+
+  func isBroken(_ node: String) -> Bool {
     let hasLocalFault = reports[node]?.faults.contains { $0.step.peer == nil } == true
     return hasLocalFault || isUnreachable(node) || reachesNobody(node)
   }
@@ -45,6 +45,6 @@ package struct DataPathVerdicts {
 }
 
 extension DataPathStep {
-  var peer: String? { if case .peer(let name) = self { name } else { nil } }
-  var database: String? { if case .database(let name) = self { name } else { nil } }
+  public var peer: String? { if case .peer(let name) = self { name } else { nil } }
+  public var database: String? { if case .database(let name) = self { name } else { nil } }
 }

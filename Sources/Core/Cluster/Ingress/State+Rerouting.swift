@@ -1,0 +1,112 @@
+public import Raft
+
+/// The progress of the jobs that point a provider's address or a DNS record at an ingress's holder.
+public enum Rerouting: Hashable, Sendable {
+  /// - Parameter reason: why its run has not started; may be empty.
+  case pending(job: ServiceName, reason: String)
+  /// Further attempts may follow.
+  ///
+  /// - Parameter task: the attempt that failed last.
+  case failed(job: ServiceName, reason: String, task: JobTask?)
+  case done
+
+  /// A provider may refuse one or two calls while it is busy.
+  public static let toleratedFailures = 2
+}
+
+extension State {
+  private static let usualPropagationDelay = Duration.seconds(30)
+
+  /// The stack's jobs that run after each move of its ingress.
+  public func reroutingJobs(ofStack stack: String) -> [ServiceName] {
+    jobs.keys.filter { $0.stack == stack && reroutes($0) }
+  }
+
+  public func reroutes(_ job: ServiceName) -> Bool {
+    services[job, { $0.specification.job?.runsAfterIngressMove == true }] == true
+  }
+
+  /// For how long visitors may reach a former holder after the jobs have succeeded. Nil if they follow the
+  /// announcement of the address at once.
+  public func propagationDelay(ofStack stack: String) -> Duration? {
+    guard featureLevel >= .pacesIngresses, let ingress = ingresses[stack]?.specification else { return nil }
+    let isIndirect = ingress.addresses.isEmpty || !reroutingJobs(ofStack: stack).isEmpty
+    return ingress.propagationDelay ?? (isIndirect ? Self.usualPropagationDelay : nil)
+  }
+
+  /// For the present holder.
+  public func rerouting(ofStack stack: String) -> Rerouting {
+    let all = reroutingJobs(ofStack: stack).map(rerouting(by:))
+    return all.first { if case .failed = $0 { true } else { false } } ?? all.first { $0 != .done } ?? .done
+  }
+
+  private func rerouting(by job: ServiceName) -> Rerouting {
+    let history = jobs[job]?.runs ?? []
+    // Every later run is told the present holder too, whatever has started it.
+    let runs = history[(history.lastIndex { $0.trigger == .ingress } ?? 0)...]
+    if runs.contains(where: { $0.phase == .succeeded }) { return .done }
+    guard let run = runs.last(where: \.phase.isActive) else {
+      let reason = runs.last { $0.phase == .stopped || $0.phase == .failed }?.reason ?? "it has not run"
+      return .failed(job: job, reason: "\(reason); repeat it with `tercet job run \(job)`", task: nil)
+    }
+    if run.phase == .waiting, run.reason.hasPrefix(JobRun.unplaceable) {
+      return .failed(job: job, reason: run.reason, task: nil)
+    }
+    let failure = run.latestTasks.first {
+      $0.phase != .running && $0.phase != .succeeded && $0.attempt >= Rerouting.toleratedFailures
+    }
+    guard let failure else { return .pending(job: job, reason: run.reason) }
+    return .failed(
+      job: job, reason: "attempt \(failure.attempt + 1) failed on \(failure.node)", task: failure)
+  }
+
+  /// Whether a task must stay on its drained node, because the visitors of an ingress still come there.
+  public func isNeededByVisitors(_ task: Task) -> Bool {
+    guard !ingresses.isEmpty,
+      nodes[task.node, { $0.availability == .drained && $0.health == .ready }] == true
+    else { return false }
+    return ingresses.contains { stack, ingress in
+      let isReached =
+        ingress.holder == task.node
+        ? propagationDelay(ofStack: stack) != nil
+          && ingressNodes(ofStack: stack).contains { $0.name != task.node }
+        : ingress.handover?.node == task.node && ingress.handover?.isRerouting == true
+      // The cluster network leads from the published ports to the other services, wherever they run.
+      return isReached
+        && (network?.isActive != true || publishers(ofStack: stack).contains { $0.name == task.service })
+    }
+  }
+
+  /// Counts the start of a job's tasks against the rate limit of its stack's ingress.
+  mutating func countAttempts(_ count: Int, of job: ServiceName, at milliseconds: Int64) {
+    guard reroutes(job) else { return }
+    ingresses.update(job.stack) { $0.countAttempts(count, at: milliseconds) }
+  }
+}
+
+// MARK: The rate limit
+
+extension IngressState {
+  mutating func countAttempts(_ count: Int, at milliseconds: Int64) {
+    guard let window = specification.rateLimit?.window else { return }
+    attemptMilliseconds += Array(repeating: milliseconds, count: count)
+    attemptMilliseconds = attemptMilliseconds.suffix(window.count)
+  }
+
+  /// How long an attempt has to wait for the rate limit; nil if it may start.
+  ///
+  /// - Parameters:
+  ///   - isUrgent: it may use the attempts that are reserved for failovers.
+  ///   - starting: the attempts that were decided and are not counted yet.
+  public func rateLimitDelay(isUrgent: Bool, starting: Int = 0, at milliseconds: Int64) -> Duration? {
+    guard let window = specification.rateLimit?.window else { return nil }
+    let length = Int64(window.period.milliseconds)
+    // A clock that was set back must not block the attempts until it has caught up.
+    let recent =
+      attemptMilliseconds.filter { $0 > milliseconds - length && $0 < milliseconds + length }
+      + Array(repeating: milliseconds, count: starting)
+    let allowed = window.count - (isUrgent ? 0 : window.reserve)
+    guard recent.count >= allowed else { return nil }
+    return .milliseconds(Int(recent.sorted()[recent.count - allowed] + length - milliseconds))
+  }
+}
