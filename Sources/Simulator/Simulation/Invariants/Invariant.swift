@@ -118,6 +118,12 @@ public enum Invariant: String, Hashable, CaseIterable, Sendable {
   case ingressFollowsLog = "ingress-follows-log"
   /// With a quorum and a serving node, the ingress address is never without a holder for 10 s.
   case ingressHasHolder = "ingress-has-holder"
+  /// The ingress leaves a machine that is cut off from the primary, whichever stacks they belong to.
+  case ingressReachesPrimary = "ingress-reaches-primary"
+  /// The machine to which a provider routes the visitors keeps the address and its proxy.
+  case routedNodeServes = "routed-node-serves"
+  /// A provider gets no more calls than the ingress's rate limit allows.
+  case providerRateLimit = "provider-rate-limit"
   /// The clients' history is equivalent to a sequential one (Herlihy and Wing, 1990).
   case linearizable = "linearizable"
   /// Once faults have ended, the cluster converges in bounded time.

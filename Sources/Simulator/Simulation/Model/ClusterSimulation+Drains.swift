@@ -48,6 +48,7 @@ extension ClusterSimulation {
       return "the log lets it serve database \(name)"
     }
     if state.ingresses.values.contains(where: { $0.holder == machine.name }) { return "it holds the ingress" }
+    if provider?.routes(to: machine.name) == true { return "the provider routes visitors to it" }
     guard isObserved(index, in: view) else { return nil }
     for container in machine.containers.running where container.condition == .running {
       if machine.balancer.had(container.task, before: .never) { return "\(container.name) gets traffic" }

@@ -43,6 +43,9 @@ public struct ClusterSimulation: Sendable {
   /// Whether the example stack has an ingress by now.
   var hasIngress = false
   var ingress = IngressRule()
+  /// Whether the ingress belongs to a proxy in a stack of its own.
+  var hasProxy = false
+  var provider: ProviderModel?
   /// Whether the scenario upgrades its database.
   var hasUpgrades = false
   /// Whether a node is drained in the newest state. Drains are checked only then.

@@ -29,6 +29,10 @@ public struct ScenarioRun: Sendable {
     for case .cron(let overlap) in scenario.settings { simulation.cronSkipsRunning = overlap == .skipRunning }
     simulation.hasStore = scenario.settings.contains(.volume) || scenario.settings.contains(.events)
     if scenario.settings.contains(.events) { simulation.eventJob = EventJobModel() }
+    simulation.hasProxy = scenario.settings.contains(.proxy)
+    for case .provider(let duration) in scenario.settings {
+      (simulation.hasProxy, simulation.provider) = (true, ProviderModel(duration: duration))
+    }
     simulation.probesOutside = scenario.settings.contains(.probe)
     simulation.hasUpgrades = scenario.steps.flatMap(\.incidents).contains {
       if case .operate(.database(.upgrade), _) = $0 { true } else { false }
@@ -148,7 +152,11 @@ public struct ScenarioRun: Sendable {
   private mutating func deployIngress(within limit: Duration) {
     simulation.run(within: limit) { $0.meets(.levelRaised) && $0.meets(.allApplied) }
     simulation.beginIngress()
-    deploy(jobs: 0)
+    if simulation.hasProxy {
+      load.note([simulation.submit(.deploy(simulation.proxyStack), to: 0)])
+    } else {
+      deploy(jobs: 0)
+    }
     if !simulation.run(within: limit, until: \.ingress.wasHeld), simulation.isGoingOn {
       fail(.convergence, "no machine took the ingress")
     }
@@ -390,7 +398,9 @@ extension Manager.Configuration {
       case .inFlight(let count): inFlight = count
       case .program(let program): featureLevel = program.featureLevel
       case .events: break
-      case .relaxAfter, .replicas, .agents, .jobs, .cron, .volume, .network, .probe, .ingress: break
+      case .relaxAfter, .replicas, .agents, .jobs, .cron, .volume, .network, .probe, .ingress, .proxy,
+        .provider:
+        break
       }
     }
     do throws(SettingsError) {

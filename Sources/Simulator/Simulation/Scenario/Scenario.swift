@@ -112,6 +112,10 @@ extension Scenario {
     case probe
     /// The example stack has an ingress address.
     case ingress
+    /// That address belongs to a proxy in a stack of its own.
+    case proxy
+    /// A job of the proxy's stack has a provider route the address, which takes this long.
+    case provider(Duration)
     /// The version of the managers' program at the beginning.
     case program(Program)
   }

@@ -28,12 +28,16 @@ struct IngressRule: Sendable {
   var unheldSince: Instant?
   /// Since when nobody does although a leader could name a holder, and that leader's term.
   var neglected: (since: Instant, term: Term)?
+  /// Since when the holder is cut off from the primary, while the leader hears both.
+  var strandedSince: Instant?
 }
 
 // MARK: The ingress
 
 extension ClusterSimulation {
-  private static let stack = ExampleStack.web.stack
+  static let exampleIngress = Ingress(addresses: ["203.0.113.10/24"])
+
+  private var ingressStack: String { (hasProxy ? ExampleStack.proxy : ExampleStack.web).stack }
 
   /// For the example's next deployments.
   mutating func beginIngress() {
@@ -43,7 +47,7 @@ extension ClusterSimulation {
 
   func addingIngress(to stack: Stack) -> Stack {
     var stack = stack
-    if hasIngress { stack.ingress = Ingress(addresses: ["203.0.113.10/24"]) }
+    if hasIngress, !hasProxy { stack.ingress = Self.exampleIngress }
     return stack
   }
 
@@ -82,9 +86,9 @@ extension ClusterSimulation {
   private func isNamed(_ index: Int) -> Bool { ingress.holder == machines[index].name }
 
   mutating func noteIngress(in state: State) {
-    let holder = state.ingresses[Self.stack]?.holder
+    let holder = state.ingresses[ingressStack]?.holder
     if let old = ingress.holder, let holder, old != holder { counters[.ingressMoves] += 1 }
-    (ingress.holder, ingress.exists) = (holder, state.ingresses.has(Self.stack))
+    (ingress.holder, ingress.exists) = (holder, state.ingresses.has(ingressStack))
   }
 
   /// One step of every guard. Datagrams arrive at once, or not at all.
@@ -101,7 +105,7 @@ extension ClusterSimulation {
         else { continue }
         fence.take(answer, from: machines[other].name, at: now)
       }
-      if machines[index].ingress.isHeld, !fence.keeps(Self.stack, at: now) {
+      if machines[index].ingress.isHeld, !fence.keeps(ingressStack, at: now) {
         machines[index].ingress.isHeld = false
         counters[.ingressDrops] += 1
       }
@@ -110,6 +114,8 @@ extension ClusterSimulation {
     for index in machines.indices { observeIngress(on: index) }
     checkOverlap()
     checkHolder()
+    checkHolderReachesPrimary()
+    checkProviderTarget()
     schedule(.ingressGuards, after: IngressFence.interval)
   }
 
@@ -164,21 +170,23 @@ extension ClusterSimulation {
 
   /// Whether the leader has good links to a majority, and to a machine that serves.
   private func couldNameHolder(_ leader: Int) -> Bool {
-    let sound = taken.filter { index in
-      let machine = machines[index]
-      return machine.process != nil && !machine.isPaused && !machine.hasHalted && !machine.disk.isStalled
-        && !machine.disk.isFull && machine.status.term == machines[leader].status.term
-        && network.isSound(from: leader, to: index, at: now)
-        && network.isSound(from: index, to: leader, at: now)
-    }
+    let sound = taken.filter { isSound($0, withLeader: leader) }
     return sound.contains(leader) && sound.count * 2 > machines.count
       && sound.contains { machines[$0].node.runsBalancer && !machines[$0].balancer.isDown }
+  }
+
+  func isSound(_ index: Int, withLeader leader: Int) -> Bool {
+    let machine = machines[index]
+    return machine.process != nil && !machine.isPaused && !machine.hasHalted && !machine.disk.isStalled
+      && !machine.disk.isFull && machine.status.term == machines[leader].status.term
+      && network.isSound(from: leader, to: index, at: now)
+      && network.isSound(from: index, to: leader, at: now)
   }
 
   /// Describes how the ingress differs from a settled one; nil if it does not.
   func ingressShortfall(_ state: State) -> String? {
     let holders = machines.filter(\.ingress.isHeld).map(\.name)
-    guard let logged = state.ingresses[Self.stack] else {
+    guard let logged = state.ingresses[ingressStack] else {
       return holders.isEmpty ? nil : "\(holders) hold a removed ingress"
     }
     return holders == [logged.holder ?? ""] && logged.handover == nil

@@ -131,6 +131,7 @@ extension ClusterSimulation {
     counters[.starts] += 1
     if launch.task.service == ExampleStack.work { beginWork(launch.task, on: index) }
     if launch.task.service == ExampleStack.cron { beginCronTask(launch.task, on: index) }
+    if launch.task.service == ExampleStack.route { callProvider(launch, on: index) }
     if eventJob != nil { noteForEventJob(launch, on: index) }
     if launch.task.service == ExampleStack.store { mountVolume(for: launch.task, on: index) }
     let nature = images[launch.template.image] ?? .healthy

@@ -9,7 +9,7 @@ extension ClusterSimulation {
   /// know that it is finished.
   mutating func checkWork(_ task: Task, on index: Int) {
     // Each run of the cron job uses the same slot again; `CronRule` checks those.
-    guard task.service != ExampleStack.cron, task.service != ExampleStack.repair else { return }
+    guard ![ExampleStack.cron, ExampleStack.repair, ExampleStack.route].contains(task.service) else { return }
     let hasRun = task.service == ExampleStack.work && machines[index].containers.pruned.contains(task.id)
     if hasRun || machines[index].process?.manager.hasDone(task) == true {
       violate(.workDoneOnce, "\(machines[index].name) does \(task.containerName) again")
@@ -27,6 +27,8 @@ extension ClusterSimulation {
   mutating func endWork(_ task: TaskID, succeeded: Bool, on index: Int) {
     guard machines[index].isOn, machines[index].containers.end(task, succeeded: succeeded) else { return }
     if succeeded { finishedWork.insert(task) }
+    let time = now
+    if succeeded { provider?.succeed(task, at: time) }
     if succeeded, eventJob?.succeed(task) == true { counters[.eventRuns] += 1 }
     changed(index)
   }

@@ -78,6 +78,8 @@ extension ScenarioLine {
       case .network: try flag(.network, "enabled")
       case .probe: try flag(.probe, "outside")
       case .ingress: try flag(.ingress, "address")
+      case .proxy: try flag(.proxy, "stack")
+      case .provider: .provider(try duration())
       case .jobs: .jobs(try count("a number of tasks", in: 0...100))
       case .program: .program(try choice("a version of the program"))
       }
@@ -196,6 +198,8 @@ extension Scenario.ScenarioSetting {
     case network
     case probe
     case ingress
+    case proxy
+    case provider
   }
 
   var key: Key {
@@ -217,6 +221,8 @@ extension Scenario.ScenarioSetting {
     case .network: .network
     case .probe: .probe
     case .ingress: .ingress
+    case .proxy: .proxy
+    case .provider: .provider
     case .program: .program
     }
   }
@@ -225,7 +231,8 @@ extension Scenario.ScenarioSetting {
   public var text: String {
     let value =
       switch self {
-      case .rebalanceAfter(let duration), .transferAfter(let duration): Quantity.text(duration)
+      case .rebalanceAfter(let duration), .transferAfter(let duration), .provider(let duration):
+        Quantity.text(duration)
       case .relaxAfter(let duration): duration.map { Quantity.text($0) } ?? "never"
       case .snapshotEntries(let count), .entriesKept(let count), .replicas(let count), .jobs(let count),
         .chunkBytes(let count), .uncommittedBytes(let count), .inFlight(let count):
@@ -237,6 +244,7 @@ extension Scenario.ScenarioSetting {
       case .network: "enabled"
       case .probe: "outside"
       case .ingress: "address"
+      case .proxy: "stack"
       case .program(let program): program.rawValue
       }
     return "\(key.rawValue) \(value)"

@@ -1,0 +1,122 @@
+import Cluster
+import Raft
+
+// MARK: A proxy in a stack of its own, and a provider that routes its address
+
+extension ExampleStack {
+  static let proxy = ServiceName(stack: "edge", service: "proxy")
+  static let route = ServiceName(stack: "edge", service: "route")
+}
+
+/// A hosting provider that routes the ingress address to one machine. Its API is called by the job `route`.
+struct ProviderModel: Sendable {
+  /// Visitors follow this long after a call has returned.
+  static let lag = Duration.seconds(5)
+
+  /// How long a call takes.
+  let duration: Duration
+  /// Where visitors arrive.
+  fileprivate var target: String?
+  /// The target was lost or has lost the address by a fault, so the cluster owes its visitors nothing.
+  fileprivate var isExcused = false
+  fileprivate var changes: [(at: Instant, target: String?)] = []
+  /// The holder that each task was told of. Looked up only.
+  fileprivate var calls: [TaskID: String] = [:]
+  fileprivate var callTimes: [Instant] = []
+
+  init(duration: Duration) { self.duration = duration }
+
+  mutating func succeed(_ task: TaskID, at now: Instant) {
+    if let holder = calls[task] { changes.append((now + Self.lag, holder)) }
+  }
+
+  func routes(to machine: String) -> Bool { target == machine && !isExcused }
+}
+
+extension ClusterSimulation {
+  private static let rateLimit = RateLimit(count: 6, period: .seconds(120))
+
+  /// The stack with the ingress, in front of the example's.
+  var proxyStack: Stack {
+    var template = TaskTemplate(image: "proxy:1")
+    template.ports = [Port(target: 8443, published: 8443)]
+    template.networks = ["\(ExampleStack.web.stack)_default"]
+    var services = [Service(name: ExampleStack.proxy.service, template: template, mode: .global)]
+    var ingress = Self.exampleIngress
+    if provider != nil {
+      var route = Service(name: ExampleStack.route.service, template: TaskTemplate(image: "route:1"))
+      route.job = Job()
+      route.job?.runsAfterIngressMove = true
+      services.append(route)
+      (ingress.propagationDelay, ingress.rateLimit) = (ProviderModel.lag + .seconds(1), Self.rateLimit)
+    }
+    var stack = Stack(name: ExampleStack.proxy.stack, services: services)
+    stack.ingress = ingress
+    return stack
+  }
+
+  /// An engine starts a task of the job.
+  mutating func callProvider(_ launch: TaskLaunch, on index: Int) {
+    let task = launch.task.id
+    guard var model = provider, model.calls[task] == nil else { return }
+    model.calls[task] = launch.template.environment["TERCET_INGRESS_NODE"]
+    // A task starts a moment after the leader has counted it.
+    let period = Self.rateLimit.period
+    model.callTimes = model.callTimes.filter { now - $0 + .seconds(1) < period } + [now]
+    provider = model
+    if model.callTimes.count > Self.rateLimit.count {
+      violate(.providerRateLimit, "the provider got \(model.callTimes.count) calls within its period")
+    }
+    schedule(.workEnds(machine: index, task, succeeded: true), after: model.duration)
+  }
+
+  // MARK: Invariants
+
+  /// The machine at which visitors arrive keeps the address and a proxy, unless a fault has taken them.
+  mutating func checkProviderTarget() {
+    guard var model = provider else { return }
+    defer { provider = model }
+    while let change = model.changes.first, change.at <= now {
+      (model.target, model.isExcused) = (change.target, false)
+      model.changes.removeFirst()
+    }
+    guard let index = machines.firstIndex(where: { $0.name == model.target }) else { return }
+    let machine = machines[index]
+    if machine.process == nil || newestState?.nodes[machine.name, \.health] != .ready {
+      model.isExcused = true
+    }
+    guard !model.isExcused, let role = machine.ingress.plan?.entries.first?.role else { return }
+    if role == .standby {
+      violate(.routedNodeServes, "\(machine.name) has given the address up while visitors arrive there")
+    }
+    if !machine.containers.running.contains(where: { $0.isOfProxy && $0.condition == .running }) {
+      violate(.routedNodeServes, "\(machine.name) has stopped its proxy while visitors arrive there")
+    }
+  }
+
+  /// The ingress does not stay on a machine that is cut off from the primary, if the primary's could have it.
+  mutating func checkHolderReachesPrimary() {
+    guard let state = newestState, let leader, let logged = state.ingresses.values.first,
+      let holder = machines.firstIndex(where: { $0.name == logged.holder }),
+      let name = state.databases[ExampleStack.database]?.primary,
+      let primary = machines.firstIndex(where: { $0.name == name }), holder != primary,
+      !network.connects(holder, primary), state.nodes[name, \.availability] == .active,
+      [holder, primary].allSatisfy({ isSound($0, withLeader: leader) }), machines[primary].uplink.isUp,
+      !machines[primary].balancer.isDown, provider == nil
+    else {
+      ingress.strandedSince = nil
+      return
+    }
+    let since = ingress.strandedSince ?? now
+    ingress.strandedSince = since
+    // Earlier failovers damp the move, and other faults of a drawn run may hold it up.
+    if now - since > .seconds(isDrawn || logged.failovers > 0 ? 45 : 4) {
+      violate(.ingressReachesPrimary, "\(machines[holder].name) keeps the ingress, cut off from \(name)")
+    }
+  }
+}
+
+extension ContainerObservation {
+  var isOfRoute: Bool { name.hasPrefix("edge_route.") }
+  fileprivate var isOfProxy: Bool { name.hasPrefix("edge_proxy.") }
+}
