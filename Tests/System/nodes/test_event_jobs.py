@@ -13,7 +13,7 @@ import pytest
 from checks import Failure, check, wait_until
 from labs import Flavour
 from resolver import resolve
-from shop_cluster import Shop, new_path, remove, stack_file
+from shop_cluster import Shop, new_path, refused, remove, stack_file
 from timing import throughout, within
 
 IMAGE = "example/nsupdate:1"
@@ -180,7 +180,7 @@ def test_record_follows_the_holder():
 def test_name_server_down():
     """The run is retried, is a problem meanwhile, and succeeds for the newest holder."""
     lab.run("issuer", "down")
-    lab.tercet("ingress", "move", "site", lab.other(holder()))
+    refused("job site/dns: attempt 3 failed", "ingress", "move", "site", lab.other(holder()))
     wait_until("the job keeps failing", lambda: ("job_keeps_failing", "site/dns") in problems())
     lab.show("exec", "c", "tercet", "job", "ls")
     lab.run("issuer", "point", "a")

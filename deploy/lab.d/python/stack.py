@@ -30,6 +30,14 @@ def ingress_address() -> str:
 
 def start(overrides: Sequence[str] = ()) -> None:
     """Starts whatever does not run yet. From then on this process is a visitor in zone c."""
+    prepare()
+    step("The stack (the first backend to start creates the site)")
+    deploy(overrides)
+    wait_until_healthy()
+
+
+def prepare() -> None:
+    """Everything but the stack."""
     step("Three zones on this machine")
     lab.show("up")
     lab.run("heal")
@@ -44,9 +52,6 @@ def start(overrides: Sequence[str] = ()) -> None:
             create_settings()
         list(builds)
     load_settings()
-    step("The stack (the first backend to start creates the site)")
-    deploy(overrides)
-    wait_until_healthy()
 
 
 def deploy(overrides: Sequence[str] = ()) -> None:
