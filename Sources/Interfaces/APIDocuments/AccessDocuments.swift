@@ -174,6 +174,8 @@ public struct NodeMembership: Hashable, Codable, Sendable {
   /// How far the answering manager has applied the log, and how far the node has by its last report.
   public var appliedIndex: UInt64?
   public var reportedIndex: UInt64?
+  /// The reporting nodes that it does not reach through the tunnel, or that do not reach it.
+  public var brokenTunnels: [String]?
 
   package init(isMember: Bool) { self.isMember = isMember }
 }

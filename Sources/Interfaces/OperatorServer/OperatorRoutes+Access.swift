@@ -192,6 +192,7 @@ extension OperatorRoutes {
     membership.appliedIndex = view.state.appliedIndex
     membership.reportedIndex =
       view.reports.first { $0.report.description.name == identity.name }?.report.appliedIndex
+    membership.brokenTunnels = ViewReader(view).brokenTunnels(of: identity.name)
     return .json(membership)
   }
 

@@ -106,6 +106,9 @@ def test_kernel_state(machines):
     state = """sysctl net.ipv4.ip_forward; ip -4 route | grep tercet; ip -brief -4 address | grep tercet
         ip neighbour show nud permanent; bridge fdb show dev tercet-tunnel; cat /sys/class/net/tercet-tunnel/mtu
         nft --stateless --terse list table inet tercet; iptables -S DOCKER-USER; cat /run/tercet/resolv.conf"""
+    # The routes' flags change with a node's first task, which may still be on its way after a drain.
+    wait_until("b runs a task", lambda: "(healthy)" in b.run("docker", "ps"), 120)
+    machines.wait_until_healthy()
     before = b.shell(state)
     for change in [
         "sysctl -w net.ipv4.ip_forward=0",

@@ -24,4 +24,15 @@ extension ViewReader {
     if network.encryption != .off { status.encryption = network.encryption == .on ? .on : .preparing }
     return status
   }
+
+  /// The reporting nodes with which the tunnel fails in either direction.
+  package func brokenTunnels(of node: String) -> [String] {
+    let members = state.network?.nodes.map { name, _ in name } ?? []
+    guard members.contains(node) else { return [] }
+    let reached = freshReport(of: node)?.network?.reached ?? []
+    return members.filter { other in
+      guard other != node, let report = freshReport(of: other)?.network else { return false }
+      return !reached.contains(other) || !report.reached.contains(node)
+    }
+  }
 }

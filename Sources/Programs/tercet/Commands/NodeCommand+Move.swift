@@ -119,13 +119,22 @@ extension NodeCommand {
     /// A node that only sends is half connected, so it also has to apply the entry with its address.
     private func awaitCluster(_ clients: [OperatorClient], _ name: String, at new: String) async throws {
       var index: UInt64?
+      var brokenTunnels: [String] = []
       let hasMoved = try await waitUntil(every: .milliseconds(250), within: timeout.duration) {
         for client in clients {
           guard let membership = try? await client.membership(), membership.address == new else { continue }
           index = index ?? membership.appliedIndex
-          return membership.isMember && membership.reportedIndex ?? 0 >= index ?? .max
+          let isConnected = membership.isMember && membership.reportedIndex ?? 0 >= index ?? .max
+          brokenTunnels = isConnected ? membership.brokenTunnels ?? [] : []
+          return isConnected && brokenTunnels.isEmpty
         }
         return false
+      }
+      guard brokenTunnels.isEmpty else {
+        throw CommandFailure(
+          .unfinished,
+          "\(name) is at \(new), but its tunnel to \(brokenTunnels.joined(separator: ", ")) does not work after "
+            + "\(timeout); allow the tunnel's UDP port for the new address, and see `tercet doctor`")
       }
       guard hasMoved else {
         throw CommandFailure(
