@@ -116,6 +116,8 @@ public enum Invariant: String, Hashable, CaseIterable, Sendable {
   case oneIngressHolder = "one-ingress-holder"
   /// A machine takes the ingress address only if the log names it, or did a moment ago.
   case ingressFollowsLog = "ingress-follows-log"
+  /// No machine takes a new ingress address that a machine outside the cluster has.
+  case ingressAddressUnused = "ingress-address-unused"
   /// With a quorum and a serving node, the ingress address is never without a holder for 10 s.
   case ingressHasHolder = "ingress-has-holder"
   /// The ingress leaves a machine that is cut off from the primary, whichever stacks they belong to.

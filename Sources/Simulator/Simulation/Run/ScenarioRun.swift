@@ -151,6 +151,10 @@ public struct ScenarioRun: Sendable {
 
   private mutating func deployIngress(within limit: Duration) {
     simulation.run(within: limit) { $0.meets(.levelRaised) && $0.meets(.allApplied) }
+    for case .addressInUse(let duration) in scenario.settings {
+      simulation.ingress.inUseUntil = simulation.now + duration
+    }
+    simulation.ingress.hasMortalGuards = scenario.settings.contains(.mortalGuards)
     simulation.beginIngress()
     if simulation.hasProxy {
       load.note([simulation.submit(.deploy(simulation.proxyStack), to: 0)])
@@ -399,7 +403,7 @@ extension Manager.Configuration {
       case .program(let program): featureLevel = program.featureLevel
       case .events: break
       case .relaxAfter, .replicas, .agents, .jobs, .cron, .volume, .network, .probe, .ingress, .proxy,
-        .provider:
+        .provider, .addressInUse, .mortalGuards:
         break
       }
     }

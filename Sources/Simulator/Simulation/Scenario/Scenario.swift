@@ -116,6 +116,10 @@ extension Scenario {
     case proxy
     /// A job of the proxy's stack has a provider route the address, which takes this long.
     case provider(Duration)
+    /// Another machine has the ingress address for this long after its deployment.
+    case addressInUse(Duration)
+    /// The guard of the ingress dies with its manager, and returns only with it.
+    case mortalGuards
     /// The version of the managers' program at the beginning.
     case program(Program)
   }

@@ -8,6 +8,8 @@ struct IngressModel: Sendable {
   var plan: IngressPlan?
   /// The machine answers for the address on its link.
   var isHeld = false
+  /// When the kernel removes the address, if the plan gives it a lifetime.
+  var expiresAt = Instant.origin
   var fence: IngressFence?
   var renewedAt: Instant?
   /// When the machine became a former holder.
@@ -16,6 +18,8 @@ struct IngressModel: Sendable {
   var namedAt = Instant.origin
   /// Since when it holds the address beside another machine, and against the log.
   var strayingSince: Instant?
+
+  func hasLease(at now: Instant) -> Bool { renewedAt.map { now - $0 < IngressFence.renewalCounts } ?? false }
 }
 
 /// The simulation's own view of the ingress.
@@ -24,6 +28,9 @@ struct IngressRule: Sendable {
   var holder: String?
   var exists = false
   var wasHeld = false
+  /// Until then a machine outside the cluster has the address.
+  var inUseUntil = Instant.origin
+  var hasMortalGuards = false
   /// Since when nobody holds the address; nil before the first holder.
   var unheldSince: Instant?
   /// Since when nobody does although a leader could name a holder, and that leader's term.
@@ -64,10 +71,11 @@ extension ClusterSimulation {
     if entry?.role != .holder {
       if model.isHeld { model.leftAt = now }
       model.isHeld = false
-    } else if !model.isHeld, entry?.mayTake == true,
-      model.renewedAt.map({ now - $0 < .milliseconds(750) }) == true
-    {
-      model.isHeld = true
+    } else if !model.isHeld, entry?.mayTake == true, model.hasLease(at: now) {
+      (model.isHeld, model.expiresAt) = (true, now + IngressFence.addressLifetime)
+      if now < ingress.inUseUntil {
+        violate(.ingressAddressUnused, "\(machines[index].name) takes the address from another machine")
+      }
       // Slow links can bring a node old news without a gap in them.
       if !hasRecovered, !isNamed(index), now - model.namedAt > .seconds(isDrawn ? 5 : 1) {
         violate(.ingressFollowsLog, "\(machines[index].name) takes the address, which the log has moved away")
@@ -95,6 +103,8 @@ extension ClusterSimulation {
   mutating func stepIngressGuards() {
     let now = now
     for index in machines.indices {
+      if ingress.hasMortalGuards, machines[index].process == nil { machines[index].ingress.fence = nil }
+      defer { extendOrExpireAddress(on: index) }
       guard var fence = machines[index].ingress.fence else { continue }
       fence.step(at: now)
       let question = fence.question
@@ -119,6 +129,20 @@ extension ClusterSimulation {
     schedule(.ingressGuards, after: IngressFence.interval)
   }
 
+  private mutating func extendOrExpireAddress(on index: Int) {
+    let (model, now) = (machines[index].ingress, now)
+    guard model.isHeld else { return }
+    let isManagerExtending = machines[index].process != nil && model.hasLease(at: now)
+    if model.plan?.addressesExpire != true || isManagerExtending
+      || model.fence?.extends(ingressStack, at: now) == true
+    {
+      machines[index].ingress.expiresAt = now + IngressFence.addressLifetime
+    } else if now >= model.expiresAt {
+      machines[index].ingress.isHeld = false
+      counters[.ingressDrops] += 1
+    }
+  }
+
   private mutating func observeIngress(on index: Int) {
     let model = machines[index].ingress
     guard machines[index].process != nil, let plan = model.plan else { return }
@@ -127,6 +151,7 @@ extension ClusterSimulation {
       var report = IngressReport(stack: entry.stack, generation: entry.generation)
       (report.isHeld, report.hearsHolder) = (model.isHeld, heard.contains(entry.stack))
       report.hasConnections = entry.role == .formerHolder && now - model.leftAt < .seconds(2)
+      report.isInUse = !entry.unprobed.isEmpty && now < ingress.inUseUntil
       return report
     }
     let seen = IngressObservation(

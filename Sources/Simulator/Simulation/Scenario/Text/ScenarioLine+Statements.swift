@@ -80,6 +80,8 @@ extension ScenarioLine {
       case .ingress: try flag(.ingress, "address")
       case .proxy: try flag(.proxy, "stack")
       case .provider: .provider(try duration())
+      case .addressInUse: .addressInUse(try duration())
+      case .mortalGuards: try flag(.mortalGuards, "mortal")
       case .jobs: .jobs(try count("a number of tasks", in: 0...100))
       case .program: .program(try choice("a version of the program"))
       }
@@ -200,6 +202,8 @@ extension Scenario.ScenarioSetting {
     case ingress
     case proxy
     case provider
+    case addressInUse = "address-in-use"
+    case mortalGuards = "guards"
   }
 
   var key: Key {
@@ -223,6 +227,8 @@ extension Scenario.ScenarioSetting {
     case .ingress: .ingress
     case .proxy: .proxy
     case .provider: .provider
+    case .addressInUse: .addressInUse
+    case .mortalGuards: .mortalGuards
     case .program: .program
     }
   }
@@ -231,7 +237,8 @@ extension Scenario.ScenarioSetting {
   public var text: String {
     let value =
       switch self {
-      case .rebalanceAfter(let duration), .transferAfter(let duration), .provider(let duration):
+      case .rebalanceAfter(let duration), .transferAfter(let duration), .provider(let duration),
+        .addressInUse(let duration):
         Quantity.text(duration)
       case .relaxAfter(let duration): duration.map { Quantity.text($0) } ?? "never"
       case .snapshotEntries(let count), .entriesKept(let count), .replicas(let count), .jobs(let count),
@@ -245,6 +252,7 @@ extension Scenario.ScenarioSetting {
       case .probe: "outside"
       case .ingress: "address"
       case .proxy: "stack"
+      case .mortalGuards: "mortal"
       case .program(let program): program.rawValue
       }
     return "\(key.rawValue) \(value)"
