@@ -91,7 +91,7 @@ class Machines:
     def __getitem__(self, name):
         return self.all["abc".index(name)]
 
-    def start(self, packages):
+    def start(self, packages, case="shared"):
         # The shell is the namespaces' first process, and collects the machines that end.
         holder = [*NAMESPACES, "bash", "-c", "echo; while :; do sleep 3600; done"]
         process = subprocess.Popen(
@@ -100,7 +100,7 @@ class Machines:
         process.stdout.readline()
         process.stdout.close()
         (self.work / "holder.pid").write_text(run(["pgrep", "--parent", str(process.pid)], "pgrep").strip())
-        self.step("shared", TERCET_PACKAGES=str(packages))
+        self.step(case, TERCET_PACKAGES=str(packages))
 
     def stop(self):
         if (self.work / "holder.pid").exists():

@@ -1,0 +1,186 @@
+"""A data node on Debian 13's own kernel, with AppArmor enforcing, in QEMU."""
+
+import os
+import re
+import time
+from pathlib import Path
+
+import evidence
+import lab
+import pytest
+import roots
+from checks import check, say, step, wait_until
+from guest import DISKS
+from guest_cluster import PORTS, GuestCluster, Writes, connect, request
+from machines import new_directory
+
+STACK = Path(__file__).with_name("guest-stack.yml")
+# A profile that forbids everything that it is asked for, to show that denials are noticed.
+CANARY = "tercet-test-canary"
+SECONDS = 600
+
+pytestmark = pytest.mark.full
+
+
+@pytest.fixture
+def cluster(request, tmp_path):
+    """With packages of the programs in TERCET_BIN, or those in TERCET_PACKAGES."""
+    roots.run(lab.ROOT / "deploy/install", "qemu")
+    packages = Path(os.environ.get("TERCET_PACKAGES") or tmp_path).resolve()
+    if not os.environ.get("TERCET_PACKAGES"):
+        roots.run(lab.ROOT / "deploy/package", "--no-build", "--output", packages)
+    failures = request.session.testsfailed
+    with GuestCluster(new_directory()).running(packages) as cluster:
+        yield cluster
+        if request.session.testsfailed > failures:
+            directory = evidence.RUNS / f"{time.strftime('%Y%m%d-%H%M%S')}-{request.node.name}"
+            directory.mkdir(parents=True)
+            for name, text in cluster.reports().items():
+                (directory / f"{name}.txt").write_text(text)
+            print(f"the logs are in {directory}")
+
+
+def test_power_cut(cluster):
+    """The node joins, runs tasks, primaries and an ingress, loses its power under writes, and returns."""
+    boot(cluster.b)
+    join(cluster)
+    deploy(cluster)
+    check_confinement(cluster)
+    replace_tasks(cluster)
+    writes = cut_power_under_writes(cluster)
+    check_recovery(cluster, writes)
+    check_denials(cluster.b)
+
+
+def boot(guest):
+    step("the guest boots")
+    guest.power_on()
+    guest.wait_until_booted()
+    release = guest.shell("uname -r").strip()
+    owner = guest.shell(f"dpkg-query --show --showformat '${{Maintainer}}' linux-image-{release}")
+    check("+deb13" in release and "Debian Kernel Team" in owner, f"it runs Debian 13's kernel ({release})")
+    check("apparmor" in guest.shell("cat /sys/kernel/security/lsm").split(","), "AppArmor is active")
+    # The loader is denied its libraries, so `true` fails.
+    guest.shell(f"apparmor_parser --replace; ! aa-exec -p {CANARY} true", text=f"profile {CANARY} {{}}\n")
+    wait_until("a denial reaches the console", lambda: any(CANARY in line for line in denials(guest)))
+
+
+def join(cluster):
+    step("it installs the packages and joins")
+    cluster.b.shell("apt-get install -y /root/tercet*.deb", SECONDS)
+    cluster.form()
+    cluster.tercet("network", "enable")
+
+
+def deploy(cluster):
+    step("it runs a task, two primaries and the ingress")
+    cluster.a.run("/root/shop/build-image")
+    cluster.tercet("image", "push", "example/shop:1")
+    cluster.tercet("secret", "create", "greeting", "-", text="hello")
+    cluster.a.write("/root/stack.yml", STACK.read_text())
+    cluster.tercet("deploy", "--stack", "shop", "/root/stack.yml", "--timeout", f"{SECONDS}s", seconds=SECONDS + 60)
+    cluster.wait_until_healthy(SECONDS)
+    for database in PORTS:
+        with connect(cluster.b.address, database) as session:
+            session.query("CREATE TABLE entries (id bigserial PRIMARY KEY, text text NOT NULL)")
+    if cluster.ingress_holder() != "b":
+        cluster.tercet("ingress", "move", "shop", "b")
+    check_pages(cluster)
+
+
+def in_task(cluster, script):
+    return cluster.tercet("exec", "--node", "b", "shop/web", "sh", "-ec", script)
+
+
+def check_pages(cluster):
+    """The pages come from the database, which the tasks find by its name."""
+
+    def is_served():
+        status, page = request("GET", "/")
+        return status == 200 and "in zone b" in page
+
+    def reaches_tasks():
+        addresses = "busybox nslookup -type=a tasks.web | busybox awk '/^Address: / { print $2 }'"
+        pages = in_task(cluster, f"for address in $({addresses}); do wget -q -T 30 -O - http://$address:8080/; done")
+        return "in zone a" in pages and "in zone b" in pages
+
+    wait_until("the guest's task serves a page at the ingress", is_served, 120)
+    wait_until("it finds both tasks by name, and reaches the other through the tunnel", reaches_tasks, 120)
+
+
+def check_confinement(cluster):
+    script = "busybox cat /proc/1/attr/current /sys/fs/cgroup/memory.max /run/secrets/greeting"
+    profile, memory, secret = in_task(cluster, script).splitlines()
+    check(profile == "docker-default (enforce)", f"the task is confined ({profile})")
+    check(int(memory) == 128 << 20 and secret == "hello", "it has its memory limit and its secret")
+    profile = cluster.b.shell("cat /proc/$(pgrep --full 'unbound -c /etc/unbound/[t]ercet.conf')/attr/current").strip()
+    check(profile == "unbound (enforce)", f"Tercet's Unbound is confined ({profile})")
+
+
+def replace_tasks(cluster):
+    step("confined programs get their signals: the tasks stop, and Unbound reloads")
+    cluster.tercet("restart", "shop/web", "--timeout", f"{SECONDS}s", seconds=SECONDS + 60)
+    cluster.wait_until_healthy(SECONDS)
+    check_pages(cluster)
+
+
+def cut_power_under_writes(cluster):
+    step("its power is cut under writes")
+    a, b = cluster.a, cluster.b
+    with Writes((a.address, "shop"), (b.address, "shop"), (b.address, "solo")) as writes:
+        writes.wait_for(Writes.VISITOR, 3, "the shop takes entries at the ingress")
+        b.shell(f"echo flushed | dd of={DISKS['spare']} bs=512 conv=sync,fsync oflag=direct")
+        b.shell(f"echo pending | dd of={DISKS['spare']} bs=512 conv=sync oflag=direct seek=1")
+        check(spare_sectors(b) == ["flushed", "pending"], "the disk has acknowledged a write that is not flushed")
+        check(cluster.ingress_holder() == "b", "the guest holds the ingress")
+        for database in PORTS:
+            writes.wait_for((b.address, database), 100, f"the guest acknowledges commits to {database}")
+        check(cluster.database("shop")["replicated"], "shop is replicated")
+        writes.wait_for((b.address, "solo"), 1, "the commits go on")
+        b.cut_power()
+        writes.wait_for((a.address, "shop"), 20, "a takes over the database shop")
+        writes.wait_for(Writes.VISITOR, 3, "a takes over the ingress")
+    return writes
+
+
+def spare_sectors(guest):
+    return guest.shell(f"dd if={DISKS['spare']} bs=512 count=2 iflag=direct | tr -d '\\0'").split()
+
+
+def check_recovery(cluster, writes):
+    b = cluster.b
+    step("it boots again, and needs no operator")
+    b.power_on()
+    b.wait_until_booted()
+    check(spare_sectors(b) == ["flushed"], "the power cut has discarded the write that was not flushed")
+    check("recovery complete" in b.shell("dmesg"), "the file system has replayed its journal")
+    cluster.wait_until_healthy(SECONDS)
+    for machine, database in (b, "solo"), (cluster.a, "shop"), (b, "shop"):
+        check_none_lost(machine, database, writes.texts(database))
+    step("it takes the primary and the ingress back")
+    cluster.tercet("promote", "shop")
+    cluster.tercet("ingress", "move", "shop", "b")
+    cluster.tercet("network", "encrypt", "--timeout", "4m")
+    cluster.wait_until_healthy(SECONDS)
+    check(cluster.database("shop")["primary"] == cluster.ingress_holder() == "b", "the guest has both")
+    check("wireguard" in b.shell("ip -details link show tercet-tunnel"), "its tunnel is the kernel's WireGuard")
+    check_pages(cluster)
+
+
+def check_none_lost(machine, database, acknowledged):
+    with connect(machine.address, database) as session:
+        lost = acknowledged - {text for (text,) in session.query("SELECT text FROM entries")}
+    check(not lost, f"{machine.name} has all {len(acknowledged)} acknowledged rows of {database} ({len(lost)} lost)")
+
+
+def denials(guest):
+    """Of all boots."""
+    return re.findall(r'apparmor="DENIED".*', guest.console.read_text(errors="replace"))
+
+
+def check_denials(guest):
+    """Only Tercet and its servers work in the guest, so every denial counts."""
+    found = [line for line in denials(guest) if f'profile="{CANARY}"' not in line]
+    for line in found:
+        say(line)
+    check(not found, "AppArmor has denied nothing")
