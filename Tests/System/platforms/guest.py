@@ -12,12 +12,16 @@ from checks import Failure
 from timing import within
 
 BOOT_SECONDS = 600
+UNNEEDED_SERVICES = ["modprobe@drm", "modprobe@fuse", "modprobe@configfs", "ldconfig", "systemd-journal-catalog-update"]
 KERNEL_OPTIONS = [
     "root=/dev/vda rw console=ttyS0 net.ifnames=0 panic=-1",
     # The console gets every audit record, up to the moment of a power cut.
     "loglevel=6 sysctl.kernel.printk_ratelimit=0",
-    # Isolated page tables are very slow under emulation.
-    "mitigations=off",
+    # Isolated page tables and the self-tests of the ciphers are very slow under emulation.
+    "mitigations=off cryptomgr.notests",
+    f"systemd.default_device_timeout_sec={BOOT_SECONDS} systemd.default_timeout_start_sec={BOOT_SECONDS}",
+    "systemd.show_status=error",
+    *(f"systemd.mask={unit}.service" for unit in UNNEEDED_SERVICES),
 ]
 # The second disk has no file system, so nothing flushes it unasked.
 DISKS = {"system": "/dev/vda", "spare": "/dev/vdb"}

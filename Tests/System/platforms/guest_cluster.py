@@ -53,7 +53,7 @@ class GuestCluster(Machines):
         """By the manual's commands, with the timings added before the first start."""
         start = f"echo 'timings: {json.dumps(TIMINGS)}' >>/etc/tercet/tercetd.yaml; systemctl enable --now tercetd"
         self.a.shell(f"tercet init --cluster shop --zone a --no-start; {start}")
-        wait_until("a leads", lambda: self.status()["isCurrent"])
+        wait_until("a makes tokens", lambda: self.tercet("token", "create", "manager"), 120)
         for machine, options in (self.c, "--zone c --witness"), (self.b, "--zone b"):
             token = json.loads(self.tercet("token", "create", "manager", "--json"))["token"]
             machine.shell(f"tercet join - {options} --no-start; {start}", text=token)
