@@ -12,7 +12,7 @@ services:
     secrets: [greeting]
     healthcheck:
       test: ["CMD", "wget", "-q", "-O", "/dev/null", "http://127.0.0.1:8080/ok"]
-      interval: 20s
+      interval: 30s
       timeout: 60s
     # A task that does not get its stop signal makes the test time out.
     stop_grace_period: 1h
@@ -33,8 +33,4 @@ x-databases:
     service: db
     port: 5433
     password: guest-password
-  # It has no secondary, so its commits survive only on the guest's disk.
-  solo:
-    zones: [b]
-    port: 5434
-    password: guest-password
+    relax_after: 30s

@@ -2,6 +2,7 @@
 
 import base64
 import json
+import shlex
 import socket
 import subprocess
 import time
@@ -17,8 +18,8 @@ KERNEL_OPTIONS = [
     "root=/dev/vda rw console=ttyS0 net.ifnames=0 panic=-1",
     # The console gets every audit record, up to the moment of a power cut.
     "loglevel=6 sysctl.kernel.printk_ratelimit=0",
-    # Isolated page tables and the self-tests of the ciphers are very slow under emulation.
-    "mitigations=off cryptomgr.notests",
+    # These are very slow under emulation.
+    "mitigations=off cryptomgr.notests init_on_alloc=0 randomize_kstack_offset=off",
     f"systemd.default_device_timeout_sec={BOOT_SECONDS} systemd.default_timeout_start_sec={BOOT_SECONDS}",
     "systemd.show_status=error",
     *(f"systemd.mask={unit}.service" for unit in UNNEEDED_SERVICES),
@@ -66,6 +67,7 @@ class Guest:
         return self.directory / f"{name}.disk"
 
     def create(self, packages):
+        """Puts the packages into /root, with their missing dependencies: the guest cannot reach the mirror."""
         self.directory.mkdir()
         files = {
             "/etc/hostname": f"{self.name}\n",
@@ -73,7 +75,16 @@ class Guest:
             "/etc/resolv.conf": "nameserver 127.0.0.1\n",
             "/etc/systemd/network/eth0.network": f"[Match]\nName=eth0\n[Network]\nAddress={self.address}/24\n",
         }
-        guest_image.copy(self.image, self.disk("system"), packages, files)
+        script = [
+            "apt-get update -q",
+            "apt-get install -q -y --download-only --no-install-recommends /root/*.deb",
+            r"find /var/cache/apt/archives -name '*.deb' -exec mv {} /root \;",
+            "rm -f /etc/machine-id /var/lib/dbus/machine-id",
+            "systemd-machine-id-setup",
+            *(f"printf %s {shlex.quote(text)} >{path}" for path, text in files.items()),
+        ]
+        guest_image.copy(self.image / "disk", self.disk("system"))
+        guest_image.run_on(self.disk("system"), "\n".join(script), packages)
         self.disk("spare").write_bytes(bytes(1 << 20))
 
     def start(self, *command):
@@ -133,6 +144,14 @@ class Guest:
             process.wait()
         return time.monotonic()
 
+    def examine_disk(self, script):
+        """Runs a script on a copy of the system disk, while the guest is off, and returns its standard output."""
+        guest_image.copy(self.disk("system"), self.disk("copy"))
+        try:
+            return guest_image.run_on(self.disk("copy"), script)
+        finally:
+            self.disk("copy").unlink()
+
     def shell(self, script, seconds=300, text=""):
         """Runs a script as root, with `text` as its input, and returns its standard output."""
         request = {
@@ -143,11 +162,12 @@ class Guest:
             "capture-output": True,
         }
         process = self.agent.call("guest-exec", request)
-        deadline = time.monotonic() + seconds
+        began = time.monotonic()
         while not (result := self.agent.call("guest-exec-status", process))["exited"]:
-            if time.monotonic() > deadline:
+            if (elapsed := time.monotonic() - began) > seconds:
                 raise Failure(f"'{script}' did not end within {seconds} s in the guest")
-            time.sleep(0.25)
+            # The agent logs each question, which slows the guest.
+            time.sleep(min(0.5 + elapsed / 4, 3))
         output, errors = (
             base64.b64decode(result.get(key, "")).decode(errors="replace") for key in ("out-data", "err-data")
         )

@@ -5,7 +5,7 @@ import json
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from itertools import count
 
 import lab
@@ -17,7 +17,6 @@ from sessions import Session
 CLIENT_ADDRESS = "10.202.0.2"
 INGRESS_ADDRESS = "10.202.0.80"
 PASSWORD = "guest-password"
-PORTS = {"shop": 5433, "solo": 5434}
 # Emulation is 10 to 20 times slower than the machine, and stalls while it translates a new program.
 TIMINGS = {
     "heartbeatMilliseconds": 500,
@@ -62,26 +61,12 @@ class GuestCluster(Machines):
     def voters(self):
         return sum(each["reachable"] and each["part"] == "voter" for each in self.status()["managers"])
 
-    def database(self, name):
-        return next(each for each in self.status()["databases"] if each["name"] == name)
+    def primary(self):
+        return self.status()["databases"][0]["primary"]
 
     def ingress_holder(self):
         (ingress,) = self.status()["ingresses"]
         return ingress["holder"] if ingress["held"] else None
-
-    def is_healthy(self):
-        """The database solo has no secondary."""
-        status = self.status()
-        is_healthy = (
-            all(manager["reachable"] for manager in status["managers"])
-            and all(node["health"] == "ready" and node["availability"] == "active" for node in status["nodes"])
-            and all(service["converged"] for service in status["services"])
-            and all(each["writable"] and (each["replicated"] or each["name"] == "solo") for each in status["databases"])
-            and all(ingress["held"] for ingress in status["ingresses"])
-        )
-        if not is_healthy or status["problems"]:
-            raise Failure(self.tercet("status"))
-        return True
 
     def reports(self):
         """Texts by file name, after a failure. The guest may be off."""
@@ -102,9 +87,9 @@ class GuestCluster(Machines):
         return texts
 
 
-def connect(address, database):
-    parameters = {"dbname": database, "user": database, "password": PASSWORD, "sslmode": "disable"}
-    return Session(30, host=address, port=PORTS[database], keepalives_idle=1, tcp_user_timeout=20000, **parameters)
+def connect(machine):
+    login = {"dbname": "shop", "user": "shop", "password": PASSWORD, "sslmode": "disable"}
+    return Session(30, host=machine.address, port=5433, keepalives_idle=5, tcp_user_timeout=20000, **login)
 
 
 def request(method, path):
@@ -123,14 +108,14 @@ def request(method, path):
 class Writes:
     """Clients that add unique texts to the table `entries` until the end of a `with` block.
 
-    There is one for each of the (address, database) pairs, and a visitor who posts to the shop at the ingress.
+    One writes to each machine's server while that is the primary, and a visitor posts to the shop at the ingress.
     """
 
-    VISITOR = (INGRESS_ADDRESS, "shop")
+    VISITOR = "visitor"
 
-    def __init__(self, *servers):
+    def __init__(self, *machines):
         # For each client, the texts and the times at which it sent them.
-        self.acknowledged = {client: [] for client in (*servers, self.VISITOR)}
+        self.acknowledged = {client: [] for client in (*machines, self.VISITOR)}
         self.numbers = count()
         self.stopping = threading.Event()
         self.pool = ThreadPoolExecutor(len(self.acknowledged))
@@ -147,28 +132,31 @@ class Writes:
         self.pool.shutdown()
 
     def run(self, client):
-        while not self.stopping.wait(1):
-            try:
-                self.post() if client == self.VISITOR else self.insert(client)
-            except Failure:
-                continue  # The server is off, or is a secondary.
+        while not self.stopping.wait(3):
+            # The server may be off, or be the secondary.
+            with suppress(Failure):
+                if client == self.VISITOR:
+                    self.post()
+                else:
+                    self.insert(client)
 
     def post(self):
         text, began = f"entry-{next(self.numbers)}", time.monotonic()
         if request("POST", f"/add?text={text}")[0] == 303:
             self.acknowledged[self.VISITOR].append((text, began))
 
-    def insert(self, client):
-        with connect(*client) as session:
-            while not self.stopping.wait(0.05):
+    def insert(self, machine):
+        with connect(machine) as session:
+            while not self.stopping.wait(0.1):
                 text, began = f"entry-{next(self.numbers)}", time.monotonic()
                 session.query("INSERT INTO entries (text) VALUES (%s)", text)
-                self.acknowledged[client].append((text, began))
+                self.acknowledged[machine].append((text, began))
 
     def wait_for(self, client, number, claim):
         """Until that many further writes are acknowledged."""
         now = time.monotonic()
         wait_until(claim, lambda: sum(began > now for _, began in self.acknowledged[client]) >= number, 300)
 
-    def texts(self, database):
-        return {text for (_, name), writes in self.acknowledged.items() if name == database for text, _ in writes}
+    def texts(self, *clients):
+        """Those that were acknowledged to these clients, or to any."""
+        return {text for client in clients or self.acknowledged for text, _ in self.acknowledged[client]}

@@ -30,15 +30,18 @@ apt-get clean
 systemctl enable systemd-networkd
 systemctl disable unbound unbound-resolvconf
 systemctl mask timers.target getty.target e2scrub_reap.service
+# Most profiles are for desktop programs and confine nothing, but take a minute to compile.
+grep -l 'flags=(unconfined)' /etc/apparmor.d/* 2>/dev/null | grep -Ev '/(runc|busybox)$' | xargs rm
+rm -f /etc/apparmor.d/Xorg /etc/apparmor.d/plasmashell /etc/apparmor.d/transmission /etc/apparmor.d/sbuild*
 # With force-unsafe-io, dpkg would not flush the packages that the guest installs.
 rm /usr/sbin/policy-rc.d /etc/dpkg/dpkg.cfg.d/test
 """
 
 
 def run_in(root, script, before="", after=""):
-    """Runs a script in a root that is not booted. It shares the machine's network, for apt.
+    """Runs a script in a root that is not booted, and returns its standard output.
 
-    `before` and `after` run outside the root, in the same mount namespace.
+    It shares the machine's network, for apt. `before` and `after` run outside the root, in the same mount namespace.
     """
     enter = f"""
         {before}
@@ -48,25 +51,19 @@ def run_in(root, script, before="", after=""):
         DEBIAN_FRONTEND=noninteractive LC_ALL=C.UTF-8 TMPDIR=/tmp chroot "$1" sh -ec "$2"
         {after}
     """
-    run([*NAMESPACES, "sh", "-ec", enter, "enter", root, script], f"apt in {root}", seconds=roots.LIMIT_SECONDS)
+    return run([*NAMESPACES, "sh", "-ec", enter, "enter", root, script], script, seconds=roots.LIMIT_SECONDS)
 
 
-def copy(image, disk, packages, files):
-    """Makes a guest's disk, with the packages in /root and the texts of `files` at their paths.
-
-    The guest cannot reach the mirror, so apt downloads the packages' dependencies now.
-    """
-    subprocess.run(["cp", "--reflink=auto", "--sparse=always", image / "disk", disk], check=True)
-    script = [
-        "apt-get update -q",
-        "apt-get install -q -y --download-only /root/*.deb",
-        "rm -f /etc/machine-id /var/lib/dbus/machine-id",
-        "systemd-machine-id-setup",
-        *(f"printf %s {shlex.quote(text)} >{shlex.quote(path)}" for path, text in files.items()),
-    ]
+def run_on(disk, script, files=()):
+    """Runs a script on a disk that no guest uses, after it has copied the files to /root there."""
+    before = [f'mount -o loop {shlex.quote(str(disk))} "$1"']
+    before += [f'cp {shlex.quote(str(file))} "$1/root"' for file in files]
     with tempfile.TemporaryDirectory(dir=disk.parent) as root:
-        before = f'mount -o loop {shlex.quote(str(disk))} "$1"; cp {shlex.join(map(str, packages))} "$1/root"'
-        run_in(root, "\n".join(script), before, after='umount --recursive "$1"')
+        return run_in(root, script, "\n".join(before), after='umount --recursive "$1"')
+
+
+def copy(source, target):
+    subprocess.run(["cp", "--reflink=auto", "--sparse=always", source, target], check=True)
 
 
 def cached():

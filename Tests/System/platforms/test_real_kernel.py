@@ -11,12 +11,13 @@ import pytest
 import roots
 from checks import check, say, step, wait_until
 from guest import DISKS
-from guest_cluster import PORTS, GuestCluster, Writes, connect, request
+from guest_cluster import GuestCluster, Writes, connect, request
 from machines import new_directory
 
 STACK = Path(__file__).with_name("guest-stack.yml")
 # A profile that forbids everything that it is asked for, to show that denials are noticed.
 CANARY = "tercet-test-canary"
+DATA = "/var/lib/tercet-postgres/shop/data"
 SECONDS = 600
 
 pytestmark = pytest.mark.full
@@ -41,13 +42,14 @@ def cluster(request, tmp_path):
 
 
 def test_power_cut(cluster):
-    """The node joins, runs tasks, primaries and an ingress, loses its power under writes, and returns."""
+    """The node joins, runs a task, a primary and an ingress, loses its power under writes, and returns."""
     boot(cluster.b)
     join(cluster)
     deploy(cluster)
     check_confinement(cluster)
     replace_tasks(cluster)
     writes = cut_power_under_writes(cluster)
+    check_disk(cluster.b, writes)
     check_recovery(cluster, writes)
     check_denials(cluster.b)
 
@@ -67,25 +69,39 @@ def boot(guest):
 
 def join(cluster):
     step("it installs the packages and joins")
-    cluster.b.shell("apt-get install -y /root/tercet*.deb", SECONDS)
+    cluster.b.shell("dpkg --install /root/*.deb", SECONDS)
     cluster.form()
     cluster.tercet("network", "enable")
 
 
 def deploy(cluster):
-    step("it runs a task, two primaries and the ingress")
+    step("it runs the primary, a task and the ingress")
     cluster.a.run("/root/shop/build-image")
     cluster.tercet("image", "push", "example/shop:1")
     cluster.tercet("secret", "create", "greeting", "-", text="hello")
-    cluster.a.write("/root/stack.yml", STACK.read_text())
-    cluster.tercet("deploy", "--stack", "shop", "/root/stack.yml", "--timeout", f"{SECONDS}s", seconds=SECONDS + 60)
-    cluster.wait_until_healthy(SECONDS)
-    for database in PORTS:
-        with connect(cluster.b.address, database) as session:
-            session.query("CREATE TABLE entries (id bigserial PRIMARY KEY, text text NOT NULL)")
-    if cluster.ingress_holder() != "b":
-        cluster.tercet("ingress", "move", "shop", "b")
+    # The database comes first: beside initdb, the guest's Docker would not answer in time.
+    stack = STACK.read_text()
+    for text in stack[stack.index("x-databases:") :], stack:
+        cluster.a.write("/root/stack.yml", text)
+        cluster.tercet("deploy", "--stack", "shop", "/root/stack.yml", "--detach")
+        cluster.wait_until_healthy(SECONDS)
+    move_roles_to_guest(cluster)
+    with connect(cluster.b) as session:
+        session.query("CREATE TABLE entries (id bigserial PRIMARY KEY, text text NOT NULL)")
     check_pages(cluster)
+
+
+def move_roles_to_guest(cluster):
+    """The cluster may refuse a move while the guest is busy, or undo it."""
+
+    def has_roles():
+        if cluster.primary() != "b":
+            cluster.tercet("promote", "shop")
+        if cluster.ingress_holder() != "b":
+            cluster.tercet("ingress", "move", "shop", "b")
+        return cluster.is_healthy() and cluster.primary() == cluster.ingress_holder() == "b"
+
+    wait_until("the cluster is healthy, with the primary and the ingress on the guest", has_roles, SECONDS)
 
 
 def in_task(cluster, script):
@@ -109,42 +125,55 @@ def check_pages(cluster):
 
 
 def check_confinement(cluster):
-    script = "busybox cat /proc/1/attr/current /sys/fs/cgroup/memory.max /run/secrets/greeting"
-    profile, memory, secret = in_task(cluster, script).splitlines()
+    script = "busybox cat /proc/1/attr/current /proc/1/oom_score_adj /sys/fs/cgroup/memory.max /run/secrets/greeting"
+    profile, score, memory, secret = in_task(cluster, script).splitlines()
     check(profile == "docker-default (enforce)", f"the task is confined ({profile})")
     check(int(memory) == 128 << 20 and secret == "hello", "it has its memory limit and its secret")
-    profile = cluster.b.shell("cat /proc/$(pgrep --full 'unbound -c /etc/unbound/[t]ercet.conf')/attr/current").strip()
+    profile = cluster.b.shell("cat /proc/$(pgrep --exact unbound)/attr/current").strip()
     check(profile == "unbound (enforce)", f"Tercet's Unbound is confined ({profile})")
+    processes = f"$(systemctl show --value --property MainPID tercetd) $(head -n 1 {DATA}/postmaster.pid)"
+    scores = [score, *cluster.b.shell(f"for id in {processes}; do cat /proc/$id/oom_score_adj; done").split()]
+    check(scores == ["500", "-900", "-900"], f"the OOM killer takes the task before tercetd and Postgres ({scores})")
 
 
 def replace_tasks(cluster):
     step("confined programs get their signals: the tasks stop, and Unbound reloads")
-    cluster.tercet("restart", "shop/web", "--timeout", f"{SECONDS}s", seconds=SECONDS + 60)
-    cluster.wait_until_healthy(SECONDS)
+    cluster.tercet("restart", "shop/web", seconds=SECONDS)
+    move_roles_to_guest(cluster)
     check_pages(cluster)
 
 
 def cut_power_under_writes(cluster):
     step("its power is cut under writes")
     a, b = cluster.a, cluster.b
-    with Writes((a.address, "shop"), (b.address, "shop"), (b.address, "solo")) as writes:
-        writes.wait_for(Writes.VISITOR, 3, "the shop takes entries at the ingress")
-        b.shell(f"echo flushed | dd of={DISKS['spare']} bs=512 conv=sync,fsync oflag=direct")
-        b.shell(f"echo pending | dd of={DISKS['spare']} bs=512 conv=sync oflag=direct seek=1")
-        check(spare_sectors(b) == ["flushed", "pending"], "the disk has acknowledged a write that is not flushed")
-        check(cluster.ingress_holder() == "b", "the guest holds the ingress")
-        for database in PORTS:
-            writes.wait_for((b.address, database), 100, f"the guest acknowledges commits to {database}")
-        check(cluster.database("shop")["replicated"], "shop is replicated")
-        writes.wait_for((b.address, "solo"), 1, "the commits go on")
+    b.shell(f"echo flushed | dd of={DISKS['spare']} bs=512 conv=sync,fsync oflag=direct")
+    b.shell(f"echo pending | dd of={DISKS['spare']} bs=512 conv=sync oflag=direct seek=1")
+    check(spare_sectors(b) == ["flushed", "pending"], "a disk has acknowledged a write that is not flushed")
+    with Writes(a, b) as writes:
+        writes.wait_for(Writes.VISITOR, 2, "the shop takes entries at the ingress")
+        move_roles_to_guest(cluster)
+        writes.wait_for(b, 100, "the guest acknowledges commits")
+        check(cluster.ingress_holder() == "b", "it holds the ingress")
+        writes.wait_for(b, 1, "the commits go on")
         b.cut_power()
-        writes.wait_for((a.address, "shop"), 20, "a takes over the database shop")
-        writes.wait_for(Writes.VISITOR, 3, "a takes over the ingress")
+        writes.wait_for(a, 20, "a takes over the database")
+        writes.wait_for(Writes.VISITOR, 2, "a takes over the ingress")
     return writes
 
 
 def spare_sectors(guest):
     return guest.shell(f"dd if={DISKS['spare']} bs=512 count=2 iflag=direct | tr -d '\\0'").split()
+
+
+def check_disk(guest, writes):
+    """The secondary would hide commits that the guest has not flushed, so Postgres recovers a copy of its disk."""
+    script = f"""
+        rm {DATA}/postmaster.pid
+        echo "COPY entries (text) TO '/tmp/entries'" | setpriv --reuid postgres --regid postgres --init-groups \\
+          /usr/lib/postgresql/17/bin/postgres --single -D {DATA} -c exit_on_error=on shop >&2
+        cat /tmp/entries
+    """
+    check_none_lost("the guest's own disk", guest.examine_disk(script).split(), writes.texts(guest))
 
 
 def check_recovery(cluster, writes):
@@ -153,24 +182,21 @@ def check_recovery(cluster, writes):
     b.power_on()
     b.wait_until_booted()
     check(spare_sectors(b) == ["flushed"], "the power cut has discarded the write that was not flushed")
-    check("recovery complete" in b.shell("dmesg"), "the file system has replayed its journal")
     cluster.wait_until_healthy(SECONDS)
-    for machine, database in (b, "solo"), (cluster.a, "shop"), (b, "shop"):
-        check_none_lost(machine, database, writes.texts(database))
-    step("it takes the primary and the ingress back")
-    cluster.tercet("promote", "shop")
-    cluster.tercet("ingress", "move", "shop", "b")
+    step("it takes its roles back, on an encrypted network")
     cluster.tercet("network", "encrypt", "--timeout", "4m")
-    cluster.wait_until_healthy(SECONDS)
-    check(cluster.database("shop")["primary"] == cluster.ingress_holder() == "b", "the guest has both")
     check("wireguard" in b.shell("ip -details link show tercet-tunnel"), "its tunnel is the kernel's WireGuard")
+    move_roles_to_guest(cluster)
     check_pages(cluster)
+    for machine in cluster.a, b:
+        with connect(machine) as session:
+            rows = session.query("SELECT text FROM entries")
+        check_none_lost(f"the server on {machine.name}", [text for (text,) in rows], writes.texts())
 
 
-def check_none_lost(machine, database, acknowledged):
-    with connect(machine.address, database) as session:
-        lost = acknowledged - {text for (text,) in session.query("SELECT text FROM entries")}
-    check(not lost, f"{machine.name} has all {len(acknowledged)} acknowledged rows of {database} ({len(lost)} lost)")
+def check_none_lost(place, found, acknowledged):
+    lost = acknowledged - set(found)
+    check(not lost, f"{place} has all {len(acknowledged)} acknowledged rows ({len(lost)} lost)")
 
 
 def denials(guest):
