@@ -51,9 +51,9 @@ class GuestCluster(Machines):
     def form(self):
         """By the manual's commands, with the timings added before the first start."""
         start = f"echo 'timings: {json.dumps(TIMINGS)}' >>/etc/tercet/tercetd.yaml; systemctl enable --now tercetd"
-        self.a.shell(f"tercet init --cluster shop --zone a --no-start; {start}")
+        self.a.shell(f"tercet init --cluster shop --zone a --allow 10.202.0.0/24 --no-start; {start}")
         wait_until("a makes tokens", lambda: self.tercet("token", "create", "manager"), 120)
-        for machine, options in (self.c, "--zone c --witness"), (self.b, "--zone b"):
+        for machine, options in (self.c, "--zone c --witness"), (self.b, "--zone b --allow 10.202.0.0/24"):
             token = json.loads(self.tercet("token", "create", "manager", "--json"))["token"]
             machine.shell(f"tercet join - {options} --no-start; {start}", text=token)
         wait_until("three managers vote", lambda: self.voters() == 3, 300)
