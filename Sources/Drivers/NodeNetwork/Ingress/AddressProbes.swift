@@ -92,8 +92,8 @@ extension IngressLayout {
     let held = isHeld && entry.nextHops.isEmpty ? entry.addresses : []
     return (entry.unprobed + held).compactMap { address in
       guard let interface = interface(for: address, of: entry), interface.isRunning else { return nil }
-      // A provider routes such an address to one machine, and its router may answer for any.
-      let isRouted = address.prefixLength == address.address.bitWidth && !interface.isInNetwork(with: address)
+      // A provider's router may answer for any address.
+      let isRouted = interface.isRouted(address)
       let link = interface.hardwareAddress.map {
         NeighbourSocket.Link(
           index: if_nametoindex(interface.name), hardwareAddress: $0, isIPv6: address.isIPv6)

@@ -16,6 +16,16 @@ struct HostInterfaces: Sendable {
     func isInNetwork(with address: IPPrefix) -> Bool {
       addresses.contains { $0.address != address.address && $0.contains(address.address) }
     }
+
+    /// Whether a provider routes the address to one machine, and neighbours do not resolve it.
+    func isRouted(_ address: IPPrefix) -> Bool {
+      address.prefixLength == address.address.bitWidth && !isInNetwork(with: address)
+    }
+
+    /// A provider's machines may share no link. Relayed packets would vanish then, where a reset lets visitors reconnect.
+    func canRelay(_ address: IPPrefix, to nextHop: IPPrefix) -> Bool {
+      !isRouted(address) || (nextHop.isRoutableHost && isInNetwork(with: nextHop))
+    }
   }
 
   static let loopback = "lo"

@@ -35,7 +35,7 @@ struct IngressLayout {
     var device = HostInterfaces.loopback
     if entry.role == .holder, let link, mayTake || present.contains(where: { $0.device == link.name }) {
       device = link.name
-      if let nextHop { rules.relay(address, on: device, to: nextHop) }
+      if let nextHop, link.canRelay(address, to: nextHop) { rules.relay(address, on: device, to: nextHop) }
     } else {
       rules.silence(address)
     }
