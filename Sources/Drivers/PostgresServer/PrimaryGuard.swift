@@ -14,7 +14,8 @@ extension PrimaryFence {
 public struct PrimaryGuard {
   /// The first argument with which the guard program is started; the second is the database's directory.
   public static let command = "guard-database"
-  private static let idleLimit = Swift.Duration.seconds(10)
+  /// About 10 s. By the clock, a stall of this process would end it.
+  private static let idleStepLimit = 100
 
   /// Connections that may pass a closed fence, one a step, before the server is killed. It reloads before it accepts one.
   private static let toleratedLeaks = 2
@@ -35,10 +36,10 @@ public struct PrimaryGuard {
     // Neither a new guard nor a restart of the server lifts a fence.
     var own = PrimaryGuard(
       directory: layout, fence: FenceFile.isClosed(in: layout.data) ? .lapsed : PrimaryFence(at: now))
-    var busyAt = ContinuousClock.now
+    var idleSteps = 0
     // The directory of a removed database is renamed, and a new one needs a guard with its own lock.
-    while .now - busyAt < idleLimit, GuardProcess.isOwn(directory) {
-      if own.step() { busyAt = .now }
+    while idleSteps < idleStepLimit, GuardProcess.isOwn(directory) {
+      idleSteps = own.step() ? 0 : idleSteps + 1
       usleep(100_000)
     }
   }

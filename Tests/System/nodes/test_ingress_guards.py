@@ -151,6 +151,7 @@ def test_guard_dies_without_managers():
             throughout(4, f"the addresses outlive the guard of {zone}", is_held)
     servers.send(signal.SIGSTOP, guard(holder))
     within(3, "they expire while the guard is stalled", lambda: not configured(holder))
+    throughout(3, "they stay away", lambda: not configured(holder))
     servers.send(signal.SIGCONT, guard(holder))
     within(2, "they return with it", is_held)
     for zone in holder + "abc".replace(holder, ""):

@@ -1,7 +1,6 @@
 """The guards of an ingress while the managers are upgraded one at a time."""
 
 import os
-import signal
 
 import lab
 import pytest
@@ -46,10 +45,9 @@ def check_outlives_managers(holder, programs):
     for zone in "abc":
         lab.run("kill", zone)
     for zone in lab.other(holder), "c":
-        frozen = servers.process(zone, "--full", "guard-ingress")
-        servers.send(signal.SIGSTOP, frozen)
+        lab.run("cut", holder, zone)
         throughout(3, f"{holder} keeps the address without managers and {zone}", lambda: holders() == [holder])
-        servers.send(signal.SIGCONT, frozen)
+        lab.run("heal")
     for zone in holder, lab.other(holder), "c":
         with using(programs[zone]):
             lab.run("manager", zone, "start")

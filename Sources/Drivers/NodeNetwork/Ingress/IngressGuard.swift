@@ -9,7 +9,8 @@ import Support
 public struct IngressGuard {
   /// The first argument with which the guard program is started; the second is the record's directory.
   public static let command = "guard-ingress"
-  private static let idleSeconds = 3
+  /// About 3 s. By the clock, a stall of this process would end it.
+  private static let idleStepLimit = 30
 
   private let directory: String
   private var record = IngressRecord()
@@ -28,11 +29,11 @@ public struct IngressGuard {
   public static func run(directory: String) async {
     guard GuardProcess.become(in: directory) else { return }
     var own = IngressGuard(directory: directory)
-    var busyAt = now
-    while now - busyAt < .seconds(idleSeconds), GuardProcess.isOwn(directory) {
+    var idleSteps = 0
+    while idleSteps < idleStepLimit, GuardProcess.isOwn(directory) {
       let next = now + IngressFence.interval
       await own.step()
-      if !own.record.claims.isEmpty || !own.record.addresses.isEmpty { busyAt = now }
+      idleSteps = own.record.claims.isEmpty && own.record.addresses.isEmpty ? idleSteps + 1 : 0
       own.listen(until: next)
     }
   }
