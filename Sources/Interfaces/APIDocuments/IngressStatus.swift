@@ -15,6 +15,8 @@ public struct IngressStatus: Hashable, Codable, Sendable {
   public var handoverAwaits: String?
   /// For people: why that job does not succeed.
   public var handoverFailure: String?
+  /// The log entry that started the failed attempt; missing if the failure is not an attempt's.
+  public var handoverFailureIndex: UInt64?
   /// The time until the rate limit allows a planned move; missing if it does now.
   public var rateLimitedSeconds: Int?
   /// The node that an operator has asked for, until the leader has decided.

@@ -66,7 +66,7 @@ struct ReroutingTests {
       Issue.record("the failure is not reported")
       return
     }
-    #expect(task?.attempt == 2 && ingress?.handover?.node == "a1" && webNodes == ["a1", "b1"])
+    #expect(task?.attempt == 3 && ingress?.handover?.node == "a1" && webNodes == ["a1", "b1"])
     scene.accept(.activate(node: "a1"), .ingress("shop", .move(to: "a1")))
     run(seconds: 15, succeeds: true)
     #expect(ingress?.holder == "a1" && ingress?.handover == nil)
@@ -95,6 +95,13 @@ struct ReroutingTests {
     for start in attempts.values {
       #expect(attempts.values.count { $0 >= start && $0 - start < .seconds(600) } <= 10)
     }
+  }
+
+  @Test("after the loss of the holder, retries may use the whole rate limit")
+  mutating func urgentRetries() {
+    scene.silence("a1")
+    run(seconds: 500, succeeds: false)
+    #expect(scene.state.strandsVisitors(ofStack: "shop") && attempts.count == 10)
   }
 
   @Test("planned moves stop before the rate limit is used up")

@@ -170,6 +170,17 @@ def test_failing_job(running_lab):
         check(done.exists(), "it continues once the job succeeds")
 
 
+def test_former_holder_returns(running_lab):
+    """While the provider refuses to follow a failover, the status says so, and the former holder serves again."""
+    holder, standby = roles()
+    running_lab.is_refusing = True
+    lab.cut(holder)
+    wait_until("the status doubts", lambda: "has not succeeded" in lab.status()["visitors"]["summary"])
+    lab.run("heal")
+    within(15, f"{holder} serves again", lambda: visit(timeout=0.5) is None)
+    check(ingress()["holder"] == standby and running_lab.target == holder, "although it is not the holder")
+
+
 def test_flapping_is_damped(running_lab):
     """The holder is cut off for 1.5 s, ten times. Only the first time moves the ingress at once."""
     first, second = roles()

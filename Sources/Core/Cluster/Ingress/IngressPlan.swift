@@ -18,7 +18,7 @@ public struct IngressPlan: Hashable, Sendable {
     public var generation: UInt64
     public var role: Role
     /// False while the node's state may be stale: a holder then keeps the addresses that it has, and adds
-    /// none.
+    /// none. A former holder takes them again only while visitors may be routed to it.
     public var mayTake: Bool
     /// For a holder during a handover: see `IngressState.Handover`.
     public var nextHops: [String]
@@ -59,7 +59,8 @@ public struct IngressPlan: Hashable, Sendable {
       let probes = !unprobed.isEmpty && (role != .standby || state.mayHold(node, ingressOf: stack))
       return Entry(
         stack: stack, specification: ingress.specification, generation: ingress.generation, role: role,
-        mayTake: mayTake && role == .holder,
+        mayTake: mayTake
+          && (role == .holder || role == .formerHolder && ingress.handover?.isRerouting == true),
         nextHops: role == .holder ? ingress.handover?.nextHops ?? [] : [],
         unprobed: probes ? unprobed : [])
     }

@@ -60,6 +60,14 @@ extension State {
       job: job, reason: "attempt \(failure.attempt + 1) failed on \(failure.node)", task: failure)
   }
 
+  /// Whether the visitors go to no working node until the jobs have succeeded.
+  public func strandsVisitors(ofStack stack: String) -> Bool {
+    guard let ingress = ingresses[stack], ingress.holder != nil, rerouting(ofStack: stack) != .done else {
+      return false
+    }
+    return ingress.handover.flatMap { nodes[$0.node, \.health] } != .ready
+  }
+
   /// Whether a task must stay on its drained node, because the visitors of an ingress still come there.
   public func isNeededByVisitors(_ task: Task) -> Bool {
     guard !ingresses.isEmpty,
@@ -93,6 +101,20 @@ extension IngressState {
     attemptMilliseconds = attemptMilliseconds.suffix(window.count)
   }
 
+  /// The least time between the retries of a job. They are spread out once half of the rate limit is used.
+  public func retrySpacing(at milliseconds: Int64) -> Duration {
+    guard let window = specification.rateLimit?.window,
+      attempts(in: window, at: milliseconds).count * 2 >= window.count
+    else { return .zero }
+    return window.spacing
+  }
+
+  private func attempts(in window: RateLimit, at milliseconds: Int64) -> [Int64] {
+    let length = Int64(window.period.milliseconds)
+    // A clock that was set back must not block the attempts until it has caught up.
+    return attemptMilliseconds.filter { $0 > milliseconds - length && $0 < milliseconds + length }
+  }
+
   /// How long an attempt has to wait for the rate limit; nil if it may start.
   ///
   /// - Parameters:
@@ -101,10 +123,7 @@ extension IngressState {
   public func rateLimitDelay(isUrgent: Bool, starting: Int = 0, at milliseconds: Int64) -> Duration? {
     guard let window = specification.rateLimit?.window else { return nil }
     let length = Int64(window.period.milliseconds)
-    // A clock that was set back must not block the attempts until it has caught up.
-    let recent =
-      attemptMilliseconds.filter { $0 > milliseconds - length && $0 < milliseconds + length }
-      + Array(repeating: milliseconds, count: starting)
+    let recent = attempts(in: window, at: milliseconds) + Array(repeating: milliseconds, count: starting)
     let allowed = window.count - (isUrgent ? 0 : window.reserve)
     guard recent.count >= allowed else { return nil }
     return .milliseconds(Int(recent.sorted()[recent.count - allowed] + length - milliseconds))

@@ -111,6 +111,17 @@ public struct ServingJudge: Sendable {
       && (!paths.isBroken(name) || paths.isBroken(other) || paths.withdraws(name, alternatives: [other]))
   }
 
+  /// Whether a node that the judge does not hear still runs its manager, but is not heard by the node of a primary
+  /// that its visitors need.
+  public func isStranded(_ node: String) -> Bool {
+    guard evidence[node].map({ $0.silence >= Self.vouchedAfter }) ?? false, isVouchedFor(node) else {
+      return false
+    }
+    return ServingDependencies(of: publishers.map(\.name.stack), in: state).databases.contains { name in
+      state.databases[name]?.primary.flatMap(report(of:))?.unheard?.contains(node) == true
+    }
+  }
+
   /// A node's probe, without the faults that a silent node at the other end explains.
   public func dataPath(of node: String) -> DataPathReport? {
     guard var probe = report(of: node)?.network?.dataPath else { return nil }
@@ -211,7 +222,11 @@ public struct ServingJudge: Sendable {
     if let silence = evidence[node]?.silence, silence < Self.vouchedAfter {
       return silence < Self.heardWithin
     }
-    return state.nodes[node, \.description.isManager] == true
+    return isVouchedFor(node)
+  }
+
+  private func isVouchedFor(_ node: String) -> Bool {
+    state.nodes[node, \.description.isManager] == true
       && state.nodes.keys.contains { other in
         guard other != node, let witness = evidence[other], witness.silence < Self.heardWithin else {
           return false

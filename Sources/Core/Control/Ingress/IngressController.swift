@@ -134,7 +134,9 @@ extension Controllers {
     let isHeard = reports(on: stack, input).contains { $0.hearsHolder && $0.generation == ingress.generation }
     let silence = input.silenceAsLeader(of: holder)
     guard silence < settings.databaseFailoverAfter, let node = input.state.nodes[holder] else {
-      let patience = isHeard ? settings.databaseManagerGrace : .zero
+      // The other guards hear it too if only its link to the leader is cut, and the primary may be at this end.
+      let isServing = isHeard && !judge.isStranded(holder)
+      let patience = isServing ? settings.databaseManagerGrace : .zero
       return HolderCondition(fitness: .lost, patience: patience, isUnheld: !isHeard)
     }
     pass.wait(

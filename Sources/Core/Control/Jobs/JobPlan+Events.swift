@@ -23,6 +23,7 @@ extension JobPlan {
     guard job.runsAfterIngressMove == true, let ingress = input.state.ingresses[name.stack] else {
       return nil
     }
+    let isUrgent = isUrgent || input.state.strandsVisitors(ofStack: name.stack)
     var starting = starting
     for case .job(let other, .start(_, let tasks)) in pass.intents
     where other.stack == name.stack && input.state.reroutes(other) {
@@ -36,8 +37,8 @@ extension JobPlan {
     return "it waits for the rate limit of the ingress"
   }
 
-  /// After an event the restart delay doubles with each attempt. From the fourth on, attempts are spread over the
-  /// period of a rate limit.
+  /// After an event the restart delay doubles with each attempt. From the fourth on, a rate limit may spread
+  /// them out.
   func retryDelay(after task: JobTask, of run: JobRun) -> Duration {
     var delay = service.specification.restart.delay
     guard run.trigger.isEvent else { return delay }
@@ -46,9 +47,9 @@ extension JobPlan {
       delay = policy.delay(afterFailures: task.attempt + 1)
     }
     guard job.runsAfterIngressMove == true, task.attempt >= Rerouting.toleratedFailures,
-      let limit = input.state.ingresses[name.stack]?.specification.rateLimit
+      let ingress = input.state.ingresses[name.stack]
     else { return delay }
-    return max(delay, limit.spacing)
+    return max(delay, ingress.retrySpacing(at: input.wallClockMilliseconds))
   }
 
   /// The holder of the ingress is known to reach the outside, so its run goes there first.

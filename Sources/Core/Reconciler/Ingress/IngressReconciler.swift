@@ -55,7 +55,7 @@ extension IngressReconciler: ResourceReconciler {
     guard !state.ingresses.isEmpty || hasRemains else { return }
     let plan = IngressPlan(for: node, in: state, mayTake: isSettled)
     let missing = observed.reports.filter { seen in
-      !seen.isHeld && plan.entries.contains { $0.stack == seen.stack && $0.mayTake }
+      !seen.isHeld && plan.entries.contains { $0.stack == seen.stack && $0.role == .holder && $0.mayTake }
     }
     let delay = missing.allSatisfy { $0.obstacle != nil } ? Self.retryAfter * 5 : Self.retryAfter
     if plan != applied || needsRepair || (!missing.isEmpty && pass.now - appliedAt >= delay) {

@@ -44,7 +44,7 @@ extension ViewReader {
       var text = task?.message ?? ""
       // The log does not have the container's output.
       if case .ended(_, let reported)? = task.flatMap({ report(of: $0.id) })?.phase { text = reported }
-      status.handoverAwaits = "job \(job)"
+      (status.handoverAwaits, status.handoverFailureIndex) = ("job \(job)", task?.id.placedAt)
       status.handoverFailure = "job \(job): \(reason)" + (message(text, of: job).map { ": \($0)" } ?? "")
     }
   }

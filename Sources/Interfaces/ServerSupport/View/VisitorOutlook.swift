@@ -31,6 +31,10 @@ struct VisitorOutlook {
     var doubts = services.filter { $0.serving == 0 }.map { "\($0.name) has no ready task" }
     doubts += status.databases.compactMap(doubt(about:)) + failedProbes
     doubts += (status.ingresses ?? []).filter { !$0.held }.map { "no node holds the ingress of \($0.stack)" }
+    doubts += reader.state.ingresses.filter { stack, ingress in
+      ingress.holder != nil && reader.state.rerouting(ofStack: stack) != .done
+        && ingress.handover.map { judge.fitness(of: $0.node).grade > .leaving } ?? true
+    }.map { stack, _ in "the job that leads them to the ingress of \(stack) has not succeeded" }
     doubts += usable.compactMap { doubt(aboutNode: $0, judge) }
     if usable.isEmpty, !published.isEmpty { doubts.append("no node is known to take them") }
     guard doubts.isEmpty else {

@@ -14,7 +14,9 @@ struct DrainGoal: Goal {
       ingress.handoverFrom == node
         || ingress.holder == node && !ingress.fitNodes.contains { $0 == ingress.handoverFrom }
     }
-    if status.phase != .notDrained, let failure = stuck.compactMap(\.failure).first { return failure }
+    if status.phase != .notDrained, let failure = stuck.compactMap({ $0.failure(after: index) }).first {
+      return failure
+    }
     return switch status.phase {
     case .notDrained: .failed("\(node) was activated meanwhile")
     case .moving, .waiting: .moving

@@ -12,14 +12,14 @@ struct IngressMoveGoal: Goal {
     }
     // A request waits for the handover before it, unless it leads back.
     if ingress.requestedHolder == target {
-      return ingress.handoverFrom == target ? .moving : ingress.failure ?? .moving
+      return ingress.handoverFrom == target ? .moving : ingress.failure(after: index) ?? .moving
     }
     guard ingress.holder == target else {
       let obstacle = ingress.nodes.first { $0.name == target }?.obstacle.map { "\(target) \($0)" }
       return .failed(
         "the ingress is \(ingress.summary); " + (obstacle ?? ingress.rateLimit ?? "see `tercet log`"))
     }
-    if let failure = ingress.failure { return failure }
+    if let failure = ingress.failure(after: index) { return failure }
     if ingress.conflicts != nil { return .halted(ingress.obstacles) }
     return ingress.held && ingress.handoverFrom == nil ? .done : .moving
   }
@@ -34,9 +34,12 @@ extension ProgressReport {
 }
 
 extension IngressStatus {
-  /// Set if the handover cannot end, because a job does not succeed.
-  var failure: Progress? {
-    guard let former = handoverFrom, let handoverFailure else { return nil }
+  /// Set if the handover cannot end, because a job does not succeed. An attempt from before the command does not
+  /// count: its cause may have been corrected.
+  func failure(after index: UInt64) -> Progress? {
+    guard let former = handoverFrom, let handoverFailure, handoverFailureIndex ?? .max > index else {
+      return nil
+    }
     return .failed(
       "visitors of \(stack) may still reach \(former), which keeps serving them: \(handoverFailure)"
         .escapingControls)
