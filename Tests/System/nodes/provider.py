@@ -24,7 +24,7 @@ services:
     deploy: {{mode: global}}
   route:
     image: example/shop:1
-    command: [sh, -c, "wget -qO- -T 90 {api}/$$TERCET_INGRESS_NODE"]
+    command: [sh, -c, "wget -qO- {api}/$$TERCET_INGRESS_NODE"]
     stop_grace_period: 1s
     deploy:
       replicas: 0
