@@ -11,6 +11,8 @@ extension LoadBalancer {
   private static let longestAbsence = TimeAmount.seconds(2)
   /// Pooled TCP sessions never end, and while nothing else serves, waiting for them only prolongs the outage.
   private static let lastTaskLimit = TimeAmount.seconds(5)
+  /// The checks may not have found a successor on a peer yet, and begin again after a reload.
+  private static let successorPatience = TimeAmount.seconds(1)
   /// Unlike in a planned stop, a slow read that is cut off cannot be repeated, so it gets more time.
   private static let lastTaskSlackSeconds = 3
 
@@ -22,6 +24,7 @@ extension LoadBalancer {
   public func finishRequests(of task: TaskID, within limit: Duration) async {
     let began = NIODeadline.now()
     var lastSeen = began
+    var aloneSince = began
     var attempts = 0
     var failure: LoadBalancerError?
     let isFinished = try? await waitUntil(
@@ -31,7 +34,8 @@ extension LoadBalancer {
       do throws(LoadBalancerError) {
         let current = try await worker.servers()
         lastSeen = .now()
-        return try await drain(task, current: current, sparesTCP: .now() <= began + Self.lastTaskLimit)
+        return try await drain(
+          task, current: current, aloneSince: &aloneSince, sparesTCP: .now() <= began + Self.lastTaskLimit)
       } catch {
         failure = error
         guard case .unreachable = error else { return false }
@@ -48,14 +52,17 @@ extension LoadBalancer {
   /// Returns whether the task has nothing left that is worth waiting for.
   ///
   /// - Parameter current: the servers of the current worker.
+  /// - Parameter aloneSince: when another task was last seen to serve in its place.
   /// - Parameter sparesTCP: whether TCP sessions are waited for even if no other task serves.
-  private func drain(_ task: TaskID, current: [StatisticsRow], sparesTCP: Bool)
+  private func drain(_ task: TaskID, current: [StatisticsRow], aloneSince: inout NIODeadline, sparesTCP: Bool)
     async throws(LoadBalancerError) -> Bool
   {
     var isDrained = true
     for (worker, rows) in [(worker, current)] + (try await master.oldWorkers()) {
       for row in rows where row.isBusy && row.name.hasPrefix("\(task)_") {
         if !row.isLastServer(among: current) {
+          (isDrained, aloneSince) = (false, .now())
+        } else if .now() < aloneSince + Self.successorPatience {
           isDrained = false
         } else if row.isTCP {
           // They stay open: only the server knows whether one carries a request.

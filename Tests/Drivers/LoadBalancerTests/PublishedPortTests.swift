@@ -201,10 +201,12 @@ struct PublishedPortTests {
 
       try await nodes[1].publish([other])
       #expect(try await nodes[0].visit().request()["server"] == "2_80")
-      await nodes[0].balancer.finishRequests(of: TaskID(1), within: .seconds(1))
+      await nodes[0].balancer.finishRequests(of: TaskID(1), within: .seconds(2))
       #expect(streams.allSatisfy { $0.isOpen }, "they harm nobody while another task serves")
       try await nodes[1].publish([])
+      let began = ContinuousClock.now
       await nodes[0].balancer.finishRequests(of: TaskID(1), within: .seconds(3_600))
+      #expect(ContinuousClock.now - began >= .seconds(1), "the checks have time to find a successor")
       try await eventually("the streams are closed") { !streams.contains { $0.isOpen } }
     }
   }
