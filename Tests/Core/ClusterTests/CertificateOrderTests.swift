@@ -137,6 +137,14 @@ struct CertificateOrderTests {
     #expect((1...2).map { _ in story.order(failing: "a") } == ["abc", "bc"])
   }
 
+  @Test("a revoked certificate does not wait for a failing domain")
+  func omitsAfterRevocation() throws {
+    var story = issued()
+    story.time = 10 * Self.day
+    story.apply(try #require(story["shop"]?.advice(toRenewIn: (9 * Self.day)...story.time, at: story.time)))
+    #expect((1...3).map { _ in story.order(failing: "a") } == ["abc", "abc", "bc"])
+  }
+
   @Test("no domain is left out of a first order or an operator's, or if all fail")
   func omitsNothing() {
     var story = Story()

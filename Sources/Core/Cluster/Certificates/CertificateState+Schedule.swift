@@ -84,7 +84,9 @@ extension CertificateState {
     guard let issued, let renewalMilliseconds, max(now, window.upperBound) < renewalMilliseconds else {
       return nil
     }
-    let (start, end) = (max(window.lowerBound, now), max(window.upperBound, now))
+    // A window in the past announces a revocation. Failing domains then get no time to recover.
+    guard now < window.upperBound else { return .advise(serial: issued.serial, renewalMilliseconds: 0) }
+    let (start, end) = (max(window.lowerBound, now), window.upperBound)
     let share = Int64(issued.serial.suffix(2), radix: 16) ?? 0
     return .advise(serial: issued.serial, renewalMilliseconds: start + (end - start) / 256 * share)
   }

@@ -27,7 +27,7 @@ public struct CertificateState: Hashable, Sendable {
   public var leaf: LeafCertificate?
   /// The index at which the secrets were last replaced. Tasks that were placed earlier may have the old pair.
   public var replacedAt: UInt64 = 0
-  /// The time at which the issuer wants `leaf` renewed, if that is early.
+  /// The time at which the issuer wants `leaf` renewed, if that is early; 0 if it is overdue, as after a revocation.
   public var advisedMilliseconds: Int64?
   public var order: Order?
   /// An operator has asked for an order.
