@@ -330,7 +330,7 @@ secrets:
 @pytest.mark.full
 def test_domain_that_leads_elsewhere():
     """The certificate is renewed in time for its other domain. The missing one is a problem until it is back."""
-    gone = "old.shop.test"
+    gone = "old.test"
     deploy(stack_file(Path(stack()).read_text().replace(f"[{DOMAIN}]", f"[{gone}, {DOMAIN}]")))
     wait_until("both domains are issued", lambda: "missingDomains" not in certificate())
     wait_until_current()
