@@ -113,7 +113,7 @@ struct LevelTests {
     var writer = WireWriter()
     writer.record(4) { writer in
       report.encode(into: &writer)
-      writer.field(40, 7 as UInt64)
+      writer.field(900, 7 as UInt64)
       writer.record(41) { $0.field(1, "later") }
     }
     #expect(try PeerMessage(decoding: writer.bytes) == .report(report))
