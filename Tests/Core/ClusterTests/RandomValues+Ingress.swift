@@ -32,7 +32,7 @@ extension RandomValues {
     (report.hearsHolder, report.isSettled) = (bool(), bool())
     report.obstacle = optional { $0.text() }
     (report.nextHops, report.freeAddresses) = (texts(), texts())
-    report.conflicts = list { .init(address: $0.text(), hardwareAddress: Array($0.text().utf8)) }
+    report.conflicts = list { .init(address: $0.text(), hardwareAddress: $0.octets()) }
     return report
   }
 }

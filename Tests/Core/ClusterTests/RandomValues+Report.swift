@@ -15,7 +15,7 @@ extension RandomValues {
     report.images = list { $0.imageReport() }
     (report.refusedImages, report.oneOffs) = (texts(), list { $0.taskID() })
     report.ingresses = list { $0.ingressReport() }
-    report.guardKey = Array(text().utf8)
+    report.guardKey = octets()
     (report.lacksEngine, report.challenges) = (bool(), list { $0.uint() })
     report.unheard = optional { $0.texts() }
     let stop = PlannedStop.ID(database: "db", epoch: uint(), request: uint(), isPrimary: bool())

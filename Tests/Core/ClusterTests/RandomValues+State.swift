@@ -58,7 +58,7 @@ extension RandomValues {
     description.runsBalancer = bool()
     description.cache = optional { $0.text() }
     description.version = text()
-    description.guardKey = Array(text().utf8)
+    description.guardKey = octets()
     return description
   }
 

@@ -52,6 +52,8 @@ struct RandomValues {
     return below(8) == 0 ? String(repeating: name(), count: 40) : name()
   }
 
+  mutating func octets() -> [UInt8] { text().utf8.map { style == .any ? $0 : max($0, 1) } }
+
   // MARK: Composites
 
   mutating func optional<Value>(_ make: (inout RandomValues) -> Value) -> Value? {
