@@ -56,6 +56,8 @@ extension Rendering {
     }
     let http = backend(of: route, tier, .http) {
       "balance leastconn"
+      // A server that tracks another needs its options, and HAProxy 3.4 ignores the second without the first.
+      "option httpchk"
       "http-check disable-on-404"
       for peer in peers { "\(server(peer)) \(Route.pool) track \(route.backend(tier, .tcp))/\(peer.name)" }
     }
