@@ -22,7 +22,7 @@ extension Controllers {
   ) -> Bool {
     // The time for which a restarting manager was away must not count towards a fault of its first moments.
     let timer: Condition =
-      holder.isPlanned
+      holder.isReached
       ? .ingressMayMove(stack: stack, generation: ingress.generation)
       : .ingressUnreached(stack: stack, generation: ingress.generation)
     let isSuspected = holder.fitness.grade > .leaving

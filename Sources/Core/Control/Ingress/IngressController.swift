@@ -65,7 +65,8 @@ extension Controllers {
     let condition = condition(of: holder, stack, ingress, judge, input, &pass)
     let fitness = condition.fitness
     func assign(_ node: String, _ reason: String) -> IngressChange {
-      let handover = Self.handover(of: stack, to: node, isPlanned: condition.isPlanned, input)
+      // Connections to a holder with a fault are better reset: their packets might be passed over a cut link.
+      let handover = Self.handover(of: stack, to: node, isPlanned: fitness.grade <= .leaving, input)
       return .assign(node, after: ingress.generation, reason: reason, handover: handover)
     }
     // Only one node can finish its connections at a time. The way back is open while visitors still go there.
@@ -122,8 +123,8 @@ extension Controllers {
     /// It has not had the time to take them.
     var isTaking = false
 
-    /// Visitors still reach the holder, so it can finish its connections.
-    var isPlanned: Bool { fitness.grade < .withoutOutside }
+    /// Visitors' packets still arrive at the holder.
+    var isReached: Bool { fitness.grade < .withoutOutside }
   }
 
   private func condition(
