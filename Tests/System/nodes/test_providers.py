@@ -98,7 +98,7 @@ def deploy(provider):
     stack = STACK + (ADDRESS if isinstance(provider, HetznerCloud | HetznerRobot) else "")
     variables = stack_file("".join(f"{name}={value}\n" for name, value in provider.variables.items()))
     files = "--env-file", variables, "-c", stack_file(stack), "-c", str(DIRECTORY / f"{provider.name}.yml")
-    output = lab.tercet("plan", *files, "--resolve-image", "never", "site")
+    output = lab.tercet("plan", *files, "--resolve-image", "never", "site", exit_codes=(2,))
     check(re.search(r"propagation_delay|rate_limit", output), f"the file's ingress settings apply:\n{output}")
     lab.tercet("deploy", *files, "-c", stack_file(SHORT_DELAY), "--resolve-image", "never", "site")
     wait_until_settled(provider)
