@@ -131,6 +131,9 @@ def test_refusal_and_failover(provider):
     deploy(provider)
     provider.fail(provider.error(403, "token_readonly"), times=3, method="POST")
     refused("create a token with the permission Read & Write", "ingress", "move", "site", lab.other(holder()))
+    # The rate limit puts the fourth attempt off for two minutes.
+    lab.tercet("job", "stop", "site/ingress-provider")
+    lab.tercet("job", "run", "site/ingress-provider")
     wait_until_settled(provider)
     lost = holder()
     lab.cut(lost)
