@@ -53,9 +53,7 @@ class Provider:
 
         class Handler(BaseHTTPRequestHandler):
             def do_GET(self):
-                self.send_response(
-                    200 if provider.answer(self.path.strip("/")) else 403
-                )
+                self.send_response(200 if provider.answer(self.path.strip("/")) else 403)
                 self.end_headers()
 
             def log_message(self, *_):
@@ -79,15 +77,7 @@ class Provider:
         return True
 
     def route(self, node):
-        lab.run(
-            "visitor",
-            "ip",
-            "route",
-            "replace",
-            f"{ADDRESS}/32",
-            "via",
-            lab.address(node),
-        )
+        lab.run("visitor", "ip", "route", "replace", f"{ADDRESS}/32", "via", lab.address(node))
         self.target = node
 
     def deployment(self, settings):

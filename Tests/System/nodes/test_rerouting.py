@@ -46,11 +46,7 @@ def settle(provider):
     def is_settled():
         seen = ingress()
         is_fit = not any("obstacle" in each for each in seen["nodes"])
-        return (
-            is_fit
-            and "handoverFrom" not in seen
-            and seen.get("holder") == provider.target
-        )
+        return is_fit and "handoverFrom" not in seen and seen.get("holder") == provider.target
 
     wait_until_healthy()
     wait_until("visitors go to the holder, and both zones are fit", is_settled)
@@ -71,36 +67,13 @@ def test_cut_from_the_database_of_another_stack(running_lab, direction):
     lab.run("cut", *ends, *([] if direction == "both" else ["--one-way"]))
     cut = time.monotonic()
     try:
-        within(
-            5,
-            f"visitors go to {primary}",
-            lambda: running_lab.target == primary,
-            since=cut,
-        )
-        within(
-            5, "they get the page", lambda: visit("/", timeout=0.5) is None, since=cut
-        )
-        within(
-            5,
-            f"{stranded} fails /serving",
-            lambda: fetch(stranded, 7480, "/serving")[0] == 503,
-            since=cut,
-        )
-        check(
-            "database shop" in fetch(stranded, 7480, "/serving")[1],
-            "it names the database",
-        )
-        throughout(
-            3,
-            f"{primary} passes it",
-            lambda: fetch(primary, 7480, "/serving")[0] == 200,
-        )
+        within(5, f"visitors go to {primary}", lambda: running_lab.target == primary, since=cut)
+        within(5, "they get the page", lambda: visit("/", timeout=0.5) is None, since=cut)
+        within(5, f"{stranded} fails /serving", lambda: fetch(stranded, 7480, "/serving")[0] == 503, since=cut)
+        check("database shop" in fetch(stranded, 7480, "/serving")[1], "it names the database")
+        throughout(3, f"{primary} passes it", lambda: fetch(primary, 7480, "/serving")[0] == 200)
         visitors = lab.status()["visitors"]
-        check(
-            visitors["nodes"] == [primary]
-            and f"Send none to {stranded}" in visitors["summary"],
-            "so says status",
-        )
+        check(visitors["nodes"] == [primary] and f"Send none to {stranded}" in visitors["summary"], "so says status")
     finally:
         lab.run("heal")
 
@@ -113,14 +86,8 @@ def test_move_waits_for_the_provider(running_lab):
     with repeating(visit, 0.1):
         began = time.monotonic()
         output = lab.tercet("ingress", "move", "edge")
-        check(
-            time.monotonic() - began >= 12 and running_lab.target == standby,
-            "the command has waited for both",
-        )
-        check(
-            "waits for job edge/route" in output and "propagation delay" in output,
-            "it has said for what",
-        )
+        check(time.monotonic() - began >= 12 and running_lab.target == standby, "the command has waited for both")
+        check("waits for job edge/route" in output and "propagation delay" in output, "it has said for what")
         throughout(1, "the site answers", lambda: visit() is None)
 
 
@@ -130,21 +97,13 @@ def test_failing_job(running_lab):
     running_lab.is_refusing = True
     with repeating(visit, 0.1):
         refused("403 Forbidden", "ingress", "move", "edge")
-        wait_until(
-            "the status shows it",
-            lambda: f"reach {holder}" in problems().get("ingress_move_delayed", ""),
-        )
+        wait_until("the status shows it", lambda: f"reach {holder}" in problems().get("ingress_move_delayed", ""))
         running_lab.is_refusing = False
         lab.tercet("ingress", "move", "edge", holder)
 
         running_lab.is_refusing = True
         refused(f"may still reach {holder}", "drain", holder)
-        throughout(
-            5,
-            f"{holder} keeps its proxy",
-            lambda: containers(holder, "edge_proxy"),
-            interval=1,
-        )
+        throughout(5, f"{holder} keeps its proxy", lambda: containers(holder, "edge_proxy"), interval=1)
         running_lab.is_refusing = False
         wait_until("a later attempt succeeds", lambda: running_lab.target == standby)
         lab.tercet("drain", holder)
@@ -154,16 +113,7 @@ def test_failing_job(running_lab):
 
         running_lab.is_refusing = True
         done = lab.DIRECTORY / "maintained"
-        refused(
-            "403 Forbidden",
-            "maintain",
-            "--node",
-            standby,
-            "--settle",
-            "1s",
-            "--run",
-            f"touch {done}",
-        )
+        refused("403 Forbidden", "maintain", "--node", standby, "--settle", "1s", "--run", f"touch {done}")
         check(not done.exists(), "maintain has not touched the machine")
         running_lab.is_refusing = False
         lab.tercet("maintain", "--resume")
@@ -182,33 +132,19 @@ def test_former_holder_returns(running_lab):
 
 
 def test_flapping_is_damped(running_lab):
-    """The holder is cut off for 1.5 s, ten times. Only the first time moves the ingress at once."""
+    """The holder is cut off for long enough to fail over, eleven times. Only the first time moves it at once."""
     first, second = roles()
     cut = lab.cut(first)
-    within(
-        2.5,
-        "the first failover is not delayed",
-        lambda: ingress()["holder"] == second,
-        since=cut,
-    )
+    within(2.5, "the first failover is not delayed", lambda: ingress()["holder"] == second, since=cut)
     lab.run("heal")
     for _ in range(10):
-        wait_until(
-            "both zones are fit",
-            lambda: not any("obstacle" in each for each in ingress()["nodes"]),
-        )
+        wait_until("both zones are fit", lambda: not any("obstacle" in each for each in ingress()["nodes"]))
         lab.cut(roles()[0])
-        time.sleep(1.5)
+        # TCP's retransmission at 1.4 s ends the silence. After a longer cut it would last 3 s.
+        time.sleep(0.8)
         lab.run("heal")
-    moves = (
-        lab.tercet("log", "--limit", "1000")
-        .split("deploy")[-1]
-        .count("ingress edge: on ")
-    )
-    check(
-        moves <= 3 and len(running_lab.calls) <= 5,
-        f"{moves} moves have led to {len(running_lab.calls)} calls",
-    )
+    moves = lab.tercet("log", "--limit", "1000").split("deploy")[-1].count("ingress edge: on ")
+    check(moves <= 3 and len(running_lab.calls) <= 5, f"{moves} moves have led to {len(running_lab.calls)} calls")
 
 
 def test_rate_limit(running_lab):
@@ -219,19 +155,11 @@ def test_rate_limit(running_lab):
     refused("rate limit", "ingress", "move", "edge")
     holder, standby = roles()
     cut = lab.cut(holder)
-    within(
-        5, f"visitors go to {standby}", lambda: running_lab.target == standby, since=cut
-    )
+    within(5, f"visitors go to {standby}", lambda: running_lab.target == standby, since=cut)
     lab.run("heal")
-    wait_until(
-        f"{holder} is fit",
-        lambda: not any("obstacle" in each for each in ingress()["nodes"]),
-    )
+    wait_until(f"{holder} is fit", lambda: not any("obstacle" in each for each in ingress()["nodes"]))
     lab.cut(standby)
-    wait_until(
-        "the status shows the limit",
-        lambda: "rate limit" in problems().get("ingress_move_delayed", ""),
-    )
+    wait_until("the status shows the limit", lambda: "rate limit" in problems().get("ingress_move_delayed", ""))
     lab.run("heal")
     check(len(running_lab.calls) == 3, "the provider has had three calls")
 
@@ -239,11 +167,7 @@ def test_rate_limit(running_lab):
 def test_constraints(running_lab):
     holder, standby = roles()
     with repeating(visit, 0.1):
-        lab.tercet(
-            *running_lab.deployment(
-                f"{USUAL}, placement: {{constraints: [node.zone == {standby}]}}"
-            )
-        )
+        lab.tercet(*running_lab.deployment(f"{USUAL}, placement: {{constraints: [node.zone == {standby}]}}"))
         wait_until(f"visitors go to {standby}", lambda: running_lab.target == standby)
         wait_until("the handover has ended", lambda: "handoverFrom" not in ingress())
     refused("constraint", "ingress", "move", "edge", holder)
@@ -255,16 +179,10 @@ def test_provider_that_takes_45_seconds(running_lab):
     with repeating(lambda: visit("/"), 0.2):
         for zone in roles():
             lab.tercet("drain", zone)
-            check(
-                running_lab.target == lab.other(zone) and not containers(zone, "edge_"),
-                f"{zone} is drained",
-            )
+            check(running_lab.target == lab.other(zone) and not containers(zone, "edge_"), f"{zone} is drained")
             lab.tercet("activate", zone)
             settle(running_lab)
         boots = {lab.init_of(zone) for zone in "abc"}
         reboot = f"{lab.SCRIPT} crash $TERCET_NODE && {lab.SCRIPT} boot $TERCET_NODE"
         lab.tercet_outside("maintain", "--reboot", "--settle", "1s", "--run", reboot)
-        check(
-            not boots & {lab.init_of(zone) for zone in "abc"},
-            "all three zones have rebooted",
-        )
+        check(not boots & {lab.init_of(zone) for zone in "abc"}, "all three zones have rebooted")

@@ -46,14 +46,7 @@ def deploy(name, override, *others):
     file = lab.DIRECTORY / f"{name}.override.yml"
     file.write_text(override + NETWORKS)
     files = [stack.EXAMPLE / "stack.yml", file, *others]
-    lab.show(
-        "exec",
-        "c",
-        "tercet",
-        "deploy",
-        *(word for each in files for word in ("-c", str(each))),
-        name,
-    )
+    lab.show("exec", "c", "tercet", "deploy", *(word for each in files for word in ("-c", str(each))), name)
 
 
 @dataclass
@@ -77,11 +70,7 @@ def ingress():
 # The roles are the primary's zone, the secondary's and the witness's. `>` is one direction of a link.
 LINKS = [
     cut
-    for one, other in (
-        ("primary", "secondary"),
-        ("primary", "witness"),
-        ("secondary", "witness"),
-    )
+    for one, other in (("primary", "secondary"), ("primary", "witness"), ("secondary", "witness"))
     for cut in (f"{one}-{other}", f"{one}>{other}", f"{other}>{one}")
 ]
 
@@ -92,19 +81,12 @@ def test_single_cut(running_lab, holder, cut):
     """Readers and editors who know only the site's name are served again within 5 s."""
     load, primary = running_lab, stack.database()["primary"]
     zones = {"primary": primary, "secondary": lab.other(primary), "witness": "c"}
-    wait_until(
-        "both zones are fit",
-        lambda: not any("obstacle" in each for each in ingress()["nodes"]),
-    )
+    wait_until("both zones are fit", lambda: not any("obstacle" in each for each in ingress()["nodes"]))
     lab.tercet("ingress", "move", "traefik", zones[holder.removeprefix("with_")])
     load.users.clear()
     try:
         with load:
-            users = [
-                load.read_cached(),
-                load.read_uncached(pause=0.7),
-                load.edit(pause=0.5),
-            ]
+            users = [load.read_cached(), load.read_uncached(pause=0.7), load.edit(pause=0.5)]
             load.wait_for_requests(2)
             ends = [zones[role] for role in cut.replace(">", "-").split("-")]
             lab.run("cut", *ends, *(["--one-way"] if ">" in cut else []))
@@ -116,8 +98,5 @@ def test_single_cut(running_lab, holder, cut):
     outages = {user.name: outage_seconds(user, cut_at) for user in users}
     stack.wait_until_healthy()
     for name, seconds in outages.items():
-        check(
-            seconds < OUTAGE_LIMIT_SECONDS,
-            f"{name} within {OUTAGE_LIMIT_SECONDS} s of the cut ({seconds:.2f} s)",
-        )
+        check(seconds < OUTAGE_LIMIT_SECONDS, f"{name} within {OUTAGE_LIMIT_SECONDS} s of the cut ({seconds:.2f} s)")
     load.check_edits_kept(primary)
