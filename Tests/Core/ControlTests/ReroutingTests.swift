@@ -88,10 +88,12 @@ struct ReroutingTests {
   mutating func rateLimit() {
     scene.accept(.ingress("shop", .move(to: "b1")))
     run(seconds: 1_500, succeeds: false)
-    let before = attempts.count
+    #expect(attempts.count > 15)
     scene.silence("b1")
     run(seconds: 4, succeeds: nil)
-    #expect(ingress?.holder == "a1" && attempts.count == before + 1 && before > 15)
+    let latest = scene.state.jobs[Self.job]?.latestEventRun
+    #expect(latest?.cause == "a1 holds the ingress")
+    #expect(latest?.tasks.map(\.node) == ["a1"])
     for start in attempts.values {
       #expect(attempts.values.count { $0 >= start && $0 - start < .seconds(600) } <= 10)
     }
