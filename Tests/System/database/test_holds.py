@@ -41,6 +41,7 @@ def count_entries():
 def test_no_request_fails(running_lab):
     """Through switchovers, a restart and a drain. The other service is not held."""
     entries, rounds, output = count_entries(), [], ""
+    earlier = len(waits())
     with clients() as running:
         for command in "promote ledger", "promote ledger", "db restart ledger", "promote ledger", "drain":
             primary = database()["primary"]
@@ -61,9 +62,14 @@ def test_no_request_fails(running_lab):
     check(count_entries() == entries + writes, f"each of {writes} writes is stored once, with its whole body")
     check(any(other < held / 2 for held, other in rounds), "the other service did not wait")
     check("holding requests to ledger/app" in output and "ledger/front" not in holds(output), "only app was held")
+    say("running requests finished within (ms): " + ", ".join(waits()))
+    check(len(waits()) == earlier + 5, "each stop is logged, and none ran into the limit")
+
+
+def waits():
+    """The milliseconds for which each stop on this lab has waited, if it did not reach the limit."""
     logs = "".join(servers.manager_log(zone) for zone in lab.DATA_ZONES)
-    say("running requests finished within (ms): " + ", ".join(re.findall(r"finished within (\d+) ms", logs)))
-    check(logs.count("requests to ledger/app are held") == 5, "each stop is logged, and none ran into the limit")
+    return re.findall(r"requests to ledger/app are held .*finished within (\d+) ms", logs)
 
 
 def holds(output):
