@@ -1,5 +1,5 @@
 // Issuers limit new accounts, so certificates with the same issuer and contact share one. Each holds a copy of its key,
-// which therefore travels in its export and goes with the last of them. A certificate keeps an account that works.
+// which therefore travels in its export and goes with the last of them. A certificate keeps a valid account.
 
 extension State {
   /// `keys` with the account that the cluster already has for the certificate's issuer and contact, if any.
