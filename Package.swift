@@ -44,7 +44,10 @@ let layers = [
     "SwarmAPI", "StackFile", "YAMLReader", "Monitoring", "MonitoringLabels", "Dashboard",
   ],
   "Runtime": ["ManagerRuntime", "Peers", "LogStore", "ClusterAuthority"],
-  "Drivers": ["DockerEngine", "PostgresServer", "VarnishCache", "LoadBalancer", "NodeNetwork", "LegoClient"],
+  "Drivers": [
+    "DockerEngine", "PostgresServer", "VarnishCache", "LoadBalancer", "NodeNetwork", "LegoClient",
+    "VolumeStore",
+  ],
   "Core": [
     "Manager", "Reconciler", "Control", "Cluster", "StackSpecification", "Cron", "TextTemplates",
     "BanExpressions", "Spelling", "Raft", "WireFormat",
@@ -52,7 +55,7 @@ let layers = [
   "System": [
     "Support", "Guards", "StandardStreams", "ImageFingerprint", "CSQLite", "CPostgres", "CMalloc", "CProcess",
     "CMount",
-    "CLab",
+    "CLab", "CFiles",
   ],
 ]
 
@@ -158,6 +161,7 @@ let package = Package(
     library("CProcess"),
     library("CMount"),
     library("CLab", pkgConfig: "libcurl", debian: "libcurl4-openssl-dev"),
+    .target(name: "CFiles", dependencies: [], path: directory(of: "CFiles")),
     // Pure: no IO, no clock, no `async`, no Foundation; checked by `PurityTests`.
     module("WireFormat", []),
     module("Raft", ["WireFormat"]),
@@ -213,6 +217,7 @@ let package = Package(
         "Cluster", "Support", x509, crypto, asn1, httpClient, nio, nioHTTP1, nioPosix, nioSSL, subprocess,
         system,
       ]),
+    module("VolumeStore", ["Cluster", "Raft", "Support", "CFiles", subprocess, system, logging]),
     // The shell.
     module("LogStore", ["Raft", "WireFormat", "CSQLite"]),
     module("ClusterAuthority", ["Support", x509, crypto, asn1]),
@@ -223,7 +228,7 @@ let package = Package(
       [
         "Manager", "Control", "Cluster", "Raft", "LogStore", "Peers",
         "ClusterAuthority", crypto, "DockerEngine",
-        "PostgresServer",
+        "PostgresServer", "VolumeStore",
         "VarnishCache", "LoadBalancer", "NodeNetwork", "Support", nio, nioPosix, logging, lifecycle,
       ]),
     // The API. `tercet` needs only the first three; checked by `DependencyTests`.
@@ -287,7 +292,7 @@ let package = Package(
         "Control", "Cluster", "Raft", "Peers",
         "LogStore", "DockerEngine", "SwarmAPI", "Monitoring", "MonitoringLabels", "APIClient",
         "PostgresServer", "VarnishCache", "LoadBalancer", "NodeNetwork", "StandardStreams", "CMalloc",
-        "LegoClient",
+        "LegoClient", "VolumeStore",
         "YAMLReader", "Spelling", "APIDocuments", "Support", nio, nioPosix, nioSSL, arguments, logging,
         lifecycle,
         unixSignals,
@@ -348,6 +353,7 @@ let package = Package(
     tests("VarnishCache", ["Eventually", "FreePorts", "Cluster", "Raft", nio, nioPosix, nioHTTP1, logging]),
     tests("LoadBalancer", ["Eventually", "FreePorts", "Cluster", "Raft", nio, nioPosix, nioHTTP1, logging]),
     tests("LegoClient", ["Eventually", "FreePorts", "Cluster", x509, crypto, asn1]),
+    tests("VolumeStore", ["Eventually", "Cluster", "Raft", logging]),
     tests("NodeNetwork", ["Eventually", "Cluster", "Raft", nioPosix, subprocess, system, logging]),
     tests(
       "ManagerRuntime",

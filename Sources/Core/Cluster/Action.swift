@@ -15,6 +15,7 @@ public enum Action: Hashable, Sendable {
   /// Has Postgres try a specification's parameters, without touching the database. The index is the `ParameterChange`'s.
   case validateParameters(DatabaseSpecification, change: Index)
   case backups(BackupPlan)
+  case volumes(VolumePlan)
   case cache(CacheAction)
   case balance(Balancing)
   /// Sets up the node's part of the cluster network; nil removes it.
@@ -37,6 +38,7 @@ extension Action {
     case .backups(let plan):
       "backups: "
         + (plan.work.first.map { "run the \($0.request.kind) of \($0.specification.name)" } ?? "none to run")
+    case .volumes(let plan): "volumes: \(plan.steps.isEmpty ? "nothing to do" : plan.steps.list(\.id))"
     case .cache(let action): action.summary
     case .network(let plan?): "configure the cluster network for \(plan.tasks.count) tasks"
     case .network(nil): "remove the cluster network"

@@ -156,4 +156,6 @@ extension FeatureLevel {
   public static let expiresAddresses = FeatureLevel(rawValue: 9)
   /// An address that is added to an ingress waits for a probe: `IngressState.unprobedAddresses`.
   public static let probesAddresses = FeatureLevel(rawValue: 9)
+  /// Volumes are backed up, restored and moved: `Stack.volumes`, `Intent.volume`.
+  public static let managesVolumeData = FeatureLevel(rawValue: 9)
 }

@@ -47,6 +47,7 @@ extension Stack {
       (.runsIngresses, ingress != nil),
       (.pacesIngresses, ingress?.hasMoveSettings == true),
       (.obtainsCertificates, certificates != nil),
+      (.managesVolumeData, volumes != nil),
       (.runsJobsOnEvents, jobs.contains { $0.runsAfterIngressMove != nil || $0.runsAfterOutageOf != nil }),
       (.limitsJobTime, jobs.contains { $0.timeLimit != nil }),
     ]

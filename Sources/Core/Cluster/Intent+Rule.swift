@@ -60,6 +60,10 @@ extension Intent {
       IntentRule("release \(service) from its data on \(node)", needs: .pinsVolumes) { state, _ in
         state.release(service, from: node)
       }
+    case .volume(let change):
+      IntentRule(change.summary, in: change.scope, needs: .managesVolumeData) {
+        $0.change(change, $1.proposal, at: $1.index)
+      }
     case .oneOff(let change):
       IntentRule(change.summary, needs: .runsOneOffs) { $0.change(change, at: $1.index) }
     case .edit(let edit):

@@ -23,6 +23,8 @@ public enum Intent: Hashable, Sendable {
   case forget(node: String)
   /// A pinned service leaves this node and its data there.
   case release(ServiceName, from: String)
+  /// An operator's request, or a step of the leader.
+  case volume(VolumeChange)
   case managers(ManagerChange)
   case network(NetworkChange)
   case secret(SecretChange)

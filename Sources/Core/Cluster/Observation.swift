@@ -5,6 +5,8 @@ public enum Observation: Hashable, Sendable {
   /// The one-off containers that exist on the node or are being created; sorted.
   case oneOffs([TaskID])
   case database(DatabaseObservation)
+  /// The steps of the node's `VolumePlan`.
+  case volumes([VolumeStepReport])
   case cache(CacheObservation)
   case balancer(BalancerObservation)
   case hold(HoldObservation)

@@ -22,6 +22,7 @@ extension Report: WireRecord {
     coder.field(120, &refusedImages)
     oneOffs = coder.value(121, oneOffs.map(\.rawValue)).map { TaskID($0) }
     coder.field(10, &lacksEngine)
+    coder.field(135, &volumeSteps)
     coder.field(11, &network)
     coder.field(58, &outside)
     coder.field(105, &ingresses)

@@ -25,6 +25,7 @@ public struct Report: Hashable, Sendable {
   public var oneOffs: [TaskID] = []
   /// The digests of the `HTTPChallenge`s that the node's load balancer has accepted.
   public var challenges: [UInt64] = []
+  public var volumeSteps: [VolumeStepReport] = []
   /// The container engine does not answer, so `tasks` may be out of date.
   public var lacksEngine: Bool
   /// Nil if the node has no part in the cluster network.

@@ -34,6 +34,7 @@ extension State {
     recordJobs(after: proposal)
     recordVolumes(after: proposal.intent, at: index)
     if case .accepted = outcome { recordBackups(after: proposal) }
+    if case .accepted = outcome { recordVolumeData(after: proposal) }
     if case .accepted = outcome { recordTransition(after: proposal, at: index) }
     if proposal.intent.movesTasks { setServiceCaches(at: index) }
     if !proposal.intent.isPurge { forgetUnusedSecrets(time: proposal.wallClockMilliseconds) }

@@ -38,6 +38,10 @@ extension State: WireRecord {
     coder.field(40, entries: &registryLogins)
     coder.field(64, &access, unless: .blank)
     coder.field(84, entries: &stackRecords)
+    coder.field(135, &volumes, by: \.name)
+    coder.field(136, entries: &volumeMoves)
+    coder.field(137, &staleCopies, by: \.stepID)
+    coder.field(138, &heldStacks)
   }
 }
 

@@ -36,6 +36,16 @@ public struct State: Hashable, Sendable {
   public internal(set) var jobs = SortedMap<ServiceName, JobState>()
   /// Invariant: a record names only known nodes, and has a service unless it is unused.
   var volumeRecords = SortedMap<ServiceName, VolumeRecord>()
+  /// By `stack/volume`.
+  /// Invariant: each is stored under its name, and has a run or awaits a restore only if it has `backup`.
+  public internal(set) var volumes = SortedMap<String, VolumeState>()
+  /// The running or the last move of each service.
+  /// Invariant: a running move's services are pinned to its `from`.
+  public internal(set) var volumeMoves = SortedMap<ServiceName, VolumeMove>()
+  /// By `stepID`.
+  public internal(set) var staleCopies = SortedMap<String, StaleCopy>()
+  /// See `VolumeChange.hold`. Sorted.
+  public internal(set) var heldStacks: [String] = []
   /// By stack, removed ones included.
   /// Invariant: a record is never removed.
   var stackRecords = SortedMap<String, StackRecord>()

@@ -47,6 +47,7 @@ public struct Controllers: Hashable, Sendable {
     if pass.intents.isEmpty {
       decideDatabases(input, &pass)
       decideBackups(input, &pass)
+      decideVolumes(input, &pass)
       decideIngresses(input, &pass)
       decideNetwork(input, &pass)
       decideServices(input, &pass)

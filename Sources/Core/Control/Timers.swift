@@ -41,6 +41,10 @@ enum Condition: Hashable, Comparable, Sendable {
   /// A restore has created a new database, which does not serve yet.
   case restoredCopyOpening(run: Index)
 
+  case volumeSteady(volume: String, node: String)
+  /// A run or a move keeps services stopped.
+  case volumeStopped(run: Index)
+
   /// Another node is fitter than the holder.
   case ingressMayMove(stack: String, generation: UInt64)
   /// Another node is fitter, and visitors may not reach the holder at all.

@@ -10,6 +10,7 @@ package struct Reconciler: Sendable {
   private var network: NetworkReconciler
   private var ingress: IngressReconciler
   private var services: ServiceReconciler
+  private var volumes: VolumeReconciler
   private var databases: DatabaseReconciler
   /// It starts no actions: the load balancer gets its plan with the driver settings.
   private var holds: RequestHolds
@@ -31,6 +32,7 @@ package struct Reconciler: Sendable {
     network = NetworkReconciler(node: node)
     ingress = IngressReconciler(node: node)
     services = ServiceReconciler(node: node, cluster: cluster)
+    volumes = VolumeReconciler(node: node)
     databases = DatabaseReconciler(node: node)
     holds = RequestHolds(node: node)
     caches = CacheReconciler(node: node)
@@ -65,6 +67,7 @@ package struct Reconciler: Sendable {
     batch.nextPass = min(batch.nextPass, ingress.nextPass)
     network.run(pass, state, into: &batch)
     services.run(pass, state, into: &batch)
+    volumes.run(pass, state, into: &batch)
     runDatabases(pass, state, into: &batch)
     caches.run(pass, state, into: &batch)
     (nextID, nextPass) = (batch.nextID, batch.nextPass)
@@ -126,6 +129,7 @@ package struct Reconciler: Sendable {
     if let ending = network.finish(id, result, at: now) { return ending }
     if let ending = ingress.finish(id, result, at: now) { return ending }
     if let ending = services.finish(id, result, at: now) { return ending }
+    if let ending = volumes.finish(id, result, at: now) { return ending }
     if let ending = databases.finish(id, result, at: now) { return ending }
     return Ending()
   }
@@ -150,6 +154,7 @@ package struct Reconciler: Sendable {
       || network.take(observation, at: now)
       || ingress.take(observation, at: now)
       || services.take(observation, at: now)
+      || volumes.take(observation, at: now)
       || databases.take(observation, at: now)
   }
 
@@ -162,6 +167,7 @@ package struct Reconciler: Sendable {
     caches.contribute(to: &report, &problems, state, facts)
     databases.contribute(to: &report, &problems, state, facts)
     services.contribute(to: &report, &problems, state, facts)
+    volumes.contribute(to: &report, &problems, state, facts)
     network.contribute(to: &report, &problems, state, facts)
     ingress.contribute(to: &report, &problems, state, facts)
     if state.featureLevel >= .skipsUnknownFields { report.outside = outside }
@@ -201,6 +207,7 @@ extension Action {
     case .validateParameters(let specification, let change):
       Self.retryKey(ofValidating: specification, change)
     case .backups: RetryKey(target: .backups, word: "plan")
+    case .volumes: RetryKey(target: .volumes, word: "plan")
     case .cache(let action): Self.retryKey(ofCache: action.cache)
     case .network(let plan): Self.retryKey(ofNetwork: plan)
     case .ingress: RetryKey(target: .ingress, word: "plan")

@@ -16,6 +16,8 @@ public struct Stack: Hashable, Codable, Sendable {
   public var secrets: [SecretDefinition]?
   /// Sorted by name; nil if there are none.
   public var certificates: [CertificateSpecification]?
+  /// Those with `x-backup` or `x-disposable`, sorted by name; nil if there are none.
+  public var volumes: [VolumeSpecification]?
 }
 
 extension Stack {

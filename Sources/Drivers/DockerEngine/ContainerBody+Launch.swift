@@ -116,7 +116,7 @@ extension Duration {
 }
 
 extension [Setting] {
-  fileprivate var dictionary: [String: String] { Dictionary(map { ($0.name, $0.value) }) { _, last in last } }
+  var dictionary: [String: String] { Dictionary(map { ($0.name, $0.value) }) { _, last in last } }
 }
 
 private func positive(_ value: Int64) -> Int64? { value > 0 ? value : nil }

@@ -65,6 +65,41 @@ extension OperatorClient {
     return try await image
   }
 
+  /// Asks one node, which may be a worker.
+  public func backups(ofVolume name: String, at manager: Manager) async throws -> BackupList {
+    try await document(Self.backupsPath(ofVolume: name), nil, at: manager, within: .seconds(10))
+  }
+
+  /// Opens a connection in both directions to a node that receives a volume, and returns when that node has ended it
+  /// properly. `read` returns nil at its end.
+  public func transfer(
+    _ query: TransferQuery, to manager: Manager,
+    _ converse: (
+      _ read: @escaping @Sendable () async -> [UInt8]?, _ write: @escaping @Sendable ([UInt8]) async -> Void
+    ) async throws -> Void
+  ) async throws {
+    let (outgoing, incoming) = (AsyncChannel<ByteBuffer>(), AsyncChannel<[UInt8]>())
+    defer { outgoing.finish() }
+    let parameters = Self.query([
+      ("token", query.token), ("source", query.source), ("last", query.isLast ? "1" : nil),
+    ])
+    let body = try await send(
+      "/v1/volumes/receive" + parameters, .stream(outgoing, length: .unknown), at: manager,
+      within: .seconds(15))
+    async let reading: Void = {
+      // Nothing takes what is written after a failure, and nothing is written after a proper end.
+      defer {
+        incoming.finish()
+        outgoing.finish()
+      }
+      for try await chunk in body { await incoming.send(Array(buffer: chunk)) }
+    }()
+    try await converse({ await incoming.first { _ in true } }, { await outgoing.send(ByteBuffer(bytes: $0)) })
+    incoming.finish()
+    outgoing.finish()
+    do { try await reading } catch { throw NodeFailure(Self.reason(error, at: manager)) }
+  }
+
   /// None on a node without Docker, or of a release that keeps none.
   public func endedTasks(ofStack stack: String?, at manager: Manager, withinSeconds limit: Int64 = 10)
     async throws -> [EndedTask]

@@ -86,6 +86,16 @@ extension OperatorClient {
     try await document(BackupList.self, Question("/v1/databases/\(Self.escaped(name))/backups"))
   }
 
+  /// - Parameter name: `stack/volume`.
+  public func backups(ofVolume name: String) async throws(ClientError) -> BackupList {
+    try await document(BackupList.self, Question(Self.backupsPath(ofVolume: name)))
+  }
+
+  static func backupsPath(ofVolume name: String) -> String {
+    "/v1/volumes/" + name.split(separator: "/").map { escaped(String($0)) }.joined(separator: "/")
+      + "/backups"
+  }
+
   /// The latest changes of a database's mode.
   ///
   /// - Throws: `ClientError.rejected` with `notFound` if there is no such database, or the manager is too old.

@@ -4,13 +4,14 @@ package import Cluster
 public struct BackupOrder: Hashable, Codable, Sendable {
   public enum Action: String, Hashable, Codable, Sendable {
     case create, verify, cancel
-    /// Into a new database: `into`, by default `DATABASE-restored`.
+    /// Into a new database: `into`, by default `DATABASE-restored`. For a volume, into a directory beside it.
     case restore
     case restoreInPlace
     /// Makes the histories of `owners` the database's own, as `tercet cluster import` does.
     case inherit
   }
 
+  /// A database's name, or `stack/volume`.
   public var database: String
   public var action: Action
   /// For `create`.
@@ -54,7 +55,7 @@ public struct BackupOrder: Hashable, Codable, Sendable {
       request = BackupRequest(.restore)
       (request.label, request.history, request.node) = (label, history, node)
       (request.targetMilliseconds, request.stopsAtBackup) = (toMilliseconds, toBackup == true)
-      if action == .restore { (request.copy, request.port) = (copy, port) }
+      if action == .restore { (request.copy, request.port) = (database.namesVolume ? "" : copy, port) }
     }
     return .begin(request)
   }

@@ -1,7 +1,7 @@
 public import Cluster
 
-/// A database's backups as the log and its nodes see them. Property names are the JSON keys; times are milliseconds
-/// since 1970.
+/// The backups of a database or a volume, as the log and its nodes see them. Property names are the JSON keys; times
+/// are milliseconds since 1970.
 public struct BackupStatus: Hashable, Codable, Sendable {
   public var repository: String
   /// The pgBackRest stanza that takes the WAL; missing until a backup begins.
@@ -27,6 +27,8 @@ public struct BackupStatus: Hashable, Codable, Sendable {
   public var lastDrill: Result?
   public var lastGoodDrill: Result?
   public var lastRestore: Result?
+  /// `STANZA/LABEL` of the backup that the last restore in place began with.
+  public var restoredFrom: String?
 
   package init(repository: String) { self.repository = repository }
 
@@ -126,7 +128,8 @@ public struct BackupStatus: Hashable, Codable, Sendable {
   }
 }
 
-/// `GET /v1/databases/NAME/backups`: the content of the database's repository, read now.
+/// `GET /v1/databases/NAME/backups` and `/v1/volumes/STACK/NAME/backups`: the content of the repository, read now. A
+/// volume's size is in `databaseBytes`, and its `postgresVersion` is empty.
 public struct BackupList: Hashable, Codable, Sendable {
   /// Oldest first.
   public var backups: [Backup]
@@ -139,6 +142,15 @@ public struct BackupList: Hashable, Codable, Sendable {
     self.backups = backups
     self.warnings = warnings
     self.undecipherableStanzas = undecipherableStanzas
+  }
+
+  /// With `own` set on each backup.
+  package func marking(_ owners: [BackupOwner]) -> BackupList {
+    var list = self
+    for (place, backup) in backups.enumerated() {
+      list.backups[place].own = owners.contains { $0.owns(stanza: backup.stanza, writtenBy: backup.cluster) }
+    }
+    return list
   }
 
   public struct Backup: Hashable, Codable, Sendable {

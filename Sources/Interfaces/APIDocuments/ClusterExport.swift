@@ -19,10 +19,13 @@ public struct ClusterExport: Hashable, Codable, Sendable {
   /// The images that were pushed to the nodes or built on them. In a registry such a name may belong to
   /// somebody else.
   public var localImages: [String] = []
-  /// For each database with `backup:`, whose histories are its own, the nearest first. Missing before version 0.3.
+  /// For each database with `backup:` and each `stack/volume` with `x-backup`, whose histories are its own, the nearest
+  /// first. Missing before version 0.3.
   public var histories: [String: [BackupHistories]]?
+  /// One line for each thing that a recovery from this export would lack. Missing before version 0.3.
+  public var omissions: [String]?
   /// With `?sealed=1`: the export as JSON, encrypted by the manager for the cluster's authority. The other properties
-  /// then hold only the names of the stacks, secrets, configs and histories.
+  /// then hold only the names of the stacks, secrets, configs and histories, and the omissions.
   public var sealed: String?
 
   package init(
@@ -43,7 +46,7 @@ public struct ClusterExport: Hashable, Codable, Sendable {
     var outline = ClusterExport(
       appliedIndex: appliedIndex, network: nil, stacks: stacks.map { Stack(name: $0.name) }, secrets: names,
       earlierSecrets: [])
-    (outline.sealed, outline.histories) = (sealed, histories)
+    (outline.sealed, outline.histories, outline.omissions) = (sealed, histories, omissions)
     return outline
   }
 }

@@ -43,6 +43,12 @@ public struct ClusterStatus: Hashable, Codable, Sendable {
   public var ingresses: [IngressStatus]?
   /// Sorted by name. Older managers omit it.
   public var certificates: [CertificateStatus]?
+  /// Sorted by name. Older managers omit it.
+  public var volumes: [VolumeStatus]?
+  /// The moves that are running; missing if there are none.
+  public var moves: [MoveStatus]?
+  /// The stacks that run no tasks until their data is restored, sorted; missing if there are none.
+  public var heldStacks: [String]?
   /// Sentences for people, the worst first; empty if the cluster is healthy.
   public var problems: [String]
   /// The same problems with their codes, each cause before its effects. Older managers omit it.

@@ -26,6 +26,8 @@ internal import Raft
 ///     {"activate": {"node": "a"}}
 ///     {"forget": {"node": "d"}}
 ///     {"release": {"service": "shop/search", "node": "a"}}
+///     {"move": {"service": "shop/search", "node": "b"}}               (see `MoveOrder`)
+///     {"hold": {"stack": "shop", "held": true}}
 ///     {"moveIngress": {"stack": "shop", "node": "b"}}
 ///     {"addManager": {"id": 4, "name": "d", "zone": "c", "address": "10.0.3.11",
 ///                     "peersPort": 7444, "operatorsPort": 7443}}
@@ -71,6 +73,8 @@ public enum OperatorIntent: Hashable, Sendable {
   case activate(node: String)
   case forget(node: String)
   case release(ServiceName, node: String)
+  case move(MoveOrder)
+  case hold(HoldOrder)
   case moveIngress(stack: String, node: String)
   case addManager(ManagerMember)
   case replaceManager(id: UInt64, by: ManagerMember)
@@ -121,7 +125,10 @@ public enum OperatorIntent: Hashable, Sendable {
     case .resumeDatabase(let database): .databaseChange(database, .resume)
     case .upgradeDatabase(let order): .databaseChange(order.database, .maintenance(order.change))
     case .removeDatabase(let database): .databaseChange(database, .remove)
+    case .backup(let order) where order.database.namesVolume: .volume(.backup(order.database, order.change))
     case .backup(let order): .backup(order.database, order.change)
+    case .move(let order): .volume(order.change)
+    case .hold(let order): .volume(.hold(stack: order.stack, order.held))
     case .purge(let purges): .purge(purges)
     case .drain(let node): .drain(node: node)
     case .activate(let node): .activate(node: node)
@@ -154,7 +161,7 @@ public enum OperatorIntent: Hashable, Sendable {
 extension OperatorIntent: Codable {
   private enum Kind: String, CodingKey, CaseIterable {
     case deploy, remove, scale, promote, takeOver, purge, drain, activate, forget, release
-    case backup
+    case backup, move, hold
     case addManager, replaceManager, removeManager
     case runJob, stopJob
     case moveIngress
@@ -242,6 +249,8 @@ extension OperatorIntent: Codable {
     case .removeDatabase:
       self = .removeDatabase(try container.decode(NamedDatabase.self, forKey: kind).database)
     case .backup: self = .backup(try container.decode(BackupOrder.self, forKey: kind))
+    case .move: self = .move(try container.decode(MoveOrder.self, forKey: kind))
+    case .hold: self = .hold(try container.decode(HoldOrder.self, forKey: kind))
     case .purge: self = .purge(try container.decode(Purging.self, forKey: kind).purges)
     case .drain: self = .drain(node: try container.decode(NodeChange.self, forKey: kind).node)
     case .activate: self = .activate(node: try container.decode(NodeChange.self, forKey: kind).node)
@@ -326,6 +335,8 @@ extension OperatorIntent: Codable {
     case .removeDatabase(let database):
       try container.encode(NamedDatabase(database: database), forKey: .removeDatabase)
     case .backup(let order): try container.encode(order, forKey: .backup)
+    case .move(let order): try container.encode(order, forKey: .move)
+    case .hold(let order): try container.encode(order, forKey: .hold)
     case .purge(let purges): try container.encode(Purging(purges: purges), forKey: .purge)
     case .drain(let node): try container.encode(NodeChange(node: node), forKey: .drain)
     case .activate(let node): try container.encode(NodeChange(node: node), forKey: .activate)

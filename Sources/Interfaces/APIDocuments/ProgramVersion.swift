@@ -2,7 +2,7 @@
 public struct ProgramVersion: Hashable, Codable, Sendable {
   /// The programs, and the only definition of their tested versions.
   package enum Program: String {
-    case docker, haproxy, varnish, postgres, pgbackrest, lego
+    case docker, haproxy, varnish, postgres, pgbackrest, lego, restic
 
     /// A version is compared by as many of its numbers as the bounds have.
     fileprivate var tested: (oldest: [Int], newest: [Int]) {
@@ -13,6 +13,7 @@ public struct ProgramVersion: Hashable, Codable, Sendable {
       case .postgres: ([15], [18])
       case .pgbackrest: ([2, 45], [2, 55])
       case .lego: ([4, 9], [4, 35])
+      case .restic: ([0, 14], [0, 18])
       }
     }
 
@@ -24,11 +25,12 @@ public struct ProgramVersion: Hashable, Codable, Sendable {
       case .postgres: "Postgres"
       case .pgbackrest: "pgBackRest"
       case .lego: "lego"
+      case .restic: "restic"
       }
     }
   }
 
-  /// `docker`, `haproxy`, `varnish`, `postgres`, `pgbackrest` or `lego`.
+  /// `docker`, `haproxy`, `varnish`, `postgres`, `pgbackrest`, `lego` or `restic`.
   public var name: String
   /// Its numbers, such as `20.10.24`; missing if there is an `error`.
   public var version: String?

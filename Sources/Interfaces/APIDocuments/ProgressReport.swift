@@ -27,6 +27,10 @@ public struct ProgressReport: Hashable, Codable, Sendable {
   public var ingresses: [IngressStatus]?
   /// Sorted by name, without the times of their next orders. Missing if there are none.
   public var certificates: [CertificateStatus]?
+  /// Those with `x-backup`, sorted by name; missing if there are none.
+  public var volumes: [VolumeStatus]?
+  /// The running or the last move of each service; missing if there are none.
+  public var moves: [MoveStatus]?
 
   package init(
     appliedIndex: UInt64, answeredBy: String, isCurrent: Bool, leader: String? = nil,

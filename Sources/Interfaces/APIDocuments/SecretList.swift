@@ -23,6 +23,8 @@ public struct SecretList: Hashable, Codable, Sendable {
     /// `stack/service`.
     public var services: [String]
     public var databases: [String]
+    /// `stack/volume`, for the keys of their backups; missing if there are none.
+    public var volumes: [String]?
 
     public var id: SecretID { SecretID(kind, name) }
 
@@ -32,6 +34,7 @@ public struct SecretList: Hashable, Codable, Sendable {
       updatedMilliseconds = secret.updatedMilliseconds
       services = state.services(using: secret.id).map(\.description)
       databases = state.databases(using: secret.id)
+      if case let users = state.volumes(using: secret.id), !users.isEmpty { volumes = users }
       // Mounts of a certificate name no version, so a stack file has none to compare.
       if state.certificate(providing: secret.id) != nil { version = nil }
     }

@@ -16,11 +16,7 @@ extension OperatorRoutes {
     guard let node = reader.state.nodes[reader.view.node], database.isValidated(on: node) else {
       throw GatewayError.unavailable(reason: "it is not a node of database \(name)")
     }
-    var list = try await gateway.backups(of: database.specification)
-    let owners = database.backups.owners(in: reader.state.cluster)
-    for (place, backup) in list.backups.enumerated() {
-      list.backups[place].own = owners.contains { $0.owns(stanza: backup.stanza, writtenBy: backup.cluster) }
-    }
-    return .json(list)
+    let list = try await gateway.backups(of: database.specification)
+    return .json(list.marking(database.backups.owners(in: reader.state.cluster)))
   }
 }

@@ -4,8 +4,8 @@ import Manager
 import ServerSupport
 
 extension OperatorRoutes {
-  /// Refuses an intent that would leave a database with a passphrase that does not open its repository. It judges the
-  /// resulting state, so it covers a value in the stack file and a secret's new content alike.
+  /// Refuses an intent that would leave a database or a volume with a passphrase that does not open its repository. It
+  /// judges the resulting state, so it covers a value in the stack file and a secret's new content alike.
   func checkPassphrases(of intent: Intent) async throws {
     guard intent.mayChangePassphrase(in: await gateway.view().state) else { return }
     try await gateway.barrier()
@@ -19,30 +19,49 @@ extension OperatorRoutes {
     try await withThrowingTaskGroup(of: Void.self) { [gateway] group in
       for (name, database) in after.databases {
         let (specification, known) = (database.specification, before.databases[name])
-        guard let new = specification.backup else { continue }
-        let old = known?.specification.backup
-        guard new.location != old?.location || new.passphrase != old?.passphrase else { continue }
-        let isKnownToDiffer = new.location == old?.location && known?.backups.lastGoodBackup != nil
         group.addTask {
-          // Not every manager can read the repository, and it may be unreachable.
-          let list = try? await gateway.backups(of: specification)
-          if list?.isOpened == nil, isKnownToDiffer {
-            throw GatewayError.refused(
-              reason:
-                "database \(name): the new backup passphrase could not be checked from this node, which cannot read "
-                + "the backups in \(new.location). Repeat the command with --manager naming one of the database's nodes"
-            )
-          }
-          guard list?.isOpened == false else { return }
-          throw GatewayError.refused(
-            reason:
-              "database \(name): the backup passphrase does not open the backups in \(new.location). Use the "
-              + "passphrase that they were made with. To rotate it, deploy the new passphrase together with another "
-              + "`repository`, and keep the old one for the old backups")
+          try await Self.check(
+            specification.backup, of: "database \(name)", replacing: known?.specification.backup,
+            known?.backups,
+            reader: "one of the database's nodes"
+          ) { try await gateway.backups(of: specification) }
+        }
+      }
+      for (name, volume) in after.volumes {
+        let (specification, known) = (after.effectiveSpecification(of: volume), before.volumes[name])
+        let old = known.flatMap { before.effectiveSpecification(of: $0).backup }
+        group.addTask {
+          try await Self.check(
+            specification.backup, of: "volume \(name)", replacing: old, known?.backups,
+            reader: "a node that has restic and reaches them"
+          ) { try await gateway.backups(of: specification, inStack: volume.stack) }
         }
       }
       for try await _ in group {}
     }
+  }
+
+  /// - Parameter reader: the managers that can read the repository, in words.
+  private static func check(
+    _ new: BackupSettings?, of subject: String, replacing old: BackupSettings?, _ known: Backups?,
+    reader: String,
+    list: () async throws -> BackupList
+  ) async throws {
+    guard let new, new.location != old?.location || new.passphrase != old?.passphrase else { return }
+    // Not every manager can read the repository, and it may be unreachable.
+    let isOpened = (try? await list())?.isOpened
+    if isOpened == nil, new.location == old?.location, known?.lastGoodBackup != nil {
+      throw GatewayError.refused(
+        reason:
+          "\(subject): the new backup passphrase could not be checked from this node, which cannot read "
+          + "the backups in \(new.location). Repeat the command with --manager naming \(reader)")
+    }
+    guard isOpened == false else { return }
+    throw GatewayError.refused(
+      reason:
+        "\(subject): the backup passphrase does not open the backups in \(new.location). Use the "
+        + "passphrase that they were made with. To rotate it, deploy the new passphrase together with another "
+        + "`repository`, and keep the old one for the old backups")
   }
 }
 
@@ -51,9 +70,11 @@ extension Intent {
   fileprivate func mayChangePassphrase(in state: State) -> Bool {
     switch self {
     case .deploy(let stack) where stack.databases.contains(where: { $0.backup != nil }): true
+    case .deploy(let stack) where stack.volumes != nil: true
     // A stack's secret may be another stack's passphrase.
     case .deploy, .secret:
       state.databases.values.contains { $0.specification.backup?.passphraseSecret != nil }
+        || state.volumes.values.contains { $0.specification.backup?.passphraseSecret != nil }
     default: false
     }
   }

@@ -22,6 +22,7 @@ struct OperatorRoutes {
   func add(to router: Router<OperatorContext>) {
     route(router, .get, "/v1/logs/{stack}/{service}", for: .logReader, getLogs)
     addEngineRoutes(to: router)
+    addVolumeRoutes(to: router)
     addMonitoringRoutes(to: router)
     guard !configuration.isWorker else { return }
     route(router, .post, "/v1/intents", for: .deployer, needsQuorum: true, postIntent)
@@ -151,6 +152,14 @@ struct OperatorRoutes {
       var masked = deployed.specification
       masked.replaceSecretsByPlaceholders()
       if masked.backup == database.backup { stack.databases[place].backup = deployed.specification.backup }
+    }
+    for (place, volume) in (stack.volumes ?? []).enumerated() {
+      guard let deployed = reader.state.volumes["\(stack.name)/\(volume.name)"]?.specification else {
+        continue
+      }
+      var masked = deployed
+      masked.replaceSecretsByPlaceholders()
+      if masked.backup == volume.backup { stack.volumes?[place].backup = deployed.backup }
     }
     _ = try context.requireCaller().authorize(.deploy(stack), in: reader.state)
     return .json(reader.forecast(for: stack))

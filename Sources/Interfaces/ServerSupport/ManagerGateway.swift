@@ -35,6 +35,15 @@ public protocol ManagerGateway: Sendable {
   /// Reads a database's backup repository from this node.
   func backups(of database: DatabaseSpecification) async throws(GatewayError) -> BackupList
 
+  /// Likewise for a volume, whose secrets' values are filled in.
+  func backups(of volume: VolumeSpecification, inStack stack: String) async throws(GatewayError) -> BackupList
+
+  /// Takes one session of a move from another node. `read` returns nil at the end of the request.
+  func receiveVolume(
+    _ query: TransferQuery, from node: String, read: @escaping @Sendable () async -> [UInt8]?,
+    write: @escaping @Sendable ([UInt8]) async -> Void
+  ) async throws
+
   /// The output of a service's containers on this node, optionally followed.
   func logs(
     of service: ServiceName, tail: Int?, sinceMilliseconds: Int64?, follows: Bool
@@ -42,6 +51,19 @@ public protocol ManagerGateway: Sendable {
 }
 
 extension ManagerGateway {
+  public func backups(of volume: VolumeSpecification, inStack stack: String) async throws(GatewayError)
+    -> BackupList
+  {
+    throw .unavailable(reason: "this node has no volumes")
+  }
+
+  public func receiveVolume(
+    _ query: TransferQuery, from node: String, read: @escaping @Sendable () async -> [UInt8]?,
+    write: @escaping @Sendable ([UInt8]) async -> Void
+  ) async throws {
+    throw GatewayError.unavailable(reason: "this node has no volumes")
+  }
+
   public func backups(of database: DatabaseSpecification) async throws(GatewayError) -> BackupList {
     throw .unavailable(reason: "this node does not manage databases")
   }

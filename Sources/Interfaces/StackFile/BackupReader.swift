@@ -1,22 +1,25 @@
 internal import Cluster
 
-/// The `backup:` of a database.
+/// The `backup:` of a database, and the keys that a volume's `x-backup` shares with it.
 enum BackupReader {
   private static let s3Keys = [
     "endpoint", "region", "path_style", "ca_file", "access_key", "access_key_secret", "secret_key",
     "secret_key_secret",
   ]
-  private static let keys = Keys(
-    known: [
-      "repository", "schedule", "drill", "full_every", "retention", "queue_limit", "processes", "passphrase",
-      "passphrase_secret",
-    ] + s3Keys)
+  static let sharedKeys =
+    ["repository", "schedule", "drill", "retention", "passphrase", "passphrase_secret"] + s3Keys
+  private static let keys = Keys(known: sharedKeys + ["full_every", "queue_limit", "processes"])
 
   static func read(_ element: Element, parameters: [Setting], secrets: SecretDefinitions) -> BackupSettings? {
     guard let record = Record(element, keys) else { return nil }
     if let name = BackupSettings.managedParameters.first(where: { parameters[$0] != nil }) {
       element.error("`backup` archives the WAL itself", remedy: "remove the parameter `\(name)`, or `backup`")
     }
+    return read(record, in: element, secrets: secrets)
+  }
+
+  /// Reads the keys that the record may have.
+  static func read(_ record: Record, in element: Element, secrets: SecretDefinitions) -> BackupSettings? {
     let repository = readRepository(record, in: element)
     let schedule = record["schedule"].map { $0.schedule() } ?? element.schedule(from: "0 2 * * *")
     let drill =
@@ -55,6 +58,12 @@ enum BackupReader {
       field.keyElement.error("\(label) has no effect here", remedy: "put it in a job's `deploy.labels`")
     } else if let database = stack.databases.first(where: { $0.name == name }) {
       if database.backup == nil { field.keyElement.error("\(label) names a database without `backup`") }
+    } else if name.hasPrefix(stack.name + "/") {
+      guard stack.volumes?.contains(where: { "\(stack.name)/\($0.name)" == name && $0.backup != nil }) != true
+      else {
+        return
+      }
+      field.keyElement.error("\(label) names no volume with `x-backup`")
     } else if field.value.reading.surroundings.isWholeStack {
       field.keyElement.warning(
         "\(label) names no database of this stack", remedy: "the job waits unless another stack has `\(name)`"
@@ -94,7 +103,7 @@ enum BackupReader {
     settings.usesPathStyle = record["path_style"]?.bool() ?? false
     if let file = record["ca_file"], let path = file.nonEmptyText() {
       if !path.hasPrefix("/") {
-        file.error("the path is not absolute", remedy: "name a file on the database's nodes")
+        file.error("the path is not absolute", remedy: "name a file on the nodes")
       }
       settings.authorityFile = path
     }

@@ -56,6 +56,7 @@ struct StackReader {
       name: stackName, services: JobReader.resolve(services.map { ($0.field, $0.value) }),
       databases: databases.map(\.value), purger: purger)
     stack.ingress = IngressReader.read(record, services: stack.services)
+    stack.volumes = VolumeBackupReader.read(surroundings.volumes, in: stack, secrets: surroundings.secrets)
     for service in services {
       BackupReader.checkLabel(of: service.field, in: stack)
       MonitoringLabelCheck.check(service.value, at: service.field)

@@ -13,14 +13,27 @@ struct VolumeDefinitions {
     var bytes = 0
   }
 
-  private let volumes: [String: Volume]
+  /// A volume that has keys, for `VolumeBackupReader`.
+  struct Declaration {
+    let field: Field
+    let record: Record
+    let source: String
+  }
 
-  private static let keys = Keys(known: ["name", "driver", "driver_opts", "external", "labels"])
+  private let volumes: [String: Volume]
+  private(set) var declarations: [Declaration] = []
+
+  private static let keys = Keys(
+    known: ["name", "driver", "driver_opts", "external", "labels", "x-backup", "x-disposable"])
 
   init(_ element: Element?, stackName: String) {
     var volumes: [String: Volume] = [:]
     for field in element?.fields() ?? [] where !field.key.hasPrefix("x-") || field.value.isNull {
-      var volume = Self.volume(field, stackName: stackName)
+      let record = field.value.isNull ? nil : Record(field.value, Self.keys)
+      var volume = Self.volume(field, record, stackName: stackName)
+      if let record {
+        declarations.append(Declaration(field: field, record: record, source: volume.fullName))
+      }
       let settings = (volume.driverOptions + volume.options.labels).flatMap { [$0.name, $0.value] }
       volume.bytes = ([volume.fullName, volume.options.driver ?? ""] + settings).reduce(0) {
         $0 + $1.utf8.count
@@ -32,9 +45,8 @@ struct VolumeDefinitions {
 
   func volume(_ name: String) -> Volume? { volumes[name] }
 
-  private static func volume(_ field: Field, stackName: String) -> Volume {
+  private static func volume(_ field: Field, _ record: Record?, stackName: String) -> Volume {
     let standard = "\(stackName)_\(field.key)"
-    let record = field.value.isNull ? nil : Record(field.value, keys)
     let name = record?["name"]?.optionalText()
     if let external = External(record?["external"]), external.isExternal {
       return Volume(fullName: external.name ?? name ?? field.key)

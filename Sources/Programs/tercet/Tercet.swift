@@ -35,7 +35,7 @@ struct Tercet: AsyncParsableCommand {
         name: "Service",
         subcommands: [
           Scale.self, Restart.self, Rollback.self, Exec.self, RunCommand.self, JobCommand.self,
-          ReleaseCommand.self,
+          MoveCommand.self, ReleaseCommand.self,
         ]),
       CommandGroup(name: "Database", subcommands: [DatabaseCommand.self, Promote.self, BackupCommand.self]),
       CommandGroup(name: "Cache", subcommands: [PurgeCommand.self, CacheCommand.self]),

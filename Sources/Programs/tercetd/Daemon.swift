@@ -146,6 +146,7 @@ struct Daemon: AsyncParsableCommand {
       await drivers.close()
       throw error
     }
+    await drivers.connectVolumes(by: configuration.nodeConnections(runtime: runtime, store: store))
     let monitor = Monitor(
       telemetry, gateway: runtime, engine: drivers.containers, balancer: drivers.balancer, logger: logger)
     let restarts = RestartWatch(

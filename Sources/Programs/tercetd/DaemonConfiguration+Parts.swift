@@ -15,6 +15,7 @@ import PostgresServer
 import Raft
 import SwarmAPI
 import VarnishCache
+import VolumeStore
 import ZoneEndpoint
 
 /// Builds the configuration of each component.
@@ -77,13 +78,17 @@ extension DaemonConfiguration {
     return configuration
   }
 
+  func nodeConnections(runtime: ManagerRuntime, store: CredentialStore) -> NodeConnections {
+    NodeConnections(runtime: runtime, cluster: cluster, members: members, store: store)
+  }
+
   /// Nil on a node without Docker.
   func swarmServer(runtime: ManagerRuntime, drivers: Drivers, store: CredentialStore, logger: Logger)
     -> SwarmServer?
   {
     guard let docker, let engine = drivers.containers else { return nil }
     let gateway = SwarmCluster(
-      runtime: runtime, node: name, cluster: cluster, members: members, store: store,
+      runtime: runtime, node: name, nodes: nodeConnections(runtime: runtime, store: store),
       engine: NodeEngine(engine, node: name, network: drivers.network))
     return SwarmServer(
       engineSocket: docker.socket, logger: logger, view: runtime.view, gateway: isWorker ? nil : gateway,
@@ -115,6 +120,9 @@ extension DaemonConfiguration {
       },
       network: docker != nil || haproxy != nil
         ? NodeNetwork(group: group, keyFile: "\(dataDirectory)/wireguard.key") : nil)
+    drivers.volumes = drivers.containers.map {
+      VolumeDriver(directory: "\(dataDirectory)/volumes", host: EngineVolumes($0), logger: logger)
+    }
     drivers.outside = outside.map { OutsideProbe(configuration: $0, group: group, logger: logger) }
     drivers.ingress = IngressDriver(
       guardProgram: Self.guardProgram,

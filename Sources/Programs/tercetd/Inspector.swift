@@ -39,6 +39,7 @@ struct Inspector: Sendable {
     if programs {
       let processes = await restarts.scan()
       result.programs = await drivers.programVersions(of: processes) + ProgramVersion.lego(in: view)
+      result.programs? += await drivers.restic(in: view)
       result.restartsDue = processes.dueRestarts
     }
     if probes {

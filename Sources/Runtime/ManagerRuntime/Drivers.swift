@@ -5,11 +5,13 @@ internal import Logging
 public import NodeNetwork
 public import PostgresServer
 public import VarnishCache
+public import VolumeStore
 
 /// The local services of a node, each behind its driver; nil means that the service is not managed here.
 public struct Drivers: Sendable {
   public var containers: DockerEngine?
   public var databases: PostgresServer?
+  public var volumes: VolumeDriver?
   public var caches: VarnishCaches?
   public var balancer: LoadBalancer?
   public var network: NodeNetwork?
@@ -57,6 +59,9 @@ public struct Drivers: Sendable {
     case .backups(let plan):
       databases?.apply(plan)
       return databases == nil ? .notManaged("databases") : .done
+    case .volumes(let plan):
+      await volumes?.apply(plan)
+      return volumes == nil ? .notManaged("volumes") : .done
     case .cache(let action):
       guard let caches else { return .notManaged("caches") }
       do throws(VarnishError) {
@@ -99,6 +104,7 @@ public struct Drivers: Sendable {
     await withDiscardingTaskGroup { group in
       if let containers { group.addTask { await containers.run(report) } }
       if let databases { group.addTask { await databases.run(report) } }
+      if let volumes { group.addTask { await volumes.run(report) } }
       if let caches { group.addTask { await caches.run { report(.cache($0)) } } }
       if let network { group.addTask { await network.run(report) } }
       if let network { group.addTask { await network.dataPath.run(report) } }

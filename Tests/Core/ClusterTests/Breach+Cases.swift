@@ -65,6 +65,14 @@ extension Breach {
   private static let ofData: [Breach] = [
     Breach("a volume record in use belongs to a service") { $0.services[shopWeb] = nil },
     Breach("a volume record names only known nodes") { $0.volumeRecords[shopWeb]?.binding = .pinned("c") },
+    Breach("a volume is stored under its name, and is restored only if it has backups") {
+      $0.volumes["shop/other"] = VolumeState(
+        stack: "shop", specification: VolumeSpecification(name: "data", source: "shop_data", backup: nil))
+    },
+    Breach("a service stays pinned to its old node until its move has an outcome") {
+      $0.volumeMoves[shopWeb] = VolumeMove(
+        id: 1, token: "1", from: "b", to: "a", services: [shopWeb], storage: [])
+    },
     Breach("a secret has at least one version, and each once") {
       $0.secrets.updateAll { $0.versions += $0.versions }
     },
@@ -178,6 +186,10 @@ extension Breach {
   private static let ofTaskSteps: [Breach] = [
     Breach("a new task's ID names the entry that placed it") { $0.addTask(on: "a", placedAt: 1) },
     Breach("a new task is on a node that takes tasks") { $0.addTask(on: "c", placedAt: $0.appliedIndex) },
+    Breach("a service that is held gets no task") {
+      $0.heldStacks = ["shop"]
+      $0.addTask(on: "a", placedAt: $0.appliedIndex)
+    },
     Breach("a new task is with its data") { $0.addTask(on: "b", placedAt: $0.appliedIndex) },
     Breach("a new task on an active network has an address") {
       $0.addTask(on: "a", placedAt: $0.appliedIndex)

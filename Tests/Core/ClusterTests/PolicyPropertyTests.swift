@@ -25,8 +25,14 @@ private struct Game {
   private var hostVolumes: Set<String> = []
   private(set) var deployerOutcomes: [Outcome] = []
 
-  init(seed: UInt64) {
+  /// Whether the stacks declare backups of their volumes, and operators run them.
+  private let hasBackups: Bool
+  private(set) var deployerRuns = 0
+
+  init(seed: UInt64, hasBackups: Bool) {
+    self.hasBackups = hasBackups
     generator = SplitMix64(seed: seed)
+    if hasBackups { replica.accept(.register(described("a")), .register(described("b"))) }
     for stack in Self.stacks {
       replica.accept(.access(.grant(operator: "ci-\(stack)", Grant(.deployer, stacks: [stack]), key: nil)))
     }
@@ -62,6 +68,7 @@ private struct Game {
 
   private mutating func intent(on stack: String, isAdmin: Bool) -> Intent {
     let name = ServiceName(stack: stack, service: "web")
+    if hasBackups, chance(oneIn: 3) { return .volume(volumeChange(on: stack)) }
     switch Int.random(in: 0..<20, using: &generator) {
     case 0..<3: return .rollBack(name)
     case 3: return .restart(name)
@@ -80,8 +87,63 @@ private struct Game {
           SecretDefinition(id, version: version, content: SecretContent(Array(version.utf8)))
         ]
       }
+      if hasBackups { deployed.volumes = declarations(for: deployed, isAdmin: isAdmin) }
       return .deploy(deployed)
     }
+  }
+
+  /// A deployer mostly repeats what is deployed, and otherwise changes one key.
+  private mutating func declarations(for stack: Stack, isAdmin: Bool) -> [VolumeSpecification]? {
+    let deployed = replica.state.volumeSpecifications(ofStack: stack.name)
+    guard isAdmin ? deployed == nil || chance(oneIn: 3) : chance(oneIn: 3) else { return deployed }
+    let settings = (try? Schedule("@daily")).map { BackupSettings(repository: "/backups", schedule: $0) }
+    var volume =
+      deployed?.first ?? VolumeSpecification(name: "data", source: "\(stack.name)_data", backup: settings)
+    switch Int.random(in: 0..<12, using: &generator) {
+    case 0: volume.source = pick(["shop_data", "shop_prod_data", "blog_data"])
+    case 1: volume.backup?.repository = pick(["/etc", "/backups"])
+    case 2: volume.backup?.passphraseSecret = pick(Self.secrets)
+    case 3: volume.backup?.authorityFile = "/etc/shadow"
+    case 4: volume.procedure.before = ["true"]
+    case 5: volume.procedure.check = ["true"]
+    case 6: volume.procedure.stops.toggle()
+    case 7: volume.backup = volume.backup == nil ? settings : nil
+    case 8: return nil
+    default: break
+    }
+    return [volume]
+  }
+
+  private mutating func volumeChange(on stack: String) -> VolumeChange {
+    var request = BackupRequest(pick([.backup, .drill, .restore]))
+    request.node = chance(oneIn: 6) ? "b" : nil
+    switch Int.random(in: 0..<10, using: &generator) {
+    case 0: return .move(ServiceName(stack: stack, service: "web"), to: nil)
+    case 1: return .hold(stack: stack, chance(oneIn: 4))
+    case 2:
+      return .endStep(
+        replica.state.volumes["\(stack)/data"]?.backups.run?.stepID ?? "", .init(.succeeded, ""))
+    case 3...5: return .backup("\(stack)/data", .cancel)
+    default: return .backup("\(stack)/data", .begin(request))
+    }
+  }
+
+  /// A plain deployer changes no declaration but by removing its stack, and runs only what concerns its own volume.
+  private mutating func volumeViolations(of intent: Intent, by own: String, in before: State) -> [String] {
+    func declared(_ state: State) -> [VolumeSpecification] {
+      state.volumes.values.filter {
+        $0.specification.backup != nil && replica.state.stacks.contains($0.stack)
+      }
+      .map(\.specification)
+    }
+    guard declared(before) == declared(replica.state) else { return ["\(intent.summary) changes a backup"] }
+    guard case .volume(let change) = intent else { return [] }
+    guard case .backup(let name, let order) = change, let volume = before.volumes[name], volume.stack == own,
+      isOwn("volume \(volume.specification.source)", of: own, in: before)
+    else { return ["\(intent.summary) is not for ci-\(own)"] }
+    guard case .begin(let request) = order else { return [] }
+    deployerRuns += 1
+    return request.node == nil ? [] : ["ci-\(own) has named a node"]
   }
 
   /// Such as `volume shop_data`, for the tasks of the stack's present revision.
@@ -135,6 +197,9 @@ private struct Game {
     let outcome = replica.apply(intent, by: author)
     var violations: [String] = []
     if own != nil { deployerOutcomes.append(outcome) }
+    if let own, hasBackups, !outcome.isRefused {
+      violations += volumeViolations(of: intent, by: own, in: before)
+    }
     if own != nil, !outcome.isRefused {
       var failed = replica
       Self.advance(target, .rollBack(reason: "it failed"), in: &failed)
@@ -171,11 +236,25 @@ private struct Game {
 
 @Suite("Random intents of admins and deployers")
 struct PolicyPropertyTests {
+  @Test("a plain deployer reaches only its own stack's volumes and backups, and no path of the host")
+  func volumeBackups() {
+    var runs = 0
+    for seed in 1...30 as ClosedRange<UInt64> {
+      var game = Game(seed: seed, hasBackups: true)
+      for step in 1...100 {
+        let violations = game.step()
+        #expect(violations == [], "seed \(seed), step \(step)")
+      }
+      runs += game.deployerRuns
+    }
+    #expect(runs > 0)
+  }
+
   @Test("a plain deployer gains no privilege and no other stack's object, and one admin always remains")
   func randomIntents() {
     var outcomes: [Outcome] = []
     for seed in 35...46 as ClosedRange<UInt64> {
-      var game = Game(seed: seed)
+      var game = Game(seed: seed, hasBackups: false)
       for step in 1...100 {
         let violations = game.step()
         #expect(violations == [], "seed \(seed), step \(step)")

@@ -82,7 +82,7 @@ extension RandomValues {
     return request
   }
 
-  private mutating func backupOutcome() -> BackupOutcome {
+  mutating func backupOutcome() -> BackupOutcome {
     var outcome = BackupOutcome(raw(5), text())
     (outcome.hasExpiredFormer, outcome.origin) = (bool(), restoreOrigin())
     return outcome

@@ -11,6 +11,7 @@ extension RandomValues {
   mutating func intent() -> Intent {
     if below(9) == 0 { return serviceOperation() }
     if below(20) == 0 { return .ingress(text(), ingressChange()) }
+    if below(20) == 0 { return .volume(volumeChange()) }
     return switch below(29) {
     case 25, 26, 27: .access(accessChange())
     case 28: .shutdown(node: text(), isShuttingDown: bool())

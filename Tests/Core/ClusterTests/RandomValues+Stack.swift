@@ -11,6 +11,7 @@ extension RandomValues {
     stack.secrets = optional { [$0.secretDefinition()] }
     stack.images = optional { $0.stackImages() }
     stack.certificates = optional { [$0.certificateSpecification()] }
+    stack.volumes = optional { [$0.volumeSpecification()] }
     return stack
   }
 

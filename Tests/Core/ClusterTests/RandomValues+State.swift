@@ -17,6 +17,7 @@ extension RandomValues {
     state.rollbackRevision = optional { $0.uint() }
     state.revisions = list { $0.revision() }.sorted { $0.number < $1.number }
     state.rollout = optional { $0.rollout() }
+    state.stoppedAt = uint()
     return state
   }
 

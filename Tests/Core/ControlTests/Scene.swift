@@ -22,6 +22,8 @@ struct Scene {
   var refusedImages = SortedMap<String, [String]>()
   /// The one-off containers that exist, on whichever node.
   var oneOffs: [TaskID] = []
+  /// The steps of volumes' runs and moves that have ended, on whichever node.
+  var volumeSteps: [VolumeStepReport] = []
   /// Nodes whose container engine does not answer. Looked up only.
   var engineless: Set<String> = []
   /// The wall clock at `Instant.origin`, in milliseconds.
@@ -136,6 +138,7 @@ struct Scene {
     (report.refusedImages, report.oneOffs) = (refusedImages[node.name] ?? [], oneOffs)
     report.ingresses = ingresses[node.name].map { [$0] } ?? []
     report.lacksEngine = engineless.contains(node.name)
+    report.volumeSteps = volumeSteps
     report.outside = outside[node.name].map { OutsideReport(isReachable: $0, detectionTime: .seconds(3)) }
     for task in state.tasks(on: node.name) {
       guard let phase = phases[task.id] else { continue }

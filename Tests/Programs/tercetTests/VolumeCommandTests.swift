@@ -49,6 +49,43 @@ struct VolumeCommandTests {
     }
   }
 
+  @Test("a move is refused with its reason, shown while it runs, and cancelled")
+  func move() async throws {
+    let manager = await Self.scene()
+    try await Operator.withManager(manager) { ana async throws in
+      let refused = try await ana.tercet("move", "shop/web", "c")
+      #expect(refused.code == 1 && refused.errors.contains("runs no containers"), "\(refused.errors)")
+      #expect(try await ana.tercet("move", "shop/web", "b", "--cancel").code == 64)
+      #expect(try await ana.tercet("move", "shop/web", "--detach").code == 0)
+      #expect(try await ana.tercet("status", "--json").output.contains("preparing node b"))
+      #expect(try await ana.tercet("move", "shop/web", "b").errors.contains("is moving to node b"))
+      #expect(try await ana.tercet("move", "shop/web", "--cancel").code == 0)
+      #expect(try await !ana.tercet("status", "--json").output.contains("preparing node b"))
+      #expect(await manager.view().state.pinnedNode(of: Self.web) == "a")
+    }
+  }
+
+  @Test("release --restore changes nothing without a backup")
+  func releaseWithoutBackup() async throws {
+    let manager = await Self.scene()
+    try await Operator.withManager(manager) { ana async throws in
+      let refused = try await ana.tercet("release", "shop/web", "--restore", "-y")
+      #expect(refused.code == 1 && refused.errors.contains("no volume of shop/web has `x-backup`"))
+      #expect(await manager.view().state.pinnedNode(of: Self.web) == "a")
+    }
+  }
+
+  @Test("a stack that a restore has left stopped is a problem, until it is resumed")
+  func resume() async throws {
+    let manager = await Self.scene()
+    manager.decide(.volume(.hold(stack: "shop", true)))
+    try await Operator.withManager(manager) { ana async throws in
+      #expect(try await ana.tercet("status").output.contains("[restore_awaited]"))
+      #expect(try await ana.tercet("cluster", "resume", "shop").output.contains("stack shop starts"))
+      #expect(try await !ana.tercet("status").output.contains("[restore_awaited]"))
+    }
+  }
+
   @Test("plan names what no node can take and what each zone's loss would stop")
   func plan() async throws {
     try await Operator.withManager(await Self.scene()) { ana async throws in
@@ -75,6 +112,7 @@ struct VolumeCommandTests {
 
         """
       #expect(plan.code == 2 && plan.output.hasSuffix(forecast), "\(plan.output)\(plan.errors)")
+      #expect(plan.output.contains("Without a backup: /srv/files\n"))
       #expect(try await ana.tercet("plan", file, "--json").output.contains(#""restarts":["worker"]"#))
     }
   }

@@ -182,6 +182,16 @@ public final class FakeManager: ManagerGateway {
     return stream
   }
 
+  /// Greets the sender and returns what it sends. For the token `refused` it fails after the greeting.
+  public func receiveVolume(
+    _ query: TransferQuery, from node: String, read: @escaping @Sendable () async -> [UInt8]?,
+    write: @escaping @Sendable ([UInt8]) async -> Void
+  ) async throws {
+    await write(Array("\(node) \(query.source) \(query.isLast)".utf8))
+    guard query.token != "refused" else { throw GatewayError.unavailable(reason: "not expected") }
+    while let bytes = await read() { await write(bytes) }
+  }
+
   /// The number of open change streams.
   public var watchers: Int { storage.withLock { $0.watchers.count } }
 

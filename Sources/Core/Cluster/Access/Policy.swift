@@ -53,6 +53,7 @@ public struct Policy {
     if case .ingress = intent, !grant.isPrivileged {
       return forbid("moving an ingress needs a privileged deployer")
     }
+    if let reason = volumeRefusal(of: intent, in: stack, ownership) { return forbid(reason) }
     var isDeploy = false
     if case .deploy(let request) = intent {
       isDeploy = true
@@ -74,6 +75,26 @@ public struct Policy {
     return .allowed
   }
 
+  /// A run stops and replaces the data of all that mount the volume, and a bound volume is a directory of the host.
+  private func volumeRefusal(of intent: Intent, in stack: String, _ ownership: Ownership) -> String? {
+    guard !grant.isPrivileged else { return nil }
+    switch intent {
+    case .volume(.backup(let name, _)):
+      guard let volume = before.volumes[name],
+        !ownership.owns(VolumeName(volume.specification.source), as: stack)
+      else { return nil }
+      return
+        "volume \(name) is shared with another stack or bound to the host, which needs a privileged deployer"
+    case .deploy(let request):
+      let kept = (request.volumes ?? []).filter { $0.backup != nil }.map(\.name)
+      let dropped = before.volumeSpecifications(ofStack: stack)?.first {
+        $0.backup != nil && !kept.contains($0.name)
+      }
+      return dropped.map { "volume \($0.name): removing its backup needs a privileged deployer" }
+    default: return nil
+    }
+  }
+
   /// New content of a secret reaches every stack that uses it.
   private func otherStacks(changedIn after: State, besides stack: String) -> [String] {
     let services = after.services.filter {
@@ -85,7 +106,10 @@ public struct Policy {
         before.secrets[$0]?.current != after.secrets[$0]?.current
       }
     }
-    let stacks = services.map(\.0.stack) + databases.map(\.1.stack)
+    let volumes = after.volumes.values.filter {
+      before.withSecretValues($0.specification) != after.withSecretValues($0.specification)
+    }
+    let stacks = services.map(\.0.stack) + databases.map(\.1.stack) + volumes.map(\.stack)
     return Set(stacks + certificates.map(\.stack)).subtracting([stack]).sorted()
   }
 
@@ -141,6 +165,11 @@ public struct Policy {
       return firstUse(of: object, isOwn: isPrivileged || ownership.owns(volume, as: stack))
     case .network(let network):
       return firstUse(of: network, isOwn: isPrivileged || ownership.owns(network: network, as: stack))
+    case .startsBackup(let name) where name.utf8.contains(UInt8(ascii: "/")):
+      let isOwn = after.volumes[name].map {
+        ownership.owns(VolumeName($0.specification.source), as: $0.stack)
+      }
+      return firstUse(of: "volume \(name)", isOwn: isPrivileged || isOwn == true)
     case .startsBackup(let database):
       let isOwn = after.databases[database, \.stack].map(grant.stacks.contains) ?? false
       return firstUse(of: "database \(database)", isOwn: isPrivileged || isOwn)
@@ -151,6 +180,7 @@ public struct Policy {
     case .backup(let database, let backup):
       return privilege(
         "changing its backup, or a secret of it,", unless: backup == nil && !before.databases.has(database))
+    case .volumeBackup: return privilege("adding or changing its backup, or a secret of it,")
     case .certificate: return privilege("adding or changing it, or a secret of it,")
     case .importsCertificate: return "an admin has to import a certificate's keys"
     case .cache: return privilege("a new cache, whose health decides that of its zone,")

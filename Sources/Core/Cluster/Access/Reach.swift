@@ -46,6 +46,9 @@ struct Reach {
       let effects = certificate.effects { state.secrets[$0]?.current }
       desired += Self.items(effects, of: "certificate \(certificate.name)")
     }
+    for volume in state.volumeSpecifications(ofStack: stack) ?? [] {
+      desired += Self.items(state.withSecretValues(volume).effects, of: "volume \(volume.name)")
+    }
     desired += Self.items(state.purgers[stack]?.effects ?? [], of: "the purger")
     desired += Self.items(state.ingresses[stack]?.specification.effects ?? [], of: "x-ingress")
   }

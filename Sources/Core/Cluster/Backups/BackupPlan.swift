@@ -76,12 +76,21 @@ public struct ArchiveConflict: Hashable, Sendable, CustomStringConvertible {
   }
 }
 
+/// The specification of a database or a volume.
+public protocol BackupSubject: Hashable, Sendable {
+  var backup: BackupSettings? { get }
+}
+
+extension DatabaseSpecification: BackupSubject {}
+
+public typealias BackupWork = RunWork<DatabaseSpecification>
+
 /// A node's part of a `BackupRun`.
-public struct BackupWork: Hashable, Sendable {
+public struct RunWork<Specification: BackupSubject>: Hashable, Sendable {
   public var token: String
   public var request: BackupRequest
-  /// `Database.effectiveSpecification`; it has `backup`.
-  public var specification: DatabaseSpecification
+  /// The `effectiveSpecification`; it has `backup`.
+  public var specification: Specification
   public var formerStanzas: [String] = []
   public var ownsRepository = false
   /// A drill must find the primary's test commit in the restored data.
@@ -95,10 +104,30 @@ public struct BackupWork: Hashable, Sendable {
   public var provenLabel: String?
   public var hasFailedDrill = false
 
-  public init(token: String, request: BackupRequest, specification: DatabaseSpecification) {
+  public init(token: String, request: BackupRequest, specification: Specification) {
     self.token = token
     self.request = request
     self.specification = specification
+  }
+}
+
+extension Backups {
+  public func work<Specification>(for run: BackupRun, of specification: Specification, in state: State)
+    -> RunWork<Specification>
+  {
+    var work = RunWork(token: run.token, request: run.request, specification: specification)
+    (work.formerStanzas, work.ownsRepository) = (formerStanzas, ownsRepository)
+    (work.owners, work.restoredFrom) = (owners(in: state.cluster), restoredFrom)
+    // The primary's manager may be of a release that makes none.
+    work.awaitsTestCommit = run.request.kind == .drill && state.featureLevel >= .drillsTestCommit
+    work.reportsOrigin = state.featureLevel >= .recordsBackupOrigins
+    // In every release, the message begins with `backup LABEL`.
+    work.provenLabel = lastGoodDrill?.outcome.message.split(separator: " ").dropFirst().first.map(String.init)
+    if let verdict = lastDrill?.outcome.verdict, verdict != .succeeded {
+      // Another failure may have replaced the record of damage. But without a schedule, no drill may ever follow it.
+      work.hasFailedDrill = verdict == .damaged || specification.backup?.drill != nil
+    }
+    return work
   }
 }
 

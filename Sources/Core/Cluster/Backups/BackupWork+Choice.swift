@@ -18,7 +18,7 @@ extension BackupRequest {
   }
 }
 
-extension BackupWork {
+extension RunWork {
   /// The stanzas that this database has written since it was created here. It changes no other.
   public var writtenStanzas: [String] { formerStanzas + [specification.backup?.stanza].compactMap(\.self) }
 
@@ -56,6 +56,45 @@ extension BackupWork {
     }
     if isContested { return .ambiguous(fitting) }
     return isLatest && ownsRepository ? .onlyEarlier(own.stanza) : .history(own.stanza)
+  }
+
+  /// Why nothing is restored after a choice that names no history, and what to do.
+  ///
+  /// - Parameters:
+  ///   - kind: `database` or `volume`.
+  ///   - utcText: writes milliseconds since 1970 as a date and time.
+  public func explain(_ choice: HistoryChoice, for name: String, kind: String, utcText: (Int64) -> String)
+    -> String
+  {
+    func describe(_ history: BackupHistory) -> String {
+      let writer = writer(of: history)
+      let facts = [
+        writer.isEmpty ? "cluster unknown" : "cluster \(writer)",
+        history.restoredFrom.map { "restored from \($0.prefix { $0 != "/" })" },
+        history.isUnreadable
+          ? "unreadable" : "last written \(utcText(history.lastWritten * 1_000).prefix(19))Z",
+      ]
+      return "`--history \(history.stanza)` (\(facts.compactMap(\.self).joined(separator: ", ")))"
+    }
+    switch choice {
+    case .history, .noBackup:
+      let parts = [
+        request.label.map { "backup \($0)" } ?? "backup", request.history.map { "in history \($0)" },
+        request.targetMilliseconds.map { "that ended before \(utcText($0))" },
+      ]
+      return
+        "\(specification.backup?.location ?? "") has no \(parts.compactMap(\.self).joined(separator: " ")); "
+        + "see `tercet backup ls \(name)`"
+    case .onlyEarlier(let stanza):
+      return
+        "the present data has no backup yet; run `tercet backup create \(name)`, or choose the earlier history with "
+        + "`--history \(stanza)`"
+    case .ambiguous(let candidates):
+      let more = candidates.count > 4 ? "; and \(candidates.count - 4) more" : ""
+      return
+        "nothing was restored: it is not certain which history is this \(kind)'s. See `tercet backup ls \(name)`, "
+        + "and choose one: " + candidates.prefix(4).map(describe).joined(separator: "; ") + more
+    }
   }
 
   /// A new database may take the repository's content for its own if there is no alternative, and nothing that it

@@ -10,7 +10,13 @@ public struct BackupExpiry: Hashable, Sendable {
   public init() {}
 }
 
-extension BackupWork {
+extension RunWork {
+  /// For `BackupOutcome.hasExpiredFormer`, after an expiry in a repository that had these stanzas.
+  public func removesFormerStanzas(by expiry: BackupExpiry, among present: [String]) -> Bool {
+    !expiry.labels.isEmpty
+      && formerStanzas.allSatisfy { expiry.stanzas.contains($0) || !present.contains($0) }
+  }
+
   /// Applies the retention by pgBackRest's rules, but keeps the newest backup that passed a drill: every later one may
   /// be a faithful copy of damaged data.
   ///
@@ -44,7 +50,8 @@ extension BackupWork {
     }
     expiry.labels.removeAll { $0 == base?.label }
     if proven.stanza != current.stanza || expiry.labels.count < outdated.count {
-      expiry.note = "backup \(proven.backup.label) and its WAL are kept until a later one has passed a drill"
+      let kept = specification is DatabaseSpecification ? "and its WAL are" : "is"
+      expiry.note = "backup \(proven.backup.label) \(kept) kept until a later one has passed a drill"
     }
     return expiry
   }

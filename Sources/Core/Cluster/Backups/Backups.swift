@@ -1,10 +1,11 @@
 public import Raft
 
-/// The replicated state of one database's backups, drills and restores.
+/// The replicated state of the backups, drills and restores of one database or volume.
 ///
 /// Each unbroken history of the data has a pgBackRest stanza of its own, a *generation*. A restore, a forced takeover, a
 /// recovery of the cluster and a major upgrade each begin a new one. So two histories never share an archive, and their
 /// timeline numbers cannot collide.
+/// A volume's histories are tags in its restic repository, and are called stanzas here too.
 public struct Backups: Hashable, Sendable {
   /// Nil until a backup begins. No WAL is archived before that, because nothing could use it.
   public var generation: BackupGeneration?
@@ -87,7 +88,7 @@ public struct BackupRequest: Hashable, Sendable {
   public var targetMilliseconds: Int64?
   /// A restore replays only what the backup needs to be consistent.
   public var stopsAtBackup = false
-  /// The new database that a restore creates; nil replaces the database's own data.
+  /// The new database that a restore creates, or empty for a directory beside a volume; nil replaces the own data.
   public var copy: String?
   /// The new database's port; nil for the next free one.
   public var port: Int?
@@ -109,6 +110,13 @@ public struct BackupRun: Hashable, Sendable {
     /// The restored data is being started. An in-place restore renames the old data directory and cannot be
     /// cancelled.
     case opening = 2
+    // MARK: Only for the backups of volumes
+    /// The services are stopped, and the node copies what has changed.
+    case lastPass = 7
+    /// The services run again, and the node completes the backup.
+    case finishing = 8
+    /// A job runs that the backup must not overlap.
+    case waiting = 9
   }
 
   /// The index of the entry that began it.
@@ -219,7 +227,7 @@ public enum BackupChange: Hashable, Sendable {
   var summary: String {
     switch self {
     case .begin(let request) where request.kind == .restore:
-      request.copy.map { "restore into \($0)" } ?? "restore in place"
+      request.copy.map { $0.isEmpty ? "restore beside it" : "restore into \($0)" } ?? "restore in place"
     case .begin(let request): "begin a \(request.kind)"
     case .cancel: "cancel the backup, drill or restore"
     case .finish(let run, let outcome):

@@ -11,12 +11,13 @@ extension State {
     let run = database.backups.run
     let refusal: String?
     switch change {
-    case .begin(var request):
-      let isAsked = !proposal.origin.utf8.starts(with: "controller/".utf8)
-      if request.kind == .backup, database.backups.isGuest, isAsked { request.startsOver = true }
-      refusal = begin(request, of: database, time: time, at: index)
+    case .begin(let request):
+      refusal = begin(database.backups.completed(request, of: proposal), of: database, time: time, at: index)
     case .inherit(let owners):
-      return inherit(owners, of: database)
+      var outcome = Outcome.accepted
+      databases.update(name) { outcome = $0.backups.inherit(owners) }
+      guard case .refused(let reason) = outcome else { return outcome }
+      refusal = reason
     case .diverge(let conflict):
       refusal = leaveStanza(after: conflict, of: database, time: time)
     case .cancel where run == nil:
@@ -55,13 +56,7 @@ extension State {
     guard let settings = database.specification.backup else {
       return "it has no `backup:` in its stack file"
     }
-    // A restore is urgent: it ends a backup or a drill, and with --on a restore whose data does not start.
-    if let run = database.backups.run {
-      let isStuck = run.phase == .opening && request.node != nil
-      guard request.kind == .restore, run.request.kind != .restore || isStuck else {
-        return "a \(run.request.kind) is running; wait for it, or run `tercet backup cancel \(name)`"
-      }
-    }
+    if let reason = database.backups.refusal(of: request, for: name) { return reason }
     guard let node = node(for: request, of: database) else {
       return "it is \(database.mode.summary); try again when it has a primary"
         + (request.kind == .restore ? ", or name a node with --on" : "")
@@ -72,24 +67,23 @@ extension State {
     }
     if let reason = refusal(of: request, of: database, on: node) { return reason }
     endRun(of: name, BackupOutcome(.cancelled, "a restore took its place"), time: time)
+    let suffix = runSuffix(at: index, time: time)
+    let run = BackupRun(
+      id: index, token: "\(index)-\(suffix)", request: request, node: node, startedMilliseconds: time)
+    let generation = database.systemIdentifier.map {
+      BackupGeneration(
+        stanza: "\(name)-\(suffix)", systemIdentifier: $0, cipher: Self.hash(settings.passphrase))
+    }
+    databases.update(name) { $0.backups.begin(run, or: generation) }
+    return nil
+  }
+
+  /// Eight hexadecimal digits that tell the entry from those of other clusters.
+  func runSuffix(at index: Index, time: Int64) -> String {
     // A cluster that was reverted to a snapshot uses its indexes again.
     let salt = featureLevel >= .recordsBackupOrigins ? " \(time)" : ""
-    let suffix = String(Self.hash("\(cluster) \(recoveries) \(index)\(salt)") >> 32 | 1 << 32, radix: 16)
-      .dropFirst()
-    var run = BackupRun(
-      id: index, token: "\(index)-\(suffix)", request: request, node: node, startedMilliseconds: time)
-    databases.update(name) { database in
-      if request.kind == .backup, let identifier = database.systemIdentifier {
-        run.request.isFull = request.isFull || database.backups.needsFull
-        if request.startsOver { (database.backups.ownsRepository, database.backups.isGuest) = (true, false) }
-        database.backups.generation =
-          database.backups.generation
-          ?? BackupGeneration(
-            stanza: "\(name)-\(suffix)", systemIdentifier: identifier, cipher: Self.hash(settings.passphrase))
-      }
-      database.backups.run = run
-    }
-    return nil
+    let number = Self.hash("\(cluster) \(recoveries) \(index)\(salt)") >> 32 | 1 << 32
+    return String(String(number, radix: 16).dropFirst())
   }
 
   /// A drill runs on the secondary if it can. That spares the primary, and proves that both zones read the repository.
@@ -104,15 +98,7 @@ extension State {
   }
 
   private func refusal(of request: BackupRequest, of database: Database, on node: String) -> String? {
-    if let label = request.label, !isValidName(label) { return "the backup's label is invalid" }
-    if let history = request.history, history.isEmpty || history.utf8.count > 256 {
-      return "the history's name is invalid"
-    }
-    if let target = request.targetMilliseconds,
-      request.stopsAtBackup || !(0...Schedule.endOfTime * 1_000).contains(target)
-    {
-      return "the time to restore to is invalid"
-    }
+    if let reason = request.diagnostic { return reason }
     switch request.kind {
     case .backup: return database.backups.generation == nil ? database.refusalWhilePaused : nil
     case .drill: return nil
@@ -140,71 +126,17 @@ extension State {
         if step.mode.isPromotion { databases.update(name) { $0.backups.needsBackup = true } }
       default: break
       }
-      databases.update(name) { $0.checkGeneration(isHistoryBroken: isHistoryBroken, time: time) }
+      databases.update(name) { database in
+        let identifier = database.systemIdentifier
+        let hasOtherData = database.backups.generation.map { $0.systemIdentifier != identifier } ?? false
+        database.backups.follow(
+          database.specification.backup, isHistoryBroken: isHistoryBroken, hasOtherData: hasOtherData,
+          time: time)
+      }
       openRestoredData(of: name, time: time)
     }
     for name in databases.keys { endOpenedRestore(of: name, time: time) }
   }
 
   static func hash(_ text: String) -> UInt64 { fnv1a(text.utf8) &* 0x9e37_79b9_7f4a_7c15 }
-}
-
-extension Backups {
-  fileprivate mutating func end(_ outcome: BackupOutcome, time: Int64) {
-    guard let run else { return }
-    self.run = nil
-    let result = BackupResult(
-      id: run.id, node: run.node, startedMilliseconds: run.startedMilliseconds, endedMilliseconds: time,
-      outcome: outcome)
-    switch (run.request.kind, outcome.verdict) {
-    case (.backup, .succeeded):
-      (lastBackup, lastGoodBackup) = (result, result)
-      (ownsRepository, needsBackup, needsFull, failures) = (true, false, false, 0)
-      if firstBackupMilliseconds == 0 { firstBackupMilliseconds = time }
-      if outcome.hasExpiredFormer { formerStanzas = [] }
-    case (.backup, let verdict):
-      (lastBackup, needsBackup, failures) = (result, true, min(failures + 1, 1_000))
-      if verdict == .foreignRepository { generation = nil }
-    case (.drill, let verdict):
-      lastDrill = result
-      if verdict == .succeeded { lastGoodDrill = result }
-      // Damage in an older backup says nothing about the newest.
-      if verdict == .damaged, run.request.label == nil { (needsBackup, needsFull) = (true, true) }
-    case (.restore, _):
-      lastRestore = result
-    }
-  }
-
-  /// No more WAL goes into the current stanza; the next backup begins another.
-  mutating func closeGeneration() {
-    guard let generation else { return }
-    self.generation = nil
-    formerStanzas = (formerStanzas + [generation.stanza]).suffix(50)
-  }
-}
-
-extension Database {
-  /// Closes a generation that no longer fits the data or the settings, and ends a run that depends on it.
-  fileprivate mutating func checkGeneration(isHistoryBroken: Bool, time: Int64) {
-    let settings = specification.backup
-    let isMoved = settings.map { $0.location != backups.location } ?? false
-    let isRekeyed = backups.generation.map { $0.cipher != State.hash(settings?.passphrase ?? "") } ?? false
-    let hasOtherData = backups.generation.map { $0.systemIdentifier != systemIdentifier } ?? false
-    let hasOtherSettings = settings == nil || isMoved || isRekeyed
-    if let run = backups.run, run.phase != .opening,
-      hasOtherSettings || isHistoryBroken || hasOtherData && run.request.kind == .backup
-    {
-      let reason = hasOtherSettings ? "its backup settings changed" : "its data was replaced"
-      backups.end(BackupOutcome(.failed, "\(reason) meanwhile"), time: time)
-    }
-    if hasOtherSettings || isHistoryBroken || hasOtherData { backups.closeGeneration() }
-    // The new passphrase may be a mistake, so the backups that the old one opens never expire.
-    if isRekeyed, settings != nil { backups.formerStanzas = [] }
-    guard let settings, isMoved else { return }
-    var fresh = Backups()
-    (fresh.location, fresh.run, fresh.lastRestore) = (settings.location, backups.run, backups.lastRestore)
-    (fresh.seed, fresh.stoppedAt) = (backups.seed, backups.stoppedAt)
-    (fresh.ancestors, fresh.restoredFrom) = (backups.ancestors, backups.restoredFrom)
-    backups = fresh
-  }
 }

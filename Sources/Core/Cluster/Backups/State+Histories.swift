@@ -1,22 +1,8 @@
 import Raft
 
-// Whose histories a database may restore, and when it may write beside them.
+// Whose histories a database or a volume may restore, and when it may write beside them.
 
 extension State {
-  /// Records the owners that an export names.
-  mutating func inherit(_ owners: [BackupOwner], of database: Database) -> Outcome {
-    let name = database.specification.name
-    guard
-      owners.allSatisfy({ $0.cluster.utf8.count <= 256 && $0.stanzas.allSatisfy { $0.utf8.count <= 256 } })
-    else {
-      return .refused(reason: "database \(name): a history's cluster or stanza is longer than 256 bytes")
-    }
-    let known = database.backups.ancestors
-    guard (known + owners).merged != known else { return .unchanged }
-    databases.update(name) { $0.backups.ancestors = (owners + known).merged }
-    return .accepted
-  }
-
   /// Leaves a stanza that holds WAL which the database did not write. The database is then like a new one that finds an
   /// earlier one's backups: it writes and expires nothing, until an operator restores them or starts over.
   mutating func leaveStanza(after conflict: ArchiveConflict, of database: Database, time: Int64) -> String? {
@@ -24,12 +10,12 @@ extension State {
     guard database.backups.generation?.stanza == stanza, database.backups.run?.request.kind != .restore else {
       return "stanza \(stanza) is closed or being restored"
     }
-    let (name, owners) = (database.specification.name, database.backups.owners(in: cluster))
+    let (name, cluster) = (database.specification.name, cluster)
     let reason =
       "\(conflict), as after a machine was reverted to a snapshot. " + Backups.choices(for: name)
     endRun(of: name, BackupOutcome(.failed, reason), time: time)
     databases.update(name) {
-      ($0.backups.ancestors, $0.backups.generation, $0.backups.formerStanzas) = (owners, nil, [])
+      $0.backups.leaveHistories(in: cluster)
       $0.backups.suspend(reason, on: database.primary ?? "", time: time)
     }
     return nil
@@ -37,6 +23,32 @@ extension State {
 }
 
 extension Backups {
+  /// Records the owners that an export names.
+  mutating func inherit(_ owners: [BackupOwner]) -> Outcome {
+    guard
+      owners.allSatisfy({ $0.cluster.utf8.count <= 256 && $0.stanzas.allSatisfy { $0.utf8.count <= 256 } })
+    else { return .refused(reason: "a history's cluster or stanza is longer than 256 bytes") }
+    guard (ancestors + owners).merged != ancestors else { return .unchanged }
+    ancestors = (owners + ancestors).merged
+    return .accepted
+  }
+
+  /// The histories so far can still be restored, and are never written to or expired again.
+  mutating func leaveHistories(in cluster: String) {
+    (ancestors, generation, formerStanzas, ownsRepository) = (owners(in: cluster), nil, [], false)
+  }
+
+  /// The data of an in-place restore begins a history.
+  mutating func takeRestoredData(of run: BackupRun, for name: String, in cluster: String, time: Int64) {
+    closeGeneration()
+    (failures, lastBackup) = (0, nil)
+    guard let origin = run.origin else {
+      ownsRepository = true
+      return
+    }
+    adopt(origin, of: name, in: cluster, on: run.node, time: time)
+  }
+
   /// The ways on for a database whose repository holds other data than its own.
   public static func choices(for name: String) -> String {
     "Bring that back with `tercet backup restore \(name) --in-place`, or go on with the present data: "
@@ -55,7 +67,7 @@ extension Backups {
 
   /// Records where the data of an in-place restore came from. Reading another cluster's history gives no right to write
   /// to its repository: a staging system does the same.
-  mutating func adopt(
+  private mutating func adopt(
     _ origin: RestoreOrigin, of name: String, in cluster: String, on node: String, time: Int64
   ) {
     restoredFrom = origin

@@ -95,7 +95,9 @@ extension State {
     allocateAddresses()
   }
 
-  private mutating func stopTasks(ofStack stack: String, time: Int64, at index: Index) {
+  mutating func stopTasks(ofStack stack: String, time: Int64, at index: Index) {
+    // Nothing runs in a held stack, and the runs that wait there are meant for the restored data.
+    guard !heldStacks.contains(stack) else { return }
     for name in jobs.keys where name.stack == stack {
       _ = change(job: name, .stop, proposedAt: time, at: index)
       jobs.update(name) { $0.forgetEvents() }
@@ -116,13 +118,7 @@ extension State {
     restored.backups = database.backups
     restored.backups.run?.phase = .opening
     restored.backups.seed = RestoreSeed(node: run.node, token: run.token, isInPlace: true)
-    restored.backups.closeGeneration()
-    (restored.backups.failures, restored.backups.lastBackup) = (0, nil)
-    if let origin = run.origin {
-      restored.backups.adopt(origin, of: name, in: cluster, on: run.node, time: time)
-    } else {
-      restored.backups.ownsRepository = true
-    }
+    restored.backups.takeRestoredData(of: run, for: name, in: cluster, time: time)
     databases[name] = restored
   }
 
@@ -133,7 +129,10 @@ extension State {
       return
     }
     databases.update(name) { $0.backups.seed = nil }
-    guard seed.isInPlace else { return }
+    if seed.isInPlace { flushCaches() }
+  }
+
+  mutating func flushCaches() {
     for cache in caches.keys { caches.update(cache) { ($0.position, $0.isNew) = (appliedIndex, true) } }
   }
 

@@ -151,6 +151,9 @@ extension State {
     if let database = databases(using: id).first {
       return .refused(reason: "\(id) is used by database \(database); change it with `tercet`")
     }
+    if let volume = volumes(using: id).first {
+      return .refused(reason: "\(id) is used by volume \(volume); change it with `tercet`")
+    }
     secrets.update(id) { $0.stack = nil }
     let outcome = change(SecretChange.create(secret, replaces: true), at: index, time: time)
     secrets.update(id) { $0.stack = stack }
@@ -186,7 +189,7 @@ extension State {
     let hasParts =
       services.keys.contains { $0.stack == stack } || databases.values.contains { $0.stack == stack }
       || secrets.values.contains { $0.stack == stack } || purgers.has(stack) || ingresses.has(stack)
-      || certificateSpecifications(ofStack: stack) != nil
+      || certificateSpecifications(ofStack: stack) != nil || volumeSpecifications(ofStack: stack) != nil
     if !hasParts {
       _ = remove(stack: stack)
     } else if !stacks.contains(stack) {

@@ -8,6 +8,7 @@ extension State {
     var owners = services.keys.map(\.stack) + purgers.keys + ingresses.keys + registryLogins.keys
     owners += databases.values.map(\.stack) + certificates.values.map(\.stack)
     owners += secrets.values.compactMap(\.stack)
+    owners += volumes.values.map(\.stack)
     check(owners.allSatisfy(stacks.contains), "every part of a stack belongs to a listed stack")
   }
 
@@ -61,6 +62,7 @@ extension State {
       guard var before = old.tasks[id] else {
         check(id.placedAt == appliedIndex, "a new task's ID names the entry that placed it")
         check(nodes[task.node, \.takesTasks] == true, "a new task is on a node that takes tasks")
+        check(volumeHold(on: task.service) == nil, "a service that is held gets no task")
         if old.featureLevel >= .pinsVolumes {
           check(old.pinnedNode(of: task.service) ?? task.node == task.node, "a new task is with its data")
         }
@@ -110,6 +112,17 @@ extension State {
       check(
         record.binding.node.map(nodes.has) ?? true && record.slots.values.allSatisfy(nodes.has),
         "a volume record names only known nodes")
+    }
+    for (name, volume) in volumes {
+      check(
+        volume.name == name
+          && (volume.specification.backup != nil || volume.backups.run == nil && !volume.awaitsRestore),
+        "a volume is stored under its name, and is restored only if it has backups")
+    }
+    for (name, move) in volumeMoves {
+      check(
+        move.phase == .ended ? move.outcome != nil : pinnedNode(of: name) == move.from,
+        "a service stays pinned to its old node until its move has an outcome")
     }
   }
 

@@ -110,7 +110,10 @@ private struct ChangedParts {
     services = old.services != new.services
     tasks = old.tasks != new.tasks || old.oneOffs != new.oneOffs
     jobs = old.jobs != new.jobs
-    volumes = old.volumeRecords != new.volumeRecords || old.stackRecords != new.stackRecords
+    volumes =
+      old.volumeRecords != new.volumeRecords || old.stackRecords != new.stackRecords
+      || old.volumes != new.volumes
+      || old.volumeMoves != new.volumeMoves
     databases = old.databases != new.databases || old.removedDatabases != new.removedDatabases
     secrets = old.secrets != new.secrets || old.certificates != new.certificates
     network = old.network != new.network

@@ -88,6 +88,8 @@ public enum ProblemCode: OpenEnum {
   case backupFailed
   case backupDrillFailed
   case backupRepositoryNotShared
+  case restoreAwaited
+  case volumeFailed
 
   // Certificates
   case certificateNotIssued
@@ -198,6 +200,8 @@ public enum ProblemCode: OpenEnum {
     .backupFailed: "backup_failed",
     .backupDrillFailed: "backup_drill_failed",
     .backupRepositoryNotShared: "backup_repository_not_shared",
+    .restoreAwaited: "restore_awaited",
+    .volumeFailed: "volume_failed",
     .certificateNotIssued: "certificate_not_issued",
     .certificateOrderFailed: "certificate_order_failed",
     .certificateExpiring: "certificate_expiring",

@@ -95,6 +95,7 @@ extension State {
       }
     }
     for place in stack.databases.indices { stack.databases[place] = try resolved(stack.databases[place]) }
+    for volume in stack.volumes ?? [] { try checkSecrets(of: volume) }
     return stack
   }
 
@@ -125,7 +126,7 @@ extension State {
   private func users(of id: SecretID) -> [String] {
     let ordering = certificates.values.filter { $0.specification.usedSecrets.contains(id) }
     return services(using: id).map(\.description) + databases(using: id).map { "database \($0)" }
-      + ordering.map { "certificate \($0.name)" }
+      + ordering.map { "certificate \($0.name)" } + volumes(using: id).map { "volume \($0)" }
   }
 
   // MARK: Operators' changes
@@ -176,9 +177,13 @@ extension State {
     }
   }
 
+  /// It also refuses content that a volume's backup cannot use.
   private func resolvedDatabases(using id: SecretID, besides stack: String?) throws(SecretRefusal)
     -> [DatabaseSpecification]
   {
+    for volume in volumes(using: id).compactMap({ volumes[$0] }) where volume.stack != stack {
+      try checkSecrets(of: volume.specification)
+    }
     var result: [DatabaseSpecification] = []
     for database in databases(using: id).compactMap({ databases[$0] }) where database.stack != stack {
       result.append(try resolved(database.specification))

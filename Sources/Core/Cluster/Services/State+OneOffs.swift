@@ -31,6 +31,10 @@ extension State {
       return "there is no service \(name)"
     }
     if let pinned = pinnedNode(of: name), pinned != node { return "the data of \(name) is on node \(pinned)" }
+    if let reason = volumeHold(on: name) { return reason }
+    if services[name, { mountsStaleCopy($0.specification.template, on: node) }] == true {
+      return "node \(node) has not set its old data aside yet"
+    }
     if let reason = oneOffRefusal(on: node) { return reason }
     return constraints.first { nodes[node]?.satisfies([$0]) != true }.map {
       "node \(node) does not fit \($0)"

@@ -14,6 +14,8 @@ extension State {
     if let reason = refusal(of: stack) { return .refused(reason: reason) }
     if let reason = imageRefusal(of: stack) { return .refused(reason: reason) }
     if let reason = ingressRefusal(of: stack) { return .refused(reason: reason) }
+    if let reason = volumeRefusal(of: stack) { return .refused(reason: reason) }
+    let changesVolumes = declareVolumes(of: stack)
     let logins = registryLogins
     stack = takeImages(of: stack)
     let before = (services, databases, stacks, purgers)
@@ -33,7 +35,7 @@ extension State {
     purgers[stack.name] = stack.purger
     allocateAddresses()
     if deployIngress(of: stack) { return .accepted }
-    guard registryLogins == logins else { return .accepted }
+    guard registryLogins == logins, !changesVolumes else { return .accepted }
     return (services, databases, stacks, purgers) == before ? .unchanged : .accepted
   }
 
@@ -138,7 +140,10 @@ extension State {
           "stack \(stack) holds the database \(database.specification.name); Tercet does not delete data. "
           + "Run `tercet db remove \(database.specification.name)` first")
     }
+    if let reason = refusal(ofReplacingVolumesOf: stack, by: []) { return .refused(reason: reason) }
     if let reason = removeCertificates(of: stack) { return .refused(reason: reason) }
+    volumes.removeAll { $1.stack == stack }
+    heldStacks.removeAll { $0 == stack }
     for name in services.keys where name.stack == stack { removeService(name) }
     stacks.removeAll { $0 == stack }
     purgers[stack] = nil
@@ -260,6 +265,9 @@ extension State {
         return .refused(reason: "node \(assignment.node) takes no tasks")
       }
       if let reason = pinConflict(of: assignment) { return .refused(reason: reason) }
+      if let reason = volumeHold(on: assignment.service) {
+        return .refused(reason: "\(assignment.service) cannot start: \(reason)")
+      }
       if let shortage = addressShortage(on: assignment.node, adding: add.count { $0.node == assignment.node })
       {
         return .refused(reason: "node \(assignment.node) \(shortage)")

@@ -37,6 +37,7 @@ extension ServiceState: WireRecord {
     coder.field(4, &revisions)
     coder.field(5, &rollout)
     coder.field(40, &rollbackRevision)
+    coder.field(45, &stoppedAt)
     if coder.isReading { revisions.sort { $0.number < $1.number } }
   }
 }

@@ -63,6 +63,8 @@ public struct ServiceState: Hashable, Sendable {
   public var revisions: [Revision]
   /// Invariant: it leads to `revision`.
   public var rollout: Rollout?
+  /// The last entry that stopped it for the sake of a volume; 0 if none has. Earlier containers must not serve.
+  public var stoppedAt: UInt64 = 0
 
   public struct Revision: Hashable, Sendable {
     public var number: UInt64

@@ -63,11 +63,54 @@ public struct WorkerProjection: Sendable {
       }
       addLogin(for: service.template.image, of: name.stack, to: &result)
     }
+    if full.hasVolumeData { addVolumes(on: node, to: &result) }
     // Traefik routes by the labels of all services.
     for (name, service) in full.services where servesSwarmAPI {
       result.services.update(name) { $0.specification.labels = service.specification.labelsForWorkers }
     }
     return result
+  }
+
+  /// Adds all that `State.volumePlan` reads. The repository's keys go only to the node that has or restores the data.
+  private func addVolumes(on node: String, to result: inout State) {
+    var (storage, started): ([Mount], [ServiceName]) = ([], [])
+    for var volume in full.volumes.values where volume.specification.backup != nil {
+      let run = volume.backups.run
+      guard run?.node == node || full.holder(of: volume) == node else { continue }
+      if run?.node == node {
+        storage.append(full.storage(of: volume))
+        if run?.request.kind == .drill, let service = full.commandService(of: volume) {
+          started.append(service)
+        }
+      }
+      volume.specification = full.withSecretValues(volume.specification)
+      result.volumes[volume.name] = volume
+    }
+    for (name, move) in full.volumeMoves where [move.from, move.to].contains(node) {
+      result.volumeMoves[name] = move
+      guard move.phase != .ended else { continue }
+      storage += move.storage
+      if move.to == node { started += move.services }
+    }
+    for (id, copy) in full.staleCopies where copy.node == node {
+      result.staleCopies[id] = copy
+      storage += copy.storage
+    }
+    for name in started {
+      guard let service = full.services[name] else { continue }
+      result.services.update(name) { $0.reveal(service.revision, of: service) }
+      for file in full.secretFiles(of: service.specification.template) { result.add(file) }
+      addLogin(for: service.specification.template.image, of: name.stack, to: &result)
+    }
+    for name in full.users(of: storage.map(\.source)) {
+      guard let service = full.services[name] else { continue }
+      result.services.update(name) {
+        $0.specification.template.mounts = service.specification.template.mounts
+        for place in $0.revisions.indices {
+          $0.revisions[place].template.mounts = service.revisions[place].template.mounts
+        }
+      }
+    }
   }
 
   private func addLogin(for image: String, of stack: String, to result: inout State) {

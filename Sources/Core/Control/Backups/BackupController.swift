@@ -51,24 +51,20 @@ extension Controllers {
     }
     guard input.silence(of: run.node) < settings.nodeHeardWithin else { return nil }
     if run.phase == .stopping {
-      return hasStoppedTasks(of: database, input) ? .replace(run: run.id) : nil
+      let services = input.state.services.keys.filter { $0.stack == database.stack }
+      return hasStopped(services, since: database.backups.stoppedAt, input) ? .replace(run: run.id) : nil
     }
     let seen = input.database(database.specification.name, on: run.node)?.backup
     return seen?.token == run.token ? seen?.outcome.map { .finish(run: run.id, $0) } : nil
   }
 
-  /// Whether every node that can tell has none of the stack's containers running.
-  private func hasStoppedTasks(of database: Database, _ input: ControllerInput) -> Bool {
+  /// Whether every node that can tell has none of the containers running that the entry at `index` stopped.
+  func hasStopped(_ services: [ServiceName], since index: Index, _ input: ControllerInput) -> Bool {
     let state = input.state
-    let prefixes = state.services.keys.filter { $0.stack == database.stack }.map {
-      "\($0.stack)_\($0.service)."
-    }
+    let prefixes = services.map { "\($0.stack)_\($0.service)." }
     return state.nodes.values.allSatisfy { node in
       guard node.health == .ready, !input.engineless.contains(node.name) else { return true }
-      guard let report = input.reports[node.name], report.appliedIndex >= database.backups.stoppedAt
-      else {
-        return false
-      }
+      guard let report = input.reports[node.name], report.appliedIndex >= index else { return false }
       return report.tasks.allSatisfy { task in
         task.phase.hasEnded || state.tasks.has(task.task) || !prefixes.contains { task.name.hasPrefix($0) }
       }
@@ -78,21 +74,14 @@ extension Controllers {
   private mutating func due(for database: Database, _ input: ControllerInput, _ pass: inout ControllerPass)
     -> BackupRequest.Kind?
   {
-    guard let plan = database.specification.backup, let seen = readyPrimary(of: database, input) else {
-      return nil
-    }
-    let (backups, now) = (database.backups, input.wallClockMilliseconds)
+    // The database of a held stack may be an empty one that awaits its data.
+    guard let plan = database.specification.backup, let seen = readyPrimary(of: database, input),
+      !input.state.heldStacks.contains(database.stack)
+    else { return nil }
     let steady = Condition.databaseSteady(database: database.specification.name, epoch: database.epoch)
     let isSettled = timers.hasHeld(steady, for: Self.backupSettlesAfter, &pass)
-    // Only an operator can say which history counts.
-    guard !backups.isSuspended else { return nil }
-    let isNeeded = backups.generation == nil || backups.needsBackup || seen.backup?.hasGap == true
-    if isNeeded, isSettled, backups.mayRetry(at: now) { return .backup }
-    guard let last = backups.lastBackup else { return nil }
-    if plan.schedule.isDue(since: last.startedMilliseconds, at: now) { return .backup }
-    guard let drill = plan.drill, backups.lastGoodBackup != nil, backups.generation != nil else { return nil }
-    let since = backups.lastDrill?.startedMilliseconds ?? backups.firstBackupMilliseconds
-    return drill.isDue(since: since, at: now) ? .drill : nil
+    return database.backups.due(
+      by: plan, isSettled: isSettled, hasGap: seen.backup?.hasGap == true, at: input.wallClockMilliseconds)
   }
 
   /// The primary's observation, if a backup could begin there now.
@@ -107,6 +96,20 @@ extension Controllers {
 
 extension Backups {
   private static let retries = RetryPolicy<Duration>(first: .seconds(60), limit: .seconds(64 * 60))
+
+  /// The run that should begin now, if the data's node is ready for one.
+  func due(by plan: BackupSettings, isSettled: Bool, hasGap: Bool = false, at now: Int64) -> BackupRequest
+    .Kind?
+  {
+    // Only an operator can say which history counts.
+    guard !isSuspended else { return nil }
+    if generation == nil || needsBackup || hasGap, isSettled, mayRetry(at: now) { return .backup }
+    guard let last = lastBackup else { return nil }
+    if plan.schedule.isDue(since: last.startedMilliseconds, at: now) { return .backup }
+    guard let drill = plan.drill, lastGoodBackup != nil, generation != nil else { return nil }
+    return drill.isDue(since: lastDrill?.startedMilliseconds ?? firstBackupMilliseconds, at: now)
+      ? .drill : nil
+  }
 
   func mayRetry(at milliseconds: Int64) -> Bool {
     guard failures > 0, let ended = lastBackup?.endedMilliseconds else { return true }

@@ -7,24 +7,36 @@ extension Controllers {
     if input.state.isStoppedForRestore(stack: plan.name.stack) {
       return "its stack is stopped for a restore"
     }
+    if let reason = input.state.volumeHold(on: plan.name) { return reason }
     guard let name = plan.service.specification.labels[Service.backupFirstLabel] else { return nil }
-    guard let database = input.state.databases[name], database.specification.backup != nil else {
+    let request = BackupChange.begin(BackupRequest(.backup))
+    let backups: Backups
+    let (kind, begin, isReady): (String, Intent, Bool)
+    if let database = input.state.databases[name], database.specification.backup != nil {
+      backups = database.backups
+      (kind, begin, isReady) = ("database", .backup(name, request), readyPrimary(of: database, input) != nil)
+    } else if let volume = input.state.volumes[name], volume.specification.backup != nil {
+      backups = volume.backups
+      (kind, begin, isReady) = (
+        "volume", .volume(.backup(name, request)), readyHolder(of: volume, input) != nil
+      )
+    } else if name.utf8.contains(UInt8(ascii: "/")) {
+      return "it needs a backup of \(name), but no volume of that name has `x-backup`"
+    } else {
       return "it needs a backup of \(name), but no database of that name has `backup:`"
     }
-    let backups = database.backups
     // The log orders a run that somebody asked for. A scheduled one is due by the leader's clock.
     func isFresh(_ result: BackupResult) -> Bool {
       run.index > 0 ? result.id > run.index : result.startedMilliseconds / 1_000 >= run.due
     }
     if backups.lastGoodBackup.map(isFresh) == true { return nil }
     let failure = backups.lastBackup.flatMap { isFresh($0) || backups.isSuspended ? $0.outcome.message : nil }
-    let begin = Intent.backup(name, .begin(BackupRequest(.backup)))
     if backups.run == nil, !backups.isSuspended,
       failure == nil || backups.mayRetry(at: input.wallClockMilliseconds),
-      readyPrimary(of: database, input) != nil, !pass.intents.contains(begin)
+      isReady, !pass.intents.contains(begin)
     {
       pass.propose(begin)
     }
-    return "it waits for a fresh backup of database \(name)" + (failure.map { ", which failed: \($0)" } ?? "")
+    return "it waits for a fresh backup of \(kind) \(name)" + (failure.map { ", which failed: \($0)" } ?? "")
   }
 }

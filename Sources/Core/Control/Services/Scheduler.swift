@@ -171,7 +171,7 @@ struct Scheduler {
       .map { "has its port \($0.port) in use by \($0.service)" }
   }
 
-  private func shortage(for service: ServiceState, on node: Node) -> String? {
+  func shortage(for service: ServiceState, on node: Node) -> String? {
     let desired = service.specification.template.resources
     guard desired.reservedMemoryBytes > 0 || desired.reservedNanoCPUs > 0 else { return nil }
     let load = placed.load(of: node.name)

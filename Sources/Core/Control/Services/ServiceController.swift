@@ -8,6 +8,7 @@ extension Controllers {
     var scheduler = Scheduler(input, settings: settings, setbacks: setbacks)
     for (name, service) in input.state.services where service.specification.job == nil {
       if input.state.isStoppedForRestore(stack: name.stack) { continue }
+      if input.state.volumeHold(on: name) != nil { continue }
       // A second reference would make the plan's first change copy the scheduler's tables.
       var plan = ServicePlan(
         name: name, service: service, input: input, settings: settings, scheduler: consume scheduler)

@@ -14,30 +14,13 @@ extension DatabaseReconciler {
       guard let run = database.backups.run, run.node == node else { continue }
       if run.phase == .stopping { plan.seeds.append(run.token) }
       guard run.phase == .working else { continue }
-      plan.work.append(database.work(for: run, in: state))
+      plan.work.append(database.backups.work(for: run, of: database.effectiveSpecification, in: state))
     }
     if plan != backupPlan { desired.append(.backups(plan)) }
   }
 }
 
 extension Database {
-  fileprivate func work(for run: BackupRun, in state: State) -> BackupWork {
-    var work = BackupWork(token: run.token, request: run.request, specification: effectiveSpecification)
-    (work.formerStanzas, work.ownsRepository) = (backups.formerStanzas, backups.ownsRepository)
-    (work.owners, work.restoredFrom) = (backups.owners(in: state.cluster), backups.restoredFrom)
-    // The primary's manager may be of a release that makes none.
-    work.awaitsTestCommit = run.request.kind == .drill && state.featureLevel >= .drillsTestCommit
-    work.reportsOrigin = state.featureLevel >= .recordsBackupOrigins
-    // In every release, the message begins with `backup LABEL`.
-    work.provenLabel = backups.lastGoodDrill?.outcome.message.split(separator: " ").dropFirst().first.map(
-      String.init)
-    if let verdict = backups.lastDrill?.outcome.verdict, verdict != .succeeded {
-      // Another failure may have replaced the record of damage. But without a schedule, no drill may ever follow it.
-      work.hasFailedDrill = verdict == .damaged || specification.backup?.drill != nil
-    }
-    return work
-  }
-
   fileprivate func spoolWork(on node: String) -> SpoolWork? {
     let stanzas = backups.formerStanzas + [backups.generation?.stanza].compactMap(\.self)
     guard let settings = specification.backup, !stanzas.isEmpty else { return nil }

@@ -30,6 +30,7 @@ extension ServiceReconciler {
         continue
       }
       if state.awaitsCertificate(template) { continue }
+      if state.mountsStaleCopy(template, on: node) { continue }
       // The port is free when the container that had it is gone.
       if template.ports.contains(where: { $0.mode == .host }), hasOrphan(of: task.service, tasks) {
         continue

@@ -132,7 +132,8 @@ extension ServiceReconciler {
       let (name, service) = state.services.first(where: { name, _ in name.named(container.name) }),
       // A cache that the log does not know gets no purges, and a port of the node has one owner.
       !state.isCache(name), !isDetached(container, state),
-      !state.predatesRestore(container.task, ofStack: name.stack)
+      !state.predatesRestore(container.task, ofStack: name.stack),
+      container.task.placedAt >= service.stoppedAt
     else { return false }
     let ports = service.specification.template.ports
     guard !ports.contains(where: { $0.mode == .host }) else { return false }

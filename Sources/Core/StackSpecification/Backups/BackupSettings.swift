@@ -1,6 +1,6 @@
 public import Cron
 
-/// A database's `backup:` section in a stack file.
+/// A database's `backup:` section in a stack file, and the keys that a volume's `x-backup` shares with it.
 public struct BackupSettings: Hashable, Codable, Sendable {
   /// An absolute directory, or `s3://BUCKET/PREFIX`. The database's backups lie beneath it, under its name.
   public var repository: String
@@ -30,7 +30,7 @@ public struct BackupSettings: Hashable, Codable, Sendable {
   /// WAL that cannot be archived is dropped beyond this size.
   public var queueLimitBytes: Int64 = 4 << 30
   public var processes = 2
-  /// The stanza that the server archives into. Only `Database.effectiveSpecification` sets it; it is never encoded.
+  /// The history that is written to. Only an `effectiveSpecification` has it; it is never encoded.
   public var stanza: String?
 
   public static let minimumQueueLimitBytes: Int64 = 64 << 20
@@ -103,16 +103,23 @@ extension BackupSettings {
   }
 }
 
-extension DatabaseSpecification {
-  var backupSecretSettings: [SecretSetting] {
-    guard backup != nil else { return [] }
-    // The key paths are only used on this specification, whose `backup` is not nil.
+extension BackupSettings {
+  public var secretSettings: [SecretSetting<BackupSettings>] {
     let paths: [(WritableKeyPath<Self, String>, WritableKeyPath<Self, String?>)] = [
-      (\.backup!.accessKey, \.backup!.accessKeySecret), (\.backup!.secretKey, \.backup!.secretKeySecret),
-      (\.backup!.passphrase, \.backup!.passphraseSecret),
+      (\.accessKey, \.accessKeySecret), (\.secretKey, \.secretKeySecret), (\.passphrase, \.passphraseSecret),
     ]
     return paths.compactMap { value, name in
       self[keyPath: name].map { SecretSetting(id: SecretID(.secret, $0), value: value, name: name) }
+    }
+  }
+}
+
+extension DatabaseSpecification {
+  var backupSecretSettings: [SecretSetting<DatabaseSpecification>] {
+    // The key paths are only used on this specification, whose `backup` is not nil if there are any.
+    let base: WritableKeyPath<Self, BackupSettings> = \.backup!
+    return (backup?.secretSettings ?? []).map {
+      SecretSetting(id: $0.id, value: base.appending(path: $0.value), name: base.appending(path: $0.name))
     }
   }
 
@@ -126,6 +133,6 @@ extension DatabaseSpecification {
 }
 
 extension Service {
-  /// On a job: the database that is backed up before each run.
+  /// On a job: the database, or the `stack/volume`, that is backed up before each run.
   public static let backupFirstLabel = ServiceLabel.backupFirst.rawValue
 }

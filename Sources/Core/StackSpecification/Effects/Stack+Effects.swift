@@ -9,10 +9,14 @@ extension Stack {
   /// whether a secret's content was guessed.
   package var secretEffects: [StackEffect] {
     // `images` changes only this stack's logins and templates. The other parts have their functions below.
-    _ = Stack.init(name:services:databases:images:purger:ingress:secrets:certificates:)
+    _ = Stack.init(name:services:databases:images:purger:ingress:secrets:certificates:volumes:)
     let mounted = services.flatMap { $0.template.secrets ?? [] }
     return (secrets ?? []).map { .definesSecret($0.id) } + mounted.map { .readsSecret($0.id) }
-      + databases.flatMap(\.secretEffects) + certificateSecretEffects
+      + databases.flatMap(\.secretEffects) + certificateSecretEffects + volumeSecretEffects
+  }
+
+  private var volumeSecretEffects: [StackEffect] {
+    (volumes ?? []).flatMap(\.usedSecrets).map { .usesSecret($0) }
   }
 
   private var certificateSecretEffects: [StackEffect] {
@@ -108,6 +112,15 @@ extension DatabaseSpecification {
     secretSettings.map {
       $0.value == \DatabaseSpecification.password ? .readsSecret($0.id) : .usesSecret($0.id)
     }
+  }
+}
+
+extension VolumeSpecification {
+  /// Call it with the values of the secrets filled in.
+  package var effects: [StackEffect] {
+    _ = VolumeSpecification.init(name:source:backup:procedure:awaitsRestore:)
+    _ = BackupProcedure.init(profile:service:before:after:check:stops:timeLimit:excludedJobs:database:)
+    return backup == nil ? [] : usedSecrets.map { StackEffect.usesSecret($0) } + [.volumeBackup(self)]
   }
 }
 

@@ -14,6 +14,8 @@ package enum StackEffect: Hashable, Sendable {
   case parameters(database: String, [Setting])
   /// With the values that come from secrets. A backup writes to a path of the host, or to any server.
   case backup(database: String, BackupSettings?)
+  /// Likewise. It also reads the volume, whichever stack's that is.
+  case volumeBackup(VolumeSpecification)
   /// The health of the service's tasks decides whether load balancers use their zone.
   case cache(service: String, port: String)
   /// The stack's containers may add purges to the cluster's queue.

@@ -1,17 +1,17 @@
-/// A setting of a database whose value comes from a secret.
-public struct SecretSetting {
+/// A setting whose value comes from a secret.
+public struct SecretSetting<Owner> {
   public let id: SecretID
   /// The property that receives the secret's text.
-  public let value: WritableKeyPath<DatabaseSpecification, String>
+  public let value: WritableKeyPath<Owner, String>
   /// The property that names the secret.
-  public let name: WritableKeyPath<DatabaseSpecification, String?>
+  public let name: WritableKeyPath<Owner, String?>
 }
 
 extension DatabaseSpecification {
   /// The state fills these in at each deploy, and again when an operator replaces the secret.
-  public var secretSettings: [SecretSetting] {
+  public var secretSettings: [SecretSetting<DatabaseSpecification>] {
     let password = passwordSecret.map {
-      [SecretSetting(id: SecretID(.secret, $0), value: \.password, name: \.passwordSecret)]
+      [SecretSetting<Self>(id: SecretID(.secret, $0), value: \.password, name: \.passwordSecret)]
     }
     return (password ?? []) + backupSecretSettings
   }
@@ -33,10 +33,10 @@ extension DatabaseSpecification {
 }
 
 extension Stack {
-  /// The secrets that its services, databases and certificates need, sorted.
+  /// The secrets that its services, databases, certificates and volumes need, sorted.
   public var usedSecrets: [SecretID] {
     let mounted = services.flatMap { $0.template.secrets ?? [] }.map(\.id)
-    let credentials = (certificates ?? []).flatMap(\.usedSecrets)
+    let credentials = (certificates ?? []).flatMap(\.usedSecrets) + (volumes ?? []).flatMap(\.usedSecrets)
     return Set(mounted + databases.flatMap(\.secretSettings).map(\.id) + credentials).sorted()
   }
 

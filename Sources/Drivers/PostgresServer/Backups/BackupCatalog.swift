@@ -158,12 +158,3 @@ package struct BackupCatalog: Hashable, Sendable {
     }
   }
 }
-
-/// Such as `2026-01-31 23:59:59.123+00`, as Postgres and `tercet backup restore --to` read it.
-func utcText(milliseconds: Int64) -> String {
-  var (seconds, parts) = (time_t(milliseconds / 1_000), tm())
-  gmtime_r(&seconds, &parts)
-  return String(
-    format: "%04d-%02d-%02d %02d:%02d:%02d.%03d+00", parts.tm_year + 1_900, parts.tm_mon + 1, parts.tm_mday,
-    parts.tm_hour, parts.tm_min, parts.tm_sec, Int32(milliseconds % 1_000))
-}

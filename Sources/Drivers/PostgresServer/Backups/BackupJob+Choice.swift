@@ -1,4 +1,5 @@
 internal import Cluster
+internal import Support
 
 extension BackupJob {
   /// The backup that a restore or a drill begins with, and where it comes from.
@@ -31,35 +32,9 @@ extension BackupJob {
       }
       let backup = try await newestUsableBackup(in: stanza)
       return (backup, RestoreOrigin(cluster: work.writer(of: history), stanza: chosen, label: backup.label))
-    case .noBackup:
-      let parts = [
-        request.label.map { "backup \($0)" } ?? "backup", request.history.map { "in history \($0)" },
-        request.targetMilliseconds.map { "that ended before \(utcText(milliseconds: $0))" },
-      ]
-      throw BackupError(
-        "\(pgBackRest.settings.location) has no \(parts.compactMap(\.self).joined(separator: " ")); "
-          + "see `tercet backup ls \(name)`")
-    case .onlyEarlier(let stanza):
-      throw BackupError(
-        "the present data has no backup yet; run `tercet backup create \(name)`, or choose the earlier history with "
-          + "`--history \(stanza)`")
-    case .ambiguous(let candidates):
-      let more = candidates.count > 4 ? "; and \(candidates.count - 4) more" : ""
-      throw BackupError(
-        "nothing was restored: it is not certain which history is this database's. See `tercet backup ls \(name)`, "
-          + "and choose one: " + candidates.prefix(4).map(describe).joined(separator: "; ") + more)
+    case .noBackup, .onlyEarlier, .ambiguous:
+      throw BackupError(work.explain(choice, for: name, kind: "database") { utcText(milliseconds: $0) })
     }
-  }
-
-  private func describe(_ history: BackupHistory) -> String {
-    let writer = work.writer(of: history)
-    let facts = [
-      writer.isEmpty ? "cluster unknown" : "cluster \(writer)",
-      history.restoredFrom.map { "restored from \($0.prefix { $0 != "/" })" },
-      history.isUnreadable
-        ? "unreadable" : "last written \(utcText(milliseconds: history.lastWritten * 1_000).prefix(19))Z",
-    ]
-    return "`--history \(history.stanza)` (\(facts.compactMap(\.self).joined(separator: ", ")))"
   }
 
   /// A primary that was cut off may have finished a backup with WAL that its successor never received.

@@ -40,7 +40,6 @@ extension BackupJob {
       // The backup itself is good, and the next expiry tries again.
       return (expiry.note, false)
     }
-    let areGone = work.formerStanzas.allSatisfy { expiry.stanzas.contains($0) || catalog[$0] == nil }
-    return (expiry.note, areGone && !expiry.labels.isEmpty)
+    return (expiry.note, work.removesFormerStanzas(by: expiry, among: catalog.stanzas.map(\.name)))
   }
 }

@@ -1,5 +1,6 @@
 internal import Cluster
 internal import Glibc
+internal import Support
 internal import Synchronization
 
 // A tablespace's location is an absolute path, which the live server uses too. So a backup's tablespaces are restored

@@ -89,10 +89,3 @@ actor BackupJob {
     let at = Mutex(ContinuousClock.now)
   }
 }
-
-/// Such as `21.9 MB`, in powers of 1024.
-func sizeText(_ bytes: UInt64) -> String {
-  let (unit, shift) = bytes >= 1 << 30 ? ("GB", 30) : ("MB", 20)
-  let tenths = (bytes * 10) >> UInt64(shift)
-  return "\(tenths / 10).\(tenths % 10) \(unit)"
-}

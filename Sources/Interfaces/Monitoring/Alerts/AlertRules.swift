@@ -38,7 +38,7 @@ package struct AlertRules {
   }
 
   package var findings: [Finding] {
-    lostNodes + dataPaths + databases + servers + backups + rollouts + tasks + jobs + sites
+    lostNodes + dataPaths + databases + servers + backups + volumeBackups + rollouts + tasks + jobs + sites
       + nodes.flatMap(resources) + orders + status.problemFindings
   }
 
@@ -147,6 +147,16 @@ package struct AlertRules {
       return Finding(
         "backup:\(database.name)", "backup_failed", "database \(database.name): \(problem)",
         holdMilliseconds: isPassing ? 60_000 : 0)
+    }
+  }
+
+  private var volumeBackups: [Finding] {
+    (status.volumes ?? []).compactMap { volume in
+      guard !volume.awaitsRestore, let problem = volume.problems.last else { return nil }
+      // An update may have tasks on two nodes for a moment.
+      return Finding(
+        "backup:\(volume.name)", "backup_failed", problem.message,
+        holdMilliseconds: volume.obstacle == nil ? 0 : 60_000)
     }
   }
 

@@ -9,6 +9,7 @@ extension ProblemCode {
     case .dockerNetworkMissing, .hostKeepsChanging, .hostUnfit, .nodeAddressMissing: ("host_changed", 5_000)
     case .ingressAddressInUse: ("address_in_use", 5_000)
     case .packetsDropped: ("packets_dropped", 0)
+    case .restoreAwaited: ("restore_awaited", 3_600_000)
     case .nodeCertificateInvalid, .nodeRejected: ("node_rejected", 10_000)
     case .databaseReplicationStalled: ("replication_stalled", 45_000)
     case .restartDue, .databaseRestartPending: ("restart_due", 86_400_000)

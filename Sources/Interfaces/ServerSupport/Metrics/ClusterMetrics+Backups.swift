@@ -2,14 +2,15 @@ import APIDocuments
 import Manager
 
 extension ClusterMetrics {
-  /// Only databases with `backup:` have samples.
+  /// Only databases with `backup:` have samples, and volumes with `x-backup` in the families that apply to them.
   func writeBackups(to text: inout PrometheusText) {
     let now = reader.view.wallClockMilliseconds
     func age(_ result: BackupStatus.Result?) -> Double? {
       result.map { Double(max(0, now - $0.endedMilliseconds)) / 1_000 }
     }
     func failed(_ result: BackupStatus.Result?) -> Double { result?.hasSucceeded == false ? 1 : 0 }
-    let families: [(name: String, help: String, value: (BackupStatus) -> Double?)] = [
+    typealias Family = (name: String, help: String, value: (BackupStatus) -> Double?)
+    let shared: [Family] = [
       (
         "tercet_backup_age_seconds", "Age of the last good backup; missing before the first.",
         { age($0.lastGoodBackup) }
@@ -23,6 +24,8 @@ extension ClusterMetrics {
       (
         "tercet_backup_drill_failed", "1 if the last restore drill did not succeed.", { failed($0.lastDrill) }
       ),
+    ]
+    let ofDatabases: [Family] = [
       (
         "tercet_backup_archiving", "1 if the primary archives its WAL without a failure or a gap.",
         { $0.stanza != nil && $0.archiveFailure == nil && !$0.hasGap ? 1 : 0 }
@@ -36,12 +39,16 @@ extension ClusterMetrics {
         { $0.backupWithBadPages != nil ? 1 : 0 }
       ),
     ]
-    let databases = reader.databases()
-    for family in families {
+    let (databases, volumes) = (reader.databases(), reader.volumeBackups)
+    for family in shared + ofDatabases {
       text.family(family.name, .gauge, help: family.help)
       for database in databases {
         guard let value = database.backup.flatMap(family.value) else { continue }
         text.sample(value, labels: [MetricLabel("database", database.name)])
+      }
+      for volume in volumes where shared.contains(where: { $0.name == family.name }) {
+        guard let value = family.value(volume.backup) else { continue }
+        text.sample(value, labels: [MetricLabel("volume", volume.name)])
       }
     }
   }

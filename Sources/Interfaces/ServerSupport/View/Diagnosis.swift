@@ -13,7 +13,8 @@ struct Diagnosis {
   /// The worst first.
   var problems: [Problem] {
     let derived = [
-      leadership, managers, outside, databases, services, reader.portProblems, reader.jobProblems, caches,
+      leadership, managers, outside, databases, volumes, services, reader.portProblems, reader.jobProblems,
+      caches,
     ].flatMap(\.self)
     let known = derived + status.nodes.flatMap(condition(of:))
     var nodes: [Problem] = []
@@ -90,6 +91,16 @@ struct Diagnosis {
     status.databases.flatMap { DatabaseDiagnosis($0, isCurrent: status.isCurrent).problems }
   }
 
+  private var volumes: [Problem] {
+    let held = (status.heldStacks ?? []).map { stack in
+      Problem(
+        .restoreAwaited,
+        "stack \(stack) is stopped until its data is restored; repeat the interrupted command, or start it as it is "
+          + "with `tercet cluster resume \(stack)`", subject: stack)
+    }
+    return held + (status.volumes ?? []).flatMap(\.problems)
+  }
+
   private var services: [Problem] {
     status.services.flatMap { service -> [Problem] in
       var problems: [Problem] = []
@@ -100,9 +111,13 @@ struct Diagnosis {
         add(.serviceDegraded, ": \(service.serving) of \(service.desired) tasks ready")
       }
       if let pin = service.pin, pin.waiting != nil {
-        add(
-          .servicePinned, " \(pin.summary); `tercet release \(service.name)` moves it without the data",
-          on: pin.node)
+        let hasBackup =
+          status.volumes?.contains { $0.backup != nil && pin.volumes.contains($0.source) } == true
+        let remedy =
+          hasBackup
+          ? "`tercet release \(service.name) --restore` starts it from a backup"
+          : "`tercet release \(service.name)` moves it without the data"
+        add(.servicePinned, " \(pin.summary); \(remedy)", on: pin.node)
       }
       switch service.rollout?.phase {
       case .paused: add(.rolloutPaused, ": rollout paused: \(service.why)")

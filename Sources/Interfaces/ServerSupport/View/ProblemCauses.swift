@@ -119,6 +119,7 @@ struct ProblemCauses {
     case .serviceDegraded:
       candidates = [
         sibling(.servicePinned, .taskRestartLimit, .rolloutPaused, .taskUnplaceable),
+        problem.subject.flatMap(awaitedRestore(of:)),
         lossOfTasks(of: problem),
       ]
     case .servicePinned: candidates = [outage, local(.nodeDrained, .dockerUnavailable)]
@@ -135,6 +136,13 @@ struct ProblemCauses {
   }
 
   /// The first problem with one of the codes, which are in the order of preference.
+  /// The wait of a service's stack or of one of its volumes.
+  private func awaitedRestore(of service: String) -> Int? {
+    let volumes = (status.volumes ?? []).filter { $0.services.contains(service) }.map(\.name)
+    let subjects = [String(service.prefix { $0 != "/" })] + volumes
+    return subjects.lazy.compactMap { first([.restoreAwaited], about: $0) }.first
+  }
+
   private func first(_ codes: [ProblemCode], about subject: String? = nil, on node: String? = nil) -> Int? {
     for code in codes {
       let found = problems.firstIndex {

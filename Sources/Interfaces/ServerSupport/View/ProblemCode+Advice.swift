@@ -44,7 +44,7 @@ extension Problem {
     case .other, .unrecognized: "Follow the message, and read `journalctl -u tercetd` on \(node)."
     case .serviceDegraded: "If this lasts, read `tercet ps` and `tercet logs \(subject)`."
     case .portClosed: "Correct or remove the port in the stack file, or let the service listen on 0.0.0.0."
-    case .servicePinned: "Bring the node back. Release the service only if it can do without its data."
+    case .servicePinned: "Bring the node back. Release the service only if it can do without its latest data."
     case .taskUnplaceable: "Add capacity, or change the service's constraints, reservations or replicas."
     case .taskRestartLimit:
       "Read `tercet logs \(subject)`, then deploy a fix or run `tercet restart \(subject)`."
@@ -113,6 +113,8 @@ extension Problem {
     case .backupDrillFailed: "Remove that cause, then run `tercet backup verify \(subject)`."
     case .backupRepositoryNotShared:
       "Remove that cause: both nodes must read and write one repository. The proof is repeated by itself."
+    case .restoreAwaited: "Run the command that it names."
+    case .volumeFailed: "Remove that cause; the node tries again by itself."
     case .certificateNotIssued: "Name its issuer in `directory`, and watch `tercet certificate ls`."
     case .certificateOrderFailed:
       "Remove that cause. The order is retried by itself, or now by `tercet certificate renew \(subject)`."

@@ -6,8 +6,7 @@ extension ViewReader {
   func backupStatus(of database: Database) -> BackupStatus? {
     guard let settings = database.specification.backup else { return nil }
     let (name, backups) = (database.specification.name, database.backups)
-    var status = BackupStatus(repository: settings.location)
-    status.stanza = backups.generation?.stanza
+    var status = BackupStatus(backups, in: settings) { progress(of: $0, database) }
     // A generation's first backup creates the stanza, and reports archiving's failures itself.
     let isFirstBackup = backups.run?.request.kind == .backup && backups.lastBackup == nil
     if let primary = database.primary, let seen = observation(of: name, on: primary)?.backup,
@@ -30,15 +29,6 @@ extension ViewReader {
     }
     status.sharingFailure =
       database.members.sorted().compactMap { observation(of: name, on: $0)?.backup?.sharingFailure }.first
-    status.running = backups.run.map {
-      .init(
-        id: $0.id, kind: .init(rawValue: $0.request.kind.description), node: $0.node,
-        startedMilliseconds: $0.startedMilliseconds,
-        progress: progress(of: $0, database))
-    }
-    (status.lastBackup, status.lastGoodBackup) = (backups.lastBackup?.status, backups.lastGoodBackup?.status)
-    (status.lastDrill, status.lastGoodDrill) = (backups.lastDrill?.status, backups.lastGoodDrill?.status)
-    status.lastRestore = backups.lastRestore?.status
     return status
   }
 
@@ -47,7 +37,7 @@ extension ViewReader {
       return "waiting for node \(run.node)"
     }
     switch run.phase {
-    case .working:
+    case .working, .waiting, .lastPass, .finishing:
       return own.backup.flatMap { $0.token == run.token && !$0.progress.isEmpty ? $0.progress : nil }
         ?? "starting"
     case .stopping: return "stopping the services of stack \(database.stack)"
@@ -55,6 +45,23 @@ extension ViewReader {
       return run.request.copy.map { "starting database \($0)" }
         ?? "moving the old data directory away and starting the restored database"
     }
+  }
+}
+
+extension BackupStatus {
+  /// The part that the log has.
+  init(_ backups: Backups, in settings: BackupSettings, progress: (BackupRun) -> String) {
+    self.init(repository: settings.location)
+    stanza = backups.generation?.stanza
+    running = backups.run.map {
+      .init(
+        id: $0.id, kind: .init(rawValue: $0.request.kind.description), node: $0.node,
+        startedMilliseconds: $0.startedMilliseconds, progress: progress($0))
+    }
+    (lastBackup, lastGoodBackup) = (backups.lastBackup?.status, backups.lastGoodBackup?.status)
+    (lastDrill, lastGoodDrill) = (backups.lastDrill?.status, backups.lastGoodDrill?.status)
+    lastRestore = backups.lastRestore?.status
+    restoredFrom = backups.restoredFrom.map { "\($0.stanza)/\($0.label)" }
   }
 }
 

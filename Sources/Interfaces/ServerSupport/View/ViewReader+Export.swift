@@ -39,10 +39,29 @@ extension ViewReader {
       $0.imagePin?.ids.isEmpty == false
     }
     export.localImages = Set(local.map(\.image)).sorted()
-    let histories = state.databases.values.filter { $0.specification.backup != nil }.map {
-      ($0.specification.name, $0.backups.owners(in: state.cluster).map(BackupHistories.init))
-    }
+    let backedUp =
+      state.databases.values.filter { $0.specification.backup != nil }.map {
+        ($0.specification.name, $0.backups)
+      }
+      + state.volumes.values.filter { $0.specification.backup != nil }.map { ($0.name, $0.backups) }
+    let histories = backedUp.map { ($0, $1.owners(in: state.cluster).map(BackupHistories.init)) }
+    export.omissions =
+      export.localImages.map { "image \($0) is in no registry" }
+      + state.databases.values.filter { $0.specification.backup == nil }.map {
+        "database \($0.specification.name) has no backup"
+      } + backedUp.filter { $0.1.lastGoodBackup == nil }.map { "\($0.0) has had no successful backup yet" }
+      + omittedFiles
     if !histories.isEmpty { export.histories = Dictionary(uniqueKeysWithValues: histories) }
     return export
+  }
+
+  private var omittedFiles: [String] {
+    let unprotected = volumes().filter(\.isUnprotected).map(\.source)
+    let mounts = state.services.values.flatMap(\.specification.template.mounts)
+    let read = Set(mounts.filter { $0.isReadOnly && $0.isLocalStorage }.map(\.source))
+    return unprotected.map { "\($0.hasPrefix("/") ? "host path" : "volume") \($0) has no backup" }
+      + read.filter { state.users(of: [$0], writing: true).isEmpty }.sorted().map {
+        "\($0) is mounted from the nodes"
+      }
   }
 }

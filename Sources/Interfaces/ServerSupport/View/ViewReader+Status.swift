@@ -26,6 +26,9 @@ extension ViewReader {
     status.jobs = jobs
     status.ingresses = ingresses
     status.certificates = certificates
+    status.volumes = volumes()
+    if case let running = moves.filter({ $0.succeeded == nil }), !running.isEmpty { status.moves = running }
+    if !state.heldStacks.isEmpty { status.heldStacks = state.heldStacks }
     let problems = Diagnosis(status, self).problems
     status.problems = problems.map(\.message)
     status.problemDetails = ProblemCauses(problems, status, self).details
@@ -57,6 +60,8 @@ extension ViewReader {
     let orphans = report.drainedNodes.map { ($0, view.orphans(on: $0)) }.filter { !$0.1.isEmpty }
     if stack == nil, !orphans.isEmpty { report.orphans = Dictionary(uniqueKeysWithValues: orphans) }
     if !state.ingresses.isEmpty { report.ingresses = ingresses }
+    if !state.volumes.isEmpty { report.volumes = volumes(ofStack: stack).filter { $0.backup != nil } }
+    if !state.volumeMoves.isEmpty { report.moves = moves }
     return report
   }
 
@@ -79,6 +84,7 @@ extension ViewReader {
     stack.ingress = state.ingresses[name]?.specification
     stack.secrets = secretDefinitions(ofStack: name)
     stack.certificates = state.certificateSpecifications(ofStack: name)
+    stack.volumes = state.volumeSpecifications(ofStack: name)
     return stack
   }
 

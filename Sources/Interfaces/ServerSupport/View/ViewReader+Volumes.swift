@@ -21,3 +21,86 @@ extension ViewReader {
     return service.placement.constraints.first { !node.satisfies([$0]) }.map { "does not fit \($0)" }
   }
 }
+
+// MARK: Volumes and moves
+
+extension ViewReader {
+  /// Sorted by name.
+  func volumes(ofStack only: String? = nil) -> [VolumeStatus] {
+    var all = state.volumes.values.map(status(of:))
+    var known = Set(all.filter { $0.backup != nil }.map(\.source))
+    for (name, service) in state.services {
+      for source in service.specification.template.localVolumes
+      where !all.contains(where: { $0.source == source && $0.stack == name.stack })
+        && known.insert(source).inserted
+      {
+        let key = source.hasPrefix(name.stack + "_") ? String(source.dropFirst(name.stack.count + 1)) : source
+        all.append(status(named: "\(name.stack)/\(key)", name.stack, source))
+      }
+    }
+    return all.filter { $0.stack == only ?? $0.stack }.sorted { $0.name < $1.name }
+  }
+
+  private func status(named name: String, _ stack: String, _ source: String) -> VolumeStatus {
+    var status = VolumeStatus(name: name, stack: stack, source: source)
+    status.services = state.users(of: [source], writing: true).map(\.description)
+    status.nodes = state.dataNodes(ofVolume: source)
+    return status
+  }
+
+  private func status(of volume: VolumeState) -> VolumeStatus {
+    var status = status(named: volume.name, volume.stack, volume.specification.source)
+    guard let settings = volume.specification.backup else {
+      status.disposable = true
+      return status
+    }
+    status.backup = BackupStatus(volume.backups, in: settings) { progress(of: $0, volume) }
+    (status.obstacle, status.awaitsRestore) = (state.backupObstacle(of: volume), volume.awaitsRestore)
+    status.database = volume.specification.procedure.database
+    status.spareNode = state.newNode(for: state.group(of: volume), besides: state.holder(of: volume))
+    return status
+  }
+
+  /// The backups of the volumes that have `x-backup`, by name.
+  var volumeBackups: [(name: String, backup: BackupStatus)] {
+    state.volumes.values.compactMap { volume in
+      volume.specification.backup.map { (volume.name, BackupStatus(volume.backups, in: $0) { _ in "" }) }
+    }
+  }
+
+  private func progress(of run: BackupRun, _ volume: VolumeState) -> String {
+    switch run.phase {
+    case .waiting: "waiting for job \(state.runningExcludedJob(of: volume)?.description ?? "")"
+    case .stopping: "stopping its services"
+    case .opening: "putting the restored data in place"
+    case .working, .lastPass, .finishing:
+      progress(ofStep: run.stepID, on: run.node, using: [volume.specification.source])
+    }
+  }
+
+  private func progress(ofStep id: String, on node: String, using storage: [String]) -> String {
+    guard let report = freshReport(of: node) else { return "waiting for node \(node)" }
+    let step = report.volumeSteps.first { $0.id == id }
+    if step?.outcome != nil, let service = state.runningCommand(on: storage) {
+      return "waiting for the running command of \(service)"
+    }
+    return step.flatMap { $0.progress.isEmpty ? nil : $0.progress } ?? "starting"
+  }
+
+  var moves: [MoveStatus] {
+    state.volumeMoves.values.map { move in
+      let step = progress(ofStep: move.stepID, on: move.actor, using: move.storage.map(\.source))
+      let message =
+        switch move.phase {
+        case .preparing: "preparing node \(move.to): \(step)"
+        case .copying: step
+        case .stopping: "stopping, and copying the rest"
+        case .installing: "putting the data in place on node \(move.to)"
+        case .ended: move.outcome?.message ?? ""
+        }
+      return MoveStatus(
+        id: move.id, services: move.services.filter(state.services.has).map(\.description), from: move.from,
+        to: move.to, message: message, succeeded: move.outcome.map { $0.verdict == .succeeded })
+    }
+  }
+}

@@ -49,6 +49,12 @@ struct Change {
     Terminal.standardOutput.line(cluster.json ? JSON.text(report) : sentence)
   }
 
+  /// Ends a command that has made several changes, up to the entry at `index`.
+  func finish(at index: UInt64) {
+    let report = ChangeReport(index: index, outcome: .accepted, result: "done")
+    Terminal.standardOutput.line(cluster.json ? JSON.text(report) : "done")
+  }
+
   /// A committed intent proceeds even if no manager can report its progress.
   private static func failure(_ error: any Error, after reply: IntentReply) -> CommandFailure {
     if let failure = error as? CommandFailure { return failure }

@@ -7,20 +7,23 @@ import Foundation
 
 struct ClusterStateCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "cluster", abstract: "Exports and imports the cluster's stacks, secrets and configs.",
+    commandName: "cluster",
+    abstract: "Exports and imports the cluster's stacks, secrets and configs, and recovers it.",
     discussion: """
       Examples:
         tercet cluster export shop.export
         tercet cluster import shop.export --authority shop/authority
+        tercet cluster recover shop.export --authority shop/authority
       """,
-    subcommands: [Export.self, Import.self])
+    subcommands: [Export.self, Import.self, Recover.self, Resume.self])
 
   struct Export: ClusterCommand {
     static let configuration = CommandConfiguration(
       abstract: "Writes the stacks, secrets and configs to an encrypted file.",
       discussion: """
         Only the key of the cluster's authority opens the file. The export needs no more than an operator's directory, \
-        so it can run unattended. It holds no databases, volumes or images.
+        so it can run unattended. It holds no data of databases or volumes and no images, and lists what \
+        no backup brings back either.
         """)
 
     @Argument(
@@ -33,7 +36,10 @@ struct ClusterStateCommand: AsyncParsableCommand {
       let home = try OperatorHome.find(cluster.home, environment: ProcessInfo.processInfo.environment).read()
       let export = try await client.export(sealed: true)
       let sealed = try ExportFile(export, by: home)
-      guard file != "-" else { return Terminal.standardOutput.line(JSON.text(sealed)) }
+      guard file != "-" else {
+        for omission in export.omissions ?? [] { StandardError.line("tercet: not recoverable: \(omission)") }
+        return Terminal.standardOutput.line(JSON.text(sealed))
+      }
       do {
         try SecretFile.write(JSON.text(sealed) + "\n", to: file, overwriting: true)
       } catch {
@@ -41,18 +47,14 @@ struct ClusterStateCommand: AsyncParsableCommand {
       }
       let summary = ExportSummary(export)
       Terminal.standardOutput.line(
-        cluster.json ? JSON.text(summary) : "exported \(summary.text) to \(file)" + summary.historyLines)
+        cluster.json
+          ? JSON.text(summary)
+          : "exported \(summary.text) to \(file)" + summary.historyLines + summary.omissionLines)
     }
   }
 
-  struct Import: ClusterCommand {
-    static let configuration = CommandConfiguration(
-      abstract: "Creates the secrets and configs of an export, and deploys its stacks.",
-      discussion: """
-        It enables the cluster network if the export had it. Databases start empty: restore them with `tercet backup \
-        restore`. The command does not wait for the services, and can be repeated after an interruption.
-        """)
-
+  /// The arguments of the commands that read an export.
+  struct Source: ParsableArguments {
     @Argument(
       help: "The file that `tercet cluster export` wrote, or - for standard input.", completion: .file())
     var file: String
@@ -67,12 +69,8 @@ struct ClusterStateCommand: AsyncParsableCommand {
     var author: String?
     @Flag(help: "Also overwrite stacks, secrets and configs that exist and differ.")
     var replace = false
-    @Flag(help: "Only check the file, and list its content.")
-    var dryRun = false
 
-    @OptionGroup var cluster: ClusterOptions
-
-    func run(with client: OperatorClient) async throws {
+    func importer(_ client: OperatorClient, _ cluster: ClusterOptions) async throws -> ClusterImport {
       let sealed = try ExportFile.read(file)
       var whole = try sealed.open(with: try Authority.read(from: authority, of: nil))
       whole.nameHistories(ofCluster: sealed.cluster)
@@ -84,11 +82,93 @@ struct ClusterStateCommand: AsyncParsableCommand {
       if let warning = try sealed.checkAuthor(trusted: author, operators: operators) {
         StandardError.line("warning: \(warning)")
       }
-      let importer = try ClusterImport(whole, only: stacks, replaces: replace, client: client)
-      if !dryRun { try await importer.run { if !cluster.json { StandardError.line($0) } } }
+      return try ClusterImport(whole, only: stacks, replaces: replace, client: client)
+    }
+  }
+
+  struct Import: ClusterCommand {
+    static let configuration = CommandConfiguration(
+      abstract: "Creates the secrets and configs of an export, and deploys its stacks.",
+      discussion: """
+        It enables the cluster network if the export had it. Databases start empty, and services whose volumes have \
+        `x-backup` wait: restore both with `tercet backup restore`, or use `tercet cluster recover`. The command does \
+        not wait for the services, and can be repeated after an interruption.
+        """)
+
+    @OptionGroup var source: Source
+    @Flag(help: "Only check the file, and list its content.")
+    var dryRun = false
+
+    @OptionGroup var cluster: ClusterOptions
+
+    func run(with client: OperatorClient) async throws {
+      let importer = try await source.importer(client, cluster)
+      if !dryRun {
+        try await importer.check()
+        try await importer.run { if !cluster.json { StandardError.line($0) } }
+      }
       let summary = ExportSummary(importer.export)
       let text = dryRun ? "the file holds \(summary.text)" : "imported \(summary.text); see `tercet status`"
-      Terminal.standardOutput.line(cluster.json ? JSON.text(summary) : text + summary.historyLines)
+      let details = summary.historyLines + (dryRun ? summary.omissionLines : "")
+      Terminal.standardOutput.line(cluster.json ? JSON.text(summary) : text + details)
+    }
+  }
+
+  struct Recover: ClusterCommand {
+    static let configuration = CommandConfiguration(
+      abstract: "Imports an export, restores every database and volume, and then starts the stacks.",
+      discussion: """
+        For a new cluster, after the loss of all zones. No service or job starts before all data is back. The command \
+        can be repeated after an interruption or a failure, and never restores anything twice.
+
+        Example:
+          tercet cluster recover shop.export --authority old/authority
+        """)
+
+    @OptionGroup var source: Source
+    @Option(help: ArgumentHelp("How long to wait for each step; then the exit code is 4.", valueName: "time"))
+    var timeout = TimeLimit(duration: .seconds(86_400), description: "24h")
+
+    @OptionGroup var cluster: ClusterOptions
+
+    func run(with client: OperatorClient) async throws {
+      func progress(_ line: String) { if !cluster.json { StandardError.line(line) } }
+      let importer = try await source.importer(client, cluster)
+      let recovery = ClusterRecovery(
+        stacks: importer.export.stacks,
+        restoration: Restoration(client: client, cluster: cluster, timeout: timeout),
+        progress: progress)
+      try await importer.check()
+      try await recovery.holdNewStacks()
+      try await importer.run(progress: progress)
+      let suspended = try await recovery.restoreAndStart()
+      let summary = ExportSummary(importer.export)
+      Terminal.standardOutput.line(
+        cluster.json ? JSON.text(summary) : "recovered \(summary.text)" + summary.omissionLines)
+      for name in suspended {
+        StandardError.line(
+          "tercet: unless this is a rehearsal, resume the backups: `tercet backup create \(name)`")
+      }
+    }
+  }
+
+  struct Resume: ClusterCommand {
+    static let configuration = CommandConfiguration(
+      abstract:
+        "Starts a stack that an interrupted recovery or restore has left stopped, with the data that it has.")
+
+    @Argument(help: "The stack's name.")
+    var stack: String
+
+    @OptionGroup var cluster: ClusterOptions
+
+    func run(with client: OperatorClient) async throws {
+      _ = try await client.status(isCurrent: true).supportedVolumes()
+      let reply = try await client.submit(.hold(HoldOrder(stack: stack, held: false)))
+      let text =
+        reply.outcome == .unchanged
+        ? "stack \(stack) was not stopped" : "stack \(stack) starts; see `tercet ps`"
+      Terminal.standardOutput.line(cluster.json ? JSON.text(reply) : text)
     }
   }
 }
@@ -108,19 +188,24 @@ private struct ExportSummary: Encodable {
   let secrets: [String]
   let configs: [String]
   let histories: [String: [BackupHistories]]?
+  let omissions: [String]?
 
   init(_ export: ClusterExport) {
     let all = (export.secrets + export.stacks.flatMap { $0.secrets ?? [] }).map(\.id).sorted()
     (stacks, histories) = (export.stacks.map(\.name), export.histories)
+    omissions = export.omissions?.isEmpty == false ? export.omissions : nil
     secrets = all.filter { $0.kind == .secret }.map(\.name)
     configs = all.filter { $0.kind == .config }.map(\.name)
   }
 
-  /// A line for each database with backups.
+  var omissionLines: String { (omissions ?? []).map { "\nnot recoverable: \($0)" }.joined() }
+
+  /// A line for each database and volume with backups.
   var historyLines: String {
     (histories ?? [:]).sorted { $0.key < $1.key }.compactMap { database, owners in
       (owners.first { !$0.stanzas.isEmpty } ?? owners.first).map { owner in
-        "\ndatabase \(database): " + (owner.stanzas.first.map { "history \($0)" } ?? "the histories")
+        "\n\(database.namesVolume ? "volume" : "database") \(database): "
+          + (owner.stanzas.first.map { "history \($0)" } ?? "the histories")
           + (owner.cluster.isEmpty ? "" : " of cluster \(owner.cluster)")
       }
     }.joined()

@@ -54,6 +54,7 @@ struct Deploy: ClusterCommand {
         .error, "nothing was changed: this manager's version lacks jobs' events and time limits; upgrade it")
     }
     if stack.certificates != nil { _ = try await client.status(isCurrent: true).supportedCertificates() }
+    if stack.volumes != nil { _ = try await client.status(isCurrent: true).supportedVolumes() }
     let pinned = try await images.resolve(stack, client).deployment
     let submitted = try await StackSecrets(of: pinned, client).upload(client)
     try await Change(client: client, cluster: cluster, waiting: waiting, stack: stack.name).make(

@@ -7,7 +7,8 @@ struct Drain: ClusterCommand {
     abstract: "Moves all work off a node, for a planned reboot.",
     discussion: """
       Tasks move start-first, databases switch over, and another manager becomes the leader. Waits until \
-      that is done and running jobs have ended. Exit code 4 if no other node can take a task or a database.
+      that is done and running jobs have ended. Exit code 4 if no other node can take a task or a database. A \
+      service that is pinned to the node stays, unless you add --move-volumes.
 
       Example:
         tercet drain a && ssh a reboot
@@ -17,10 +18,37 @@ struct Drain: ClusterCommand {
   @Argument(help: "The node's name.")
   var node: String
 
+  @Flag(help: "First move the node's pinned services with their data, as `tercet move` does.")
+  var moveVolumes = false
+
   @OptionGroup var waiting: WaitOptions
   @OptionGroup var cluster: ClusterOptions
 
+  func validate() throws {
+    if moveVolumes, waiting.detach {
+      throw ValidationError("--move-volumes cannot be combined with --detach")
+    }
+  }
+
+  /// Before the drain, because a service whose move fails has to start here again.
+  private func movePinnedServices(_ client: OperatorClient) async throws {
+    while true {
+      let status = try await client.status(isCurrent: true)
+      _ = try status.supportedVolumes()
+      guard let service = status.services.first(where: { $0.pin?.node == node }) else { return }
+      var index = status.moves?.first { $0.services.contains(service.name) }?.id
+      if index == nil { index = try await client.submit(.move(MoveOrder(service: service.name))).index }
+      Interrupt.announce(
+        "\(node) is not drained, and the move of \(service.name) continues; repeat the command")
+      _ = try await Waiting(
+        client: client, options: waiting, isSilent: cluster.json, followUp: "tercet status"
+      )
+      .wait(for: MoveGoal(index: index ?? 0, service: service.name, isUnchanged: false))
+    }
+  }
+
   func run(with client: OperatorClient) async throws {
+    if moveVolumes { try await movePinnedServices(client) }
     try await Change(client: client, cluster: cluster, waiting: waiting).make(
       .drain(node: node),
       interrupted: "\(node) is still draining; `tercet activate \(node)` takes it back"

@@ -2,6 +2,7 @@ import APIClient
 import APIDocuments
 import ArgumentParser
 import Cluster
+import Foundation
 
 struct ReleaseCommand: ClusterCommand {
   static let configuration = CommandConfiguration(
@@ -10,10 +11,13 @@ struct ReleaseCommand: ClusterCommand {
     discussion: """
       Stops the service's task and starts it on another node, if one fits, with whatever that node has in volumes \
       of the same names: usually nothing. The service then stays on the new node. Services that share one of its \
-      volumes move with it. No data is copied or deleted.
+      volumes move with it. No data is copied or deleted; `tercet move` takes it along.
 
-      Example:
+      After the loss of the node, --restore starts the service from the newest backups of its volumes.
+
+      Examples:
         tercet release shop/search
+        tercet release plone/zeo --restore
       """)
 
   @Argument(help: ArgumentHelp("The service.", valueName: "stack/service"), transform: Self.name)
@@ -22,12 +26,26 @@ struct ReleaseCommand: ClusterCommand {
   @Flag(name: [.customShort("y"), .customLong("yes")], help: "Do not ask for confirmation.")
   var isConfirmed = false
 
+  @Flag(help: "Restore its volumes on the new node first. What was written since their backups is lost.")
+  var restore = false
+
+  @Option(
+    help: ArgumentHelp(
+      "With --restore, the new node; the one with the fewest tasks if left out.", valueName: "node"))
+  var on: String?
+
   @OptionGroup var waiting: WaitOptions
   @OptionGroup var cluster: ClusterOptions
 
+  func validate() throws {
+    if on != nil, !restore { throw ValidationError("--on is only for --restore") }
+    if restore, waiting.detach { throw ValidationError("--restore cannot be combined with --detach") }
+  }
+
   func run(with client: OperatorClient) async throws {
     let service = try await self.service.name(in: client)
-    let services = try await client.status(isCurrent: true).services
+    let whole = try await client.status(isCurrent: true)
+    let services = whole.services
     guard let status = services.first(where: { $0.name == service.description }) else {
       throw CommandFailure(.error, "there is no service \(service); `tercet status` lists the services")
     }
@@ -35,8 +53,12 @@ struct ReleaseCommand: ClusterCommand {
       throw CommandFailure(.error, "\(service) is not pinned to a node, so there is nothing to release")
     }
     let names = [status.name] + pin.sharedWith
+    let volumes = Set(services.filter { names.contains($0.name) }.flatMap { $0.pin?.volumes ?? [] })
+    if restore {
+      let known = try whole.supportedVolumes().filter { volumes.contains($0.source) }
+      return try await restore(known, of: names, from: pin.node, client)
+    }
     if !isConfirmed {
-      let volumes = Set(services.filter { names.contains($0.name) }.flatMap { $0.pin?.volumes ?? [] })
       try Question.confirm(
         "Move \(names.joined(separator: ", ")) off node \(pin.node) and leave the data in "
           + "\(volumes.sorted().joined(separator: ", ")) behind?")
@@ -44,6 +66,51 @@ struct ReleaseCommand: ClusterCommand {
     try await Change(client: client, cluster: cluster, waiting: waiting).make(
       .release(service, node: pin.node), interrupted: "\(service) is released and moves on; see `tercet ps`"
     ) { ServicesGoal(index: $0.index, names: names) }
+  }
+
+  /// The first restore moves the pin, and the other volumes then await theirs. So a repeated command goes on with those.
+  private func restore(
+    _ volumes: [VolumeStatus], of names: [String], from node: String, _ client: OperatorClient
+  )
+    async throws
+  {
+    let isResumed = volumes.contains(where: \.awaitsRestore)
+    let restored = volumes.filter { $0.backup != nil && (!isResumed || $0.awaitsRestore) }
+    guard let first = restored.first else {
+      throw CommandFailure(.error, "nothing was changed: no volume of \(names[0]) has `x-backup`")
+    }
+    guard let target = isResumed ? node : on ?? first.spareNode else {
+      throw CommandFailure(.error, "nothing was changed: no other node can take \(names[0])")
+    }
+    func age(_ milliseconds: Int64) -> String {
+      BackupStatus.age(seconds: Int64(Date().timeIntervalSince1970) - milliseconds / 1_000)
+    }
+    if !isConfirmed, !isResumed {
+      let facts = volumes.map { volume in
+        volume.backup.map { backup in
+          "\(volume.name) was last backed up "
+            + (backup.lastGoodBackup.map { age($0.startedMilliseconds) } ?? "elsewhere")
+        } ?? "\(volume.source) has no backup and starts empty"
+      }
+      try Question.confirm(
+        "Start \(names.joined(separator: ", ")) on node \(target) and give up the data on node \(node)? "
+          + facts.joined(separator: "; ") + ".")
+    }
+    Interrupt.announce("the restore continues; see `tercet status`")
+    let restoration = Restoration(client: client, cluster: cluster, timeout: waiting.timeout)
+    for volume in restored {
+      var order = BackupOrder(database: volume.name, action: .restoreInPlace)
+      order.node = target
+      try await restoration.restore(order)
+      let backup = try await restoration.restoredBackup(of: volume.name)
+      let rest = volume.database.map { "; database \($0) may refer to newer files" } ?? ""
+      StandardError.line(
+        "tercet: volume \(volume.name) has the state of backup \(backup.label), made \(age(backup.startedMilliseconds))\(rest)"
+      )
+    }
+    let index = try await client.status(isCurrent: true).appliedIndex
+    try await restoration.wait(for: ServicesGoal(index: index, names: names))
+    Change(client: client, cluster: cluster, waiting: waiting).finish(at: index)
   }
 
   private static func name(_ text: String) throws -> ServiceArgument {

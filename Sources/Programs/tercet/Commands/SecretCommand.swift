@@ -51,7 +51,9 @@ struct ListSecrets<Namespace: SecretNamespace>: ClusterCommand {
     for place in entries.indices { entries[place].version = nil }
     var table = TextTable(["name", "bytes", "stack", "updated", "used by"])
     for entry in entries {
-      let users = entry.services + entry.databases.map { "database \($0)" }
+      let users =
+        entry.services + entry.databases.map { "database \($0)" }
+        + (entry.volumes ?? []).map { "volume \($0)" }
       table.add([
         entry.name, "\(entry.bytes)", entry.stack ?? "-",
         String(ClockTime.text(entry.updatedMilliseconds).dropLast(4)),

@@ -21,6 +21,21 @@ extension BackupList {
       + stanzas.flatMap { stanza in Self.history(of: backups.filter { $0.stanza == stanza }) }
   }
 
+  /// The table of a volume's backups.
+  var volumeLines: [String] {
+    guard !backups.isEmpty else { return ["There are no backups."] }
+    var table = TextTable(["backup", "began", "size", "new", "history", "cluster", "drill"])
+    for backup in backups {
+      table.add([
+        backup.label, Self.time(backup.startedMilliseconds), DatabaseStatus.size(backup.databaseBytes),
+        DatabaseStatus.size(backup.storedBytes), backup.stanza,
+        (backup.cluster ?? "unknown") + (backup.own == true ? "" : " (foreign)"),
+        backup.passedDrill == true ? "passed" : "-",
+      ])
+    }
+    return table.lines
+  }
+
   private static func history(of backups: [Backup]) -> [String] {
     guard let first = backups.first else { return [] }
     let facts = [

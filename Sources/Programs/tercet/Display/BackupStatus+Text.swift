@@ -2,19 +2,20 @@ import APIDocuments
 import Foundation
 
 extension [DatabaseStatus] {
-  /// One row for each database with backups; empty if there is none.
-  func backupTable(now: Date = Date()) -> String {
+  /// One row for each database and volume with backups; empty if there is none.
+  func backupTable(with volumes: [VolumeStatus] = [], now: Date = Date()) -> String {
     func age(_ result: BackupStatus.Result?) -> String {
       result.map {
         BackupStatus.age(seconds: Int64(now.timeIntervalSince1970) - $0.endedMilliseconds / 1_000)
       } ?? "never"
     }
-    guard contains(where: { $0.backup != nil }) else { return "" }
+    let all = map { ($0.name, $0.backup) } + volumes.map { ($0.name, $0.backup) }
+    guard all.contains(where: { $0.1 != nil }) else { return "" }
     var table = TextTable(["backups of", "last backup", "last proven restore", "wal", "running"])
-    for database in self {
-      guard let backup = database.backup else { continue }
+    for case (let name, let backup?) in all {
       table.add([
-        database.name, age(backup.lastGoodBackup), age(backup.lastGoodDrill), backup.archiving,
+        name, age(backup.lastGoodBackup), age(backup.lastGoodDrill),
+        name.namesVolume ? "-" : backup.archiving,
         backup.running.map { "\($0.kind) on \($0.node), \($0.progress)" } ?? "-",
       ])
     }

@@ -10,7 +10,7 @@ struct StatusText {
       + [
         managers, workers, (status.ingresses ?? []).table, services, JobText.overview(status.jobs ?? []),
         databases,
-        status.databases.backupTable(),
+        status.databases.backupTable(with: status.volumes ?? []), moves,
         caches,
       ].filter { !$0.isEmpty })
       .joined(separator: "\n")
@@ -78,6 +78,15 @@ struct StatusText {
         database.name, "\(database.mode)", database.primary ?? "-", database.secondary ?? "-",
         database.writable ? "yes" : "no",
       ])
+    }
+    return table.text + "\n"
+  }
+
+  private var moves: String {
+    guard let moves = status.moves else { return "" }
+    var table = TextTable(["moving", "from", "to", "progress"])
+    for move in moves {
+      table.add([move.services.joined(separator: ", "), move.from, move.to, move.message])
     }
     return table.text + "\n"
   }

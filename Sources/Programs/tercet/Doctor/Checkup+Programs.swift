@@ -12,6 +12,11 @@ extension Checkup {
     return (all, all.isEmpty && lines.isEmpty ? ["no node reports any"] : lines)
   }
 
+  private static let remedies = [
+    "lego": "install Debian's lego on every manager",
+    "restic": "install Debian's restic on every node with Docker",
+  ]
+
   private var dueRestarts: [Problem] {
     let programs = nodes.compactMap { node -> Problem? in
       guard let due = node.restartsDue, !due.isEmpty else { return nil }
@@ -34,8 +39,7 @@ extension Checkup {
       problems.append(
         (
           .warning, "the version of \(program.title) on \(node) is unknown: \(error)",
-          program.name == "lego"
-            ? "install Debian's lego on every manager" : "check that it runs, and its section in tercetd.yaml"
+          Self.remedies[program.name] ?? "check that it runs, and its section in tercetd.yaml"
         ))
     }
     if let installed = program.installedVersion {

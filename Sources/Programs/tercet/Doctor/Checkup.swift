@@ -12,7 +12,7 @@ struct Checkup {
   }
 
   enum Check: String, Encodable, CaseIterable {
-    case nodes, ports, mtu, path, clocks, disks, fsync, versions, programs, certificates
+    case nodes, ports, mtu, path, clocks, disks, fsync, versions, programs, certificates, volumes
   }
 
   /// Property names are the JSON keys.
@@ -67,6 +67,8 @@ struct Checkup {
       either(syncs, "at most \(Self.time(nodes.flatMap(\.syncs).compactMap(\.milliseconds).max() ?? 0))")
     case .versions: either(versions, "\(clientVersion) everywhere")
     case .programs: programs
+    case .volumes where status?.volumes?.isEmpty ?? true: ([], [])
+    case .volumes: either(unprotectedVolumes, "each has `x-backup`, or is disposable")
     case .certificates:
       either(
         certificates,
@@ -197,6 +199,19 @@ struct Checkup {
           "every commit waits for that; move the directory to an SSD that other work does not fill"
         )
       }
+    }
+  }
+
+  private var unprotectedVolumes: [Problem] {
+    (status?.volumes ?? []).filter(\.isUnprotected).map { volume in
+      let message =
+        "\(volume.source) has no backup, and \(volume.services.joined(separator: ", ")) writes to it"
+      let keys = "`x-backup`, or `x-disposable: true`"
+      let isPath = volume.source.hasPrefix("/")
+      return (
+        .warning, message,
+        isPath ? "bind a volume to it with `driver_opts`, and give that \(keys)" : "give it \(keys)"
+      )
     }
   }
 

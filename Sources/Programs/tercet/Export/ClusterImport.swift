@@ -23,17 +23,30 @@ struct ClusterImport {
       let used = export.stacks.flatMap(\.usedSecrets)
       export.secrets.removeAll { !used.contains($0.id) }
       export.earlierSecrets.removeAll { !used.contains($0.id) }
-      let databases = export.stacks.flatMap(\.databases).map(\.name)
-      export.histories = export.histories?.filter { databases.contains($0.key) }
+      let subjects = export.stacks.flatMap(\.backedUpNames)
+      export.histories = export.histories?.filter { subjects.contains($0.key) }
+    }
+    for (place, stack) in export.stacks.enumerated() {
+      for volume in (stack.volumes ?? []).indices {
+        export.stacks[place].volumes?[volume].awaitsRestore = true
+      }
     }
     self.export = export
     self.replaces = replaces
     self.client = client
   }
 
-  func run(progress: (String) -> Void) async throws {
+  /// It changes nothing.
+  func check() async throws {
+    if export.stacks.contains(where: { $0.volumes != nil }) {
+      _ = try await client.status(isCurrent: true).supportedVolumes()
+    }
     if !replaces { try await checkNothingIsOverwritten() }
     try await checkLocalImages()
+  }
+
+  /// Call it after `check`.
+  func run(progress: (String) -> Void) async throws {
     try await setLabels()
     if let settings = export.network, try await client.status(isCurrent: true).network?.active != true {
       progress("enabling the cluster network")
@@ -50,13 +63,12 @@ struct ClusterImport {
     for stack in inDependencyOrder() {
       progress("deploying \(stack.name)")
       _ = try await client.submit(.deploy(try await StackSecrets(of: stack, client).upload(client)))
-      for database in stack.databases where database.backup != nil {
-        try await nameHistories(of: database.name)
-      }
+      for name in stack.backedUpNames { try await nameHistories(of: name) }
     }
   }
 
-  /// Tells a database which of its repository's histories are its own. Without that, a restore may only have to ask.
+  /// Tells a database or a volume which of its repository's histories are its own. Without that, a restore may only
+  /// have to ask.
   private func nameHistories(of database: String) async throws {
     var order = BackupOrder(database: database, action: .inherit)
     order.owners = export.histories?[database]
@@ -67,7 +79,7 @@ struct ClusterImport {
       switch error {
       case .refused, .rejected:
         StandardError.line(
-          "tercet: warning: the cluster has not recorded whose backups database \(database) has (\(error)); "
+          "tercet: warning: the cluster has not recorded whose backups \(database.namesVolume ? "volume" : "database") \(database) has (\(error)); "
             + "restore it with --backup LABEL")
       default: throw error
       }
@@ -135,5 +147,13 @@ struct ClusterImport {
       ordered.append(rest.remove(at: next))
     }
     return ordered
+  }
+}
+
+extension Stack {
+  /// Its databases with `backup:`, and its volumes with `x-backup` as `stack/volume`.
+  fileprivate var backedUpNames: [String] {
+    databases.filter { $0.backup != nil }.map(\.name)
+      + (volumes ?? []).filter { $0.backup != nil }.map { "\(name)/\($0.name)" }
   }
 }

@@ -8,12 +8,19 @@ extension Plan {
   func text(_ terminal: Terminal, showsDefaults: Bool = false) -> String {
     let forecast = placement?.text(terminal) ?? ""
     guard !changes.isEmpty else {
-      return "Stack \(stack) is as the file says.\n" + (placement?.isUneventful == false ? forecast : "")
+      return "Stack \(stack) is as the file says.\n" + backupNote
+        + (placement?.isUneventful == false ? forecast : "")
     }
     let summary =
       "Stack \(stack): \(count(.add)) to add, \(count(.change)) to change, \(count(.remove)) to remove\n"
     return summary + changes.map { "\n" + $0.text(terminal, showsDefaults: showsDefaults) }.joined()
-      + forecast
+      + backupNote + forecast
+  }
+
+  private var backupNote: String {
+    guard let withoutBackup else { return "" }
+    return "\nWithout a backup: \(withoutBackup.joined(separator: ", "))\n".escapingControls(keeping: ["\n"])
+      + "  Give each volume `x-backup`, or `x-disposable: true`.\n"
   }
 }
 

@@ -10,7 +10,9 @@ struct Plan: Encodable, Equatable {
   }
 
   struct Change: Encodable, Equatable {
-    enum Kind: String, Encodable { case service, database, purger, secret, config, certificate, ingress }
+    enum Kind: String, Encodable {
+      case service, database, purger, secret, config, certificate, ingress, volume
+    }
 
     let kind: Kind
     let name: String
@@ -35,6 +37,8 @@ struct Plan: Encodable, Equatable {
   var changes: [Change]
   /// Missing when the manager is too old to tell.
   var placement: PlacementForecast?
+  /// The volumes and host paths that services write to, without `x-backup` or `x-disposable`; missing if there are none.
+  var withoutBackup: [String]?
 
   var isEmpty: Bool { changes.allSatisfy { $0.action == .keep } }
 
@@ -49,6 +53,8 @@ struct Plan: Encodable, Equatable {
       + Self.purger(from: deployed?.purger, to: desired.purger, secrets)
     changes += Self.ingress(of: desired.name, from: deployed?.ingress, to: desired.ingress, secrets)
     changes += Self.certificates(from: deployed?.certificates ?? [], to: desired.certificates ?? [], secrets)
+    changes += Self.volumes(from: deployed?.volumes ?? [], to: desired.volumes ?? [], secrets)
+    if case let names = desired.unprotectedStorage, !names.isEmpty { withoutBackup = names }
   }
 
   func count(_ action: Action) -> Int { changes.count { $0.action == action } }
@@ -115,6 +121,21 @@ struct Plan: Encodable, Equatable {
         kind: .certificate, name: name, action: action(before, after),
         keys: keys(from: before?.attributes, to: after?.attributes, defaults: [], secrets),
         effect: after?.effect(replacing: before))
+    }
+  }
+
+  private static func volumes(
+    from old: [VolumeSpecification], to new: [VolumeSpecification], _ secrets: SecretValues
+  ) -> [Change] {
+    names(old.map(\.name), new.map(\.name)).compactMap { name -> Change? in
+      let before = old.first { $0.name == name }?.asDeclared
+      let after = new.first { $0.name == name }?.asDeclared
+      if before == after { return nil }
+      let endsBackups = before?.backup != nil && after?.backup == nil
+      return Change(
+        kind: .volume, name: name, action: action(before, after),
+        keys: keys(from: before?.attributes, to: after?.attributes, defaults: [], secrets),
+        effect: endsBackups ? "it is no longer backed up; its data and its backups stay" : nil)
     }
   }
 

@@ -59,6 +59,7 @@ struct StackSecrets {
     (result.secrets, result.certificates) = (nil, nil)
     for place in result.services.indices { result.services[place].template.secrets = nil }
     for place in result.databases.indices { result.databases[place].replaceSecretsByPlaceholders() }
+    for place in (result.volumes ?? []).indices { result.volumes?[place].replaceSecretsByPlaceholders() }
     return result
   }
 

@@ -4,6 +4,7 @@ import APIDocuments
 struct BackupGoal: Goal {
   /// Also the run's identity.
   let index: UInt64
+  /// Or `stack/volume`.
   let database: String
 
   func progress(in report: ProgressReport) -> Progress {
@@ -14,7 +15,8 @@ struct BackupGoal: Goal {
     guard let result = result(in: report) else {
       return .stuck("a later run has replaced the result; see `tercet log`")
     }
-    return result.hasSucceeded ? .done : .failed("database \(database) on \(result.node): \(result.message)")
+    let kind = database.namesVolume ? "volume" : "database"
+    return result.hasSucceeded ? .done : .failed("\(kind) \(database) on \(result.node): \(result.message)")
   }
 
   func items(in report: ProgressReport) -> [ProgressDisplay.Item] {
@@ -35,11 +37,11 @@ struct BackupGoal: Goal {
   }
 
   private func status(in report: ProgressReport) -> BackupStatus? {
-    report.databases.first { $0.name == database }?.backup
+    report.backup(of: database)
   }
 }
 
-/// A database without a running backup, drill or restore.
+/// A database or a volume without a running backup, drill or restore.
 struct BackupIdleGoal: Goal {
   let index: UInt64
   let database: String
@@ -47,7 +49,13 @@ struct BackupIdleGoal: Goal {
   func progress(in report: ProgressReport) -> Progress { items(in: report).isEmpty ? .done : .moving }
 
   func items(in report: ProgressReport) -> [ProgressDisplay.Item] {
-    guard let run = report.databases.first(where: { $0.name == database })?.backup?.running else { return [] }
+    guard let run = report.backup(of: database)?.running else { return [] }
     return [.init(name: database, text: "waiting for the \(run.kind) on \(run.node): \(run.progress)")]
+  }
+}
+
+extension ProgressReport {
+  fileprivate func backup(of name: String) -> BackupStatus? {
+    databases.first { $0.name == name }?.backup ?? volumes?.first { $0.name == name }?.backup
   }
 }

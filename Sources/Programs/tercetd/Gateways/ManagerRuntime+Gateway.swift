@@ -3,8 +3,9 @@ public import Cluster
 public import Manager
 public import ManagerRuntime
 public import ServerSupport
+import VolumeStore
 
-/// The runtime has the methods that step the manager. These two turn its drivers' answers into API documents.
+/// The runtime has the methods that step the manager. These turn its drivers' answers into API documents.
 extension ManagerRuntime: ManagerGateway {
   public func logs(
     of service: ServiceName, tail: Int?, sinceMilliseconds: Int64?, follows: Bool
@@ -17,5 +18,23 @@ extension ManagerRuntime: ManagerGateway {
 
   public func backups(of database: DatabaseSpecification) async throws(GatewayError) -> BackupList {
     try await drivers.backups(of: database)
+  }
+
+  public func backups(of volume: VolumeSpecification, inStack stack: String) async throws(GatewayError)
+    -> BackupList
+  {
+    try await drivers.backups(of: volume, inStack: stack)
+  }
+
+  public func receiveVolume(
+    _ query: TransferQuery, from node: String, read: @escaping @Sendable () async -> [UInt8]?,
+    write: @escaping @Sendable ([UInt8]) async -> Void
+  ) async throws {
+    guard let volumes = drivers.volumes else {
+      throw GatewayError.unavailable(reason: "this node has no volumes")
+    }
+    try await volumes.receive(
+      VolumeTransfer(token: query.token, source: query.source, isLast: query.isLast), from: node,
+      over: ByteLink(read: read, write: write))
   }
 }

@@ -1,7 +1,6 @@
 import APIClient
 import APIDocuments
 import Cluster
-import ClusterAuthority
 import Manager
 import ManagerRuntime
 import ServerSupport
@@ -11,10 +10,7 @@ import SwarmAPI
 struct SwarmCluster: SwarmGateway {
   let runtime: ManagerRuntime
   let node: String
-  let cluster: String
-  /// The managers of this node's configuration.
-  let members: [ManagerMember]
-  let store: CredentialStore
+  let nodes: NodeConnections
   let engine: NodeEngine
 
   func barrier() async throws(GatewayError) { try await runtime.barrier() }
@@ -25,7 +21,7 @@ struct SwarmCluster: SwarmGateway {
 
   func endedTasks(on node: String) async throws -> [EndedTask] {
     guard node != self.node else { return await engine.endedTasks(in: runtime.view().state) }
-    let (client, endpoint) = try await connect(to: node)
+    let (client, endpoint) = try await nodes.connect(to: node)
     return try await client.endedTasks(ofStack: nil, at: endpoint, withinSeconds: 2)
   }
 
@@ -39,23 +35,9 @@ struct SwarmCluster: SwarmGateway {
       for try await line in lines { try await take(line) }
       return
     }
-    let (client, endpoint) = try await connect(to: node)
+    let (client, endpoint) = try await nodes.connect(to: node)
     let lines = client.logs(
       of: service, at: endpoint, tail: tail, sinceMilliseconds: sinceMilliseconds, follows: follows)
     for try await line in lines { try await take(line) }
-  }
-
-  private func connect(to node: String) async throws -> (OperatorClient, OperatorClient.Manager) {
-    let reader = ViewReader(await runtime.view())
-    let endpoints = reader.managerEndpoints(configured: members) + reader.workerEndpoints
-    guard let endpoint = endpoints.first(where: { $0.name == node }) else {
-      throw GatewayError.unavailable(reason: "its address is not known")
-    }
-    let credentials = store.current
-    let client = try OperatorClient(
-      OperatorClient.Configuration(
-        cluster: cluster, managers: [endpoint], authorityPEM: credentials.authorityPEM,
-        certificatePEM: credentials.certificatePEM, keyPEM: credentials.keyPEM))
-    return (client, endpoint)
   }
 }

@@ -1,7 +1,7 @@
 import Cluster
 import Raft
 
-/// The store's containers leave a node at most once for each release from it. The rule uses the engines'
+/// The store's containers leave a node at most once for each release or move from it. The rule uses the engines'
 /// starts and the operators' requests, not the pins in the state.
 struct VolumeRule: Sendable {
   /// By task, not by time: a paused node may start a task after its successor.

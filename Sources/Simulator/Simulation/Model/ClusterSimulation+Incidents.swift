@@ -402,6 +402,7 @@ extension ClusterSimulation {
     case .forget(let node): return machines(node).map { submit(.forget(node: machines[$0].name), to: index) }
     case .database(let operation): return operate(operation, via: index)
     case .release: return releaseStore(via: index)
+    case .volume(let operation): return operate(operation, via: index)
     case .network(.enable): return [submit(.network(.enable(Self.networkSettings)), to: index)]
     case .network(.join): return [submit(.network(.join), to: index)]
     case .replace(let node), .add(let node):

@@ -95,6 +95,7 @@ extension ClusterSimulation {
     if let broken = lived.violation { violate(broken) }
     if invariants.appliedAnywhere > checked, let state = machines[index].process?.manager.currentState() {
       if hasStore { volumes.observe(state) }
+      if volumeData.isUsed { noteVolumes(in: state) }
       checkCron(in: state)
       checkCertificates(in: state)
       checkAddresses(in: state)

@@ -39,7 +39,7 @@ extension ClusterSimulation {
   private mutating func excuseLosses() {
     let excused: [Invariant] = [
       .linearizable, .noStalePage, .noLostRow, .oneWriter, .promoteOnce, .rolloutKeepsMinimum,
-      .dataStaysWithTask, .addressHeldWhileUsed, .dueTimeStartsOnce,
+      .dataStaysWithTask, .oneVolumeWriter, .addressHeldWhileUsed, .dueTimeStartsOnce,
     ]
     watched = (watched.isEmpty ? Invariant.allCases : watched).filter { !excused.contains($0) }
   }

@@ -65,6 +65,7 @@ public struct ClusterSimulation: Sendable {
   var invariants: Invariants
   var addresses = AddressRule()
   var volumes = VolumeRule()
+  var volumeData = VolumeModel()
   var cron = CronRule()
   /// Nil unless a stack has a certificate.
   var issuer: IssuerModel?

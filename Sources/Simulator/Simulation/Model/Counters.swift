@@ -67,6 +67,13 @@ extension Scenario.Measure.Counter {
     case .longestIngressGap: 37
     case .acceptedLosses: 38
     case .undetectedLosses: 39
+    case .movesCopying: 40
+    case .movesStopping: 41
+    case .movesInstalling: 42
+    case .moves: 43
+    case .volumeStops: 44
+    case .volumeBackups: 45
+    case .volumeRestores: 46
     }
   }
 }

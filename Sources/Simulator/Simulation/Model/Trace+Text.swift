@@ -59,6 +59,7 @@ extension Action {
     case .runTask(let launch): "run \(launch.task.containerName) (\(launch.template.image))"
     case .network: "configure the cluster network"
     case .ingress(let plan): "ingress: \(plan.entries.map { ($0.role, $0.generation, $0.mayTake) })"
+    case .volumes(let plan): "volumes: steps \(plan.steps.map(\.id))"
     case .backups(let plan): "backups: runs \(plan.work.map(\.token)), restored data \(plan.seeds)"
     case .database(let action):
       "database \(action.specification.name) at epoch \(action.epoch): \(action.step.words)"

@@ -296,6 +296,15 @@ extension Scenario {
       case cronSkipped = "cron-skipped"
       /// Tasks of the job on events that succeeded.
       case eventRuns = "event-runs"
+      /// Moves of the store that have reached a phase, and those that have succeeded.
+      case movesCopying = "moves-copying"
+      case movesStopping = "moves-stopping"
+      case movesInstalling = "moves-installing"
+      case moves
+      /// Stops of the store for a backup or a restore, backups of its volume, and restores in place.
+      case volumeStops = "volume-stops"
+      case volumeBackups = "volume-backups"
+      case volumeRestores = "volume-restores"
     }
   }
 

@@ -16,7 +16,7 @@ extension ClusterSimulation {
       case .fetchImage: .milliseconds(400) + machine.containers.extraTime
       case .database(let action): duration(of: action.step) + slowness(of: action, on: index)
       case .validateParameters: .milliseconds(300)
-      case .backups: .milliseconds(1)
+      case .backups, .volumes: .milliseconds(1)
       case .ingress: .milliseconds(10)
       case .cache: .milliseconds(machine.cache.isSlow ? 3_000 : 2)
       case .balance: .milliseconds(50)
@@ -88,6 +88,7 @@ extension ClusterSimulation {
         }
       case .validateParameters(let specification, _): validate(specification, on: index)
       case .backups(let plan): apply(plan, on: index, life: life)
+      case .volumes(let plan): apply(plan, on: index, life: life)
       case .cache(let action): forget(action, on: index, life: life)
       case .balance(let balancing): balance(balancing, on: index)
       case .database(let action) where action.step.background != nil:
@@ -287,6 +288,7 @@ extension ClusterSimulation {
     }
     observeContained(on: index)
     observeHold(on: index)
+    observeVolumes(on: index)
     if node.runsBalancer {
       let isDown = machines[index].balancer.isDown
       tell(

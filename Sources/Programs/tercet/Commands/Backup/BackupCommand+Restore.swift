@@ -6,25 +6,30 @@ import Foundation
 extension BackupCommand {
   struct Restore: ClusterCommand {
     static let configuration = CommandConfiguration(
-      abstract: "Restores a database from its backups, into a new database or in place.",
+      abstract: "Restores a database or a volume from its backups, beside it or in place.",
       discussion: """
         The data is restored beside the live database, which stays as it is if that fails. By default it becomes the \
         new database NAME-restored, with the same owner and password. With --in-place the stack's services are stopped, \
         the old data is moved away, the caches are flushed and the services start again.
 
+        A volume is restored into a directory beside it. In place, the `database` of its `x-backup` is restored too, \
+        to the time of the volume's backup.
+
         Examples:
           tercet backup restore plone
           tercet backup restore plone --to "2026-01-05 14:30:00" --into plone-monday
           tercet backup restore plone --to 2026-01-05T13:30:00Z --in-place
+          tercet backup restore plone/uploads --in-place
         """)
 
-    @Argument(help: "The database's name.")
+    @Argument(help: BackupCommand.subjectHelp)
     var database: String
 
     @Option(
       help: ArgumentHelp(
         "Replay the commits up to this time, in this machine's time zone unless it ends in Z or an offset. "
-          + "`backup` stops at the end of the backup. By default all archived commits are replayed.",
+          + "`backup` stops at the end of the backup. By default all archived commits are replayed. "
+          + "A volume gets its last backup before this time.",
         valueName: "time"))
     var to: String?
 
@@ -34,7 +39,7 @@ extension BackupCommand {
 
     @Option(
       help: ArgumentHelp(
-        "The history to read, as `tercet backup ls` names it; the database's own if left out.",
+        "The history to read, as `tercet backup ls` names it; its own if left out.",
         valueName: "stanza"))
     var history: String?
 
@@ -44,12 +49,12 @@ extension BackupCommand {
     @Option(help: "The new database's port; the next free one if left out.")
     var port: Int?
 
-    @Flag(help: "Replace the database's own data. Asks for its name to be typed.")
+    @Flag(help: "Replace its own data. Asks for its name to be typed.")
     var inPlace = false
 
     @Option(
       help: ArgumentHelp(
-        "The database's name again, instead of typing it; required without a terminal.", valueName: "name"))
+        "Its name again, instead of typing it; required without a terminal.", valueName: "name"))
     var confirm: String?
 
     @Option(
@@ -58,12 +63,21 @@ extension BackupCommand {
         valueName: "node"))
     var on: String?
 
+    @Flag(help: "Leave the volume's `database` as it is.")
+    var volumeOnly = false
+
     @OptionGroup var waiting: Wait
     @OptionGroup var cluster: ClusterOptions
 
     func validate() throws {
       if inPlace, into != nil || port != nil {
         throw ValidationError("--in-place cannot be combined with --into or --port")
+      }
+      if database.namesVolume, into != nil || port != nil {
+        throw ValidationError("--into and --port are only for databases")
+      }
+      if volumeOnly, !inPlace || !database.namesVolume {
+        throw ValidationError("--volume-only is only for a volume with --in-place")
       }
       if !inPlace, confirm != nil { throw ValidationError("--confirm is only for --in-place") }
       guard let to, to != "backup" else { return }
@@ -82,7 +96,9 @@ extension BackupCommand {
       (order.label, order.node, order.into, order.port) = (backup, on, into, port)
       order.history = history
       (order.toBackup, order.toMilliseconds) = (to == "backup", to.flatMap(RestoreTime.milliseconds))
-      let stack = try await BackupCommand.status(of: database, client).database.stack
+      let subject = try await BackupCommand.status(of: database, client)
+      if let volume = subject.volume { return try await restore(volume, order, client) }
+      let stack = subject.stack
       if inPlace {
         let target = order.toMilliseconds.map { "its state at \(ClockTime.text($0))" } ?? "a restored state"
         try Question.confirm(
@@ -100,6 +116,35 @@ extension BackupCommand {
         last.outcome == .foreignRepository
       {
         StandardError.line("tercet: warning: database \(database) is not backed up: \(last.message)")
+      }
+    }
+
+    private func restore(_ volume: VolumeStatus, _ order: BackupOrder, _ client: OperatorClient) async throws
+    {
+      let companion = inPlace && !volumeOnly ? volume.database : nil
+      if companion != nil, waiting.detach {
+        throw CommandFailure(.error, "--detach cannot restore a volume together with its database")
+      }
+      if inPlace {
+        let also = companion.map { " and that of database \($0)" } ?? ""
+        try Question.confirm(
+          "This replaces the data of volume \(database)\(also) with a backup and restarts stack \(volume.stack).",
+          byTyping: database, given: confirm)
+      }
+      if let companion {
+        try await Restoration(client: client, cluster: cluster, timeout: waiting.timeout)
+          .restore(order, with: companion, ofStack: volume.stack)
+        Change(client: client, cluster: cluster, waiting: waiting.options)
+          .finish(at: try await client.status(isCurrent: true).appliedIndex)
+      } else if try await BackupCommand.run(order, client, cluster, waiting) == nil {
+        return
+      }
+      let backup = try await BackupCommand.status(of: database, client).backup
+      if let result = backup.lastRestore {
+        StandardError.line("tercet: on node \(result.node): \(result.message)")
+      }
+      if inPlace, let last = backup.lastBackup, last.outcome == .foreignRepository {
+        StandardError.line("tercet: warning: volume \(database) is not backed up: \(last.message)")
       }
     }
   }

@@ -2,11 +2,15 @@ import APIClient
 import APIDocuments
 import ArgumentParser
 
-/// `tercet backup`: creates, lists, verifies and restores the backups of a database.
+/// `tercet backup`: creates, lists, verifies and restores the backups of a database or a volume.
 struct BackupCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "backup", abstract: "Creates, lists, verifies and restores database backups.",
-    discussion: "A database gets scheduled backups and restore drills from `backup:` in its stack file.",
+    commandName: "backup",
+    abstract: "Creates, lists, verifies and restores backups of databases and volumes.",
+    discussion: """
+      A database gets scheduled backups and restore drills from `backup:` in its stack file, and a volume from \
+      `x-backup`. A volume's name is STACK/VOLUME.
+      """,
     subcommands: [Create.self, List.self, Verify.self, Restore.self, Cancel.self])
 
   /// `WaitOptions` with a limit that suits large databases.
@@ -27,16 +31,55 @@ struct BackupCommand: ParsableCommand {
     }
   }
 
-  /// - Throws: `CommandFailure` if there is no such database, or it has no backups.
-  static func status(of name: String, _ client: OperatorClient) async throws -> (
-    database: DatabaseStatus, backup: BackupStatus, index: UInt64
-  ) {
+  /// A database or a volume with backups, as of an entry.
+  struct Subject {
+    let stack: String
+    let backup: BackupStatus
+    let index: UInt64
+    /// Nil for a database.
+    var volume: VolumeStatus?
+  }
+
+  static var subjectHelp: ArgumentHelp {
+    ArgumentHelp("The database's name, or STACK/VOLUME.", valueName: "name")
+  }
+
+  /// - Throws: `CommandFailure` if there is no such database or volume, or it has no backups.
+  static func status(of name: String, _ client: OperatorClient) async throws -> Subject {
+    guard !name.namesVolume else {
+      let status = try await client.status(isCurrent: true)
+      guard let volume = try status.supportedVolumes().first(where: { $0.name == name }) else {
+        throw CommandFailure(.error, "there is no volume \(name); `tercet status` lists those with backups")
+      }
+      guard let backup = volume.backup else {
+        throw CommandFailure(
+          .error, "volume \(name) has no backups; add `x-backup` to it in stack \(volume.stack)")
+      }
+      return Subject(stack: volume.stack, backup: backup, index: status.appliedIndex, volume: volume)
+    }
     let (database, index) = try await client.operableDatabase(named: name)
     guard let backup = database.backup else {
       throw CommandFailure(
         .error, "database \(name) has no backups; add `backup:` to it in stack \(database.stack)")
     }
-    return (database, backup, index)
+    return Subject(stack: database.stack, backup: backup, index: index)
+  }
+
+  /// Reads the repository.
+  static func list(of name: String, _ client: OperatorClient) async throws -> BackupList {
+    if name.namesVolume {
+      let holders = try await status(of: name, client).volume?.nodes ?? []
+      let worker = client.nodes.first { holders.contains($0.name) && !client.managers.contains($0) }
+      if let worker, let list = try? await client.backups(ofVolume: name, at: worker) { return list }
+      return try await client.backups(ofVolume: name)
+    }
+    do throws(ClientError) {
+      return try await client.backups(ofDatabase: name)
+    } catch {
+      // The status tells whether the database, its backups or the route are unknown.
+      if case .rejected(.notFound, _) = error { _ = try await status(of: name, client) }
+      throw error
+    }
   }
 
   /// Submits an order and follows its run. A backup or a drill first waits for the run before it.
@@ -48,7 +91,7 @@ struct BackupCommand: ParsableCommand {
     let name = order.database
     let change = Change(client: client, cluster: cluster, waiting: wait.options, followUp: "tercet status")
     // A manager before version 0.3 would ignore the key, and read another history.
-    if order.history != nil,
+    if order.history != nil, !name.namesVolume,
       try await client.backups(ofDatabase: name).backups.contains(where: { $0.own == nil })
     {
       throw CommandFailure(
@@ -56,13 +99,19 @@ struct BackupCommand: ParsableCommand {
     }
     let queues = !wait.detach && [.create, .verify].contains(order.action)
     while true {
-      let (_, backup, index) = try await status(of: name, client)
-      if queues, backup.running != nil {
+      let subject = try await status(of: name, client)
+      if order.startOver == true, subject.volume?.awaitsRestore == true {
+        // There is nothing to back up until its services have started.
+        return try await change.make(.backup(order), interrupted: "its services start") {
+          AppliedGoal(index: $0.index)
+        }
+      }
+      if queues, subject.backup.running != nil {
         Interrupt.announce("nothing was changed")
         _ = try await Waiting(
           client: client, options: wait.options, isSilent: cluster.json, followUp: "tercet status"
         )
-        .wait(for: BackupIdleGoal(index: index, database: name))
+        .wait(for: BackupIdleGoal(index: subject.index, database: name))
       }
       do {
         return try await change.make(
@@ -77,23 +126,25 @@ struct BackupCommand: ParsableCommand {
 
   struct Create: ClusterCommand {
     static let configuration = CommandConfiguration(
-      abstract: "Backs a database up now.",
+      abstract: "Backs a database or a volume up now.",
       discussion: """
-        The backup is differential unless a full one is due.
+        A database's backup is differential unless a full one is due. A volume's stores only what is new.
 
         Examples:
           tercet backup create plone
           tercet backup create plone --full
+          tercet backup create plone/uploads
         """)
 
-    @Argument(help: "The database's name.")
+    @Argument(help: BackupCommand.subjectHelp)
     var database: String
 
-    @Flag(help: "Copy all files, not only those changed since the last full backup.")
+    @Flag(help: "Copy all files, not only those that have changed.")
     var full = false
 
     @Flag(
-      help: "Back up although the repository holds an earlier database of this name. Its backups are kept.")
+      help:
+        "Go on with the present data although the repository holds other data of this name, which is kept.")
     var startOver = false
 
     @OptionGroup var waiting: Wait
@@ -108,16 +159,17 @@ struct BackupCommand: ParsableCommand {
 
   struct Verify: ClusterCommand {
     static let configuration = CommandConfiguration(
-      abstract: "Runs a restore drill: restores a backup into a scratch server and checks it.",
+      abstract: "Runs a restore drill: restores a backup into a scratch place and checks it.",
       discussion: """
-        Replays all later WAL and reads every table and B-tree index. The live database is not touched.
+        For a database it replays all later WAL and reads every table and B-tree index. For a volume it runs the \
+        command `check`. The live data is not touched.
 
         Examples:
           tercet backup verify plone
           tercet backup verify plone --backup 20260104-020000F
         """)
 
-    @Argument(help: "The database's name.")
+    @Argument(help: BackupCommand.subjectHelp)
     var database: String
 
     @Option(help: ArgumentHelp("The backup to check; the newest if left out.", valueName: "label"))
@@ -125,7 +177,7 @@ struct BackupCommand: ParsableCommand {
 
     @Option(
       help: ArgumentHelp(
-        "The history to read, as `tercet backup ls` names it; the database's own if left out.",
+        "The history to read, as `tercet backup ls` names it; its own if left out.",
         valueName: "stanza"))
     var history: String?
 
@@ -141,7 +193,7 @@ struct BackupCommand: ParsableCommand {
 
   struct Cancel: ClusterCommand {
     static let configuration = CommandConfiguration(
-      abstract: "Cancels a database's running backup, drill or restore.",
+      abstract: "Cancels a running backup, drill or restore.",
       discussion: """
         A restore can be cancelled until it moves the old data away.
 
@@ -149,7 +201,7 @@ struct BackupCommand: ParsableCommand {
           tercet backup cancel plone
         """)
 
-    @Argument(help: "The database's name.")
+    @Argument(help: BackupCommand.subjectHelp)
     var database: String
 
     @OptionGroup var waiting: WaitOptions

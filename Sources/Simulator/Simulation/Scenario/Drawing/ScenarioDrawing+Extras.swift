@@ -30,7 +30,7 @@ extension ScenarioDrawing {
   }
 
   var extraEpisodes: [[Scenario.Step]] {
-    [releases, migration, firewallFault, revert] + ["a", "b"].map(internetLoss)
+    [releases, moves, migration, firewallFault, revert] + ["a", "b"].map(internetLoss)
   }
 
   private func internetLoss(in zone: String) -> [Scenario.Step] {
@@ -47,6 +47,16 @@ extension ScenarioDrawing {
     return (0..<UInt64(dice.below(3, "releases"))).map {
       .init(
         .at(.milliseconds(dice.below(60_000, "moment of the release", $0))), [.operate(.release, via: nil)])
+    }
+  }
+
+  /// Only without releases, after which the store's data cannot be followed.
+  private var moves: [Scenario.Step] {
+    guard hasVolume, !beginsOlder, releases.isEmpty else { return [] }
+    return (0..<UInt64(3)).map {
+      .init(
+        .at(.milliseconds(dice.below(60_000, "moment of the move", $0))), [.operate(.volume(.move), via: nil)]
+      )
     }
   }
 

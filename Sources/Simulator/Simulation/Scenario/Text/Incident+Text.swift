@@ -85,6 +85,7 @@ extension Operation {
     case .forget(let target): "forget \(target.text)"
     case .database(let operation): "database \(operation.rawValue)"
     case .release: "release"
+    case .volume(let operation): "volume \(operation.rawValue)"
     case .network(let request): "network \(request.rawValue)"
     case .replace(let target): "replace \(target.text)"
     case .add(let target): "add \(target.text)"

@@ -1,0 +1,103 @@
+import Raft
+
+// The rules of runs that databases and volumes share.
+
+extension BackupRequest {
+  /// Why it is invalid whatever the state is; nil if it is valid.
+  var diagnostic: String? {
+    if let label, !isValidName(label) { return "the backup's label is invalid" }
+    if let history, history.isEmpty || history.utf8.count > 256 {
+      return "the history's name is invalid"
+    }
+    if let target = targetMilliseconds,
+      stopsAtBackup || !(0...Schedule.endOfTime * 1_000).contains(target)
+    {
+      return "the time to restore to is invalid"
+    }
+    return nil
+  }
+}
+
+extension Backups {
+  /// An operator's first backup of restored data from another cluster starts over by itself.
+  func completed(_ request: BackupRequest, of proposal: Proposal) -> BackupRequest {
+    var request = request
+    let isAsked = !proposal.origin.utf8.starts(with: "controller/".utf8)
+    if request.kind == .backup, isGuest, isAsked { request.startsOver = true }
+    return request
+  }
+
+  /// Why the present run keeps another from beginning; nil if it does not. A restore is urgent: it ends a backup or a
+  /// drill, and with --on a restore whose data does not start.
+  func refusal(of request: BackupRequest, for name: String) -> String? {
+    guard let run else { return nil }
+    let isStuck = run.phase == .opening && request.node != nil
+    if request.kind == .restore, run.request.kind != .restore || isStuck { return nil }
+    return "a \(run.request.kind) is running; wait for it, or run `tercet backup cancel \(name)`"
+  }
+
+  /// - Parameter first: the generation that a backup begins if there is none; nil if there is no data yet.
+  mutating func begin(_ new: BackupRun, or first: BackupGeneration?) {
+    run = new
+    guard new.request.kind == .backup, let first else { return }
+    run?.request.isFull = new.request.isFull || needsFull
+    if new.request.startsOver { (ownsRepository, isGuest) = (true, false) }
+    generation = generation ?? first
+  }
+
+  mutating func end(_ outcome: BackupOutcome, time: Int64) {
+    guard let run else { return }
+    self.run = nil
+    let result = BackupResult(
+      id: run.id, node: run.node, startedMilliseconds: run.startedMilliseconds, endedMilliseconds: time,
+      outcome: outcome)
+    switch (run.request.kind, outcome.verdict) {
+    case (.backup, .succeeded):
+      (lastBackup, lastGoodBackup) = (result, result)
+      (ownsRepository, needsBackup, needsFull, failures) = (true, false, false, 0)
+      if firstBackupMilliseconds == 0 { firstBackupMilliseconds = time }
+      if outcome.hasExpiredFormer { formerStanzas = [] }
+    case (.backup, let verdict):
+      (lastBackup, needsBackup, failures) = (result, true, min(failures + 1, 1_000))
+      if verdict == .foreignRepository { generation = nil }
+    case (.drill, let verdict):
+      lastDrill = result
+      if verdict == .succeeded { lastGoodDrill = result }
+      // Damage in an older backup says nothing about the newest.
+      if verdict == .damaged, run.request.label == nil { (needsBackup, needsFull) = (true, true) }
+    case (.restore, _):
+      lastRestore = result
+    }
+  }
+
+  /// No more WAL goes into the current stanza; the next backup begins another.
+  mutating func closeGeneration() {
+    guard let generation else { return }
+    self.generation = nil
+    formerStanzas = (formerStanzas + [generation.stanza]).suffix(50)
+  }
+
+  /// Closes a generation that no longer fits the data or the settings, and ends a run that depends on it.
+  mutating func follow(
+    _ settings: BackupSettings?, isHistoryBroken: Bool, hasOtherData: Bool = false, time: Int64
+  ) {
+    let isMoved = settings.map { $0.location != location } ?? false
+    let isRekeyed = generation.map { $0.cipher != State.hash(settings?.passphrase ?? "") } ?? false
+    let hasOtherSettings = settings == nil || isMoved || isRekeyed
+    if let run, run.phase != .opening,
+      hasOtherSettings || isHistoryBroken || hasOtherData && run.request.kind == .backup
+    {
+      let reason = hasOtherSettings ? "its backup settings changed" : "its data was replaced"
+      end(BackupOutcome(.failed, "\(reason) meanwhile"), time: time)
+    }
+    if hasOtherSettings || isHistoryBroken || hasOtherData { closeGeneration() }
+    // The new passphrase may be a mistake, so the backups that the old one opens never expire.
+    if isRekeyed, settings != nil { formerStanzas = [] }
+    guard let settings, isMoved else { return }
+    var fresh = Backups()
+    (fresh.location, fresh.run, fresh.lastRestore) = (settings.location, run, lastRestore)
+    (fresh.seed, fresh.stoppedAt) = (seed, stoppedAt)
+    (fresh.ancestors, fresh.restoredFrom) = (ancestors, restoredFrom)
+    self = fresh
+  }
+}

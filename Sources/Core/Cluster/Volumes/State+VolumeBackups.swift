@@ -1,0 +1,225 @@
+import Raft
+
+// MARK: Intents
+
+extension State {
+  mutating func change(_ change: VolumeChange, _ proposal: Proposal, at index: Index) -> Outcome {
+    let time = proposal.wallClockMilliseconds
+    switch change {
+    case .backup(let name, let change): return self.change(backupsOfVolume: name, change, proposal, at: index)
+    case .move(let service, let node): return beginMove(of: service, to: node, time: time, at: index)
+    case .cancelMove(let service):
+      guard let name = volumeMoves.first(where: { $1.phase != .ended && $1.services.contains(service) })?.0
+      else { return .unchanged }
+      endMove(of: name, BackupOutcome(.cancelled, "an operator cancelled it"))
+      return .accepted
+    case .hold(let stack, let isHeld): return hold(stack: stack, isHeld, time: time, at: index)
+    case .endStep(let id, let outcome):
+      if let volume = volumes.values.first(where: { $0.backups.run?.stepID == id }),
+        let run = volume.backups.run
+      {
+        advance(run, of: volume, outcome, time: time, at: index)
+      } else if let (name, move) = volumeMoves.first(where: { $1.phase != .ended && $1.stepID == id }) {
+        advance(move, of: name, outcome, time: time, at: index)
+      } else if staleCopies.has(id), outcome.verdict == .succeeded {
+        staleCopies[id] = nil
+      } else {
+        return .refused(reason: "volume step \(id.prefix(63)) has moved on")
+      }
+      return .accepted
+    }
+  }
+
+  private mutating func hold(stack: String, _ isHeld: Bool, time: Int64, at index: Index) -> Outcome {
+    guard isValidName(stack) else {
+      return .refused(reason: "\(stack.prefix(63)) is not a valid name for a stack")
+    }
+    guard isHeld != heldStacks.contains(stack) else { return .unchanged }
+    if isHeld {
+      stopTasks(ofStack: stack, time: time, at: index)
+      heldStacks = (heldStacks + [stack]).sorted()
+      stopHeldServices(at: index)
+    } else {
+      heldStacks.removeAll { $0 == stack }
+    }
+    return .accepted
+  }
+
+  private mutating func change(
+    backupsOfVolume name: String, _ change: BackupChange, _ proposal: Proposal, at index: Index
+  ) -> Outcome {
+    guard let volume = volumes[name], volume.specification.backup != nil else {
+      return .refused(reason: "there is no volume \(name.prefix(127)) with `x-backup`")
+    }
+    let time = proposal.wallClockMilliseconds
+    var outcome = Outcome.accepted
+    switch change {
+    case .begin(let request):
+      let request = volume.backups.completed(request, of: proposal)
+      if let reason = begin(request, of: volume, time: time, at: index) { outcome = .refused(reason: reason) }
+    case .inherit(let owners): volumes.update(name) { outcome = $0.backups.inherit(owners) }
+    case .cancel where volume.backups.run == nil: return .unchanged
+    case .cancel where volume.backups.run?.phase == .opening:
+      outcome = .refused(reason: "the restored data is taking the volume's place; this cannot be cancelled")
+    case .cancel:
+      volumes.update(name) {
+        $0.backups.end(BackupOutcome(.cancelled, "an operator cancelled it"), time: time)
+      }
+    case .finish, .replace, .diverge: outcome = .refused(reason: "this is only for databases")
+    }
+    guard case .refused(let reason) = outcome else { return outcome }
+    return .refused(reason: "volume \(name): \(reason)")
+  }
+}
+
+// MARK: The beginning of a run
+
+extension State {
+  /// Returns the reason for a refusal, or nil after the run has begun.
+  private mutating func begin(_ request: BackupRequest, of volume: VolumeState, time: Int64, at index: Index)
+    -> String?
+  {
+    let name = volume.name
+    if let reason = volume.backups.refusal(of: request, for: name) ?? request.diagnostic { return reason }
+    if let service = movedService(using: volume) { return "\(service) is moving; wait for that" }
+    if request.kind == .backup, volume.awaitsRestore {
+      guard request.startsOver else { return "it awaits a restore. " + Backups.choices(for: name) }
+      volumes.update(name) {
+        $0.awaitsRestore = false
+        $0.backups.startOver()
+      }
+      return nil
+    }
+    let group = group(of: volume)
+    let holder = holder(of: volume)
+    let isUnplaced = dataNodes(ofVolume: volume.specification.source).isEmpty && !group.isEmpty
+    let anyNode = request.kind != .backup && isUnplaced ? newNode(for: group, besides: nil) : nil
+    guard let node = (request.kind == .restore ? request.node : nil) ?? holder ?? anyNode else {
+      return backupObstacle(of: volume) ?? "no node has its data, or can take its services"
+    }
+    guard nodes[node, \.health] == .ready else {
+      let service = group.first { pinnedNode(of: $0) == node }
+      let remedy = service.map { "; `tercet release \($0) --restore` starts from a backup on another node" }
+      return nodes.has(node) ? "node \(node) is lost\(remedy ?? "")" : "there is no node \(node)"
+    }
+    guard nodes[node, \.description.runsContainers] == true else { return "node \(node) runs no containers" }
+    if request.isInPlace, node != holder, let reason = misfit(of: node, for: group) { return reason }
+    if request.kind == .backup, let reason = obstacle(toStoppingWritersOf: volume, on: node) { return reason }
+    let suffix = runSuffix(at: index, time: time)
+    var run = BackupRun(
+      id: index, token: "\(index)-\(suffix)", request: request, node: node, startedMilliseconds: time)
+    if request.kind == .backup, runningExcludedJob(of: volume) != nil { run.phase = .waiting }
+    let cipher = Self.hash(withSecretValues(volume.specification).backup?.passphrase ?? "")
+    volumes.update(name) { volume in
+      volume.backups.end(BackupOutcome(.cancelled, "a restore took its place"), time: time)
+      if request.kind == .backup, request.startsOver { volume.backups.startOver() }
+      // Other clusters may write beside it, and a node's files outlive a cluster.
+      let stanza = "\(volume.specification.name)-\(suffix)"
+      volume.backups.begin(run, or: BackupGeneration(stanza: stanza, systemIdentifier: 0, cipher: cipher))
+    }
+    return nil
+  }
+
+  /// The service whose move takes the volume along; nil if there is none.
+  public func movedService(using volume: VolumeState) -> ServiceName? {
+    volumeMoves.first {
+      $1.phase != .ended && $1.storage.contains { $0.source == volume.specification.source }
+    }?.0
+  }
+}
+
+// MARK: The phases of a run
+
+extension State {
+  private mutating func advance(
+    _ run: BackupRun, of volume: VolumeState, _ outcome: BackupOutcome, time: Int64, at index: Index
+  ) {
+    let name = volume.name
+    var next: BackupRun.Phase?
+    switch (run.request.kind, run.phase) {
+    case _ where outcome.verdict != .succeeded: break
+    case (_, .waiting): next = .working
+    // A node that was told of no stop has finished the whole backup.
+    case (.backup, .working) where outcome.message.isEmpty: next = .stopping
+    case (.backup, .stopping): next = .lastPass
+    case (.backup, .lastPass): next = .finishing
+    case (.restore, .working) where run.request.isInPlace: next = .stopping
+    case (.restore, .stopping): next = .opening
+    case (.restore, .opening): return open(run, of: volume, kept: outcome.message, time: time, at: index)
+    default: break
+    }
+    guard let next else {
+      let cluster = cluster
+      return volumes.update(name) {
+        // As a new volume that finds an earlier one's backups, it writes and expires nothing from now on.
+        if outcome.verdict == .foreignRepository { $0.backups.leaveHistories(in: cluster) }
+        $0.backups.end(outcome, time: time)
+      }
+    }
+    volumes.update(name) {
+      $0.backups.run?.phase = next
+      guard next == .stopping else { return }
+      $0.backups.run?.message = outcome.message
+      $0.backups.run?.origin = outcome.origin
+      $0.backups.stoppedAt = index
+    }
+    guard next == .stopping else { return }
+    // The caches of a storage server's clients would be ahead of the restored data.
+    if run.request.kind == .restore { stopTasks(ofStack: volume.stack, time: time, at: index) }
+    stopHeldServices(at: index)
+  }
+
+  /// The restored data is the volume's now. On a new node, the services' other volumes have to follow.
+  private mutating func open(
+    _ run: BackupRun, of volume: VolumeState, kept: String, time: Int64, at index: Index
+  ) {
+    let (name, group, cluster) = (volume.name, group(of: volume), cluster)
+    let writers = users(of: [volume.specification.source], writing: true)
+    let old = dataNodes(ofVolume: volume.specification.source)
+    let isShared = writers.allSatisfy { services[$0, \.specification.isMovable] == true }
+    if !old.contains(run.node) || old.count > 1, nodes.has(run.node) {
+      let storage = storage(of: group)
+      for node in old where node != run.node && !isShared {
+        addStaleCopy(of: storage, on: node, token: run.token)
+      }
+      pin(group, to: run.node)
+      for other in volumes.values
+      where !old.isEmpty && !isShared && other.name != name && other.specification.backup != nil
+        && storage.contains(where: { $0.source == other.specification.source })
+      {
+        volumes.update(other.name) {
+          $0.backups.end(BackupOutcome(.failed, "its services left the node meanwhile"), time: time)
+          $0.awaitsRestore = true
+        }
+      }
+      stopHeldServices(at: index)
+    }
+    volumes.update(name) {
+      $0.awaitsRestore = false
+      $0.backups.takeRestoredData(of: run, for: name, in: cluster, time: time)
+      $0.backups.end(BackupOutcome(.succeeded, run.message + (kept.isEmpty ? "" : "; \(kept)")), time: time)
+    }
+    flushCaches()
+  }
+
+  /// Ends the runs and moves that an accepted intent has made pointless.
+  mutating func recordVolumeData(after proposal: Proposal) {
+    guard hasVolumeData, !proposal.intent.isPurge else { return }
+    var isRecovery = false
+    if case .recovery = proposal.intent { isRecovery = true }
+    let time = proposal.wallClockMilliseconds
+    for volume in volumes.values where volume.specification.backup != nil {
+      let settings = withSecretValues(volume.specification).backup
+      volumes.update(volume.name) { $0.backups.follow(settings, isHistoryBroken: isRecovery, time: time) }
+    }
+    checkMoves(isRecovery: isRecovery)
+  }
+}
+
+extension Backups {
+  /// The next backup begins a history, and the earlier ones never expire from here.
+  fileprivate mutating func startOver() {
+    (generation, formerStanzas, ownsRepository, isGuest) = (nil, [], true, false)
+    if isSuspended { lastBackup = nil }
+  }
+}

@@ -1,0 +1,74 @@
+import Raft
+public import WireFormat
+
+extension VolumeState: WireRecord {
+  public static let blank = Self(stack: "", specification: .blank)
+
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.field(1, &stack)
+    coder.field(2, &specification)
+    coder.field(3, &backups)
+    coder.field(4, &awaitsRestore)
+  }
+}
+
+extension VolumeMove: WireRecord {
+  public static let blank = Self(id: 0, token: "", from: "", to: "", services: [], storage: [])
+
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.field(1, &id)
+    coder.field(2, &token)
+    coder.field(3, &from)
+    coder.field(4, &to)
+    coder.field(5, &services)
+    coder.field(6, &storage)
+    coder.field(7, &phase)
+    coder.field(8, &stoppedMilliseconds)
+    coder.field(9, &outcome)
+  }
+}
+
+extension StaleCopy: WireRecord {
+  public static let blank = Self(token: "", node: "", storage: [])
+
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.field(1, &token)
+    coder.field(2, &node)
+    coder.field(3, &storage)
+  }
+}
+
+extension VolumeChange: WireRecord {
+  public static let blank = hold(stack: "", false)
+
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.oneOf(&self, "a volume change") {
+      $0.add(1, at: 1, 2, Self.backup) {
+        if case .backup(let volume, let change) = $0 { (volume, change) } else { nil }
+      }
+      $0.add(2, at: 1, 2, Self.move) {
+        if case .move(let service, let node) = $0 { (service, node) } else { nil }
+      }
+      $0.add(3, Self.cancelMove) { if case .cancelMove(let service) = $0 { service } else { nil } }
+      $0.add(4, at: 1, 2, Self.hold) {
+        if case .hold(let stack, let isHeld) = $0 { (stack, isHeld) } else { nil }
+      }
+      $0.add(5, at: 1, 2, Self.endStep) {
+        if case .endStep(let id, let outcome) = $0 { (id, outcome) } else { nil }
+      }
+    }
+  }
+}
+
+extension VolumeStepReport: WireRecord {
+  public static let blank = Self(id: "")
+
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.field(1, &id)
+    coder.field(2, &progress)
+    coder.field(3, &outcome)
+    coder.skipUnknownFields()
+  }
+}
+
+extension VolumeMove.Phase: WireRepresentable {}

@@ -1,0 +1,198 @@
+import Raft
+
+/// All work of one node on volumes. The driver starts missing steps and ends unlisted ones.
+public struct VolumePlan: Hashable, Sendable {
+  public var steps: [VolumeStep] = []
+  /// The runs and moves that the node has a part in, also between its steps. The files of any other are deleted.
+  public var tokens: [String] = []
+
+  public init() {}
+}
+
+/// A node's work in one phase of a run or a move. A process that is killed leaves it to the next, so each step can
+/// be repeated.
+public struct VolumeStep: Hashable, Sendable {
+  public enum Work: Hashable, Sendable {
+    case backUp(VolumeJob, BackupPass)
+    /// Builds restored data beside the volume. A drill checks and deletes it.
+    case restore(VolumeJob)
+    /// Gets the images, and accepts the data from that node for as long as the step is listed.
+    case receive(from: String, images: [ImageRequest])
+    case send(to: String, isLast: Bool)
+    /// Puts the restored or received data in the storage's place, and keeps what was there.
+    case install
+    /// Keeps the storage's data under another name, and leaves it empty.
+    case setAside
+  }
+
+  public enum BackupPass: Hashable, Sendable {
+    /// A backup that does not stop its services, from beginning to end.
+    case whole
+    /// Stores most of the data while the services run.
+    case first
+    case last
+    /// Makes the last pass a backup, and applies the retention.
+    case finish
+  }
+
+  /// Differs for each phase.
+  public var id: String
+  public var token: String
+  /// For the log, such as `volume shop/uploads`.
+  public var subject: String
+  public var storage: [Mount]
+  public var work: Work
+  /// The step begins when the node has no container of these services any more.
+  public var awaitedServices: [ServiceName] = []
+
+  public init(id: String, token: String, subject: String, storage: [Mount], work: Work) {
+    self.id = id
+    self.token = token
+    self.subject = subject
+    self.storage = storage
+    self.work = work
+  }
+}
+
+/// A volume's backup, drill or restore.
+public struct VolumeJob: Hashable, Sendable {
+  public var stack: String
+  public var run: RunWork<VolumeSpecification>
+  /// Runs `before` and `after`; nil if the stack lacks it.
+  public var service: ServiceName?
+  /// A container of that service for `check`, with only the volume's mounts and without a network.
+  public var check: TaskLaunch?
+
+  public init(stack: String, run: RunWork<VolumeSpecification>) {
+    self.stack = stack
+    self.run = run
+  }
+
+  /// `stack/volume`.
+  public var name: String { "\(stack)/\(run.specification.name)" }
+}
+
+public struct VolumeStepReport: Hashable, Sendable {
+  public var id: String
+  /// For operators, such as `copying files: 40%`.
+  public var progress = ""
+  /// Nil while the step goes on.
+  public var outcome: BackupOutcome?
+
+  public init(id: String) { self.id = id }
+}
+
+extension VolumeSpecification: BackupSubject {}
+
+extension BackupRun {
+  /// For a volume's run.
+  public var stepID: String { "\(token)/\(phase)" }
+}
+
+extension VolumeMove {
+  public var stepID: String { "\(token)/\(phase)" }
+  /// The receiver keeps this step until the data is complete, and reports its later failures there.
+  public var receiverStepID: String { "\(token)/\(Phase.preparing)" }
+  /// The node that works in this phase.
+  public var actor: String { phase == .copying || phase == .stopping ? from : to }
+}
+
+extension StaleCopy {
+  public var stepID: String { "\(token)/old-data-on-\(node)" }
+}
+
+extension ResourceID.Kind {
+  public static var volumes: Self { Self("volumes", failure: .volumeFailed) }
+}
+
+extension ResourceID {
+  public static var volumes: Self { Self(kind: .volumes, name: nil) }
+}
+
+// MARK: A node's plan
+
+extension State {
+  /// Whether any node has had work on volumes, or may get some.
+  public var hasVolumeData: Bool { !volumes.isEmpty || !volumeMoves.isEmpty || !staleCopies.isEmpty }
+
+  public func volumePlan(on node: String) -> VolumePlan {
+    var plan = VolumePlan()
+    for volume in volumes.values {
+      guard let run = volume.backups.run, run.node == node else { continue }
+      plan.tokens.append(run.token)
+      if let step = step(of: run, volume) { plan.steps.append(step) }
+    }
+    for (name, move) in volumeMoves where move.phase != .ended && [move.from, move.to].contains(node) {
+      plan.tokens.append(move.token)
+      if let step = step(of: move, name, on: node) { plan.steps.append(step) }
+    }
+    for copy in staleCopies.values where copy.node == node {
+      let names = copy.storage.map(\.source)
+      var step = VolumeStep(
+        id: copy.stepID, token: copy.token, subject: "the old data of \(names.joined(separator: ", "))",
+        storage: copy.storage, work: .setAside)
+      step.awaitedServices = users(of: names)
+      plan.steps.append(step)
+    }
+    return plan
+  }
+
+  private func step(of run: BackupRun, _ volume: VolumeState) -> VolumeStep? {
+    let work: VolumeStep.Work
+    switch (run.request.kind, run.phase) {
+    case (_, .waiting), (_, .stopping): return nil
+    case (.backup, .working):
+      work = .backUp(job(for: run, volume), volume.specification.procedure.stops ? .first : .whole)
+    case (_, .lastPass): work = .backUp(job(for: run, volume), .last)
+    case (_, .finishing): work = .backUp(job(for: run, volume), .finish)
+    case (_, .working): work = .restore(job(for: run, volume))
+    case (_, .opening): work = .install
+    }
+    var step = VolumeStep(
+      id: run.stepID, token: run.token, subject: "volume \(volume.name)", storage: [storage(of: volume)],
+      work: work)
+    if run.phase == .lastPass || run.phase == .opening {
+      step.awaitedServices = users(of: [volume.specification.source], writing: run.phase == .lastPass)
+    }
+    return step
+  }
+
+  private func job(for run: BackupRun, _ volume: VolumeState) -> VolumeJob {
+    var job = VolumeJob(
+      stack: volume.stack,
+      run: volume.backups.work(for: run, of: effectiveSpecification(of: volume), in: self))
+    job.service = commandService(of: volume)
+    guard run.request.kind == .drill, let name = job.service, let revision = services[name, \.revision]
+    else { return job }
+    // The entry that began the run placed no task, so the ID is free.
+    let id = TaskID(placedAt: run.id, recoveries: recoveries, ordinal: 0)
+    job.check = launch(
+      of: Task(id: id, service: name, slot: 0, node: run.node, revision: revision, attempt: 0),
+      cluster: cluster)
+    job.check?.networks = ["none"]
+    job.check?.template.mounts.removeAll { $0.kind != .temporary && $0.source != volume.specification.source }
+    return job
+  }
+
+  private func step(of move: VolumeMove, _ name: ServiceName, on node: String) -> VolumeStep? {
+    var step = VolumeStep(
+      id: move.stepID, token: move.token, subject: "the move of \(name)", storage: move.storage,
+      work: .install)
+    switch (move.phase, node == move.to) {
+    case (.installing, true): break
+    case (_, true):
+      let images = move.services.compactMap { name in
+        services[name, \.specification.template].map {
+          ImageRequest($0.image, pin: $0.imagePin, login: login(forImage: $0.image, ofStack: name.stack))
+        }
+      }
+      (step.id, step.work) = (move.receiverStepID, .receive(from: move.from, images: images))
+      return step
+    case (.copying, false), (.stopping, false):
+      step.work = .send(to: move.to, isLast: move.phase == .stopping)
+    case (_, false): return nil
+    }
+    if move.stopsServices { step.awaitedServices = users(of: move.storage.map(\.source)) }
+    return step
+  }
+}

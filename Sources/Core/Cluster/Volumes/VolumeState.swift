@@ -1,0 +1,130 @@
+public import Raft
+
+/// The replicated state of a volume with `x-backup` or `x-disposable`.
+///
+/// Its runs pass through these phases. `VolumeStep` has the node's work in each.
+///
+///     backup:                 waiting → working
+///     backup with `stop`:     waiting → working → stopping → lastPass → finishing
+///     drill, restore beside:  working
+///     restore in place:       working → stopping → opening
+public struct VolumeState: Hashable, Sendable {
+  public var stack: String
+  public var specification: VolumeSpecification
+  public var backups = Backups()
+  /// The data is only in the repository, so no service that mounts the volume starts.
+  public var awaitsRestore = false
+
+  public init(stack: String, specification: VolumeSpecification) {
+    self.stack = stack
+    self.specification = specification
+  }
+
+  /// `stack/volume`.
+  public var name: String { "\(stack)/\(specification.name)" }
+
+  /// Whether an in-place restore keeps the services stopped.
+  var isBeingReplaced: Bool {
+    backups.run.map { $0.request.kind == .restore && $0.phase != .working } ?? false
+  }
+}
+
+/// A pinned service's change of node, with its data.
+///
+/// The services run on `from` until `stopping`, and nowhere from then on until the move ends. The entry that ends it
+/// decides which copy is the data: it pins them to `to` only if that node has installed its copy.
+public struct VolumeMove: Hashable, Sendable {
+  public enum Phase: UInt64, Hashable, Sendable {
+    /// `to` makes room for the copy and gets the images.
+    case preparing = 0
+    /// `from` sends the data while the services run.
+    case copying = 1
+    /// `from` waits for the containers to end, and sends the rest.
+    case stopping = 2
+    /// `to` puts the copy in the volumes' place.
+    case installing = 3
+    case ended = 4
+  }
+
+  /// The index of the entry that began it.
+  public var id: Index
+  /// As `BackupRun.token`.
+  public var token: String
+  public var from: String
+  public var to: String
+  /// The pin group, sorted.
+  public var services: [ServiceName]
+  /// The group's local storage, sorted, without targets.
+  public var storage: [Mount]
+  public var phase = Phase.preparing
+  /// When the services were stopped, in milliseconds since 1970; 0 before that.
+  public var stoppedMilliseconds: Int64 = 0
+  /// Invariant: set exactly in the phase `ended`.
+  public var outcome: BackupOutcome?
+
+  var stopsServices: Bool { phase == .stopping || phase == .installing }
+}
+
+/// Data that a node still has under a volume's name although another node's copy has replaced it. The node starts no
+/// task that mounts it until it has set that data aside.
+public struct StaleCopy: Hashable, Sendable {
+  /// Names the directory in which the data is kept.
+  public var token: String
+  public var node: String
+  public var storage: [Mount]
+
+  /// Of lost nodes that never return, the state remembers so many.
+  static let maximumCount = 1_000
+}
+
+/// An intent about the data of volumes.
+public enum VolumeChange: Hashable, Sendable {
+  /// By `stack/volume`. A run ends and advances by `endStep`.
+  case backup(String, BackupChange)
+  /// Nil lets the cluster choose the node.
+  case move(ServiceName, to: String?)
+  case cancelMove(ServiceName)
+  /// A held stack runs no tasks, so that several restores take effect together. It need not be deployed yet.
+  case hold(stack: String, Bool)
+  // MARK: Decisions of the leader
+  /// By `VolumeStep.id`.
+  case endStep(String, BackupOutcome)
+
+  var summary: String {
+    switch self {
+    case .backup(let volume, let change): "volume \(volume): \(change.summary)"
+    case .move(let service, let node): "move \(service) with its data to \(node ?? "another node")"
+    case .cancelMove(let service): "cancel the move of \(service)"
+    case .hold(let stack, let isHeld): isHeld ? "hold stack \(stack) for a restore" : "resume stack \(stack)"
+    case .endStep(let id, let outcome):
+      "volume step \(id) \(outcome.verdict == .succeeded ? "done" : "failed")"
+        + (outcome.message.isEmpty ? "" : ": \(outcome.message)")
+    }
+  }
+
+  /// A restore on a named node moves the pin, as `tercet release` does.
+  var scope: IntentRule.Scope {
+    switch self {
+    case .backup(let volume, .cancel): .stack(String(volume.prefix { $0 != "/" }))
+    case .backup(let volume, .begin(let request)) where request.node == nil:
+      .stack(String(volume.prefix { $0 != "/" }))
+    default: .cluster
+    }
+  }
+}
+
+extension Mount {
+  /// Only what identifies and creates the storage.
+  var storage: Mount {
+    var mount = Mount(kind: kind, source: storageName, target: "")
+    mount.options = options
+    return mount
+  }
+}
+
+extension TaskTemplate {
+  /// Whether a task mounts one of these volumes or host paths.
+  public func mounts(anyOf names: [String], writing: Bool = false) -> Bool {
+    mounts.contains { !(writing && $0.isReadOnly) && names.contains($0.storageName) }
+  }
+}

@@ -1,0 +1,153 @@
+import Cluster
+import Raft
+
+extension Controllers {
+  /// A move that has kept its services stopped for this long is given up.
+  static let moveStopsAtMost = Duration.seconds(1_800)
+
+  /// Begins the volumes' backups and drills that are due, and moves runs and moves on when a node has done its part.
+  mutating func decideVolumes(_ input: ControllerInput, _ pass: inout ControllerPass) {
+    let state = input.state
+    for volume in state.volumes.values where volume.specification.backup != nil {
+      if let run = volume.backups.run {
+        if let outcome = end(of: run, volume, input, &pass) {
+          pass.propose(.volume(.endStep(run.stepID, outcome)))
+        }
+      } else if let kind = due(for: volume, input, &pass) {
+        pass.propose(.volume(.backup(volume.name, .begin(BackupRequest(kind)))))
+      }
+    }
+    for move in state.volumeMoves.values where move.phase != .ended {
+      if let outcome = end(of: move, input, &pass) { pass.propose(.volume(.endStep(move.stepID, outcome))) }
+    }
+    for copy in state.staleCopies.values {
+      guard let outcome = outcome(of: copy.stepID, on: copy.node, input), outcome.verdict == .succeeded else {
+        continue
+      }
+      pass.propose(.volume(.endStep(copy.stepID, outcome)))
+    }
+  }
+
+  private func outcome(of step: String, on node: String, _ input: ControllerInput) -> BackupOutcome? {
+    input.report(of: node, within: settings.nodeHeardWithin)?.volumeSteps.first { $0.id == step }?.outcome
+  }
+
+  /// A manager that returns in time does the work again.
+  private func loss(of node: String, _ input: ControllerInput) -> BackupOutcome? {
+    input.silence(of: node) < settings.databaseManagerGrace
+      ? nil : BackupOutcome(.failed, "node \(node) was lost meanwhile")
+  }
+
+  // MARK: Backups, drills and restores
+
+  /// How the run's present phase has ended; nil while it goes on.
+  private mutating func end(
+    of run: BackupRun, _ volume: VolumeState, _ input: ControllerInput, _ pass: inout ControllerPass
+  ) -> BackupOutcome? {
+    let (state, source) = (input.state, [volume.specification.source])
+    let done = BackupOutcome(.succeeded, "")
+    let isBackup = run.request.kind == .backup
+    // The node may have replaced the data, so only it can end this phase.
+    if run.phase == .opening { return outcome(of: run.stepID, on: run.node, input) }
+    if let loss = loss(of: run.node, input) { return loss }
+    if isBackup, run.phase != .finishing, !state.dataNodes(ofVolume: source[0]).contains(run.node),
+      run.phase == .working || state.holder(of: volume) == nil
+    {
+      return BackupOutcome(.failed, "its services left node \(run.node) meanwhile")
+    }
+    let limit = volume.specification.procedure.timeLimit
+    if run.phase == .stopping || run.phase == .lastPass,
+      timers.hasHeld(.volumeStopped(run: run.id), for: limit, &pass)
+    {
+      return BackupOutcome(
+        .failed, "its services were stopped for \(limit.milliseconds / 1_000) s, the `time_limit`")
+    }
+    switch run.phase {
+    case .waiting:
+      return state.runningExcludedJob(of: volume) == nil ? done : nil
+    case .stopping:
+      let own = isBackup ? [] : state.services.keys.filter { $0.stack == volume.stack }
+      let stopped = own + state.users(of: source, writing: isBackup)
+      let isQuiet = state.runningCommand(on: source, writing: isBackup) == nil
+      return isQuiet && hasStopped(stopped, since: volume.backups.stoppedAt, input) ? done : nil
+    case .working, .lastPass, .finishing, .opening:
+      guard let outcome = outcome(of: run.stepID, on: run.node, input) else { return nil }
+      guard isBackup, run.phase == .working, outcome == done else { return outcome }
+      // The stop is next.
+      if let reason = state.obstacle(toStoppingWritersOf: volume, on: run.node) {
+        return BackupOutcome(.failed, reason)
+      }
+      return state.runningCommand(on: source, writing: true) == nil ? done : nil
+    }
+  }
+
+  private mutating func due(for volume: VolumeState, _ input: ControllerInput, _ pass: inout ControllerPass)
+    -> BackupRequest.Kind?
+  {
+    guard let plan = volume.specification.backup, let node = readyHolder(of: volume, input) else {
+      return nil
+    }
+    let steady = Condition.volumeSteady(volume: volume.name, node: node)
+    let isSettled = timers.hasHeld(steady, for: Self.backupSettlesAfter, &pass)
+    return volume.backups.due(by: plan, isSettled: isSettled, at: input.wallClockMilliseconds)
+  }
+
+  /// The node on which a backup could begin now.
+  func readyHolder(of volume: VolumeState, _ input: ControllerInput) -> String? {
+    let state = input.state
+    guard !volume.awaitsRestore, !state.heldStacks.contains(volume.stack),
+      state.movedService(using: volume) == nil,
+      let node = state.holder(of: volume), state.nodes[node, \.health] == .ready,
+      input.report(of: node, within: settings.nodeHeardWithin)?.lacksEngine == false,
+      state.obstacle(toStoppingWritersOf: volume, on: node) == nil
+    else { return nil }
+    // Docker creates the volume with the first container, and a command needs one that runs.
+    let isStarting = state.users(of: [volume.specification.source], writing: true).contains { name in
+      input.index.tasks(of: name).contains { [nil, .preparing].contains(input.phase(of: $0)) }
+    }
+    return isStarting ? nil : node
+  }
+
+  // MARK: Moves
+
+  private mutating func end(of move: VolumeMove, _ input: ControllerInput, _ pass: inout ControllerPass)
+    -> BackupOutcome?
+  {
+    if let loss = loss(of: move.to, input) ?? loss(of: move.actor, input) { return loss }
+    if move.phase == .stopping || move.phase == .installing,
+      timers.hasHeld(.volumeStopped(run: move.id), for: Self.moveStopsAtMost, &pass)
+    {
+      return BackupOutcome(.failed, "its services were stopped for 30 minutes")
+    }
+    if let failure = outcome(of: move.receiverStepID, on: move.to, input), failure.verdict != .succeeded {
+      return BackupOutcome(.failed, "on node \(move.to): \(failure.message)")
+    }
+    guard let outcome = outcome(of: move.stepID, on: move.actor, input) else { return nil }
+    guard outcome.verdict == .succeeded else {
+      return BackupOutcome(.failed, "on node \(move.actor): \(outcome.message)")
+    }
+    guard move.phase == .preparing || move.phase == .copying else { return outcome }
+    if let reason = lackOfRoom(for: move, input) {
+      return BackupOutcome(.failed, "node \(move.to) \(reason)")
+    }
+    let isBusy = input.state.runningCommand(on: move.storage.map(\.source)) != nil
+    return move.phase == .copying && (isBusy || input.state.nodes[move.to, \.health] != .ready)
+      ? nil : outcome
+  }
+
+  /// Why the services could not start on their new node; nil if they could.
+  private func lackOfRoom(for move: VolumeMove, _ input: ControllerInput) -> String? {
+    if input.state.nodes[move.to, \.availability] == .drained { return "is drained" }
+    var scheduler = Scheduler(input, settings: settings, setbacks: setbacks)
+    for name in move.services where !input.state.isJob(name) {
+      guard let service = input.state.services[name], let node = input.state.nodes[move.to] else { continue }
+      if let reason = scheduler.takenPort(of: name, service, on: move.to)
+        ?? scheduler.shortage(for: service, on: node)
+      {
+        return "\(reason) for \(name)"
+      }
+      scheduler.keep(name, on: move.to)
+    }
+    return nil
+  }
+}

@@ -1,0 +1,59 @@
+import Cluster
+import Raft
+
+/// Tells the driver of the node's work on volumes, and reports how far that has come.
+struct VolumeReconciler: ResourceReconciler {
+  let node: String
+  var attempts = Attempts()
+  /// The plan that the driver has; nil until it has one.
+  private var applied: VolumePlan?
+  private var steps: [VolumeStepReport] = []
+
+  init(node: String) { self.node = node }
+
+  mutating func take(_ observation: Observation, at now: Instant) -> Bool {
+    guard case .volumes(let seen) = observation else { return false }
+    defer { steps = seen }
+    return steps != seen
+  }
+
+  mutating func plan(_ pass: Pass, _ state: State, _ desired: inout [Action]) {
+    guard state.hasVolumeData || applied != nil, state.nodes[node, \.description.runsContainers] == true
+    else {
+      return
+    }
+    var plan = state.volumePlan(on: node)
+    plan.steps.removeAll { !hasEnded($0.awaitedServices, state, pass.facts) }
+    if plan != applied { desired.append(.volumes(plan)) }
+  }
+
+  /// Whether no container of these services runs here, or is about to.
+  private func hasEnded(_ services: [ServiceName], _ state: State, _ facts: LocalFacts) -> Bool {
+    guard !services.isEmpty else { return true }
+    guard let containers = facts.containers else { return false }
+    // The service of a removed task is not known any more.
+    let isLaunching = facts.launching.contains {
+      state.tasks[$0].map { services.contains($0.service) } ?? true
+    }
+    return !isLaunching
+      && !containers.contains { container in
+        !container.hasExited && services.contains { $0.named(container.name) }
+      }
+  }
+
+  mutating func didEnd(_ action: Action, _ result: ActionResult, at now: Instant) {
+    if case .volumes(let plan) = action, result.failure == nil { applied = plan }
+  }
+
+  /// The leader ends any other step that fails.
+  var problems: [Problem] {
+    (applied?.steps ?? []).compactMap { step in
+      guard step.work == .setAside, let outcome = steps.first(where: { $0.id == step.id })?.outcome,
+        outcome.verdict != .succeeded
+      else { return nil }
+      return Problem(.volumeFailed, "\(step.subject) cannot be set aside: \(outcome.message)")
+    }
+  }
+
+  func fill(_ report: inout Report, _ state: State, _ facts: LocalFacts) { report.volumeSteps = steps }
+}

@@ -1,0 +1,169 @@
+internal import CFiles
+internal import Foundation
+
+/// The directory with a volume's files, and those that a run or a move has beside it. All are on one file system, so
+/// data changes its role by a rename. The methods block.
+///
+/// | `PATH.…-TOKEN` | Content |
+/// |---|---|
+/// | `incoming` | Data that is being restored or received |
+/// | `staged` | The same, once it is complete and on the disk |
+/// | `kept` | The data that was replaced or set aside. Never deleted |
+/// | `restored` | A restore beside the volume. Never deleted |
+/// | `leaving` | An empty file, by which a move's receiver sees that it shares the directory with the sender |
+struct DataDirectory: Sendable {
+  let path: String
+  let token: String
+
+  var incoming: String { beside("incoming") }
+  var staged: String { beside("staged") }
+  var kept: String { beside("kept") }
+  var restored: String { beside("restored") }
+  var leaving: String { beside("leaving") }
+  var parent: String { (path as NSString).deletingLastPathComponent }
+
+  /// Work that fills a disk stops here, so that the node's services can go on writing.
+  static let reserveBytes: UInt64 = 256 << 20
+
+  /// Containers cannot see the namespace `trusted`.
+  private static let markName = "trusted.tercet.history"
+
+  init(_ path: String, token: String) {
+    self.token = token
+    let resolved = realpath(path, nil)
+    defer { free(resolved) }
+    self.path =
+      resolved.map { String(cString: $0) } ?? "/" + path.split(separator: "/").joined(separator: "/")
+  }
+
+  private func beside(_ role: String) -> String { "\(path).\(role)-\(token)" }
+
+  static func status(of path: String) -> (user: uid_t, group: gid_t, mode: mode_t, size: Int64)? {
+    var status = tercet_file_status()
+    return tercet_get_status(path, &status) == 0 ? (status.user, status.group, status.mode, status.size) : nil
+  }
+
+  static func exists(_ path: String) -> Bool { status(of: path) != nil }
+
+  static func isDirectory(_ path: String) -> Bool {
+    var status = tercet_file_status()
+    return tercet_get_status(path, &status) == 0 && status.is_directory
+  }
+
+  func requireData() throws {
+    guard !Self.isDirectory(path) else { return }
+    throw VolumeError("\(path) is not a directory on this node; is its disk mounted?")
+  }
+
+  func requireParent() throws {
+    guard !Self.isDirectory(parent) else { return }
+    throw VolumeError("the directory \(parent) does not exist on this node; create it, or mount its disk")
+  }
+
+  /// Why the directory cannot be renamed; nil if it can.
+  var obstacleToReplacing: String? {
+    let parts = path.split(separator: "/")
+    let system = [
+      "/bin", "/boot", "/dev", "/etc", "/lib", "/proc", "/run", "/sbin", "/sys", "/usr", "/var/log",
+    ]
+    if parts.count < 2 || ["/var/lib", "/var/cache", "/var/tmp", "/var/spool"].contains(path)
+      || system.contains(where: { (path + "/").hasPrefix($0 + "/") })
+    {
+      return "\(path) is a directory of the system, which Tercet does not replace"
+    }
+    if Self.exists(path), !Self.isDirectory(path) { return "\(path) is a file; only directories are moved" }
+    let mounts =
+      FileHandle(forReadingAtPath: "/proc/self/mountinfo").flatMap { try? $0.readToEnd() } ?? Data()
+    let escaped = path.replacingOccurrences(of: " ", with: "\\040")
+    let isMountPoint = String(decoding: mounts, as: UTF8.self).split(separator: "\n").contains { line in
+      line.split(separator: " ").dropFirst(4).first.map { ($0 + "/").hasPrefix(escaped + "/") } ?? false
+    }
+    return isMountPoint
+      ? "a file system is mounted at or in \(path); use a directory inside a file system" : nil
+  }
+
+  var freeBytes: UInt64 {
+    var bytes: UInt64 = 0
+    return tercet_get_free_bytes(parent, &bytes) == 0 ? bytes : .max
+  }
+
+  // MARK: The history that the data belongs to
+
+  enum Mark: Equatable {
+    /// The directory was created after the last backup or restore.
+    case missing
+    case history(String)
+    /// The file system keeps no attributes.
+    case unknown
+  }
+
+  var mark: Mark {
+    var value = [CChar](repeating: 0, count: 256)
+    let length = tercet_get_attribute(path, Self.markName, &value, 255)
+    guard length >= 0 else { return errno == ENODATA ? .missing : .unknown }
+    return .history(
+      String(decoding: value.prefix(Int(length)).map { UInt8(truncatingIfNeeded: $0) }, as: UTF8.self))
+  }
+
+  static func mark(_ directory: String, as history: String) throws {
+    guard tercet_set_attribute(directory, markName, history) != 0, errno != ENOTSUP else { return }
+    try require(-1, "mark \(directory)")
+  }
+
+  // MARK: Changing roles
+
+  /// Call it after the incoming data was synchronized.
+  func stage() throws { try move(incoming, to: staged) }
+
+  /// Makes the staged data the volume's. It can be repeated, and changes nothing if it throws.
+  func install() throws {
+    guard Self.exists(staged) else {
+      guard Self.exists(kept), Self.exists(path) else {
+        throw VolumeError("the new data in \(staged) is gone")
+      }
+      return
+    }
+    if !Self.exists(kept) {
+      if let obstacle = obstacleToReplacing { throw VolumeError(obstacle) }
+      // The kept directory also records that this step has begun.
+      try Self.exists(path) ? move(path, to: kept) : require(mkdir(kept, 0o700), "create \(kept)")
+    }
+    do {
+      try move(staged, to: path)
+    } catch {
+      if Self.exists(staged) { rename(kept, path) }
+      throw error
+    }
+  }
+
+  /// Leaves an empty directory, as a volume needs one. It can be repeated. A directory that other nodes may see is left
+  /// alone: it may hold the present data.
+  func setAside() throws {
+    if !Self.exists(kept) {
+      guard Self.exists(path), obstacleToReplacing == nil, tercet_is_network_filesystem(path) == 0 else {
+        return
+      }
+      try move(path, to: kept)
+    }
+    guard !Self.exists(path), let old = Self.status(of: kept) else { return }
+    try require(mkdir(path, 0o700), "create \(path)")
+    try Self.own(path, user: old.user, group: old.group, mode: old.mode)
+  }
+
+  static func own(_ path: String, user: uid_t, group: gid_t, mode: mode_t) throws {
+    try require(chown(path, user, group), "set the owner of \(path)")
+    try require(chmod(path, mode & 0o7777), "set the mode of \(path)")
+  }
+
+  /// Durable when it returns.
+  func move(_ old: String, to new: String) throws {
+    try require(rename(old, new), "rename \(old) to \(new)")
+    let directory = open(parent, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
+    defer { close(directory) }
+    try require(fsync(directory), "synchronize \(parent)")
+  }
+
+  func punchHolesInIncoming() throws {
+    try require(tercet_punch_holes(incoming), "make the files in \(incoming) sparse")
+  }
+}

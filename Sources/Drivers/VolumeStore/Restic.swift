@@ -1,0 +1,218 @@
+internal import Cluster
+internal import Foundation
+internal import Support
+internal import Synchronization
+
+/// One volume's restic repository. It works with restic 0.14, which has neither exit codes nor JSON for its errors.
+struct Restic: Sendable {
+  let settings: BackupSettings
+  private let template: Program
+  private let root: String
+
+  /// restic encrypts every repository, so one without a `passphrase` gets this.
+  static let defaultPassphrase = "tercet"
+  private static let longestSilence = Duration.seconds(1_800)
+
+  /// - Parameter root: the driver's directory.
+  init(_ volume: VolumeSpecification, stack: String, root: String) throws {
+    guard let settings = volume.backup, isValidName(stack), isValidName(volume.name),
+      !settings.secretSettings.contains(where: { settings[keyPath: $0.value].isEmpty })
+    else { throw VolumeError("the volume has no valid backup settings") }
+    self.settings = settings
+    self.root = root
+    var program = Program(
+      [try Program.find("restic"), "--cache-dir", root + "/cache", "--cleanup-cache"], owner: root)
+    // No database can have this name.
+    let place = "/_volumes/\(stack)/\(volume.name)"
+    program.environment["RESTIC_REPOSITORY"] = "local:" + settings.repository + place
+    program.environment["RESTIC_PASSWORD"] =
+      settings.passphrase.isEmpty ? Self.defaultPassphrase : settings.passphrase
+    program.environment["RESTIC_PROGRESS_FPS"] = "1"
+    if let bucket = settings.bucket {
+      program.environment["RESTIC_REPOSITORY"] =
+        "s3:https://\(settings.endpoint)/\(bucket.name)\(bucket.path)\(place)"
+      program.environment["AWS_ACCESS_KEY_ID"] = settings.accessKey
+      program.environment["AWS_SECRET_ACCESS_KEY"] = settings.secretKey
+      program.command += [
+        "-o", "s3.region=\(settings.region)", "-o",
+        "s3.bucket-lookup=\(settings.usesPathStyle ? "path" : "dns")",
+      ]
+      if !settings.authorityFile.isEmpty { program.command += ["--cacert", settings.authorityFile] }
+    }
+    template = program
+  }
+
+  private func program(_ arguments: [String]) -> Program {
+    var program = template
+    program.command += arguments
+    return program
+  }
+
+  // MARK: Reading
+
+  /// Nil if the volume has no repository there yet. It writes nothing, not even a lock.
+  func catalog(within limit: Duration = .seconds(60)) async throws -> VolumeCatalog? {
+    let silence = VolumeError("\(settings.location) does not answer; check that this node reaches it")
+    return try await withDeadline(limit, throwing: silence) {
+      // It is never created, so that a missing mount does not fill the root disk.
+      if settings.bucket == nil,
+        try await Program(["test", "-d", settings.repository], owner: root).run().code != 0
+      {
+        throw VolumeError(
+          "the directory \(settings.repository) does not exist on this node; create or mount it")
+      }
+      let output = Collected()
+      let ending = try await program(["snapshots", "--json", "--no-lock"]).run(output: { output.append($0) })
+      guard ending.code != 0 else { return try VolumeCatalog(snapshots: output.bytes) }
+      let isAbsent = ending.errors.contains {
+        $0.contains("unable to open config file")
+          && ($0.contains("no such file or directory") || $0.contains("The specified key does not exist"))
+      }
+      guard isAbsent else { throw failure("read", ending) }
+      return nil
+    }
+  }
+
+  /// restic 0.15 added `restore --sparse`.
+  func restoresSparseFiles() async throws -> Bool {
+    let help = try await program(["restore", "--help"]).output(toDo: "run restic")
+    return String(decoding: help, as: UTF8.self).contains("--sparse")
+  }
+
+  func restore(_ snapshot: String, to target: String, options: [String]) async throws {
+    let ending = try await program(["restore", snapshot, "--no-lock", "--target", target] + options).run(
+      errorLine: {
+        if $0.contains("no space left on device") { throw VolumeError("the disk of \(target) is full") }
+      })
+    guard ending.code != 0 else { return }
+    let text = ending.message.lowercased()
+    let isOutage = [
+      "dial tcp", "timeout", "connection re", "permission denied", "not permitted", "read-only file",
+    ]
+    .contains { text.contains($0) }
+    var error = failure("restore from", ending)
+    if ending.code < 128, !isOutage { error.verdict = .damaged }
+    throw error
+  }
+
+  // MARK: Writing
+
+  /// Runs a command that changes the repository. After a lock it removes those that restic finds stale, and tries again.
+  func change(_ arguments: [String]) async throws {
+    let ending = try await unlocking { try await program(arguments).run(errorLine: checkRoom) }
+    guard ending.code == 0 else { throw failure("write to", ending) }
+  }
+
+  private func unlocking(_ attempt: () async throws -> Program.Ending) async throws -> Program.Ending {
+    let ending = try await attempt()
+    guard ending.code != 0, ending.message.contains("already locked") else { return ending }
+    _ = try await program(["unlock"]).run()
+    return try await attempt()
+  }
+
+  /// restic 0.14 would retry for minutes.
+  @Sendable private func checkRoom(_ line: String) throws {
+    guard line.contains("no space left on device") || line.contains("disk quota exceeded") else { return }
+    let place =
+      line.contains("restic-temp-pack") ? "this node's /tmp" : line.contains(root) ? root : settings.location
+    throw VolumeError("\(place) is full; make room there. Earlier backups are intact")
+  }
+
+  /// A line of `restic backup --json`.
+  struct Message: Decodable, Sendable {
+    var type: String
+    var fraction: Double?
+    var bytesDone: UInt64?
+    var filesDone: UInt64?
+    var snapshot: String?
+    var bytes: UInt64?
+    var addedBytes: UInt64?
+    var item: String?
+
+    private enum CodingKeys: String, CodingKey {
+      case type = "message_type"
+      case fraction = "percent_done"
+      case bytesDone = "bytes_done"
+      case filesDone = "files_done"
+      case snapshot = "snapshot_id"
+      case bytes = "total_bytes_processed"
+      case addedBytes = "data_added"
+      case item
+    }
+  }
+
+  private final class Watch: Sendable {
+    let seen = Mutex((done: UInt64(0), summary: Message?.none, unreadable: String?.none))
+    let pulse = Pulse()
+  }
+
+  /// Saves a snapshot of files in a directory, and returns its summary.
+  func backUp(_ directory: String, arguments: [String], progress: @escaping @Sendable (String) -> Void)
+    async throws -> Message
+  {
+    let watch = Watch()
+    let lines = Lines { line in
+      guard let message = try? JSONDecoder().decode(Message.self, from: Data(line.utf8)) else { return }
+      if let fraction = message.fraction {
+        progress("copying files: \(Int(min(1, max(0, fraction)) * 100))%")
+      }
+      let done = (message.bytesDone ?? 0) &+ (message.filesDone ?? 0)
+      watch.seen.withLock { seen in
+        if done != seen.done { watch.pulse.beat() }
+        seen.done = done
+        if message.type == "summary" { seen.summary = message }
+      }
+    }
+    @Sendable func errorLine(_ line: String) throws {
+      try checkRoom(line)
+      guard let item = (try? JSONDecoder().decode(Message.self, from: Data(line.utf8)))?.item else { return }
+      // A file that a service deletes meanwhile is no loss.
+      let isGone = line.contains("no such file") || line.contains(#""Err":2}"#)
+      guard !isGone, DataDirectory.exists(item.hasPrefix("/") ? item : "\(directory)/\(item)") else { return }
+      watch.seen.withLock { $0.unreadable = $0.unreadable ?? item }
+    }
+    let backup = program(["backup", "--json", "--host", "tercet"] + arguments).reading(directory)
+    let silence = VolumeError("restic has made no progress for 30 minutes; check \(settings.location)")
+    let ending = try await withDeadline(Self.longestSilence, after: watch.pulse, throwing: silence) {
+      try await unlocking { try await backup.run(errorLine: errorLine, output: { try lines.take($0) }) }
+    }
+    let seen = watch.seen.withLock { $0 }
+    if let item = seen.unreadable {
+      throw VolumeError("restic cannot read \(item.prefix(200)); check the disk")
+    }
+    // 3: some files could not be read.
+    guard [0, 3].contains(ending.code), let summary = seen.summary, summary.snapshot != nil else {
+      throw failure("write to", ending)
+    }
+    return summary
+  }
+
+  /// A newer restic's last error line.
+  private struct Fatal: Decodable { let message: String }
+
+  private func failure(_ verb: String, _ ending: Program.Ending) -> VolumeError {
+    let lines = ending.errors.map {
+      (try? JSONDecoder().decode(Fatal.self, from: Data($0.utf8)))?.message ?? $0
+    }
+    var text =
+      lines.isEmpty ? ending.message : lines.joined(separator: "; ").replacingOccurrences(of: "\n", with: " ")
+    for secret in [settings.passphrase, settings.secretKey] where secret.utf8.count >= 6 {
+      text = text.replacingOccurrences(of: secret, with: "***")
+    }
+    if text.contains("wrong password") {
+      var error = VolumeError(
+        "the passphrase does not open the backups in \(settings.location); use the one that they were made with"
+      )
+      error.isUndecipherable = true
+      return error
+    }
+    if let lock = lines.first(where: { $0.contains("already locked") })?.components(separatedBy: "already ")
+      .last
+    {
+      return VolumeError(
+        "the repository in \(settings.location) is \(lock.prefix { $0 != "\n" }). If that process is gone, its lock "
+          + "is removed after 30 minutes, or now by `restic unlock --remove-all`")
+    }
+    return VolumeError("restic cannot \(verb) \(settings.location): \(text)")
+  }
+}

@@ -1,0 +1,302 @@
+internal import Cluster
+internal import Foundation
+internal import Support
+
+/// One step of a volume's backup.
+struct VolumeBackup: Sendable {
+  private let job: VolumeJob
+  private let storage: Mount
+  private let workspace: Workspace
+  private let restic: Restic
+  private let history: String
+
+  private var procedure: BackupProcedure { job.run.specification.procedure }
+
+  /// One pass over the volume.
+  private struct Copy: Sendable {
+    var id = String(UInt64.random(in: 0 ... .max), radix: 36)
+    var startedMilliseconds = Int64(Date().timeIntervalSince1970 * 1_000)
+    var hasFiles = true
+    var bytes: UInt64 = 0
+    var addedBytes: UInt64 = 0
+    /// The snapshots' IDs; empty for none.
+    var files = ""
+    var fileStorages = ""
+
+    var note: [String] {
+      [id, "\(startedMilliseconds)", "\(hasFiles)", "\(bytes)", "\(addedBytes)", files, fileStorages]
+    }
+
+    init() {}
+
+    init?(note: [String]?) {
+      guard let note, note.count == 7, let started = Int64(note[1]) else { return nil }
+      (id, startedMilliseconds, hasFiles) = (note[0], started, note[2] == "true")
+      (bytes, addedBytes, files, fileStorages) = (
+        UInt64(note[3]) ?? 0, UInt64(note[4]) ?? 0, note[5], note[6]
+      )
+    }
+  }
+
+  init(_ job: VolumeJob, _ storage: Mount, _ workspace: Workspace) throws {
+    guard let history = job.run.specification.backup?.stanza else {
+      throw VolumeError("the run has no history")
+    }
+    (self.job, self.storage, self.workspace, self.history) = (job, storage, workspace, history)
+    restic = try Restic(job.run.specification, stack: job.stack, root: workspace.root)
+  }
+
+  func perform(_ pass: VolumeStep.BackupPass) async throws -> BackupOutcome {
+    if pass == .finish {
+      guard let copy = Copy(note: try await workspace.read("last")), let catalog = try await restic.catalog()
+      else {
+        throw VolumeError("the last pass is lost")
+      }
+      return try await finish(copy, catalog)
+    }
+    let directory = try await workspace.directory(of: storage, creating: false)
+    try await blocking { try directory.requireData() }
+    if pass == .last {
+      try await workspace.waitUntilUnused(storage, directory, writing: true)
+      let first = Copy(note: try await workspace.read("first"))
+      var last = try await copy(directory, after: first)
+      last.addedBytes += first?.addedBytes ?? 0
+      guard last.hasFiles || first?.hasFiles == false else { throw emptiness }
+      try await workspace.write(last.note, to: "last")
+      return BackupOutcome(.succeeded, "")
+    }
+    let catalog = try await prepare(directory)
+    let made = try await withCommands { try await copy(directory, after: parent(in: catalog)) }
+    if !made.hasFiles, written(in: catalog).last?.hasFiles == true { throw emptiness }
+    guard pass == .first else { return try await finish(made, catalog) }
+    try await workspace.write(made.note, to: "first")
+    // Without a message the run goes on to its stop.
+    return BackupOutcome(.succeeded, "")
+  }
+
+  private var emptiness: VolumeError {
+    VolumeError(
+      "the volume is empty, and its last backup is not; nothing expires. " + Backups.choices(for: job.name))
+  }
+
+  private func written(in catalog: VolumeCatalog) -> [VolumeCatalog.Backup] {
+    catalog.backups.filter { job.run.writtenStanzas.contains($0.history) }
+  }
+
+  // MARK: Before the copy
+
+  /// Checks that the data may be written into the repository, and creates that.
+  private func prepare(_ directory: DataDirectory) async throws -> VolumeCatalog {
+    workspace.progress("reading the repository")
+    let found = try await restic.catalog()
+    let catalog = found ?? VolumeCatalog()
+    let own = written(in: catalog)
+    let hasBegun = own.contains { $0.history == history }
+    if !job.run.ownsRepository, !hasBegun, !catalog.backups.isEmpty {
+      throw VolumeError(
+        "\(restic.settings.location) holds backups of an earlier volume of this name. "
+          + Backups.choices(for: job.name),
+        .foreignRepository)
+    }
+    let mark = try await blocking { directory.mark }
+    if mark == .missing
+      ? own.contains(where: \.hasFiles) : hasBegun && ![.unknown, .history(history)].contains(mark)
+    {
+      throw VolumeError(
+        "the volume on this node is not the one that was backed up: it was created anew or replaced. "
+          + Backups.choices(for: job.name), .foreignRepository)
+    }
+    if found == nil { try await restic.change(["init"]) }
+    // Otherwise restic would not store again what it believes that it has.
+    if found != nil, job.run.request.isFull { try await restic.change(["rebuild-index"]) }
+    try await blocking { try DataDirectory.mark(directory.path, as: history) }
+    return catalog
+  }
+
+  /// The newest backup, whose unchanged files need not be read again.
+  private func parent(in catalog: VolumeCatalog) -> Copy? {
+    guard !job.run.request.isFull, let backup = written(in: catalog).last else { return nil }
+    var copy = Copy()
+    copy.files = catalog.snapshot("files", of: backup)?.id ?? ""
+    copy.fileStorages = catalog.snapshot("filestorage", of: backup)?.id ?? ""
+    return copy
+  }
+
+  /// `after` runs whatever happens. If this step is cancelled or its process dies, it runs when the workspace is deleted.
+  private func withCommands(_ body: () async throws -> Copy) async throws -> Copy {
+    guard !procedure.before.isEmpty || !procedure.after.isEmpty else { return try await body() }
+    guard let service = job.service else {
+      throw VolumeError("the stack has no service for the backup's commands")
+    }
+    // That of an earlier attempt.
+    try await workspace.runOwedCommand()
+    if !procedure.after.isEmpty {
+      try await workspace.owe(after: procedure.after, in: service, within: procedure.limit)
+    }
+    let copy: Copy
+    do {
+      if !procedure.before.isEmpty {
+        workspace.progress("running `before`")
+        try await workspace.exec(procedure.before, named: "before", in: service, within: procedure.limit)
+      }
+      copy = try await body()
+    } catch {
+      // The first failure is the cause.
+      if !_Concurrency.Task.isCancelled { try? await workspace.runOwedCommand() }
+      throw error
+    }
+    workspace.progress("running `after`")
+    try await workspace.runOwedCommand()
+    return copy
+  }
+
+  // MARK: The copy
+
+  private func copy(_ directory: DataDirectory, after parent: Copy?) async throws -> Copy {
+    var copy = Copy()
+    let path = directory.path
+    guard let root = try await blocking({ DataDirectory.status(of: path) }) else {
+      throw VolumeError("\(path) is gone")
+    }
+    var tags = [
+      "history=\(history)", "cluster=\(job.run.owners.first?.cluster ?? "")", "copy=\(copy.id)",
+      "started=\(copy.startedMilliseconds)",
+      "root=\(root.user):\(root.group):\(String(root.mode, radix: 8))",
+    ]
+    if let origin = job.run.restoredFrom { tags.append("restored-from=\(origin.stanza)/\(origin.label)") }
+    func save(_ part: String, of source: String, after parent: String?, _ arguments: [String]) async throws
+      -> String
+    {
+      let base = parent.flatMap { $0.isEmpty ? nil : ["--parent", $0] } ?? ["--force"]
+      let options = (tags + ["part=\(part)"]).flatMap { ["--tag", $0] } + base
+      let summary = try await restic.backUp(
+        source, arguments: options + arguments, progress: workspace.progress)
+      copy.bytes += summary.bytes ?? 0
+      copy.addedBytes += summary.addedBytes ?? 0
+      return summary.snapshot ?? ""
+    }
+    let hasFiles = try await !find(["!", "-type", "d", "-print0", "-quit"], in: path).isEmpty
+    copy.hasFiles = hasFiles
+    if !hasFiles, try await find(["-print0", "-quit"], in: path).isEmpty {
+      // restic refuses a snapshot without content.
+      try await workspace.write([], to: "empty")
+      let snapshot = try await save("empty", of: workspace.path, after: nil, ["empty"])
+      (copy.files, copy.bytes) = (snapshot, 0)
+      return copy
+    }
+    let storages = try await fileStorages(in: path)
+    if !storages.isEmpty {
+      let snapshot = try await save(
+        "filestorage", of: path, after: parent?.fileStorages, ["--"] + storages.map(\.name))
+      copy.fileStorages = snapshot
+      tags.append("parts=2")
+    }
+    // An index may be ahead of the copied file, and ZODB builds it again.
+    let excluded = storages.flatMap { storage in
+      ["", ".index", ".index.index_tmp", ".index_tmp", ".lock", ".tmp", ".old", ".pack"].flatMap {
+        ["--exclude", Self.pattern(matching: path + storage.name.dropFirst() + $0)]
+      }
+    }
+    // Without anything else, the snapshot would be empty.
+    let others = ["(", "-type", "d", "-o", "!", "-name", "*.fs*", ")", "-print0", "-quit"]
+    let isBare = storages.isEmpty ? false : try await find(others, in: path).isEmpty
+    let snapshot = try await save("files", of: path, after: parent?.files, (isBare ? [] : excluded) + ["."])
+    copy.files = snapshot
+    // Packing replaces the file, and then deletes blobs that the copied one refers to.
+    guard try await fileStorages(in: path).elementsEqual(storages, by: ==) else {
+      throw VolumeError("the FileStorage was packed or replaced meanwhile; name the pack job in `not_during`")
+    }
+    return copy
+  }
+
+  /// Such as `./filestorage/Data.fs`; none without the profile. A blob is written before its transaction, so blobs that
+  /// are copied after the FileStorage are complete. ZODB cuts off the unfinished transaction at its end.
+  private func fileStorages(in path: String) async throws -> [(name: String, inode: UInt64)] {
+    guard procedure.profile == .zodb else { return [] }
+    let test = [
+      "-maxdepth", "4", "-name", "0x*", "-prune", "-o", "-type", "f", "-name", "*.fs", "-printf", "%i %p\\0",
+    ]
+    let found = try await find(test, in: path).sorted().map { line in
+      (name: String(line.drop { $0 != " " }.dropFirst()), inode: UInt64(line.prefix { $0 != " " }) ?? 0)
+    }
+    guard found.count <= 100 else { throw VolumeError("`profile: zodb` handles up to 100 files named *.fs") }
+    return found
+  }
+
+  private func find(_ test: [String], in path: String) async throws -> [String] {
+    var program = workspace.program("find", ".", "-ignore_readdir_race", "-mindepth", "1")
+    program.command += test
+    let output = try await program.reading(path).output(toDo: "read \(path)")
+    return output.split(separator: 0).map { String(decoding: $0, as: UTF8.self) }
+  }
+
+  private static func pattern(matching path: String) -> String {
+    path.map { #"\*?["#.contains($0) ? "\\\($0)" : String($0) }.joined()
+  }
+
+  // MARK: After the copy
+
+  private func finish(_ copy: Copy, _ known: VolumeCatalog) async throws -> BackupOutcome {
+    var catalog = known
+    if !catalog.backups.contains(where: { $0.copy == copy.id }) {
+      let backup = VolumeCatalog.Backup(
+        label: Self.label(at: copy.startedMilliseconds), history: history,
+        startedMilliseconds: copy.startedMilliseconds,
+        endedMilliseconds: Int64(Date().timeIntervalSince1970 * 1_000), bytes: copy.bytes,
+        addedBytes: copy.addedBytes,
+        hasFiles: copy.hasFiles, copy: copy.id)
+      let tags = [
+        "label=\(backup.label)", "ended=\(backup.endedMilliseconds)",
+        "content=\(copy.hasFiles ? "files" : "none")",
+        "bytes=\(copy.bytes)", "added=\(copy.addedBytes)",
+      ]
+      workspace.progress("completing the backup")
+      try await restic.change(["tag", "--add", tags.joined(separator: ","), copy.files])
+      catalog.backups.append(backup)
+    }
+    var notes = [
+      "backup \(Self.label(at: copy.startedMilliseconds)) of \(sizeText(copy.bytes)), \(sizeText(copy.addedBytes)) new"
+    ]
+    var hasExpiredFormer = false
+    do {
+      // A volume without files ages no backup out.
+      let expiry =
+        copy.hasFiles ? job.run.expiry(among: catalog.histories, now: Int64(time(nil))) : BackupExpiry()
+      try await expire(expiry, in: catalog)
+      notes += [expiry.note].compactMap(\.self)
+      hasExpiredFormer = job.run.removesFormerStanzas(by: expiry, among: catalog.histories.map(\.stanza))
+    } catch let error as VolumeError {
+      // The backup itself is good, and the next expiry tries again.
+      notes.append("old backups have not expired: \(error)")
+    }
+    var outcome = BackupOutcome(.succeeded, notes.joined(separator: "; "))
+    outcome.hasExpiredFormer = hasExpiredFormer
+    return outcome
+  }
+
+  /// It also deletes the passes that did not become backups.
+  private func expire(_ expiry: BackupExpiry, in catalog: VolumeCatalog) async throws {
+    let kept = catalog.backups.filter {
+      !expiry.stanzas.contains($0.history) && !($0.history == history && expiry.labels.contains($0.label))
+    }
+    let gone = catalog.snapshots.filter { snapshot in
+      job.run.writtenStanzas.contains(snapshot["history"] ?? "")
+        && !kept.contains { $0.copy == snapshot["copy"] }
+    }
+    // Labelled snapshots go first, so that an interruption leaves no backup without a part.
+    let batches = [gone.filter { $0["label"] != nil }, gone.filter { $0["label"] == nil }].filter {
+      !$0.isEmpty
+    }
+    for (place, batch) in batches.enumerated() {
+      workspace.progress("removing old backups")
+      let prunes = place == batches.count - 1 && kept.count < catalog.backups.count
+      try await restic.change(["forget"] + (prunes ? ["--prune"] : []) + batch.map(\.id))
+    }
+  }
+
+  /// Such as `20260105-020000`, in UTC.
+  private static func label(at milliseconds: Int64) -> String {
+    let digits = utcText(milliseconds: milliseconds).filter(\.isNumber)
+    return "\(digits.prefix(8))-\(digits.dropFirst(8).prefix(6))"
+  }
+}

@@ -1,0 +1,85 @@
+internal import Cluster
+internal import Foundation
+
+/// The content of a volume's repository. All that Tercet knows of a snapshot is in its tags, as `NAME=VALUE`.
+///
+/// | Tags | Meaning |
+/// |---|---|
+/// | `history`, `cluster`, `restored-from` | As in `BackupHistory` |
+/// | `copy`, `started` | One pass over the volume, and its start in milliseconds |
+/// | `part` | `filestorage` for the FileStorages, which are copied first; `files` for the rest; `empty` for no data |
+/// | `parts` | `2` on the `files` of a pass that has a `filestorage` too |
+/// | `root` | Owner, group and mode of the volume's directory |
+/// | `label`, `ended`, `content`, `bytes`, `added` | Added last. A pass without them is no backup |
+/// | `drill` | `passed` |
+public struct VolumeCatalog: Sendable {
+  struct Snapshot: Decodable, Sendable {
+    let id: String
+    let tags: [String]?
+
+    subscript(name: String) -> String? {
+      tags?.first { $0.hasPrefix(name + "=") }.map { String($0.dropFirst(name.count + 1)) }
+    }
+
+    var startedMilliseconds: Int64 { self["started"].flatMap { Int64($0) } ?? 0 }
+  }
+
+  public struct Backup: Sendable {
+    public var label: String
+    public var history: String
+    public var cluster: String?
+    public var restoredFrom: String?
+    /// Every file that existed then is in it, unless it was deleted meanwhile.
+    public var startedMilliseconds: Int64
+    public var endedMilliseconds: Int64
+    public var bytes: UInt64
+    /// Before compression.
+    public var addedBytes: UInt64
+    public var hasPassedDrill = false
+    var hasFiles: Bool
+    var copy: String
+  }
+
+  var snapshots: [Snapshot] = []
+  /// Oldest first.
+  var backups: [Backup] = []
+
+  init() {}
+
+  init(snapshots json: [UInt8]) throws {
+    guard let found = try? JSONDecoder().decode([Snapshot].self, from: Data(json)) else {
+      throw VolumeError("restic's list of snapshots cannot be read")
+    }
+    snapshots = found.sorted { $0.startedMilliseconds < $1.startedMilliseconds }
+    for snapshot in snapshots {
+      // `restic tag` saves the new snapshot before it deletes the old one.
+      guard let label = snapshot["label"], let history = snapshot["history"], let copy = snapshot["copy"],
+        let ended = snapshot["ended"].flatMap({ Int64($0) }), !backups.contains(where: { $0.copy == copy })
+      else { continue }
+      backups.append(
+        Backup(
+          label: label, history: history, cluster: snapshot["cluster"],
+          restoredFrom: snapshot["restored-from"],
+          startedMilliseconds: snapshot.startedMilliseconds, endedMilliseconds: ended,
+          bytes: snapshot["bytes"].flatMap { UInt64($0) } ?? 0,
+          addedBytes: snapshot["added"].flatMap { UInt64($0) } ?? 0,
+          hasPassedDrill: snapshot["drill"] == "passed", hasFiles: snapshot["content"] != "none", copy: copy))
+    }
+  }
+
+  var histories: [BackupHistory] {
+    Dictionary(grouping: backups, by: \.history).sorted { $0.key < $1.key }.map { name, backups in
+      BackupHistory(
+        stanza: name, cluster: backups[0].cluster, restoredFrom: backups[0].restoredFrom,
+        backups: backups.map {
+          .init(
+            label: $0.label, isFull: true, ended: $0.endedMilliseconds / 1_000,
+            hasPassedDrill: $0.hasPassedDrill)
+        })
+    }
+  }
+
+  func snapshot(_ part: String, of backup: Backup) -> Snapshot? {
+    snapshots.first { $0["copy"] == backup.copy && $0["part"] == part }
+  }
+}

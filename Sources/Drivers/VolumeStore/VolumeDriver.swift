@@ -1,0 +1,235 @@
+/// VolumeStore: backs volumes up with restic, restores them, and copies them between nodes with rsync.
+
+public import Cluster
+internal import Foundation
+public import Logging
+internal import Support
+
+/// Carries out a node's `VolumePlan`. Steps on the same storage run one after the other, and a step that was cancelled
+/// has ended before the next begins.
+public actor VolumeDriver {
+  private struct Running {
+    let step: VolumeStep
+    let task: _Concurrency.Task<Void, Never>
+    var report: VolumeStepReport
+    /// Tells a step from an earlier one with the same ID.
+    let serial: Int
+  }
+
+  private let directory: String
+  private let host: any VolumeHost
+  private let logger: Logger
+  private var connector: VolumeConnector?
+  private var plan: VolumePlan?
+  /// By ID.
+  private var running: [String: Running] = [:]
+  private var serials = 0
+  /// The last work that was queued on each storage.
+  private var queues: [String: _Concurrency.Task<Void, Never>] = [:]
+  /// The sessions that receive data, by storage.
+  private var sessions: [String: (step: String, task: _Concurrency.Task<Void, any Error>)] = [:]
+  /// Ends when earlier processes' programs and the files of ended runs are gone.
+  private var tidying: _Concurrency.Task<Void, Never>?
+  private var observer: (@Sendable (Observation) -> Void)?
+
+  /// - Parameter directory: for restic's cache and the notes of running work.
+  public init(directory: String, host: any VolumeHost, logger: Logger) {
+    self.directory = directory
+    self.host = host
+    self.logger = logger
+  }
+
+  public func connect(by connector: @escaping VolumeConnector) { self.connector = connector }
+
+  /// Reports the steps until it is cancelled, and then ends them without a result: the next process does them again.
+  public func run(_ report: @escaping @Sendable (Observation) -> Void) async {
+    observer = report
+    if !running.isEmpty { publish() }
+    while await pause(for: .seconds(3_600)) {}
+    observer = nil
+    for step in running.values { step.task.cancel() }
+    for session in sessions.values { session.task.cancel() }
+  }
+
+  /// Returns at once.
+  public func apply(_ new: VolumePlan) {
+    if plan == nil { Program.killOrphans(of: directory) }
+    plan = new
+    var ending: [_Concurrency.Task<Void, Never>] = []
+    for (id, known) in running where !new.steps.contains(where: { $0.id == id }) {
+      known.task.cancel()
+      running[id] = nil
+      for (source, session) in sessions where session.step == id {
+        session.task.cancel()
+        sessions[source] = nil
+      }
+      ending.append(known.task)
+      if case .receive = known.step.work { ending += known.step.storage.compactMap { queues[$0.source] } }
+    }
+    for step in new.steps where running[step.id] == nil {
+      serials += 1
+      let serial = serials
+      let task = enqueue(on: step.storage.map(\.source)) { await self.perform(step, serial) }
+      running[step.id] = Running(
+        step: step, task: task, report: VolumeStepReport(id: step.id), serial: serial)
+    }
+    tidying = _Concurrency.Task { [earlier = tidying, ending] in
+      for task in ending + [earlier].compactMap(\.self) { await task.value }
+      await self.tidy()
+    }
+    publish()
+  }
+
+  private func enqueue(on sources: [String], _ work: @escaping @Sendable () async -> Void)
+    -> _Concurrency.Task<Void, Never>
+  {
+    let earlier = sources.compactMap { queues[$0] }
+    let task = _Concurrency.Task {
+      for task in earlier { await task.value }
+      await work()
+    }
+    for source in sources { queues[source] = task }
+    return task
+  }
+
+  private func publish() { observer?(.volumes(running.values.map(\.report).sorted { $0.id < $1.id })) }
+
+  private func note(_ id: String, _ serial: Int, progress: String? = nil, outcome: BackupOutcome? = nil) {
+    guard var known = running[id], known.serial == serial else { return }
+    known.report.progress = progress ?? known.report.progress
+    known.report.outcome = outcome ?? known.report.outcome
+    guard known.report != running[id]?.report else { return }
+    running[id] = known
+    publish()
+  }
+
+  private func workspace(for step: VolumeStep, _ serial: Int) -> Workspace {
+    Workspace(root: directory, token: step.token, host: host) { text in
+      _Concurrency.Task { await self.note(step.id, serial, progress: text) }
+    }
+  }
+
+  // MARK: Steps
+
+  private func perform(_ step: VolumeStep, _ serial: Int) async {
+    repeat {
+      let outcome: BackupOutcome
+      do {
+        outcome = try await Self.carryOut(step, in: workspace(for: step, serial), connector)
+      } catch {
+        outcome = BackupOutcome((error as? VolumeError)?.verdict ?? .failed, "\(error)")
+      }
+      guard !_Concurrency.Task.isCancelled else { return }
+      let hasSucceeded = outcome.verdict == .succeeded
+      if outcome != running[step.id]?.report.outcome {
+        logger.log(
+          level: hasSucceeded ? .info : .error,
+          "\(step.subject): step \(step.id) \(hasSucceeded ? "done" : "failed")",
+          metadata: outcome.message.isEmpty ? nil : ["result": "\(outcome.message)"])
+      }
+      note(step.id, serial, outcome: outcome)
+      // The leader ends any other step that has failed.
+      guard !hasSucceeded, step.work == .setAside else { return }
+    } while await pause(for: .seconds(10))
+  }
+
+  private static func carryOut(_ step: VolumeStep, in workspace: Workspace, _ connector: VolumeConnector?)
+    async throws -> BackupOutcome
+  {
+    try _Concurrency.Task.checkCancellation()
+    guard !step.token.contains("/"), let first = step.storage.first else {
+      throw VolumeError("the step is invalid")
+    }
+    guard geteuid() == 0 else { throw VolumeError("tercetd must run as root to read and write volumes") }
+    if step.work != .setAside { try await workspace.create() }
+    switch step.work {
+    case .backUp(let job, let pass):
+      return try await VolumeBackup(job, first, workspace).perform(pass)
+    case .restore(let job):
+      return try await VolumeRestore(job, first, workspace).perform()
+    case .receive(_, let images):
+      try await VolumeReceiver(workspace: workspace).prepare(step.storage, images: images)
+    case .send(let node, let isLast):
+      guard let connector else { throw VolumeError("this node cannot reach others") }
+      try await VolumeSender(workspace: workspace, node: node, connector: connector).send(
+        step.storage, isLast: isLast)
+    case .install:
+      var kept: [String] = []
+      for storage in step.storage {
+        let directory = try await workspace.directory(of: storage, creating: true)
+        try await workspace.waitUntilUnused(storage, directory, writing: false)
+        try await blocking { try directory.install() }
+        kept.append(directory.kept)
+      }
+      return BackupOutcome(.succeeded, "what it replaced is kept in \(kept.joined(separator: ", "))")
+    case .setAside:
+      for storage in step.storage where storage.isPlainDirectory {
+        guard let directory = try await workspace.existingDirectory(of: storage) else { continue }
+        try await workspace.waitUntilUnused(storage, directory, writing: false)
+        try await blocking { try directory.setAside() }
+      }
+    }
+    return BackupOutcome(.succeeded, "")
+  }
+
+  private func tidy() async {
+    let names = try? await blocking { [directory] in
+      try FileManager.default.contentsOfDirectory(atPath: directory + "/work")
+    }
+    for token in names ?? [] where plan?.tokens.contains(token) == false {
+      do {
+        try await Workspace(root: directory, token: token, host: host).delete()
+      } catch {
+        logger.warning("cannot clean up after the run or move \(token): \(error)")
+      }
+    }
+  }
+
+  // MARK: Requests
+
+  /// Takes one session of a move from the node that the plan names.
+  public func receive(_ transfer: VolumeTransfer, from sender: String, over link: ByteLink) async throws {
+    let found = running.values.first {
+      guard case .receive(sender, _) = $0.step.work else { return false }
+      return $0.step.token == transfer.token && $0.report.outcome?.verdict == .succeeded
+    }
+    guard let found, let storage = found.step.storage.first(where: { $0.source == transfer.source }) else {
+      throw VolumeError("this node expects no such data from \(sender)")
+    }
+    // The sender has given the earlier one up.
+    sessions[transfer.source]?.task.cancel()
+    let receiver = VolumeReceiver(workspace: workspace(for: found.step, found.serial))
+    let session = _Concurrency.Task { [earlier = queues[transfer.source]] in
+      await earlier?.value
+      try await receiver.receive(storage, isLast: transfer.isLast, over: link)
+    }
+    sessions[transfer.source] = (found.step.id, session)
+    queues[transfer.source] = _Concurrency.Task { _ = await session.result }
+    do {
+      try await withTaskCancellationHandler {
+        try await session.value
+      } onCancel: {
+        session.cancel()
+      }
+    } catch let error as VolumeError {
+      note(found.step.id, found.serial, outcome: BackupOutcome(.failed, error.description))
+      throw error
+    }
+  }
+
+  /// In restic's own words.
+  public nonisolated func resticVersion() async throws -> String {
+    let program = Program([try Program.find("restic"), "version"], owner: directory)
+    return String(decoding: try await program.output(toDo: "run restic"), as: UTF8.self)
+  }
+
+  /// Reads a volume's repository now.
+  ///
+  /// - Parameter volume: with the values of its secrets.
+  public nonisolated func backups(of volume: VolumeSpecification, inStack stack: String) async throws
+    -> [VolumeCatalog.Backup]
+  {
+    // The client waits 8 s.
+    try await Restic(volume, stack: stack, root: directory).catalog(within: .seconds(7))?.backups ?? []
+  }
+}

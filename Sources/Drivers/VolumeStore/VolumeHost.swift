@@ -1,0 +1,64 @@
+public import Cluster
+
+/// The container engine, as the work on volumes needs it.
+public protocol VolumeHost: Sendable {
+  /// The directory that holds a volume's files, whether or not a container mounts it.
+  ///
+  /// - Returns: nil if the node has no such volume, and `creating` is false.
+  func directory(ofVolume storage: Mount, creating: Bool) async throws -> String?
+  /// The names of the running containers that mount the volume or the directory, whoever started them.
+  func containers(using storage: Mount, at directory: String, writing: Bool) async throws -> [String]
+  func fetch(_ image: ImageRequest) async -> ActionResult
+  /// Runs a command in one of the service's containers on this node.
+  func exec(_ command: [String], in service: ServiceName) async throws -> (code: Int, lastOutput: String)
+  /// Runs a container to its end and removes it.
+  func run(_ launch: TaskLaunch) async throws -> (code: Int, lastOutput: String)
+}
+
+/// One rsync session of a move.
+public struct VolumeTransfer: Hashable, Sendable {
+  /// `VolumeMove.token`.
+  public var token: String
+  /// The volume's name or the host path.
+  public var source: String
+  /// The copy is complete when this session has succeeded.
+  public var isLast: Bool
+
+  public init(token: String, source: String, isLast: Bool) {
+    self.token = token
+    self.source = source
+    self.isLast = isLast
+  }
+}
+
+/// A connection between two nodes.
+public struct ByteLink: Sendable {
+  /// Returns nil at the end, and when it is cancelled.
+  public var read: @Sendable () async -> [UInt8]?
+  public var write: @Sendable ([UInt8]) async -> Void
+
+  public init(
+    read: @escaping @Sendable () async -> [UInt8]?, write: @escaping @Sendable ([UInt8]) async -> Void
+  ) {
+    self.read = read
+    self.write = write
+  }
+}
+
+/// Connects to `VolumeDriver.receive` on a node. It returns when the receiver has, and throws if either side does.
+public typealias VolumeConnector =
+  @Sendable (_ node: String, VolumeTransfer, _ send: @Sendable (ByteLink) async throws -> Void) async throws
+  -> Void
+
+/// A failure, in words for operators. It holds no secret.
+public struct VolumeError: Error, CustomStringConvertible {
+  public let description: String
+  var verdict = BackupOutcome.Verdict.failed
+  /// The passphrase does not open the repository.
+  public internal(set) var isUndecipherable = false
+
+  init(_ description: String, _ verdict: BackupOutcome.Verdict = .failed) {
+    self.description = description
+    self.verdict = verdict
+  }
+}

@@ -1,0 +1,132 @@
+internal import Cluster
+internal import Foundation
+internal import Support
+
+/// Builds a backup's files beside the volume, for a restore or a drill. The volume itself is not touched.
+struct VolumeRestore: Sendable {
+  private let job: VolumeJob
+  private let storage: Mount
+  private let workspace: Workspace
+  private let restic: Restic
+
+  init(_ job: VolumeJob, _ storage: Mount, _ workspace: Workspace) throws {
+    (self.job, self.storage, self.workspace) = (job, storage, workspace)
+    restic = try Restic(job.run.specification, stack: job.stack, root: workspace.root)
+  }
+
+  /// The message begins with `backup LABEL`, which `RunWork.provenLabel` is read from.
+  func perform() async throws -> BackupOutcome {
+    let request = job.run.request
+    workspace.progress("reading the repository")
+    let catalog = try await restic.catalog() ?? VolumeCatalog()
+    let (backup, origin) = try choose(from: catalog)
+    let directory = try await workspace.directory(of: storage, creating: true)
+    try await blocking {
+      try directory.requireParent()
+      if request.isInPlace, let obstacle = directory.obstacleToReplacing { throw VolumeError(obstacle) }
+    }
+    try await workspace.claim(directory)
+    // An earlier process may have come this far.
+    for scratch in [directory.incoming, directory.staged] { try await workspace.remove(scratch) }
+    try await build(backup, of: catalog, in: directory)
+    var message = "backup \(backup.label) restored"
+    if request.kind == .drill {
+      try await check(backup, in: directory)
+      message += " and checked" + (await record(drillOf: backup, in: catalog))
+      try await workspace.remove(directory.incoming)
+    } else {
+      try await workspace.synchronize(directory.incoming)
+      try await blocking {
+        if request.isInPlace {
+          try directory.stage()
+        } else if !DataDirectory.exists(directory.restored) {
+          try directory.move(directory.incoming, to: directory.restored)
+        }
+      }
+      if !request.isInPlace { message += " into \(directory.restored)" }
+    }
+    var outcome = BackupOutcome(.succeeded, message)
+    if request.kind == .restore { outcome.origin = origin }
+    return outcome
+  }
+
+  private func choose(from catalog: VolumeCatalog) throws -> (VolumeCatalog.Backup, RestoreOrigin) {
+    let histories = catalog.histories
+    let choice = job.run.choose(among: histories)
+    guard case .history(let name) = choice, let history = histories.first(where: { $0.stanza == name }),
+      let backup = catalog.backups.last(where: {
+        $0.history == name && job.run.request.fits(label: $0.label, ended: $0.endedMilliseconds / 1_000)
+      })
+    else {
+      throw VolumeError(job.run.explain(choice, for: job.name, kind: "volume") { utcText(milliseconds: $0) })
+    }
+    return (backup, RestoreOrigin(cluster: job.run.writer(of: history), stanza: name, label: backup.label))
+  }
+
+  private func build(_ backup: VolumeCatalog.Backup, of catalog: VolumeCatalog, in directory: DataDirectory)
+    async throws
+  {
+    let main = catalog.snapshot("files", of: backup) ?? catalog.snapshot("empty", of: backup)
+    let numbers = main?["root"]?.split(separator: ":") ?? []
+    guard numbers.count == 3, let user = uid_t(numbers[0]), let group = gid_t(numbers[1]),
+      let mode = mode_t(numbers[2], radix: 8)
+    else { throw VolumeError("backup \(backup.label) lacks the tags that Tercet gave it", .damaged) }
+    let parts = (main?["parts"] == "2" ? ["filestorage"] : []) + (main?["part"] == "files" ? ["files"] : [])
+    let isSparse = try await restic.restoresSparseFiles()
+    try await blocking {
+      // An older restic allocates each file in full at once.
+      guard isSparse || directory.freeBytes >= backup.bytes &+ DataDirectory.reserveBytes else {
+        throw VolumeError.diskFull(directory)
+      }
+      try require(mkdir(directory.incoming, 0o700), "create \(directory.incoming)")
+    }
+    workspace.progress("restoring backup \(backup.label) of \(sizeText(backup.bytes))")
+    for part in parts {
+      guard let snapshot = catalog.snapshot(part, of: backup) else {
+        throw VolumeError("backup \(backup.label) lacks its snapshot of the \(part)", .damaged)
+      }
+      try await workspace.watchingRoom(of: directory) {
+        try await restic.restore(snapshot.id, to: directory.incoming, options: isSparse ? ["--sparse"] : [])
+      }
+    }
+    try await blocking {
+      if !isSparse { try directory.punchHolesInIncoming() }
+      try DataDirectory.own(directory.incoming, user: user, group: group, mode: mode)
+      try DataDirectory.mark(directory.incoming, as: "restored from \(backup.history)")
+    }
+  }
+
+  /// restic has checked each piece against its hash. The command judges the content.
+  private func check(_ backup: VolumeCatalog.Backup, in directory: DataDirectory) async throws {
+    let procedure = job.run.specification.procedure
+    guard let program = procedure.check.first, backup.hasFiles else { return }
+    guard var launch = job.check else {
+      throw VolumeError("the stack has no service for the command `check`")
+    }
+    (launch.template.entrypoint, launch.template.command) = ([program], Array(procedure.check.dropFirst()))
+    launch.template.mounts = launch.template.mounts.map {
+      $0.kind == .temporary ? $0 : Mount(kind: .bind, source: directory.incoming, target: $0.target)
+    }
+    workspace.progress("running `check`")
+    let timeout = VolumeError("the command `check` exceeded the `time_limit`")
+    let result = try await withDeadline(procedure.limit, throwing: timeout) { [launch] in
+      try await workspace.host.run(launch)
+    }
+    guard result.code != 0 else { return }
+    var error = try await workspace.failure(of: "check", result, "on backup \(backup.label)")
+    error.verdict = .damaged
+    throw error
+  }
+
+  /// Returns a note if the repository lacks the record. The state has it too.
+  private func record(drillOf backup: VolumeCatalog.Backup, in catalog: VolumeCatalog) async -> String {
+    let labelled = catalog.snapshots.filter { $0["copy"] == backup.copy && $0["label"] != nil }
+    guard !backup.hasPassedDrill, job.run.writtenStanzas.contains(backup.history) else { return "" }
+    do {
+      try await restic.change(["tag", "--add", "drill=passed"] + labelled.map(\.id))
+      return ""
+    } catch {
+      return "; the repository has no record of that: \(error)"
+    }
+  }
+}

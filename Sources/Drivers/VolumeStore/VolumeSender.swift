@@ -1,0 +1,119 @@
+internal import Cluster
+internal import Foundation
+internal import Support
+
+/// The node that a service's data leaves. Each session is an rsync client whose connection is the link to the receiver.
+struct VolumeSender: Sendable {
+  let workspace: Workspace
+  let node: String
+  let connector: VolumeConnector
+
+  /// While the services run, passes follow each other until one is this short.
+  private static let shortPass = Duration.seconds(2)
+  private static let mostPasses = 5
+  /// They bridge a restart of the receiver's manager.
+  private static let attempts = 12
+
+  func send(_ storage: [Mount], isLast: Bool) async throws {
+    _ = try Program.find("rsync")
+    var directories: [DataDirectory] = []
+    for mount in storage {
+      let directory = try await workspace.directory(of: mount, creating: true)
+      try await workspace.claim(directory)
+      try await blocking {
+        if let obstacle = directory.obstacleToReplacing { throw VolumeError(obstacle) }
+        try directory.requireData()
+        _ = FileManager.default.createFile(atPath: directory.leaving, contents: nil)
+      }
+      if isLast { try await workspace.waitUntilUnused(mount, directory, writing: true) }
+      directories.append(directory)
+    }
+    for number in 1...(isLast ? 1 : Self.mostPasses) {
+      let began = ContinuousClock.now
+      for (place, directory) in directories.enumerated() {
+        workspace.progress("copying \(storage[place].source), " + (isLast ? "last pass" : "pass \(number)"))
+        try await repeating {
+          try await pass(storage[place].source, directory, mark: "pass-\(place)", isLast: isLast)
+        }
+      }
+      if number > 1, .now - began < Self.shortPass { break }
+    }
+  }
+
+  private func repeating(_ attempt: () async throws -> Void) async throws {
+    var failures = 0
+    try await waitUntil(every: .seconds(2)) {
+      do {
+        try await attempt()
+        return true
+      } catch {
+        failures += 1
+        guard failures < Self.attempts, !_Concurrency.Task.isCancelled else {
+          throw VolumeError("cannot copy to node \(node): \(error)")
+        }
+        return false
+      }
+    }
+  }
+
+  /// rsync skips a file whose size and time are those of its copy. That misses a write in the same clock tick as the
+  /// one before, a write through a memory mapping, and a program that sets the time back. So the content of every file
+  /// whose inode has changed since the previous pass began is compared first.
+  private func pass(_ source: String, _ directory: DataDirectory, mark name: String, isLast: Bool)
+    async throws
+  {
+    let (mark, list) = ("\(workspace.path)/\(name)", "\(workspace.path)/changed")
+    if !isLast {
+      try await workspace.program("touch", "--date=2 seconds ago", mark + ".next").output(
+        toDo: "write \(mark)")
+      // After this, the next write to a mapped page changes the file's times.
+      try await workspace.synchronize(directory.path)
+    }
+    var options = ["--delete"]
+    if try await blocking({ DataDirectory.exists(mark) }) {
+      // It fails if a directory is deleted meanwhile, and has listed the others.
+      let ending = try await workspace.program("find", ".", "-type", "f", "-cnewer", mark, "-fprint0", list)
+        .reading(directory.path).run()
+      guard ending.code == 0 || !isLast && ending.errors.allSatisfy({ $0.contains("No such file") }) else {
+        throw VolumeError("cannot read \(directory.path): \(ending.message)")
+      }
+      if try await blocking({ DataDirectory.status(of: list)?.size != 0 }) {
+        let changed = [
+          "--files-from=\(list)", "--from0", "--ignore-times", "--force", "--ignore-missing-args",
+        ]
+        try await session(source, directory, changed, isLive: !isLast, completes: false)
+      }
+    } else {
+      options.append("--ignore-times")
+    }
+    // Files are updated in place, so they are linked only when none changes any more.
+    try await session(
+      source, directory, options + (isLast ? ["--hard-links"] : []), isLive: !isLast, completes: isLast)
+    if !isLast { try await blocking { try require(rename(mark + ".next", mark), "write \(mark)") } }
+  }
+
+  private func session(
+    _ source: String, _ directory: DataDirectory, _ options: [String], isLive: Bool, completes: Bool
+  )
+    async throws
+  {
+    // rsync's own output goes to standard error, and the helper joins its connection to standard input and output.
+    var program = workspace.program(
+      "sh", "-c", #"exec "$@" 3<&0 4>&1 </dev/null >&2"#, "sh", try Program.find("rsync"))
+    program.environment["RSYNC_CONNECT_PROG"] = "cat <&3 4>&- 2>/dev/null & exec cat >&4"
+    program.command += [
+      "--archive", "--acls", "--xattrs", "--sparse", "--numeric-ids", "--inplace", "--no-whole-file",
+    ]
+    // The timeout makes rsync send keep-alives, well within the operator API's limit for idle connections.
+    program.command += ["--modify-window=-1", "--timeout=40"] + options + ["./", "rsync://receiver/volume/"]
+    let client = program.reading(directory.path)
+    try await connector(node, VolumeTransfer(token: workspace.token, source: source, isLast: completes)) {
+      link in
+      let ending = try await client.run(read: link.read, output: link.write)
+      // 23 and 24: files have shrunk or vanished meanwhile. The last pass must have neither.
+      guard ending.code == 0 || isLive && [23, 24].contains(ending.code) else {
+        throw VolumeError("rsync: \(ending.message)")
+      }
+    }
+  }
+}

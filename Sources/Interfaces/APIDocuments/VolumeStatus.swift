@@ -1,0 +1,124 @@
+public import Cluster
+
+/// Local storage that a stack's services write to, or a volume that its file declares. Property names are the JSON keys.
+public struct VolumeStatus: Hashable, Codable, Sendable {
+  /// `stack/volume`. Without `x-backup` or `x-disposable`, the second part is derived from `source`.
+  public var name: String
+  public var stack: String
+  /// Docker's name for it, or the host path.
+  public var source: String
+  /// The services that write to it, as `stack/service`; sorted.
+  public var services: [String] = []
+  /// The nodes that have its data; sorted.
+  public var nodes: [String] = []
+  public var disposable = false
+  /// Missing without `x-backup`. Of the keys about WAL, none is set.
+  public var backup: BackupStatus?
+  /// Why it cannot be backed up; missing if it can.
+  public var obstacle: String?
+  /// Its services do not start until it is restored or starts over.
+  public var awaitsRestore = false
+  /// The database that is restored to the time of its backup.
+  public var database: String?
+  /// The node that `tercet release --restore` would choose; missing if no other fits.
+  public var spareNode: String?
+
+  package init(name: String, stack: String, source: String) {
+    self.name = name
+    self.stack = stack
+    self.source = source
+  }
+
+  /// Whether the loss of its node would lose data that nobody has called disposable.
+  public var isUnprotected: Bool { backup == nil && !disposable }
+
+  package var problems: [Problem] {
+    var found = backup?.problems ?? []
+    if let obstacle { found.append(Problem(.backupFailed, "it is not backed up: \(obstacle)")) }
+    if awaitsRestore {
+      found = [Problem(.restoreAwaited, "its services wait for its data. " + Backups.choices(for: name))]
+    }
+    return found.map { Problem($0.code, "volume \(name): \($0.message)", subject: name) }
+  }
+}
+
+/// The running or the last move of a service. Property names are the JSON keys.
+public struct MoveStatus: Hashable, Codable, Sendable {
+  /// The index of the entry that began it.
+  public var id: UInt64
+  /// All that move together, as `stack/service`; sorted.
+  public var services: [String]
+  public var from: String
+  public var to: String
+  /// For people: the progress, or the result.
+  public var message: String
+  /// Missing while it runs.
+  public var succeeded: Bool?
+
+  package init(id: UInt64, services: [String], from: String, to: String, message: String, succeeded: Bool?) {
+    self.id = id
+    self.services = services
+    self.from = from
+    self.to = to
+    self.message = message
+    self.succeeded = succeeded
+  }
+}
+
+/// The intent `{"move": {…}}`. Property names are the JSON keys.
+public struct MoveOrder: Hashable, Codable, Sendable {
+  /// `stack/service`.
+  public var service: String
+  /// Missing to let the cluster choose.
+  public var node: String?
+  /// True to cancel the service's move.
+  public var cancel: Bool?
+
+  public init(service: String, node: String? = nil, cancel: Bool? = nil) {
+    self.service = service
+    self.node = node
+    self.cancel = cancel
+  }
+
+  /// The state refuses a service that does not exist.
+  var change: VolumeChange {
+    let name = ServiceName(service) ?? ServiceName(stack: "", service: String(service.prefix(127)))
+    return cancel == true ? .cancelMove(name) : .move(name, to: node)
+  }
+}
+
+/// The intent `{"hold": {…}}`: see `VolumeChange.hold`. Property names are the JSON keys.
+public struct HoldOrder: Hashable, Codable, Sendable {
+  public var stack: String
+  public var held: Bool
+
+  public init(stack: String, held: Bool) {
+    self.stack = stack
+    self.held = held
+  }
+}
+
+/// The query of `POST /v1/volumes/receive`, whose request and response are the two directions of an rsync session.
+public struct TransferQuery: Hashable, Sendable {
+  public var token: String
+  public var source: String
+  public var isLast: Bool
+
+  public init(token: String, source: String, isLast: Bool) {
+    self.token = token
+    self.source = source
+    self.isLast = isLast
+  }
+}
+
+extension String {
+  /// Whether the subject of a backup is `stack/volume`, and not a database.
+  public var namesVolume: Bool { utf8.contains(UInt8(ascii: "/")) }
+}
+
+extension Stack {
+  /// The storage that its services write to and that has neither `x-backup` nor `x-disposable`; sorted.
+  public var unprotectedStorage: [String] {
+    Set(services.flatMap(\.template.localVolumes)).subtracting((volumes ?? []).map(\.source)).sorted()
+  }
+}

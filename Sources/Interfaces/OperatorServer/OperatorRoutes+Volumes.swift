@@ -1,0 +1,71 @@
+import APIDocuments
+import AsyncAlgorithms
+import Cluster
+import ClusterAuthority
+import HTTPTypes
+import Hummingbird
+import Manager
+import NIOCore
+import ServerSupport
+
+extension OperatorRoutes {
+  /// Workers have them too.
+  func addVolumeRoutes(to router: Router<OperatorContext>) {
+    route(router, .get, "/v1/volumes/{stack}/{name}/backups", for: .viewer, getVolumeBackups)
+    route(router, .post, "/v1/volumes/receive", for: .node, receiveVolume)
+  }
+
+  /// A node that cannot read the repository answers 503, and the client asks the next.
+  @Sendable private func getVolumeBackups(_ request: Request, _ context: OperatorContext) async throws
+    -> Response
+  {
+    let stack = try context.parameters.require("stack")
+    if context.caller?.grant?.role == .deployer { try context.require(stack: stack) }
+    let name = "\(stack)/\(try context.parameters.require("name"))"
+    let reader = configuration.isWorker ? await reader() : await confirmedReader()
+    guard let volume = reader.state.volumes[name], volume.specification.backup != nil else {
+      guard reader.isCurrent else { throw GatewayError.noQuorum }
+      throw APIFailure(.notFound, .notFound, "there is no volume \(name.prefix(127)) with `x-backup`")
+    }
+    // The same path on another node may be another directory.
+    if volume.specification.backup?.bucket == nil, let holder = reader.state.holder(of: volume),
+      holder != reader.view.node, reader.state.nodes[holder, \.health] == .ready
+    {
+      throw GatewayError.unavailable(reason: "node \(holder) has the data of volume \(name)")
+    }
+    let list = try await gateway.backups(of: reader.state.effectiveSpecification(of: volume), inStack: stack)
+    return .json(list.marking(volume.backups.owners(in: reader.state.cluster)))
+  }
+
+  /// Joins the request's body and the response to the node's volume driver, which knows whom it expects.
+  @Sendable private func receiveVolume(_ request: Request, _ context: OperatorContext) async throws
+    -> Response
+  {
+    let sender = try context.requireCaller().identity.name
+    guard let token = request.parameter("token"), let source = request.parameter("source") else {
+      throw APIFailure(.badRequest, .badRequest, "the parameters token and source are needed")
+    }
+    let query = TransferQuery(token: token, source: source, isLast: request.flag("last"))
+    let body = request.body
+    return try stream(contentType: "application/octet-stream") { [gateway] writer in
+      let (incoming, outgoing) = (AsyncChannel<[UInt8]>(), AsyncChannel<[UInt8]>())
+      async let reading: Void = {
+        defer { incoming.finish() }
+        for try await chunk in body { await incoming.send(Array(buffer: chunk)) }
+      }()
+      async let receiving: Void = {
+        defer {
+          incoming.finish()
+          outgoing.finish()
+        }
+        try await gateway.receiveVolume(
+          query, from: sender, read: { await incoming.first { _ in true } },
+          write: { await outgoing.send($0) })
+      }()
+      for await bytes in outgoing { try await writer.write(ByteBuffer(bytes: bytes)) }
+      // After an error the response has no proper end, which tells the sender.
+      try await receiving
+      try await reading
+    }
+  }
+}

@@ -1,0 +1,62 @@
+import APIClient
+import APIDocuments
+import ArgumentParser
+import Cluster
+
+struct MoveCommand: ClusterCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "move", abstract: "Moves a single-replica service to another node, with its local volumes.",
+    discussion: """
+      Copies the data while the service runs, stops it, copies the rest and starts it on the new node. Services that \
+      share one of its volumes move with it. If a step fails, the service goes on where it was. The old node keeps its \
+      data under another name. Both nodes need rsync.
+
+      Examples:
+        tercet move plone/zeo b
+        tercet move plone/zeo --cancel
+      """)
+
+  @Argument(help: ArgumentHelp("The service.", valueName: "stack/service"))
+  var service: ServiceArgument
+
+  @Argument(help: "The new node; the one with the fewest tasks if left out.")
+  var node: String?
+
+  @Flag(help: "Cancel the service's running move.")
+  var cancel = false
+
+  @OptionGroup var waiting: BackupCommand.Wait
+  @OptionGroup var cluster: ClusterOptions
+
+  func validate() throws {
+    if cancel, node != nil { throw ValidationError("--cancel takes no node") }
+  }
+
+  func run(with client: OperatorClient) async throws {
+    let name = try await service.name(in: client).description
+    _ = try await client.status(isCurrent: true).supportedVolumes()
+    let change = Change(client: client, cluster: cluster, waiting: waiting.options, followUp: "tercet status")
+    guard !cancel else {
+      try await change.make(.move(MoveOrder(service: name, cancel: true)), interrupted: "it is cancelled") {
+        AppliedGoal(index: $0.index)
+      }
+      return
+    }
+    try await change.make(
+      .move(MoveOrder(service: name, node: node)),
+      interrupted: "the move continues; see `tercet status`, or run `tercet move \(name) --cancel`"
+    ) { MoveGoal(index: $0.index, service: name, isUnchanged: $0.outcome == .unchanged) }
+  }
+}
+
+extension ClusterStatus {
+  /// - Throws: `CommandFailure` if the manager is too old for them.
+  func supportedVolumes() throws -> [VolumeStatus] {
+    guard let volumes else {
+      throw CommandFailure(
+        .error,
+        "nothing was changed: this manager's version cannot back up or move volumes; upgrade the managers")
+    }
+    return volumes
+  }
+}

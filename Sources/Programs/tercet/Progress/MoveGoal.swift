@@ -1,0 +1,31 @@
+import APIDocuments
+
+/// A move that has ended, and whose services are ready on their new node.
+struct MoveGoal: Goal {
+  /// Also the move's identity.
+  let index: UInt64
+  let service: String
+  /// The service was on that node already.
+  let isUnchanged: Bool
+
+  func progress(in report: ProgressReport) -> Progress {
+    guard !isUnchanged else { return .done }
+    guard let move = move(in: report) else {
+      return .stuck("\(service) was removed or moved again meanwhile; see `tercet log`")
+    }
+    switch move.succeeded {
+    case nil: return .moving
+    case false?: return .failed("\(service) stays on node \(move.from): \(move.message)")
+    case true?: return ServicesGoal(index: index, names: move.services).progress(in: report)
+    }
+  }
+
+  func items(in report: ProgressReport) -> [ProgressDisplay.Item] {
+    guard let move = move(in: report), move.succeeded != false else { return [] }
+    let head = ProgressDisplay.Item(name: "\(move.from) to \(move.to)", text: move.message)
+    return [head]
+      + (move.succeeded == nil ? [] : ServicesGoal(index: index, names: move.services).items(in: report))
+  }
+
+  private func move(in report: ProgressReport) -> MoveStatus? { report.moves?.first { $0.id == index } }
+}

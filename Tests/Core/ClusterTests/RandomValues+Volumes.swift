@@ -1,0 +1,30 @@
+import Cluster
+
+extension RandomValues {
+  mutating func volumeSpecification() -> VolumeSpecification {
+    var volume = VolumeSpecification(name: text(), source: text(), backup: backupSettings())
+    volume.awaitsRestore = optional { $0.bool() }
+    volume.procedure.profile = optional { _ in .zodb }
+    (volume.procedure.service, volume.procedure.database) = (optional { $0.text() }, optional { $0.text() })
+    (volume.procedure.before, volume.procedure.after, volume.procedure.check) = (texts(), texts(), texts())
+    (volume.procedure.stops, volume.procedure.timeLimit) = (bool(), duration())
+    volume.procedure.excludedJobs = texts()
+    return volume
+  }
+
+  mutating func volumeChange() -> VolumeChange {
+    switch below(5) {
+    case 0: .backup(text(), backupChange())
+    case 1: .move(serviceName(), to: optional { $0.text() })
+    case 2: .cancelMove(serviceName())
+    case 3: .hold(stack: text(), bool())
+    default: .endStep(text(), backupOutcome())
+    }
+  }
+
+  mutating func volumeStepReport() -> VolumeStepReport {
+    var report = VolumeStepReport(id: text())
+    (report.progress, report.outcome) = (text(), optional { $0.backupOutcome() })
+    return report
+  }
+}

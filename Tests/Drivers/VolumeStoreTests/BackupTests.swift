@@ -1,0 +1,151 @@
+import Cluster
+import Repository
+import Synchronization
+import Testing
+import VolumeStore
+
+@Suite("Backups of volumes with restic", .tags(.long), .serialized)
+struct BackupTests {
+  @Test("a restore in place brings back owners, modes, links and sparse files, and keeps what it replaces")
+  func roundTrip() async throws {
+    try await Node.with { node in
+      try node.shell(oddFiles)
+      let original = try node.listing()
+      #expect(try await node.backUp().verdict == .succeeded)
+      try node.shell("echo later > d/a")
+      let (later, job) = (try node.listing(), try node.job(.restore))
+      let staged = try await node.perform(.restore(job), token: job.run.token)
+      #expect(staged.origin?.stanza == "data-1", "\(staged.message)")
+      #expect(try node.listing() == later)
+      // The second time is that of a manager that was killed before it reported.
+      for _ in 1...2 { #expect(try await node.perform(.install, token: job.run.token).verdict == .succeeded) }
+      #expect(try node.listing() == original)
+      #expect(try node.listing(of: "../_data.kept-\(job.run.token)") == later)
+    }
+  }
+
+  @Test("a last pass is a backup only after it is finished")
+  func passes() async throws {
+    try await Node.with { node in
+      try node.shell("echo 1 > file")
+      let job = try node.job(.backup)
+      #expect(
+        try await node.perform(.backUp(job, .first), token: job.run.token) == BackupOutcome(.succeeded, ""))
+      try node.shell("echo 2 > file")
+      #expect(try await node.perform(.backUp(job, .last), token: job.run.token).verdict == .succeeded)
+      #expect(try await node.labels() == [])
+      #expect(
+        try await node.perform(.backUp(job, .finish), token: job.run.token).message.hasPrefix("backup "))
+      let beside = try node.job(.restore) { $0.request.copy = "" }
+      _ = try await node.perform(.restore(beside), token: beside.run.token)
+      #expect(try node.shell("cat ../_data.restored-\(beside.run.token)/file") == "2")
+    }
+  }
+
+  @Test("a FileStorage is copied before its blobs, without its index and lock")
+  func zodb() async throws {
+    try await Node.with { node in
+      try node.shell(
+        "mkdir -p filestorage blobstorage/0x00; cd filestorage; for f in '' .lock .index; do echo x > Data.fs$f; done"
+      )
+      try node.shell("echo blob > blobstorage/0x00/1.blob")
+      #expect(try await node.backUp { $0.specification.procedure.profile = .zodb }.verdict == .succeeded)
+      let list =
+        "RESTIC_PASSWORD='the passphrase' restic --no-cache -r \(node.repository)/_volumes/shop/data snapshots --json"
+      #expect(try node.shell(list + " | grep -o 'part=[a-z]*'") == "part=filestorage\npart=files")
+      let beside = try node.job(.restore) { $0.request.copy = "" }
+      _ = try await node.perform(.restore(beside), token: beside.run.token)
+      let files = try node.shell("cd ../_data.restored-*; find . -type f | sort")
+      #expect(files == "./blobstorage/0x00/1.blob\n./filestorage/Data.fs")
+    }
+  }
+
+  @Test("an emptied, a new and a missing volume make no backup, and none expires")
+  func lostSource() async throws {
+    try await Node.with { node in
+      func backUp() async throws -> BackupOutcome {
+        try await node.backUp {
+          $0.specification.backup?.retention = 1
+          $0.specification.backup?.isRetentionInDays = false
+        }
+      }
+      #expect(try await backUp().verdict == .succeeded, "a volume that was always empty")
+      try node.shell("echo 1 > file")
+      #expect(try await backUp().verdict == .succeeded)
+      let good = try await node.labels()
+      #expect(good.count == 1)
+      try node.shell("rm file")
+      #expect(try await backUp().message.contains("the volume is empty"))
+      try node.shell("cd ..; rmdir _data; mkdir _data; echo fresh > _data/file")
+      #expect(try await backUp().verdict == .foreignRepository)
+      try node.shell("cd ..; mv _data away")
+      #expect(try await backUp().message.contains("has no volume shop_data"))
+      _ = try await node.host.directory(ofVolume: Node.storage, creating: true)
+      #expect(try await node.labels() == good)
+    }
+  }
+
+  @Test("the backup that passed a drill outlasts the retention, and a failed check is damage")
+  func drills() async throws {
+    try await Node.with { node in
+      func drill() async throws -> BackupOutcome {
+        var job = try node.job(.drill) { $0.specification.procedure.check = ["check"] }
+        var template = TaskTemplate(image: "web")
+        template.mounts = [Node.storage]
+        let service = ServiceName(stack: "shop", service: "web")
+        let task = Task(id: TaskID(1), service: service, slot: 0, node: "a", revision: 1, attempt: 0)
+        job.check = TaskLaunch(task: task, template: template, networks: ["none"], cluster: "c1")
+        return try await node.perform(.restore(job), token: job.run.token)
+      }
+      try node.shell("echo 1 > file")
+      _ = try await node.backUp()
+      #expect(try await drill().verdict == .succeeded)
+      #expect(node.host.commands.withLock { $0.ran.first?.first }?.contains("_data.incoming-") == true)
+      let proven = try await node.labels()
+      for _ in 1...2 {
+        _ = try await node.backUp {
+          $0.specification.backup?.retention = 1
+          $0.specification.backup?.isRetentionInDays = false
+        }
+      }
+      let labels = try await node.labels()
+      #expect(labels.count == 2 && labels.first == proven.first)
+      node.host.commands.withLock { $0.code = 3 }
+      #expect(try await drill().verdict == .damaged)
+    }
+  }
+
+  @Test("`after` runs although `before` has failed, and no backup is made")
+  func commands() async throws {
+    try await Node.with { node in
+      try node.shell("echo 1 > file")
+      node.host.commands.withLock { $0.code = 7 }
+      let outcome = try await node.backUp {
+        ($0.specification.procedure.before, $0.specification.procedure.after) = (["lock"], ["unlock"])
+      }
+      #expect(outcome.message.hasPrefix("the command `before` ended with code 7"))
+      #expect(node.host.commands.withLock { $0.ran } == [["lock"], ["unlock"]])
+      #expect(try await node.labels() == [])
+    }
+  }
+
+  @Test(
+    "a missing directory, a wrong passphrase and another volume's backups are named, and nothing is written")
+  func repositories() async throws {
+    try await Node.with { node in
+      try node.shell("echo 1 > file")
+      _ = try await node.backUp()
+      let before = try node.listing(of: node.repository)
+      let missing = try await node.backUp { $0.specification.backup?.repository = node.root + "/unmounted" }
+      #expect(missing.message.contains("unmounted does not exist"))
+      let wrong = try await node.backUp { $0.specification.backup?.passphrase = "another one" }
+      #expect(wrong.message.hasPrefix("the passphrase does not open"))
+      let foreign = try await node.backUp {
+        $0.ownsRepository = false
+        $0.specification.backup?.stanza = "data-2"
+      }
+      #expect(foreign.verdict == .foreignRepository)
+      #expect(try node.listing(of: node.repository) == before)
+    }
+  }
+}

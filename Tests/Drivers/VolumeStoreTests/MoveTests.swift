@@ -1,0 +1,75 @@
+import Cluster
+import Repository
+import Testing
+import VolumeStore
+
+@Suite("Moves of volumes with rsync", .tags(.long), .serialized)
+struct MoveTests {
+  /// Two nodes whose sessions run through memory.
+  private func withNodes(_ body: (_ from: Node, _ to: Node) async throws -> Void) async throws {
+    try await Node.with { from in
+      try await Node.with { to in
+        await from.driver.connect { _, transfer, send in
+          let (there, sending) = AsyncStream<[UInt8]>.makeStream()
+          let (back, answering) = AsyncStream<[UInt8]>.makeStream()
+          async let receiving: Void = {
+            defer { answering.finish() }
+            let link = ByteLink(read: { await there.first { _ in true } }, write: { answering.yield($0) })
+            try await to.driver.receive(transfer, from: "a", over: link)
+          }()
+          try await send(ByteLink(read: { await back.first { _ in true } }, write: { sending.yield($0) }))
+          sending.finish()
+          try await receiving
+        }
+        #expect(try await to.perform(.receive(from: "a", images: []), token: "move").verdict == .succeeded)
+        try await body(from, to)
+      }
+    }
+  }
+
+  @Test("the last pass brings every change, also one that keeps a file's size and time")
+  func move() async throws {
+    try await withNodes { from, to in
+      try from.shell(oddFiles + "\necho gone > gone; echo old > same; touch -d 2020-01-01 same")
+      try to.shell("echo earlier > earlier")
+      let first = try await from.perform(.send(to: "b", isLast: false), token: "move")
+      #expect(first.verdict == .succeeded, "\(first.message)")
+      try from.shell(
+        "rm gone hard; echo other > hard; echo new > same; touch -d 2020-01-01 same; ln same twin")
+      let original = try from.listing()
+      #expect(try await from.perform(.send(to: "b", isLast: true), token: "move").verdict == .succeeded)
+      #expect(try await to.perform(.install, token: "move").verdict == .succeeded)
+      #expect(try to.listing() == original)
+      #expect(try to.shell("ls ../_data.kept-move") == "earlier")
+      for _ in 1...2 { #expect(try await from.perform(.setAside, token: "move").verdict == .succeeded) }
+      #expect(try from.shell("ls -A; stat -c %u:%g .") == "500:501")
+      #expect(try from.listing(of: "../_data.kept-move") == original)
+    }
+  }
+
+  @Test("a copy without its last pass is not installed")
+  func incomplete() async throws {
+    try await withNodes { from, to in
+      try from.shell("echo 1 > file")
+      try to.shell("echo earlier > earlier")
+      _ = try await from.perform(.send(to: "b", isLast: false), token: "move")
+      #expect(try await to.perform(.install, token: "move").verdict == .failed)
+      #expect(try to.shell("ls") == "earlier")
+    }
+  }
+
+  @Test("a node takes data only from the sender, for the move and into the volume of its plan")
+  func unexpected() async throws {
+    try await withNodes { _, to in
+      for (sender, token, source) in [
+        ("c", "move", "shop_data"), ("a", "other", "shop_data"), ("a", "move", "/etc"),
+      ] {
+        await #expect(throws: VolumeError.self) {
+          try await to.driver.receive(
+            VolumeTransfer(token: token, source: source, isLast: true), from: sender,
+            over: ByteLink(read: { nil }, write: { _ in }))
+        }
+      }
+    }
+  }
+}

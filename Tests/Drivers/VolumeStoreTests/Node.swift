@@ -1,0 +1,139 @@
+import Cluster
+import Eventually
+import Foundation
+import Logging
+import Synchronization
+import Testing
+import VolumeStore
+
+/// A directory that stands for a node's Docker engine.
+final class DirectoryHost: VolumeHost {
+  let root: String
+  /// The commands that ran in the service, and the exit code of the next ones.
+  let commands = Mutex((ran: [[String]](), code: 0))
+
+  init(root: String) { self.root = root }
+
+  func directory(ofVolume storage: Mount, creating: Bool) async throws -> String? {
+    let path = "\(root)/volumes/\(storage.source)/_data"
+    if creating { try FileManager.default.createDirectory(atPath: path, withIntermediateDirectories: true) }
+    return FileManager.default.fileExists(atPath: path) ? path : nil
+  }
+
+  func containers(using storage: Mount, at directory: String, writing: Bool) async throws -> [String] { [] }
+  func fetch(_ image: ImageRequest) async -> ActionResult { .done }
+
+  func exec(_ command: [String], in service: ServiceName) async throws -> (code: Int, lastOutput: String) {
+    commands.withLock {
+      $0.ran.append(command)
+      return ($0.code, "output")
+    }
+  }
+
+  func run(_ launch: TaskLaunch) async throws -> (code: Int, lastOutput: String) {
+    try await exec(launch.template.mounts.map(\.source), in: launch.task.service)
+  }
+}
+
+/// A volume driver with the real restic and rsync. It needs root, as the daemon does.
+final class Node: Sendable {
+  static let storage = Mount(kind: .volume(driverOptions: []), source: "shop_data", target: "")
+
+  let root = NSTemporaryDirectory() + "tercet-volumes-\(UInt64.random(in: 0 ... .max))"
+  let host: DirectoryHost
+  let driver: VolumeDriver
+  private let reports = Mutex<[VolumeStepReport]>([])
+  private let runs = Atomic(0)
+
+  var data: String { root + "/volumes/shop_data/_data" }
+  var repository: String { root + "/repository" }
+
+  private init() {
+    host = DirectoryHost(root: root)
+    var logger = Logger(label: "volumes")
+    logger.logLevel = .critical
+    driver = VolumeDriver(directory: root + "/driver", host: host, logger: logger)
+  }
+
+  static func with(_ body: (Node) async throws -> Void) async throws {
+    let node = Node()
+    defer { try? FileManager.default.removeItem(atPath: node.root) }
+    for path in [node.data, node.repository] {
+      try FileManager.default.createDirectory(atPath: path, withIntermediateDirectories: true)
+    }
+    let observing = _Concurrency.Task {
+      await node.driver.run { if case .volumes(let seen) = $0 { node.reports.withLock { $0 = seen } } }
+    }
+    defer { observing.cancel() }
+    try await body(node)
+    await node.driver.apply(VolumePlan())
+    try await eventually("the workspaces are gone") {
+      try node.shell("ls ../../../driver/work 2>&-; true").isEmpty
+    }
+  }
+
+  /// Runs a script in the volume's directory, and returns its output.
+  @discardableResult
+  func shell(_ script: String) throws -> String {
+    let (process, pipe) = (Process(), Pipe())
+    process.executableURL = URL(fileURLWithPath: "/bin/sh")
+    process.arguments = ["-ec", "cd \(data); " + script]
+    process.standardOutput = pipe
+    try process.run()
+    let output = try pipe.fileHandleForReading.readToEnd() ?? Data()
+    process.waitUntilExit()
+    try #require(process.terminationStatus == 0, "\(script)")
+    return String(decoding: output, as: UTF8.self).trimmingCharacters(in: .newlines)
+  }
+
+  /// Names, types, owners, modes, links, sparseness and content.
+  func listing(of directory: String = ".") throws -> String {
+    try shell(
+      "cd \(directory); find . -printf '%p %y %U:%G %m %l\\n' | sort; find . -type f -printf '%p %n %T@\\n' | sort; "
+        + "find . -type f -size +1M -printf '%p %k\\n' | awk '{print $1, $2 < 1000}'; find . -type f | sort | xargs -r md5sum"
+    )
+  }
+
+  func perform(_ work: VolumeStep.Work, token: String, id: String? = nil) async throws -> BackupOutcome {
+    let id = id ?? "\(token)/\(runs.add(1, ordering: .relaxed).newValue)"
+    var plan = VolumePlan()
+    plan.steps = [VolumeStep(id: id, token: token, subject: "test", storage: [Self.storage], work: work)]
+    plan.tokens = [token]
+    await driver.apply(plan)
+    func outcome() -> BackupOutcome? { reports.withLock { $0.first { $0.id == id }?.outcome } }
+    try await eventually("step \(id) ends", within: .seconds(180)) { outcome() != nil }
+    return try #require(outcome())
+  }
+
+  func job(_ kind: BackupRequest.Kind, _ change: (inout RunWork<VolumeSpecification>) -> Void = { _ in })
+    throws
+    -> VolumeJob
+  {
+    var settings = BackupSettings(repository: repository, schedule: try Schedule("@daily"))
+    (settings.passphrase, settings.stanza) = ("the passphrase", "data-1")
+    var run = RunWork(
+      token: "run-\(runs.add(1, ordering: .relaxed).newValue)", request: BackupRequest(kind),
+      specification: VolumeSpecification(name: "data", source: "shop_data", backup: settings))
+    (run.ownsRepository, run.owners) = (true, [BackupOwner(cluster: "c1", stanzas: ["data-1"])])
+    change(&run)
+    var job = VolumeJob(stack: "shop", run: run)
+    job.service = ServiceName(stack: "shop", service: "web")
+    return job
+  }
+
+  func backUp(_ change: (inout RunWork<VolumeSpecification>) -> Void = { _ in }) async throws -> BackupOutcome
+  {
+    let job = try job(.backup, change)
+    return try await perform(.backUp(job, .whole), token: job.run.token)
+  }
+
+  func labels() async throws -> [String] {
+    try await driver.backups(of: try job(.backup).run.specification, inStack: "shop").map(\.label)
+  }
+}
+
+/// Files of every kind that a copy has to keep.
+let oddFiles = """
+  mkdir -p d/empty; echo a > d/a; ln d/a hard; ln -s /etc/passwd link; mkfifo pipe; truncate -s 30M sparse
+  echo end >> sparse; chown 500:501 . d d/a; chmod 2750 .; chmod 4755 d/a
+  """
