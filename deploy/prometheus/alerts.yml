@@ -126,16 +126,22 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "A backup, a drill or WAL archiving of {{ $labels.database }} has failed."
+      - alert: TercetVolumeBackupFailed
+        expr: max by (volume) (tercet_backup_failed{volume!=""} + tercet_backup_drill_failed) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "A backup or a drill of {{ $labels.volume }} has failed."
       - alert: TercetBackupBadPages
         expr: max by (database) (tercet_backup_bad_pages) > 0
         labels: {severity: critical}
         annotations:
           summary: "A backup of {{ $labels.database }} found pages with wrong checksums."
       - alert: TercetBackupOverdue
-        expr: min by (database) (tercet_backup_age_seconds) > 26 * 3600
+        expr: min by (database, volume) (tercet_backup_age_seconds) > 26 * 3600
         labels: {severity: warning}
         annotations:
-          summary: "The last backup of {{ $labels.database }} is {{ $value | humanizeDuration }} old."
+          summary: "The last backup of {{ or $labels.database $labels.volume }} is {{ $value | humanizeDuration }} old."
       - alert: TercetJobFailed
         expr: max by (service) (tercet_job_problems and on (instance) tercet_raft_is_leader == 1) > 0
         for: 1m
