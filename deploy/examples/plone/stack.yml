@@ -200,10 +200,11 @@ networks:
   search:
   database:
 
+# All of this is derived from the database, so it needs no backup.
 volumes:
-  backend-cache:
-  solr-leader:
-  solr-follower:
+  backend-cache: {x-disposable: true}
+  solr-leader: {x-disposable: true}
+  solr-follower: {x-disposable: true}
 
 secrets:
   db-password: {environment: PLONE_DB_PASSWORD}
