@@ -1,0 +1,153 @@
+"""Moves of a pinned service with its data, and its start from a backup after the loss of its node."""
+
+import re
+import time
+
+import lab
+import pytest
+from checks import check, step
+from timing import within
+from volume_lab import IMAGE, add_odd_files, fails, listing, own_lab, problems, shared_lab, shell, tercet
+
+pytestmark = pytest.mark.full
+
+
+def progress():
+    """Empty if no move runs."""
+    return next((move["message"] for move in lab.status().get("moves", [])), "")
+
+
+def wait_until_set_aside(site, zone):
+    def is_empty():
+        return not any(site.directory(zone).glob("*"))
+
+    within(40, f"node {zone} has nothing under the volume's name", is_empty, interval=0.2)
+
+
+@shared_lab
+def test_move_and_drain(site):
+    """Without a repository the data moves whole, the old copy is kept aside, and `drain` moves it back."""
+    site.backup = {}
+    site.deploy()
+    old = site.node()
+    add_odd_files(site.directory())
+    with site.under_writes():
+        tercet("move", site.service, lab.other(old))
+        site.wait_until_served()
+    site.check_writes()
+    wait_until_set_aside(site, old)
+    check(any(site.directory(old).parent.glob("_data.kept-*/log")), "the old node keeps its data")
+    expected = listing(site.directory())
+    tercet("drain", lab.other(old), "--move-volumes")
+    check(site.node() == old and listing(site.directory()) == expected, "owners, modes, links and holes came along")
+    tercet("activate", lab.other(old))
+
+
+@shared_lab
+def test_shared_directory_is_not_moved(site):
+    """The lab's zones see the same host paths, as nodes do on a network file system."""
+    data = lab.DIRECTORY / f"{site.stack}-srv/data"
+    data.mkdir(parents=True)
+    site.backup, site.keys = {}, {"volumes": [f"{data}:/data"]}
+    site.deploy()
+    site.wait_until_served()
+    fails("both nodes see the same", "move", site.service)
+    site.wait_until_served()
+    site.check_writes(data)
+
+
+@own_lab
+@pytest.mark.parametrize("victim", ["leader", "sender", "receiver"])
+@pytest.mark.parametrize("fault", ["kill", "crash"])
+def test_move_interrupted(site, victim, fault):
+    """A manager is killed, or its machine loses power, in each phase of a move under writes."""
+    # The stop takes 4 s.
+    site.backup, site.keys = {}, {"command": ["httpd", "-f", "-p", "9000", "-h", "/srv"], "stop_grace_period": "4s"}
+    site.deploy()
+    shell(site.directory(), "head -c 300M /dev/urandom >large")
+    large = shell(site.directory(), "md5sum large")
+    moved = 0
+    for phase in "", "copying", "stopping", "putting the data in place":
+        step(f"In the phase '{phase or 'preparing'}'")
+        site.wait_until_served()
+        old, new = site.node(), lab.other(site.node())
+        zone = {"leader": lab.status()["leader"]["name"], "sender": old, "receiver": new}[victim]
+        is_last = phase.startswith("putting")
+        if is_last:
+            # The receiver waits for this container, which makes the phase long enough.
+            mount = f"{site.stack}_data:/data"
+            lab.docker(new, "run", "--detach", "--name", "user", "-v", mount, IMAGE, "busybox", "sleep", "600")
+        with site.under_writes():
+            within(30, "the move begins", lambda new=new: lab.tercet("move", site.service, new, "--detach"))
+            within(90, "the phase is reached", lambda phase=phase: progress().startswith(phase))
+            lab.run(fault, zone)
+            if is_last and (fault, zone) != ("crash", new):
+                lab.docker(new, "kill", "user")
+            lab.run("start", zone)
+            within(180, "the move ends", lambda: not progress(), interval=0.5)
+        site.wait_until_served(120)
+        moved += site.node() == new
+        site.check_writes()
+        check(shell(site.directory(), "md5sum large") == large, "the large file is whole")
+        check(not site.containers(lab.other(site.node())), "the store runs on one node")
+        wait_until_set_aside(site, lab.other(site.node()))
+    # A machine that starts slowly may outlast the 30 s after which a move is given up.
+    check(moved >= (4 if fault == "kill" else 1), f"{moved} of 4 moves were completed")
+
+
+@own_lab
+def test_move_to_worker(site):
+    """A worker receives the data, backs it up and sends it back."""
+    tercet("authority", "import", lab.DIRECTORY / "cluster/authority")
+    site.deploy()
+    lab.run("worker", "d", "a")
+    lab.run("exec", "d", str(lab.EXAMPLES / "shop/build-image"))
+    tercet("image", "push", IMAGE)
+    site.wait_until_served()
+    tercet("move", site.service, "d")
+    tercet("backup", "create", site.volume)
+    check(site.status()["backup"]["lastGoodBackup"]["node"] == "d" and site.labels(), "the worker has backed it up")
+    tercet("move", site.service, "b")
+    site.check_writes()
+
+
+@own_lab
+def test_release_with_restore(site):
+    """After the loss of its node the service starts from its backup, and the returning node sets its data aside."""
+    site.deploy()
+    site.wait_until_served()
+    tercet("backup", "create", site.volume)
+    old, saved = site.node(), list(site.acknowledged)
+    site.wait_until_served()
+    lab.cut(old)
+    within(20, "the service waits for its node", lambda: "service_pinned" in problems())
+    check(not site.containers(lab.other(old)), "nothing fails over by itself")
+    fails("--restore", "backup", "restore", site.volume, "--in-place", "--confirm", site.volume)
+    output = tercet("release", site.service, "--restore", "--yes")
+    check(re.search(r"backup \d+-\d+, made \d+ s ago", output), "the command states the backup's age")
+    site.check_writes(expected=saved)
+    lab.run("heal")
+    wait_until_set_aside(site, old)
+    check(not site.containers(old), "the old container has stopped")
+    site.check_writes(next(site.directory(old).parent.glob("_data.kept-*")))
+
+
+@own_lab
+def test_move_time(site):
+    """Moving 2 GB in 2,000 files stops the service for under 5 s."""
+    site.backup = {}
+    site.deploy()
+    shell(site.directory(), "head -c 2000M /dev/urandom | split --bytes 1M --suffix-length 4")
+    site.wait_until_served()
+    tercet("move", site.service, "--detach")
+    last, longest, deadline = time.monotonic(), 0.0, time.monotonic() + 900
+    old = site.node()
+    while time.monotonic() < deadline:
+        has_moved = (site.directory(lab.other(old)) / "log").exists()
+        if site.write("a"):
+            longest, last = max(longest, time.monotonic() - last), time.monotonic()
+            if has_moved:
+                break
+        time.sleep(0.02)
+    site.check_writes(site.directory(lab.other(old)))
+    check(longest < 5, f"no write was taken for {longest:.1f} s")
