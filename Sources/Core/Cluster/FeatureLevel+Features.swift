@@ -146,6 +146,8 @@ extension FeatureLevel {
   public static let reportsChallenges = FeatureLevel(rawValue: 9)
   /// An ingress's moves are damped, limited and constrained, and wait for their jobs: `Ingress.hasMoveSettings`.
   public static let pacesIngresses = FeatureLevel(rawValue: 9)
+  /// A service may have commands around its updates: `Service.updateCommands`, `UpdateGate`.
+  public static let runsUpdateCommands = FeatureLevel(rawValue: 9)
   /// The cluster network's MTU can be changed while tasks have addresses.
   public static let changesMTU = FeatureLevel(rawValue: 9)
   /// The state follows a node to a new address: `AccessChange.moveWorker`, `State.follow`.

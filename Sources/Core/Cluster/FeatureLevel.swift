@@ -49,6 +49,7 @@ extension Stack {
       (.obtainsCertificates, certificates != nil),
       (.runsJobsOnEvents, jobs.contains { $0.runsAfterIngressMove != nil || $0.runsAfterOutageOf != nil }),
       (.limitsJobTime, jobs.contains { $0.timeLimit != nil }),
+      (.runsUpdateCommands, hasUpdateCommands),
     ]
     return features.filter(\.isUsed).map(\.level).max() ?? .first
   }
@@ -60,6 +61,13 @@ extension JobChange {
     case .observe, .repeatElsewhere: .runsJobsOnEvents
     case .run, .stop, .advance, .coverNewNodes, .wait, .start, .endTask, .finish: .runsJobs
     }
+  }
+}
+
+extension Edit {
+  var requiredLevel: FeatureLevel {
+    guard case .service(let service, _, _, _) = change, service.updateCommands != nil else { return .editsObjects }
+    return .runsUpdateCommands
   }
 }
 

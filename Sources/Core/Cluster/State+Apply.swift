@@ -32,6 +32,7 @@ extension State {
       refusal(ofAuthorOf: proposal).map { Outcome.refused(reason: $0) } ?? perform(proposal, at: index)
     if !outcome.isRefused { recordStacks(after: proposal.intent) }
     recordJobs(after: proposal)
+    recordUpdateCommands(after: proposal)
     recordVolumes(after: proposal.intent, at: index)
     if case .accepted = outcome { recordBackups(after: proposal) }
     if case .accepted = outcome { recordTransition(after: proposal, at: index) }

@@ -45,6 +45,8 @@ public struct Service: Hashable, Codable, Sendable {
   public var endpoint: ServiceEndpoint?
   /// Nil unless its tasks run to completion, on a schedule or once.
   public var job: Job?
+  /// Nil if it has none.
+  public var updateCommands: UpdateCommands?
 
   public enum Mode: Hashable, Codable, Sendable {
     /// This many tasks, on any eligible nodes.

@@ -3,18 +3,19 @@ public import Cluster
 /// One job, in `GET /v1/status` and with its service. Property names are the JSON keys.
 public struct JobStatus: Hashable, Codable, Sendable {
   public enum Kind: OpenEnum {
-    case cron, replicatedJob, globalJob, disabled, event
+    case cron, replicatedJob, globalJob, disabled, event, update
     case unrecognized(String)
 
     public static let names: KeyValuePairs<Self, String> = [
       .cron: "cron", .replicatedJob: "replicated-job", .globalJob: "global-job", .disabled: "disabled",
-      .event: "event",
+      .event: "event", .update: "update",
     ]
   }
 
   /// `stack/service`.
   public var name: String
-  /// A disabled job is a cron job that runs only on request. An event job has events and no schedule.
+  /// A disabled job is a cron job that runs only on request. An event job has events and no schedule. An update job
+  /// runs a service's `tercet.before-update` or `tercet.after-update`.
   public var kind: Kind
   /// Without the time zone.
   public var schedule: String?

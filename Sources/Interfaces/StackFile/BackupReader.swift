@@ -51,8 +51,11 @@ enum BackupReader {
       let name = service.labels[Service.backupFirstLabel] ?? service.template.labels[Service.backupFirstLabel]
     else { return }
     let label = "the label `\(Service.backupFirstLabel)`"
-    if service.job == nil || service.labels[Service.backupFirstLabel] == nil {
-      field.keyElement.error("\(label) has no effect here", remedy: "put it in a job's `deploy.labels`")
+    let hasCommand = UpdateCommands.Stage.allCases.contains { service.labels[$0.label] != nil }
+    if service.job == nil && !hasCommand || service.labels[Service.backupFirstLabel] == nil {
+      field.keyElement.error(
+        "\(label) has no effect here",
+        remedy: "put it in the `deploy.labels` of a job, or of a service with an update command")
     } else if let database = stack.databases.first(where: { $0.name == name }) {
       if database.backup == nil { field.keyElement.error("\(label) names a database without `backup`") }
     } else if field.value.reading.surroundings.isWholeStack {

@@ -72,9 +72,9 @@ struct JobReader {
       element.child("labels")?.warning(
         "`tercet.job.` labels have no effect on a container", remedy: "move them to `deploy.labels`")
     }
+    UpdateCommandReader.checkPlace(of: service, at: element.child("labels"))
     var labels: [String: (place: Element, value: String)] = [:]
-    if service.labels.contains(where: { $0.name.hasPrefix(Self.prefix) || $0.name.hasPrefix(Self.ownPrefix) })
-    {
+    if service.labels.contains(where: { $0.name.hasPrefix(Self.prefix) || $0.name.hasPrefix("tercet.") }) {
       _ = deploy?.child("labels")?.settings(check: { labels[$1.name] = ($0, $1.value) })
     }
     for (name, label) in labels where name.hasPrefix(Self.prefix) && !Self.labels.contains(name) {
@@ -96,7 +96,12 @@ struct JobReader {
     }
     // With tasks of its own, a service whose schedule is disabled is an ordinary one.
     let isDisabled = isEnabled == false && service.mode == .replicated(0)
-    guard isEnabled == true || runsOnDeploy || job.hasEvents || isDisabled else {
+    let isJob = isEnabled == true || runsOnDeploy || job.hasEvents || isDisabled
+    service.updateCommands = UpdateCommandReader.read(labels, isJob: isJob) {
+      labels[Self.limitLabel].flatMap(Self.duration)
+    }
+    if service.updateCommands != nil { return service }
+    guard isJob else {
       labels[Self.limitLabel]?.place.warning(
         "the time limit has no effect: the service is not a job", remedy: "remove the label")
       return service

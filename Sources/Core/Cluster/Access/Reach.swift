@@ -32,7 +32,11 @@ struct Reach {
     for task in state.tasks.values where task.service.stack == stack && !task.isDone {
       running[task.service, default: []].insert(task.revision)
     }
-    for (name, service) in state.services where name.stack == stack {
+    for (name, var service) in state.services where name.stack == stack {
+      // As in `State.launch`, the placeholders of an update command are those of its service.
+      if let owner = state.updatedService(of: name), let labels = state.services[owner, \.specification.labels] {
+        (service.specification.name, service.specification.labels) = (owner.service, labels)
+      }
       add(service, running: running[name] ?? [])
     }
     for (name, database) in state.databases where database.stack == stack {

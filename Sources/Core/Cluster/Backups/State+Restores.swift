@@ -96,7 +96,9 @@ extension State {
   }
 
   private mutating func stopTasks(ofStack stack: String, time: Int64, at index: Index) {
-    for name in jobs.keys where name.stack == stack {
+    for (name, job) in jobs where name.stack == stack {
+      // An update command that has not started stays due: its service may be waiting for it.
+      if updatedService(of: name) != nil, !job.runs.contains(where: { $0.phase == .running }) { continue }
       _ = change(job: name, .stop, proposedAt: time, at: index)
       jobs.update(name) { $0.forgetEvents() }
     }

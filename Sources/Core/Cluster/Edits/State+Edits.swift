@@ -56,7 +56,9 @@ extension State {
     case .rollBack(let name):
       return conflict("service \(name)", version(ofService: name)) ?? rollBack(name)
     case .removeService(let name):
-      guard services.has(name) else { return .refused(reason: "there is no service \(name)") }
+      guard services.has(name), updatedService(of: name) == nil else {
+        return .refused(reason: "there is no service \(name)")
+      }
       removeService(name)
       allocateAddresses()
       updateMembership(ofStack: name.stack)
@@ -95,7 +97,7 @@ extension State {
   private mutating func deployAlone(
     _ service: Service, as name: ServiceName, login: RegistryLogin?, at index: Index
   ) -> Outcome {
-    let others = services.filter { $0.0.stack == name.stack && $0.0 != name }.map { $0.1.specification }
+    let others = declaredServices(ofStack: name.stack).filter { $0.name != name.service }
     var draft = Stack(name: name.stack, services: others + [service])
     draft.images = login.map { StackImages(logins: [$0]) }
     do throws(SecretRefusal) { draft = try resolved(draft) } catch { return .refused(reason: error.reason) }
@@ -106,7 +108,7 @@ extension State {
     if let reason = refusal(of: stack, isWhole: false) ?? imageRefusal(of: stack) {
       return .refused(reason: reason)
     }
-    let (known, logins) = (services[name], registryLogins)
+    let known = (services[name], registryLogins, jobs)
     for own in takeImages(of: stack).services where own.name == name.service {
       deploy(own, as: name, at: index)
     }
@@ -123,7 +125,7 @@ extension State {
     if let network, network.isActive, !network.serviceAddresses.has(name) {
       return .refused(reason: "the cluster network has no address for another service; remove unused ones")
     }
-    return services[name] == known && registryLogins == logins ? .unchanged : .accepted
+    return (services[name], registryLogins, jobs) == known ? .unchanged : .accepted
   }
 
   /// New content is rolled out to the services that use the secret.

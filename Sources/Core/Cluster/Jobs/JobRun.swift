@@ -65,6 +65,8 @@ public struct JobRun: Hashable, Sendable {
   public static let replacedByEvent = "the run for a newer event replaced it"
   /// The beginning of the reason of a run that waits for a node.
   public static let unplaceable = "no node can run it"
+  /// The reason of a `tercet.after-update` that is not due yet, which is no problem.
+  public static let awaitsRollout = "it waits until the new version is rolled out"
 
   init(number: Int, trigger: Trigger, due: Int64, phase: Phase) {
     (self.number, self.trigger, self.due, lastDue, self.phase) = (number, trigger, due, due, phase)

@@ -48,6 +48,19 @@ public struct JobState: Hashable, Sendable {
     runs[runs.count - 1].reason = reason
   }
 
+  /// The run takes the place of those that have not started.
+  mutating func appendDeploy(at index: UInt64, due: Int64) {
+    skipWaitingRuns(because: "a deploy replaced it")
+    append(.deploy, due: due, .waiting)
+    runs[runs.count - 1].index = index
+  }
+
+  mutating func skipWaitingRuns(because reason: String) {
+    for index in runs.indices where runs[index].phase == .waiting {
+      (runs[index].phase, runs[index].reason) = (.skipped, reason)
+    }
+  }
+
   /// Drops the oldest records, but none that is active or still has a container.
   mutating func trim(hasContainer: (TaskID) -> Bool) {
     var taskRecords = runs.reduce(0) { $0 + $1.tasks.count }

@@ -190,11 +190,7 @@ extension State {
         }
       if !isRotation { state.coveredNodes = [] }
       if job.runsOnDeploy, !isIdle, !isRotation {
-        for index in state.runs.indices where state.runs[index].phase == .waiting {
-          (state.runs[index].phase, state.runs[index].reason) = (.skipped, "a deploy replaced it")
-        }
-        state.append(.deploy, due: proposal.wallClockMilliseconds / 1_000, .waiting)
-        state.runs[state.runs.count - 1].index = appliedIndex
+        state.appendDeploy(at: appliedIndex, due: proposal.wallClockMilliseconds / 1_000)
       }
       store(state, of: name)
     }

@@ -5,7 +5,8 @@ import Raft
 extension ServiceState {
   /// The revision that `tercet rollback` returns to; nil if there is none with another template.
   public var rollbackTarget: UInt64? {
-    guard let target = rollbackRevision ?? previousRevision, let old = template(of: target),
+    guard gate != .beforeFirstVersion, updatedService == nil, let target = rollbackRevision ?? previousRevision,
+      let old = template(of: target),
       old != template(of: revision)
     else { return nil }
     return target
@@ -32,7 +33,7 @@ extension State {
     service.rollbackRevision = service.rollout?.phase ?? .completed == .completed ? service.revision : nil
     service.rollout = Rollout(
       from: service.revision, to: target, phase: .rollingBack(reason: Rollout.operatorReason))
-    (service.revision, service.previousRevision) = (target, target)
+    (service.revision, service.previousRevision, service.gate) = (target, target, .open)
     service.specification.template = template
     services[name] = service
     return .accepted

@@ -16,14 +16,14 @@ extension State {
     if let reason = ingressRefusal(of: stack) { return .refused(reason: reason) }
     let logins = registryLogins
     stack = takeImages(of: stack)
-    let before = (services, databases, stacks, purgers)
+    let before = (services, databases, stacks, purgers, jobs)
     if !stacks.contains(stack.name) {
       stacks.append(stack.name)
       stacks.sort()
     }
     let desired = Set(stack.services.map(\.name))
     let gone = services.keys.filter { $0.stack == stack.name && !desired.contains($0.service) }
-    for name in gone { removeService(name) }
+    for name in gone where updatedService(of: name) == nil { removeService(name) }
     for service in stack.services {
       deploy(service, as: ServiceName(stack: stack.name, service: service.name), at: index)
     }
@@ -34,7 +34,7 @@ extension State {
     allocateAddresses()
     if deployIngress(of: stack) { return .accepted }
     guard registryLogins == logins else { return .accepted }
-    return (services, databases, stacks, purgers) == before ? .unchanged : .accepted
+    return (services, databases, stacks, purgers, jobs) == before ? .unchanged : .accepted
   }
 
   /// - Parameter isWhole: false while the stack arrives service by service, and one may name a later one.
@@ -49,6 +49,7 @@ extension State {
         return "service \(service.name): replicas must be from 0 to \(Service.maximumReplicas), not \(count)"
       }
       if let reason = service.rangeError { return reason }
+      if let reason = updateCommandRefusal(of: service, in: stack) { return reason }
       if let reason = placeholderRefusal(of: service) { return reason }
       if let reason = volumeNameRefusal(of: service, inStack: stack.name) { return reason }
       if let reason = portConflict(of: service, in: stack) { return reason }
@@ -119,7 +120,9 @@ extension State {
   }
 
   mutating func deploy(_ service: Service, as name: ServiceName, at index: Index) {
-    guard var state = services[name] else {
+    let former = services[name]
+    defer { deployUpdateCommands(of: name, after: former, at: index) }
+    guard var state = former else {
       services[name] = ServiceState(specification: service, revision: index)
       return
     }
@@ -150,6 +153,9 @@ extension State {
   }
 
   mutating func removeService(_ name: ServiceName) {
+    for job in UpdateCommands.Stage.allCases.map({ $0.job(of: name) }) where updatedService(of: job) != nil {
+      removeService(job)
+    }
     services[name] = nil
     tasks.removeAll { $1.service == name }
   }
@@ -255,6 +261,9 @@ extension State {
       guard let service = services[assignment.service], service.template(of: assignment.revision) != nil
       else {
         return .refused(reason: "\(assignment.service) has no revision \(assignment.revision) any more")
+      }
+      guard service.gate == .open || assignment.revision != service.revision else {
+        return .refused(reason: "\(assignment.service) waits for its command before the update")
       }
       guard nodes[assignment.node]?.takesTasks == true else {
         return .refused(reason: "node \(assignment.node) takes no tasks")

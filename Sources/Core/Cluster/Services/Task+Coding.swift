@@ -37,9 +37,13 @@ extension ServiceState: WireRecord {
     coder.field(4, &revisions)
     coder.field(5, &rollout)
     coder.field(40, &rollbackRevision)
+    coder.field(50, &gate)
+    coder.field(51, &updatedService)
     if coder.isReading { revisions.sort { $0.number < $1.number } }
   }
 }
+
+extension UpdateGate: WireRepresentable {}
 
 extension ServiceState.Revision: WireRecord {
   public static let blank = Self(number: 0, template: .blank)

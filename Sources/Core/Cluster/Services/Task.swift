@@ -63,6 +63,10 @@ public struct ServiceState: Hashable, Sendable {
   public var revisions: [Revision]
   /// Invariant: it leads to `revision`.
   public var rollout: Rollout?
+  /// While it is closed, `assign` refuses tasks of `revision`.
+  public var gate = UpdateGate.open
+  /// For the job of an update command: its service, in the same stack. No stack file lists such a job.
+  public var updatedService: String?
 
   public struct Revision: Hashable, Sendable {
     public var number: UInt64

@@ -43,14 +43,13 @@ extension State {
     guard var template = services[task.service, { $0.template(of: task.revision) }] ?? nil,
       let node = nodes[task.node, \.description]
     else { return nil }
-    if task.isOneOff {
-      // Each of these could bring it the service's traffic.
-      (template.ports, template.hostname, template.labels) = ([], nil, [])
-      template.healthcheck = Healthcheck(test: ["NONE"])
-    }
-    let labels = services[task.service, \.specification.labels] ?? []
+    if task.isOneOff { template = template.withoutTraffic }
+    // An update command gets its service's values for placeholders, and so its volumes.
+    var subject = task
+    subject.service = updatedService(of: task.service) ?? task.service
+    let labels = services[subject.service, \.specification.labels] ?? []
     var launch = TaskLaunch(
-      task: task, template: template.filled(for: task, on: node, serviceLabels: labels),
+      task: task, template: template.filled(for: subject, on: node, serviceLabels: labels),
       networks: template.networks(inStack: task.service.stack), cluster: cluster,
       network: interface(of: task.id))
     launch.template.environment = environment(launch.template.environment, of: task)

@@ -49,6 +49,9 @@ public struct WorkerProjection: Sendable {
       guard let service = full.services[task.service], let template = service.template(of: task.revision)
       else { continue }
       result.services.update(task.service) { $0.reveal(task.revision, of: service) }
+      if let owner = full.updatedService(of: task.service), let updated = full.services[owner, \.specification] {
+        result.services.update(owner) { $0.specification.labels = updated.labelsForWorkers }
+      }
       for file in full.secretFiles(of: template) { result.add(file) }
       addLogin(for: template.image, of: task.service.stack, to: &result)
       servesSwarmAPI = servesSwarmAPI || template.mounts.contains(where: \.isEngineSocket)
@@ -100,6 +103,7 @@ extension ServiceState {
   fileprivate func routingPart(withImage: Bool) -> ServiceState {
     var result = self
     result.specification.template = specification.template.routingPart(withImage: withImage)
+    result.specification.updateCommands = nil
     result.specification.labels = specification.labelsForWorkers.filter {
       let name = $0.name.lowercased()
       return name.hasPrefix("tercet.") || name.hasSuffix(".loadbalancer.server.port")
@@ -141,8 +145,11 @@ extension JobState {
 }
 
 extension Service {
-  /// Managers probe the uptime URLs, which may hold tokens.
-  fileprivate var labelsForWorkers: [Setting] { labels.filter { !$0.name.hasPrefix("tercet.uptime.") } }
+  /// Managers probe the uptime URLs, which may hold tokens. An update command travels in its job's template.
+  fileprivate var labelsForWorkers: [Setting] {
+    let commands = UpdateCommands.Stage.allCases.map(\.label)
+    return labels.filter { !$0.name.hasPrefix("tercet.uptime.") && !commands.contains($0.name) }
+  }
 }
 
 extension TaskTemplate {

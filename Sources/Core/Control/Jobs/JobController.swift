@@ -10,7 +10,7 @@ extension Controllers {
   ) {
     let isRecordingOutages = recordOutages(input, &pass)
     for (name, state) in input.state.jobs {
-      guard let service = input.state.services[name], let job = service.specification.job else {
+      guard let service = input.service(ofJob: name), let job = service.specification.job else {
         continue
       }
       // A new event may replace the runs that this pass would start.
@@ -34,7 +34,7 @@ extension Controllers {
   /// - Returns: why the run must wait, or nil. Each new text is committed, so it must not contain the present time.
   private mutating func hold(_ run: JobRun, of plan: JobPlan, _ pass: inout ControllerPass) -> String? {
     plan.outageHold(of: run) ?? plan.rateLimitHold(isUrgent: run.trigger == .ingress, &pass)
-      ?? backupHold(of: run, plan, &pass)
+      ?? plan.updateHold(of: run) ?? backupHold(of: run, plan, &pass)
   }
 }
 

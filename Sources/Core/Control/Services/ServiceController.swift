@@ -6,8 +6,8 @@ extension Controllers {
   mutating func decideServices(_ input: ControllerInput, _ pass: inout ControllerPass) {
     // Shared by all services, so that capacity is not reserved twice in one pass.
     var scheduler = Scheduler(input, settings: settings, setbacks: setbacks)
-    for (name, service) in input.state.services where service.specification.job == nil {
-      if input.state.isStoppedForRestore(stack: name.stack) { continue }
+    for (name, deployed) in input.state.services where deployed.specification.job == nil {
+      guard !input.state.isStoppedForRestore(stack: name.stack), let service = deployed.admitted else { continue }
       // A second reference would make the plan's first change copy the scheduler's tables.
       var plan = ServicePlan(
         name: name, service: service, input: input, settings: settings, scheduler: consume scheduler)

@@ -126,6 +126,6 @@ extension DatabaseSpecification {
 }
 
 extension Service {
-  /// On a job: the database that is backed up before each run.
+  /// On a job, or a service with update commands: the database that is backed up before each run.
   public static let backupFirstLabel = ServiceLabel.backupFirst.rawValue
 }

@@ -1,6 +1,8 @@
 /// The keys of `deploy.labels` that Tercet acts on. `*` stands for the name of an uptime check.
 package enum ServiceLabel: String, CaseIterable, Sendable {
+  case afterUpdate = "tercet.after-update"
   case backupFirst = "tercet.backup-first"
+  case beforeUpdate = "tercet.before-update"
   case cache = "tercet.cache"
   case hold = "tercet.hold"
   case httpPorts = "tercet.http-ports"
@@ -29,6 +31,7 @@ package enum ServiceLabel: String, CaseIterable, Sendable {
       return .unknownLabel(label)
     }
     switch known {
+    case .afterUpdate, .beforeUpdate: return nil
     case .backupFirst: return .startsBackup(database: label.value)
     case .cache: return label.value == "false" ? nil : .cache(service: service, port: label.value)
     case .hold, .jobAfterIngressMove, .jobAfterOutage, .jobTimeLimit: return nil

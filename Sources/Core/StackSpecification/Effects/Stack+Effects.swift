@@ -28,7 +28,8 @@ extension Stack {
 extension Service {
   /// Excludes the effects of its template.
   package var effects: [StackEffect] {
-    _ = Service.init(name:template:mode:placement:restart:update:rollback:labels:endpoint:job:)
+    // An update command reaches what the template does.
+    _ = Service.init(name:template:mode:placement:restart:update:rollback:labels:endpoint:job:updateCommands:)
     return labels.compactMap { ServiceLabel.effect(of: $0, onService: name) }
       + (endpoint?.aliases ?? []).map { .network($0.network) }
   }

@@ -15,6 +15,7 @@ extension Service: WireRecord {
     coder.field(8, sorted: &labels)
     coder.field(9, &endpoint)
     coder.field(34, &job)
+    coder.field(44, &updateCommands)
   }
 }
 

@@ -19,7 +19,8 @@ extension ViewReader {
       let job = service.job
     else { return nil }
     let once: JobStatus.Kind = service.mode == .global ? .globalJob : .replicatedJob
-    let unscheduled: JobStatus.Kind = job.runsOnDeploy ? once : job.hasEvents ? .event : .disabled
+    let asked: JobStatus.Kind = state.updatedService(of: name) == nil ? .disabled : .update
+    let unscheduled: JobStatus.Kind = job.runsOnDeploy ? once : job.hasEvents ? .event : asked
     var status = JobStatus(
       name: name.description, kind: job.schedule != nil ? .cron : unscheduled,
       skipRunning: job.skipsRunning)
@@ -61,7 +62,7 @@ extension ViewReader {
       add(.jobFailed, last.summary)
     }
     for run in record.activeRuns {
-      if run.phase == .waiting, !run.reason.isEmpty, now - run.due >= Self.noticeableWaitSeconds {
+      if run.phase == .waiting, !["", JobRun.awaitsRollout].contains(run.reason), now - run.due >= Self.noticeableWaitSeconds {
         add(.jobWaiting, document(run).summary)
       }
       if let task = run.tasks.first(where: { $0.phase == .running && state.nodes[$0.node, \.health] == .lost }

@@ -73,7 +73,7 @@ extension ViewReader {
   package func stack(named name: String) -> Stack? {
     guard state.stacks.contains(name) else { return nil }
     var stack = Stack(
-      name: name, services: state.services.filter { $0.0.stack == name }.map(\.1.specification),
+      name: name, services: state.declaredServices(ofStack: name),
       databases: state.databases.values.filter { $0.stack == name }.map(\.specification),
       purger: state.purgers[name])
     stack.ingress = state.ingresses[name]?.specification

@@ -6,7 +6,8 @@ internal import Raft
 extension SwarmView {
   typealias NamedService = (name: ServiceName, state: ServiceState)
 
-  private var allServices: [NamedService] { state.services.map { ($0, $1) } }
+  /// Without the jobs of update commands, which `docker stack deploy --prune` would try to remove.
+  private var allServices: [NamedService] { state.services.filter { $0.1.updatedService == nil }.map { ($0, $1) } }
 
   func id(_ service: ServiceName) -> String { id(.services, service.description) }
 
@@ -101,6 +102,7 @@ extension SwarmView {
 
   private func updateStatus(of service: NamedService) -> JSON? {
     if let job = service.state.specification.job { return updateStatus(of: service.name, job: job) }
+    if let status = updateStatus(ofCommandAfter: service) { return status }
     guard let rollout = service.state.rollout else { return nil }
     guard rollout.phase == .completed else { return updateStatus(rollout) }
     // Docker's client stops waiting at `completed`, which after a scale would be an earlier update's.

@@ -22,6 +22,7 @@ extension Service {
     take(\.rollback)
     take(\.labels)
     take(\.job)
+    take(\.updateCommands)
     take(\.template.entrypoint)
     take(\.template.command)
     take(\.template.environment)

@@ -9,8 +9,8 @@ struct Deploy: ClusterCommand {
     abstract: "Creates or updates a stack from its stack files.",
     discussion: """
       Waits until all tasks are ready, all rollouts have ended, and every database is writable and has \
-      validated its parameters. Exit codes: 1 if Postgres rejects a parameter, 3 if a service was rolled \
-      back, 4 if the wait timed out or a rollout is paused.
+      validated its parameters. Exit codes: 1 if Postgres rejects a parameter or an update command fails, 3 if \
+      a service was rolled back, 4 if the wait timed out or a rollout is paused.
 
       Examples:
         tercet deploy shop/stack.yml
@@ -53,16 +53,28 @@ struct Deploy: ClusterCommand {
       throw CommandFailure(
         .error, "nothing was changed: this manager's version lacks jobs' events and time limits; upgrade it")
     }
+    // A manager that does not say what a loss would cost would drop the commands, and start the new version at once.
+    if stack.hasUpdateCommands, try await client.status(isCurrent: true).redundancy == nil {
+      throw CommandFailure(
+        .error, "nothing was changed: this manager's version lacks commands around updates; upgrade it")
+    }
     if stack.certificates != nil { _ = try await client.status(isCurrent: true).supportedCertificates() }
     let pinned = try await images.resolve(stack, client).deployment
     let submitted = try await StackSecrets(of: pinned, client).upload(client)
-    try await Change(client: client, cluster: cluster, waiting: waiting, stack: stack.name).make(
-      .deploy(submitted),
-      interrupted: "the deployment of \(stack.name) continues; see `tercet ps \(stack.name)`"
-    ) { reply in
-      DeployGoal(
-        services: ServicesGoal(index: reply.index, names: stack.services.map { "\(stack.name)/\($0.name)" }),
-        databases: stack.databases.map(\.name), ingress: stack.ingress == nil ? nil : stack.name)
+    let commands = UpdateCommandGoal.all(in: stack)
+    do {
+      try await Change(client: client, cluster: cluster, waiting: waiting, stack: stack.name).make(
+        .deploy(submitted),
+        interrupted: "the deployment of \(stack.name) continues; see `tercet ps \(stack.name)`"
+      ) { reply in
+        DeployGoal(
+          services: ServicesGoal(index: reply.index, names: stack.services.map { "\(stack.name)/\($0.name)" }),
+          databases: stack.databases.map(\.name), ingress: stack.ingress == nil ? nil : stack.name,
+          commands: commands)
+      }
+    } catch let failure as CommandFailure where failure.code == .error {
+      for command in commands where !cluster.json { await command.showFailure(client) }
+      throw failure
     }
     await printAssignedPorts(stack, client)
   }

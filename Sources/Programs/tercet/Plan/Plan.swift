@@ -154,6 +154,8 @@ struct Plan: Encodable, Equatable {
     guard let before, let after, before.template != after.template else { return nil }
     let policy = after.update
     let pace = policy.parallelism == 0 ? "all at once" : "\(policy.parallelism) at a time"
+    let labels = after.updateCommands?.stages.map(\.label) ?? []
     return "its tasks are replaced \(pace), \(policy.order == .stopFirst ? "stop-first" : "start-first")"
+      + (labels.isEmpty ? "" : ", with " + labels.joined(separator: " and "))
   }
 }

@@ -7,6 +7,7 @@ struct DeployGoal: Goal {
   let databases: [String]
   /// The stack's name, if it has an ingress.
   var ingress: String?
+  var commands: [UpdateCommandGoal] = []
 
   var index: UInt64 { services.index }
 
@@ -18,8 +19,12 @@ struct DeployGoal: Goal {
     if let missing = databases.first(where: { name in !own.contains { $0.name == name } }) {
       return .failed("\(missing) was removed meanwhile")
     }
+    // A failed command also pauses its rollout, and is the cause to report.
+    let commands = commands.map { $0.progress(in: report) }
+    if let failure = commands.first(where: { $0 != .done && $0 != .moving }) { return failure }
     let progress = services.progress(in: report)
     guard progress == .done else { return progress }
+    if commands.contains(.moving) { return .moving }
     // A repeated deploy starts no run, and must not pass for the failed one.
     for service in report.services where services.names.contains(service.name) {
       guard let job = service.job, job.kind == .replicatedJob || job.kind == .globalJob, job.replicas != 0,
@@ -35,7 +40,7 @@ struct DeployGoal: Goal {
   }
 
   func items(in report: ProgressReport) -> [ProgressDisplay.Item] {
-    services.items(in: report)
+    services.items(in: report) + commands.flatMap { $0.items(in: report) }
       + report.databases.filter { databases.contains($0.name) }.map(\.progressItem)
   }
 }

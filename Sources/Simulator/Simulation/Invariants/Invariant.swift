@@ -75,6 +75,9 @@ public enum Invariant: String, Hashable, CaseIterable, Sendable {
   case restoreIsClean = "restore-is-clean"
   /// A job with `tercet.backup-first` starts only after a backup that was made since its run was due.
   case backupBeforeJob = "backup-before-job"
+  /// No task starts before its version's `tercet.before-update` has succeeded, and no `tercet.after-update` before the
+  /// old tasks are replaced. A run starts one container, and never beside another command of the service.
+  case updateCommandsRunOnce = "update-commands-run-once"
   /// No server is given a parameter that Postgres rejects.
   case validParameters = "valid-parameters"
   /// An outside probe moves a primary only from a zone that lost the internet to one that had it.

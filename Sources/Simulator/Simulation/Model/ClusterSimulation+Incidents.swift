@@ -383,7 +383,7 @@ extension ClusterSimulation {
         agentsAreCaches: agentsAreCaches, jobs: jobs, hasStore: hasStore, namesDatabase: hasActiveNetwork)
       return [
         submit(
-          .deploy(addingSecret(to: addingEventJob(to: addingIngress(to: stack)), image: image, via: index)),
+          .deploy(addingSecret(to: addingExtras(to: stack), image: image, via: index)),
           to: index)
       ]
     case .scale(let replicas): return [submit(.scale(ExampleStack.web, replicas: replicas), to: index)]

@@ -70,6 +70,8 @@ public struct ClusterSimulation: Sendable {
   var issuer: IssuerModel?
   /// Nil without a job on events.
   var eventJob: EventJobModel?
+  /// Nil unless the replicated service has commands around its updates.
+  var updateCommands: UpdateCommandModel?
   private var queue = Heap<Event>()
   private(set) var sequence: UInt64 = 0
   private var nextToken: UInt64 = 1

@@ -67,6 +67,7 @@ extension Scenario.Measure.Counter {
     case .longestIngressGap: 37
     case .acceptedLosses: 38
     case .undetectedLosses: 39
+    case .updateCommands: 40
     }
   }
 }

@@ -59,13 +59,13 @@ extension ClusterSimulation {
   }
 
   private var runsDesiredState: Bool {
-    guard let state = newestState, eventShortfall == nil else { return false }
+    guard let state = newestState, eventShortfall == nil, updateCommandShortfall == nil else { return false }
     let servers = state.services.filter { name, _ in name != ExampleStack.work }
     let desired = servers.reduce(0) { $0 + state.desiredTasks(of: $1.1) }
     // Ignore job containers that the state still has, finished or not.
     let containers = machines.map { machine in
       machine.containers.running.filter {
-        !$0.isOfWork && !$0.isOfCron && !$0.isOfRepair && !$0.isOfRoute || state.tasks[$0.task] == nil
+        !$0.isOfWork && !$0.isOfCron && !$0.isOfRepair && !$0.isOfRoute && !$0.isOfUpdateCommand || state.tasks[$0.task] == nil
       }
     }
     let running = containers.reduce(0) { $0 + $1.count { $0.isHealthy } }
@@ -149,6 +149,7 @@ extension ClusterSimulation {
         .joined(separator: ", ")
         + ", replicated in fact: \(newestState?.databases.values.allSatisfy(isReplicated) == true), problems \(problems)"
     case .desiredIsActual where eventShortfall != nil: eventShortfall ?? ""
+    case .desiredIsActual where updateCommandShortfall != nil: updateCommandShortfall ?? ""
     case .desiredIsActual where newestState.flatMap(ingressShortfall) != nil:
       newestState.flatMap(ingressShortfall) ?? ""
     case .desiredIsActual:

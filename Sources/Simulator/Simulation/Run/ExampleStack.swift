@@ -52,3 +52,10 @@ public enum ExampleStack {
     return Stack(name: "example", services: services, databases: [specification])
   }
 }
+
+extension ClusterSimulation {
+  /// The example stack with the parts that the scenario's settings add.
+  func addingExtras(to stack: Stack) -> Stack {
+    addingUpdateCommands(to: addingEventJob(to: addingIngress(to: stack)))
+  }
+}

@@ -33,6 +33,7 @@ public struct ScenarioRun: Sendable {
     for case .provider(let duration) in scenario.settings {
       (simulation.hasProxy, simulation.provider) = (true, ProviderModel(duration: duration))
     }
+    if scenario.settings.contains(.commands) { simulation.updateCommands = UpdateCommandModel() }
     simulation.probesOutside = scenario.settings.contains(.probe)
     simulation.hasUpgrades = scenario.steps.flatMap(\.incidents).contains {
       if case .operate(.database(.upgrade), _) = $0 { true } else { false }
@@ -121,7 +122,7 @@ public struct ScenarioRun: Sendable {
       simulation.leader != nil && simulation.newestState?.nodes.count == simulation.machines.count
     }
     if scenario.settings.contains(.network) { enableNetwork(within: limit) }
-    if simulation.eventJob != nil { simulation.run(within: limit) { $0.meets(.levelRaised) } }
+    if simulation.eventJob != nil || simulation.updateCommands != nil { simulation.run(within: limit) { $0.meets(.levelRaised) } }
     deploy(jobs: 0)
     let goals: [Scenario.Goal] = [.oneLeader, .onePrimary, .desiredIsActual]
     for _ in 0..<600 where simulation.isGoingOn {
@@ -171,9 +172,7 @@ public struct ScenarioRun: Sendable {
       replicas: scenario.replicas, zones: simulation.dataZones, relaxAfter: scenario.relaxAfter,
       hasAgents: simulation.hasAgents, agentsAreCaches: simulation.agentsAreCaches, jobs: jobs,
       hasStore: simulation.hasStore, namesDatabase: simulation.hasActiveNetwork)
-    load.note([
-      simulation.submit(.deploy(simulation.addingEventJob(to: simulation.addingIngress(to: stack))), to: 0)
-    ])
+    load.note([simulation.submit(.deploy(simulation.addingExtras(to: stack)), to: 0)])
   }
 
   // MARK: Steps
@@ -401,7 +400,7 @@ extension Manager.Configuration {
       case .uncommittedBytes(let bytes): uncommitted = bytes
       case .inFlight(let count): inFlight = count
       case .program(let program): featureLevel = program.featureLevel
-      case .events: break
+      case .events, .commands: break
       case .relaxAfter, .replicas, .agents, .jobs, .cron, .volume, .network, .probe, .ingress, .proxy,
         .provider, .addressInUse, .mortalGuards:
         break

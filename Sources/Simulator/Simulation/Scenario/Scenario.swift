@@ -104,6 +104,8 @@ extension Scenario {
     case cron(CronOverlap)
     /// A job runs after each outage of the service of `volume`, and after each move of the ingress if there is one.
     case events
+    /// The replicated service has a command before each update, and one after it.
+    case commands
     /// A single replica with a local volume runs beside the replicated service.
     case volume
     /// The cluster network is active before the stack is deployed.
@@ -296,6 +298,8 @@ extension Scenario {
       case cronSkipped = "cron-skipped"
       /// Tasks of the job on events that succeeded.
       case eventRuns = "event-runs"
+      /// Commands around updates that started.
+      case updateCommands = "update-commands"
     }
   }
 

@@ -157,7 +157,7 @@ extension ClusterSimulation {
     specification.backup = (try? Schedule("@yearly")).map {
       BackupSettings(repository: "/backups", schedule: $0)
     }
-    let services = state.services.filter { $0.0.stack == database.stack }.map(\.1.specification)
+    let services = state.declaredServices(ofStack: database.stack)
     return addingIngress(to: Stack(name: database.stack, services: services, databases: [specification]))
   }
 }

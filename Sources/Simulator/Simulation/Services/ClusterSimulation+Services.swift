@@ -133,6 +133,7 @@ extension ClusterSimulation {
     if launch.task.service == ExampleStack.cron { beginCronTask(launch.task, on: index) }
     if launch.task.service == ExampleStack.route { callProvider(launch, on: index) }
     if eventJob != nil { noteForEventJob(launch, on: index) }
+    if updateCommands != nil { noteForUpdateCommands(launch, on: index) }
     if launch.task.service == ExampleStack.store { mountVolume(for: launch.task, on: index) }
     let nature = images[launch.template.image] ?? .healthy
     guard let started = machines[index].containers.run(launch, as: nature, at: now) else { return }

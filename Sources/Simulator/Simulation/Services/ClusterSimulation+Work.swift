@@ -10,6 +10,7 @@ extension ClusterSimulation {
   mutating func checkWork(_ task: Task, on index: Int) {
     // Each run of the cron job uses the same slot again; `CronRule` checks those.
     guard ![ExampleStack.cron, ExampleStack.repair, ExampleStack.route].contains(task.service) else { return }
+    guard task.service.updateStage == nil else { return }
     let hasRun = task.service == ExampleStack.work && machines[index].containers.pruned.contains(task.id)
     if hasRun || machines[index].process?.manager.hasDone(task) == true {
       violate(.workDoneOnce, "\(machines[index].name) does \(task.containerName) again")
@@ -30,6 +31,7 @@ extension ClusterSimulation {
     let time = now
     if succeeded { provider?.succeed(task, at: time) }
     if succeeded, eventJob?.succeed(task) == true { counters[.eventRuns] += 1 }
+    if succeeded { updateCommands?.succeed(task) }
     changed(index)
   }
 

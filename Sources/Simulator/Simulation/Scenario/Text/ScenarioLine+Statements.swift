@@ -74,6 +74,7 @@ extension ScenarioLine {
       case .agents: try flag(.agents, "everywhere")
       case .cron: .cron(try choice("a policy for overlapping runs"))
       case .events: try flag(.events, "job")
+      case .commands: try flag(.commands, "update")
       case .volume: try flag(.volume, "local")
       case .network: try flag(.network, "enabled")
       case .probe: try flag(.probe, "outside")
@@ -196,6 +197,7 @@ extension Scenario.ScenarioSetting {
     case program
     case cron
     case events
+    case commands
     case volume
     case network
     case probe
@@ -221,6 +223,7 @@ extension Scenario.ScenarioSetting {
     case .jobs: .jobs
     case .cron: .cron
     case .events: .events
+    case .commands: .commands
     case .volume: .volume
     case .network: .network
     case .probe: .probe
@@ -247,6 +250,7 @@ extension Scenario.ScenarioSetting {
       case .agents: "everywhere"
       case .cron(let overlap): overlap.rawValue
       case .events: "job"
+      case .commands: "update"
       case .volume: "local"
       case .network: "enabled"
       case .probe: "outside"

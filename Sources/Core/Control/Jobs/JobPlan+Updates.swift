@@ -1,0 +1,47 @@
+import Cluster
+
+// MARK: Commands around an update
+
+extension ControllerInput {
+  /// A job's service. An update command is confined to the node that has its service's data.
+  func service(ofJob name: ServiceName) -> ServiceState? {
+    var service = state.services[name]
+    if let node = state.updatedService(of: name).flatMap(state.pinnedNode(of:)) {
+      service?.specification.placement.constraints.append(Constraint(attribute: .id, isEqual: true, value: node))
+    }
+    return service
+  }
+}
+
+extension JobPlan {
+  /// Why the run of an update command must wait; nil if it need not, and for any other job.
+  func updateHold(of run: JobRun) -> String? {
+    guard let owner = input.state.updatedService(of: name) else { return nil }
+    if run.trigger == .deploy, name == UpdateCommands.Stage.after.job(of: owner), !isRolledOut(owner) {
+      return JobRun.awaitsRollout
+    }
+    // Both commands of a service may change the same data.
+    for other in UpdateCommands.Stage.allCases.map({ $0.job(of: owner) })
+    where other != name && input.state.updatedService(of: other) != nil {
+      let isRunning = input.state.jobs[other, { $0.runs.contains { $0.phase == .running } }] == true
+      if isRunning || input.hasOrphan(of: other, slot: 1) { return "it waits for job \(other)" }
+    }
+    let unready = input.state.databases.values.first { database in
+      let name = database.specification.name
+      return database.stack == owner.stack
+        && database.primary.flatMap { input.database(name, on: $0)?.primary } == nil
+    }
+    return unready.map { "it waits for database \($0.specification.name)" }
+  }
+
+  /// Whether the new version serves, and no container of an earlier one runs.
+  private func isRolledOut(_ owner: ServiceName) -> Bool {
+    guard let service = input.state.services[owner], service.gate == .open else { return false }
+    let tasks = input.index.tasks(of: owner)
+    guard !tasks.contains(where: { input.hasOrphan(of: owner, slot: $0.slot) }) else { return false }
+    guard let rollout = service.rollout else {
+      return tasks.count { input.standing(of: $0, in: service).isServing } >= input.state.desiredTasks(of: service)
+    }
+    return !rollout.isMoving && !rollout.isPaused
+  }
+}

@@ -1,0 +1,61 @@
+public import Raft
+public import WireFormat
+
+/// The commands of the labels `tercet.before-update` and `tercet.after-update`. Each replaces the command of the
+/// service's template, in a job of its own.
+public struct UpdateCommands: Hashable, Codable, Sendable {
+  public enum Stage: CaseIterable, Sendable {
+    case before, after
+
+    public var label: String { (self == .before ? ServiceLabel.beforeUpdate : .afterUpdate).rawValue }
+
+    /// The name of the job that runs a service's command, such as `web-before-update`.
+    public func job(of service: String) -> String {
+      service + (self == .before ? "-before-update" : "-after-update")
+    }
+
+    public func job(of service: ServiceName) -> ServiceName {
+      ServiceName(stack: service.stack, service: job(of: service.service))
+    }
+  }
+
+  public var before: [String]?
+  public var after: [String]?
+  /// For each of the two.
+  public var timeLimit: Duration
+
+  public static let defaultTimeLimit = Duration.seconds(3_600)
+
+  public init(before: [String]? = nil, after: [String]? = nil, timeLimit: Duration = Self.defaultTimeLimit) {
+    (self.before, self.after, self.timeLimit) = (before, after, timeLimit)
+  }
+
+  public subscript(stage: Stage) -> [String]? { stage == .before ? before : after }
+
+  /// Those that have a command, in their order.
+  public var stages: [Stage] { Stage.allCases.filter { self[$0] != nil } }
+}
+
+extension UpdateCommands: WireRecord {
+  public static let blank = Self(timeLimit: .zero)
+
+  public mutating func describe(to coder: inout WireCoder) {
+    coder.field(1, nonEmpty: &before)
+    coder.field(2, nonEmpty: &after)
+    coder.field(3, &timeLimit)
+  }
+}
+
+extension Stack {
+  public var hasUpdateCommands: Bool { services.contains { $0.updateCommands != nil } }
+}
+
+extension TaskTemplate {
+  /// For a container that runs beside the service's tasks. Each omitted setting could bring it their traffic.
+  public var withoutTraffic: TaskTemplate {
+    var template = self
+    (template.ports, template.hostname, template.labels) = ([], nil, [])
+    template.healthcheck = Healthcheck(test: ["NONE"])
+    return template
+  }
+}

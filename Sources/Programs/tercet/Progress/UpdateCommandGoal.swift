@@ -1,0 +1,52 @@
+import APIClient
+import APIDocuments
+import Cluster
+
+/// A command around the update of a service that a deploy waits for.
+struct UpdateCommandGoal: Equatable {
+  let service: ServiceName
+  let stage: UpdateCommands.Stage
+
+  static func all(in stack: Stack) -> [UpdateCommandGoal] {
+    stack.services.flatMap { service in
+      (service.updateCommands?.stages ?? []).map {
+        UpdateCommandGoal(service: ServiceName(stack: stack.name, service: service.name), stage: $0)
+      }
+    }
+  }
+
+  private var job: ServiceName { stage.job(of: service) }
+
+  private func run(in report: ProgressReport) -> JobRunStatus? {
+    report.services.first { $0.name == job.description }?.job?.lastRequested
+  }
+
+  /// The run need not be this deploy's own: the same file again adds none while one is active.
+  func progress(in report: ProgressReport) -> Progress {
+    guard let run = run(in: report), run.state != .succeeded, run.state != .skipped else { return .done }
+    if run.isActive { return .moving }
+    guard stage == .before else {
+      return .failed("\(service) is updated, but its `\(stage.label)` did not succeed: \(run.summary)")
+    }
+    // Without a paused rollout, the run was for a version that has been taken back.
+    guard report.services.first(where: { $0.name == service.description })?.rollout?.phase == .paused else {
+      return .done
+    }
+    return .failed("no task of the new \(service) has started: its `\(stage.label)` did not succeed: \(run.summary)")
+  }
+
+  func items(in report: ProgressReport) -> [ProgressDisplay.Item] {
+    run(in: report).map { JobText.items($0, of: job.description) } ?? []
+  }
+
+  /// Prints the output of a run that has failed. The deploy's own error follows, so a node that does not answer
+  /// is only named.
+  func showFailure(_ client: OperatorClient) async {
+    guard let run = try? await client.runs(of: job).last, run.state == .failed, !run.tasks.isEmpty else { return }
+    StandardError.line("tercet: output of \(job), run \(run.run):")
+    let own = Set(run.tasks.map(\.id))
+    var printer = LogPrinter(client: client, service: job, tail: 100, follow: false, json: false)
+    (printer.nodes, printer.shows) = (run.tasks.map(\.node), { own.contains($0.description) })
+    try? await printer.run()
+  }
+}

@@ -1,0 +1,91 @@
+import Cluster
+import Raft
+
+// MARK: Commands around updates
+
+/// The effects of the commands of `web`, judged by the machines and not by the log.
+struct UpdateCommandModel: Sendable {
+  fileprivate struct Work: Hashable {
+    var stage: UpdateCommands.Stage
+    var image: String
+  }
+
+  /// All three are looked up only.
+  fileprivate var started: [TaskID: Work] = [:]
+  fileprivate var succeeded: Set<Work> = []
+  /// The first task of each run, by job and number.
+  fileprivate var firstTasks: [String: TaskID] = [:]
+
+  mutating func succeed(_ task: TaskID) {
+    if let work = started[task] { succeeded.insert(work) }
+  }
+
+  /// Describes a command that is still owed; nil if there is none. A failure is reported, and then the operator's.
+  func shortfall(in state: State) -> String? {
+    guard let web = state.services[ExampleStack.web], web.rollout?.isPaused != true else { return nil }
+    for stage in UpdateCommands.Stage.allCases {
+      guard let run = state.latestRun(stage, of: ExampleStack.web) else { return "\(stage.label) has no run" }
+      if run.phase.isActive { return "run \(run.number) of \(stage.label) is \(run.phase): \(run.reason)" }
+      let work = Work(stage: stage, image: web.specification.template.image)
+      if run.phase == .succeeded, web.rollout?.phase ?? .completed == .completed, !succeeded.contains(work) {
+        return "\(stage.label) has not succeeded for \(work.image)"
+      }
+    }
+    return nil
+  }
+}
+
+extension ClusterSimulation {
+  private static let commandTime = Duration.seconds(4)
+
+  var updateCommandShortfall: String? {
+    updateCommands.flatMap { model in newestState.flatMap { model.shortfall(in: $0) } }
+  }
+
+  /// The example stack, with the commands if the scenario has them.
+  func addingUpdateCommands(to stack: Stack) -> Stack {
+    guard updateCommands != nil else { return stack }
+    var stack = stack
+    for place in stack.services.indices where stack.services[place].name == ExampleStack.web.service {
+      stack.services[place].updateCommands = UpdateCommands(before: ["migrate"], after: ["upgrade"])
+    }
+    return stack
+  }
+
+  /// An engine starts a task.
+  mutating func noteForUpdateCommands(_ launch: TaskLaunch, on index: Int) {
+    let (task, image) = (launch.task, launch.template.image)
+    guard !machines[index].containers.running.contains(where: { $0.task == task.id }) else { return }
+    if task.service == ExampleStack.web, updateCommands?.succeeded.contains(.init(stage: .before, image: image)) == false
+    {
+      violate(.updateCommandsRunOnce, "\(task.containerName) starts before the command for \(image) has succeeded")
+    }
+    guard let stage = task.service.updateStage else { return }
+    let containers = machines.flatMap(\.containers.running)
+    if let other = containers.first(where: { $0.isOfUpdateCommand && $0.condition == .running }) {
+      violate(.updateCommandsRunOnce, "\(task.containerName) starts beside \(other.name)")
+    }
+    if let state = newestState, let run = state.run(of: task) {
+      if let first = updateCommands?.firstTasks.updateValue(task.id, forKey: "\(task.service) \(run.number)") {
+        violate(.updateCommandsRunOnce, "\(task.containerName) repeats the work of task \(first)")
+      }
+      if stage == .after, let old = state.tasks(of: ExampleStack.web).first(where: { $0.revision < run.index }) {
+        violate(.updateCommandsRunOnce, "\(task.containerName) starts while \(old.containerName) is not replaced")
+      }
+    }
+    counters[.updateCommands] += 1
+    updateCommands?.started[task.id] = .init(stage: stage, image: image)
+    schedule(.workEnds(machine: index, task.id, succeeded: true), after: Self.commandTime)
+  }
+}
+
+extension ServiceName {
+  /// Nil unless it is the job of a command of `web`.
+  var updateStage: UpdateCommands.Stage? {
+    UpdateCommands.Stage.allCases.first { $0.job(of: ExampleStack.web) == self }
+  }
+}
+
+extension ContainerObservation {
+  var isOfUpdateCommand: Bool { name.hasPrefix("example_web-") }
+}
