@@ -148,6 +148,8 @@ extension FeatureLevel {
   public static let pacesIngresses = FeatureLevel(rawValue: 9)
   /// A service may have commands around its updates: `Service.updateCommands`, `UpdateGate`.
   public static let runsUpdateCommands = FeatureLevel(rawValue: 9)
+  /// A database's data can be replaced with a copy of another's: `BackupRequest.source`.
+  public static let copiesDatabases = FeatureLevel(rawValue: 9)
   /// The cluster network's MTU can be changed while tasks have addresses.
   public static let changesMTU = FeatureLevel(rawValue: 9)
   /// The state follows a node to a new address: `AccessChange.moveWorker`, `State.follow`.

@@ -6,6 +6,8 @@ struct IntentRule {
   enum Scope {
     case stack(String)
     case secret(SecretID)
+    /// Reads one database of the cluster, and replaces another's data.
+    case copy(of: String, into: String)
     case cluster
   }
 
@@ -117,7 +119,7 @@ extension Intent {
         $0.change(database: database, change, at: $1.index)
       }
     case .backup(let database, let change):
-      IntentRule("database \(database): \(change.summary)", needs: change.requiredLevel) {
+      IntentRule("database \(database): \(change.summary)", in: change.scope(for: database), needs: change.requiredLevel) {
         $0.change(backupsOf: database, change, $1.proposal, at: $1.index)
       }
     case .purge(let purges):
@@ -175,5 +177,14 @@ extension Intent {
 extension SecretChange {
   fileprivate var scope: IntentRule.Scope {
     if case .stage(let secret) = self { .secret(secret.id) } else { .cluster }
+  }
+}
+
+extension BackupChange {
+  /// Another cluster's repository is a path of the host or any server, so only an admin names one.
+  fileprivate func scope(for database: String) -> IntentRule.Scope {
+    guard case .begin(let request) = self, let source = request.source, source.repository == nil, request.node == nil
+    else { return .cluster }
+    return .copy(of: source.database, into: database)
   }
 }

@@ -80,6 +80,9 @@ package final class Connection {
       switch PQresultStatus(result) {
       case PGRES_TUPLES_OK: rows = Self.rows(of: result)
       case PGRES_COMMAND_OK, PGRES_EMPTY_QUERY: break
+      // libpq would return this result again for ever.
+      case PGRES_COPY_IN, PGRES_COPY_OUT:
+        throw PostgresError.queryFailed(code: "0A000", message: "COPY cannot use STDIN or STDOUT here")
       default:
         let code = PQresultErrorField(result, Int32(UInt8(ascii: "C"))).map { String(cString: $0) } ?? ""
         problem = .queryFailed(code: code, message: Self.trimmed(PQresultErrorMessage(result)))

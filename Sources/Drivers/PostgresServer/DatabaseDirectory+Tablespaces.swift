@@ -3,17 +3,20 @@
 extension DatabaseDirectory {
   private var tablespaces: String { path + "/tablespaces" }
 
-  /// The options with which `pg_basebackup` puts each of a primary's tablespaces into a new directory here.
-  func tablespaceMappings(of primary: [ServerSettings.ConnectionParameter], owner: Owner?) throws -> [String]
-  {
+  /// The options with which `pg_basebackup` puts each of a primary's tablespaces into a new directory.
+  ///
+  /// - Parameter parent: of these directories; nil for this database's own.
+  func tablespaceMappings(
+    of primary: [ServerSettings.ConnectionParameter], in parent: String? = nil, owner: Owner?
+  ) throws -> [String] {
     // A primary that is out of ordinary connections can still be copied, and most have no tablespace.
     let rows = try? Connection(primary + [("dbname", "postgres")], within: .seconds(5)).query(
       "SELECT oid, location FROM pg_tablespace, pg_tablespace_location(oid) AS location WHERE location LIKE '/%'"
     )
     guard let rows, !rows.isEmpty else { return [] }
-    try Directory.make(tablespaces, mode: 0o755, owner: nil)
+    if parent == nil { try Directory.make(tablespaces, mode: 0o755, owner: nil) }
     return try rows.map { row in
-      let target = "\(tablespaces)/\(row[0].flatMap { UInt32($0) } ?? 0)-\(timestamp())"
+      let target = "\(parent ?? tablespaces)/\(row[0].flatMap { UInt32($0) } ?? 0)-\(timestamp())"
       try Directory.make(target, mode: 0o700, owner: owner)
       return "--tablespace-mapping="
         + [row[1] ?? "", target].map { $0.replacing("=", with: "\\=") }.joined(separator: "=")

@@ -1,4 +1,4 @@
-package import Cluster
+public import Cluster
 
 /// The intent `{"backup": {…}}`. Property names are the JSON keys; only `database` and `action` are required.
 public struct BackupOrder: Hashable, Codable, Sendable {
@@ -7,6 +7,8 @@ public struct BackupOrder: Hashable, Codable, Sendable {
     /// Into a new database: `into`, by default `DATABASE-restored`.
     case restore
     case restoreInPlace
+    /// Replaces the data with that of `source`.
+    case copy
     /// Makes the histories of `owners` the database's own, as `tercet cluster import` does.
     case inherit
   }
@@ -29,6 +31,11 @@ public struct BackupOrder: Hashable, Codable, Sendable {
   public var port: Int?
   /// For `inherit`.
   public var owners: [BackupHistories]?
+  /// For `copy`, which also takes the keys of the restores: a database of this cluster, or one in `repository`.
+  public var source: String?
+  public var repository: BackupSettings?
+  /// For `copy`: statements to run on the data before it serves.
+  public var sql: String?
 
   public init(database: String, action: Action) {
     self.database = database
@@ -50,11 +57,14 @@ public struct BackupOrder: Hashable, Codable, Sendable {
     case .verify:
       request = BackupRequest(.drill)
       (request.label, request.history) = (label, history)
-    case .restore, .restoreInPlace:
+    case .restore, .restoreInPlace, .copy:
       request = BackupRequest(.restore)
       (request.label, request.history, request.node) = (label, history, node)
       (request.targetMilliseconds, request.stopsAtBackup) = (toMilliseconds, toBackup == true)
       if action == .restore { (request.copy, request.port) = (copy, port) }
+      if action == .copy {
+        request.source = CopySource(database: source ?? "", repository: repository, script: sql ?? "")
+      }
     }
     return .begin(request)
   }

@@ -45,6 +45,9 @@ public struct DatabaseStatus: Hashable, Codable, Sendable {
   public var request: Request?
   /// Missing for a database without `backup:`.
   public var backup: BackupStatus?
+  /// The copy that is replacing its data, and the last copy or restore that has ended; with or without `backup:`.
+  public var runningCopy: BackupStatus.Run?
+  public var lastRestore: BackupStatus.Result?
 
   package init(
     name: String, stack: String, zones: [String], mode: Mode, summary: String, primary: String? = nil,

@@ -23,10 +23,19 @@ public struct Policy {
     case (.deployer, .cluster): forbid("this needs an admin")
     case (.deployer, .secret(let id)):
       Ownership(grant, in: before).owns(id) ? .allowed : forbid("\(id) belongs to none of its stacks")
+    case (.deployer, .copy(let source, let target)):
+      !hasStack(ofDatabase: source)
+        ? forbid("it may not read database \(source.prefix(63))")
+        : hasStack(ofDatabase: target) ? .allowed : forbid("it may not change database \(target.prefix(63))")
     case (.deployer, .stack(let stack)):
       grant.stacks.contains(stack)
         ? verdict(on: intent, changing: stack) : forbid("it may not change stack \(stack.prefix(63))")
     }
+  }
+
+  /// A stack's deployer can read and write its databases anyway, from a container.
+  private func hasStack(ofDatabase name: String) -> Bool {
+    before.databases[name, \.stack].map(grant.stacks.contains) ?? false
   }
 
   private func forbid(_ reason: String) -> Verdict {

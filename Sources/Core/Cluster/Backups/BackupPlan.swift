@@ -4,7 +4,7 @@ public struct BackupPlan: Hashable, Sendable {
   public var work: [BackupWork] = []
   /// The tokens of restored data that a database is about to start from.
   public var seeds: [String] = []
-  /// The databases with backups. The keys of any other are deleted from the node.
+  /// The databases with backups or a run. The keys of any other are deleted from the node.
   public var databases: [String] = []
   public var archives: [ArchiveWork] = []
   public var spools: [SpoolWork] = []
@@ -80,7 +80,8 @@ public struct ArchiveConflict: Hashable, Sendable, CustomStringConvertible {
 public struct BackupWork: Hashable, Sendable {
   public var token: String
   public var request: BackupRequest
-  /// `Database.effectiveSpecification`; it has `backup`.
+  /// `Database.effectiveSpecification`; it has `backup`. For a copy, this and the histories below are the source's, which
+  /// may have no `backup`.
   public var specification: DatabaseSpecification
   public var formerStanzas: [String] = []
   public var ownsRepository = false
@@ -94,6 +95,13 @@ public struct BackupWork: Hashable, Sendable {
   /// The backup of the last drill that passed. The repository may lack its record of that.
   public var provenLabel: String?
   public var hasFailedDrill = false
+  /// The database whose data a copy replaces.
+  public var target: DatabaseSpecification?
+  /// This node has a server of a copy's source with every commit.
+  public var hasSourceServer = false
+
+  /// The database that the run belongs to.
+  public var database: String { (target ?? specification).name }
 
   public init(token: String, request: BackupRequest, specification: DatabaseSpecification) {
     self.token = token

@@ -79,6 +79,7 @@ extension BackupRequest: WireRecord {
     coder.field(8, &port)
     coder.field(9, &node)
     coder.field(10, &history)
+    coder.field(20, &source)
   }
 }
 

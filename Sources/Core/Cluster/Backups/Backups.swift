@@ -93,6 +93,8 @@ public struct BackupRequest: Hashable, Sendable {
   public var port: Int?
   /// The node that restores; nil for the primary's.
   public var node: String?
+  /// The data that an in-place restore reads; nil for the database's own.
+  public var source: CopySource?
 
   public init(_ kind: Kind) { self.kind = kind }
 
@@ -210,6 +212,7 @@ public enum BackupChange: Hashable, Sendable {
   var requiredLevel: FeatureLevel {
     switch self {
     case .inherit, .diverge: .recordsBackupOrigins
+    case .begin(let request) where request.source != nil: .copiesDatabases
     case .begin(let request) where request.history != nil: .recordsBackupOrigins
     case .finish(_, let outcome) where outcome.origin != nil: .recordsBackupOrigins
     case .begin, .cancel, .finish, .replace: .backsUpDatabases
@@ -219,7 +222,8 @@ public enum BackupChange: Hashable, Sendable {
   var summary: String {
     switch self {
     case .begin(let request) where request.kind == .restore:
-      request.copy.map { "restore into \($0)" } ?? "restore in place"
+      request.source.map { "replace its data with a copy of \($0.database)" }
+        ?? request.copy.map { "restore into \($0)" } ?? "restore in place"
     case .begin(let request): "begin a \(request.kind)"
     case .cancel: "cancel the backup, drill or restore"
     case .finish(let run, let outcome):

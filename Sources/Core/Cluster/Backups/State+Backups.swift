@@ -52,7 +52,8 @@ extension State {
     -> String?
   {
     let name = database.specification.name
-    guard let settings = database.specification.backup else {
+    let settings = database.specification.backup
+    guard settings != nil || request.source != nil && request.isInPlace else {
       return "it has no `backup:` in its stack file"
     }
     // A restore is urgent: it ends a backup or a drill, and with --on a restore whose data does not start.
@@ -79,7 +80,7 @@ extension State {
     var run = BackupRun(
       id: index, token: "\(index)-\(suffix)", request: request, node: node, startedMilliseconds: time)
     databases.update(name) { database in
-      if request.kind == .backup, let identifier = database.systemIdentifier {
+      if request.kind == .backup, let settings, let identifier = database.systemIdentifier {
         run.request.isFull = request.isFull || database.backups.needsFull
         if request.startsOver { (database.backups.ownsRepository, database.backups.isGuest) = (true, false) }
         database.backups.generation =
@@ -191,10 +192,12 @@ extension Database {
     let isRekeyed = backups.generation.map { $0.cipher != State.hash(settings?.passphrase ?? "") } ?? false
     let hasOtherData = backups.generation.map { $0.systemIdentifier != systemIdentifier } ?? false
     let hasOtherSettings = settings == nil || isMoved || isRekeyed
+    // A copy does not read this database's repository.
+    let losesRepository = hasOtherSettings && backups.run?.request.source == nil
     if let run = backups.run, run.phase != .opening,
-      hasOtherSettings || isHistoryBroken || hasOtherData && run.request.kind == .backup
+      losesRepository || isHistoryBroken || hasOtherData && run.request.kind == .backup
     {
-      let reason = hasOtherSettings ? "its backup settings changed" : "its data was replaced"
+      let reason = losesRepository ? "its backup settings changed" : "its data was replaced"
       backups.end(BackupOutcome(.failed, "\(reason) meanwhile"), time: time)
     }
     if hasOtherSettings || isHistoryBroken || hasOtherData { backups.closeGeneration() }

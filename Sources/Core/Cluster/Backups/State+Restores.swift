@@ -23,6 +23,7 @@ extension State {
 
   /// Why the restored data on a node cannot replace the database's or become a new one; nil if it can.
   public func refusalToRestore(_ request: BackupRequest, _ database: Database, on node: String) -> String? {
+    if let reason = request.source.flatMap({ refusalToCopy($0, request, into: database, on: node) }) { return reason }
     if request.copy != nil {
       guard let copy = copySpecification(request, of: database, on: node) else {
         return "there is no free port for the new database; name one with --port"
@@ -122,6 +123,10 @@ extension State {
     (restored.backups.failures, restored.backups.lastBackup) = (0, nil)
     if let origin = run.origin {
       restored.backups.adopt(origin, of: name, in: cluster, on: run.node, time: time)
+    } else if run.request.source != nil {
+      // The source's histories do not become its own, and it gains no right to a repository.
+      restored.backups.restoredFrom = nil
+      if database.backups.isSuspended { restored.backups.lastBackup = database.backups.lastBackup }
     } else {
       restored.backups.ownsRepository = true
     }
@@ -136,7 +141,11 @@ extension State {
     }
     databases.update(name) { $0.backups.seed = nil }
     guard seed.isInPlace else { return }
-    for cache in caches.keys { caches.update(cache) { ($0.position, $0.isNew) = (appliedIndex, true) } }
+    // Any cache may hold the stack's pages, except those in the stack that was copied from.
+    let spared = database.backups.run.flatMap { source(of: $0.request)?.stack }
+    for (name, cache) in caches where spared == nil || cache.task.flatMap({ tasks[$0, \.service.stack] }) != spared {
+      caches.update(name) { ($0.position, $0.isNew) = (appliedIndex, true) }
+    }
   }
 
   mutating func endOpenedRestore(of name: String, time: Int64) {

@@ -6,7 +6,7 @@ extension DatabaseReconciler {
     guard state.nodes[node, \.description.runsDatabases] == true else { return }
     var plan = BackupPlan()
     for (name, database) in state.databases {
-      if database.specification.backup != nil { plan.databases.append(name) }
+      if database.specification.backup != nil || database.backups.run != nil { plan.databases.append(name) }
       if let spool = database.spoolWork(on: node) { plan.spools.append(spool) }
       if let proof = database.repositoryWork(on: node, others: others) { plan.repositories.append(proof) }
       if let archive = database.archiveWork, database.primary == node { plan.archives.append(archive) }
@@ -14,7 +14,9 @@ extension DatabaseReconciler {
       guard let run = database.backups.run, run.node == node else { continue }
       if run.phase == .stopping { plan.seeds.append(run.token) }
       guard run.phase == .working else { continue }
-      plan.work.append(database.work(for: run, in: state))
+      // The leader ends a copy whose source was removed.
+      let work = run.request.source == nil ? database.work(for: run, in: state) : database.copyWork(for: run, in: state)
+      if let work { plan.work.append(work) }
     }
     if plan != backupPlan { desired.append(.backups(plan)) }
   }
@@ -35,6 +37,22 @@ extension Database {
       // Another failure may have replaced the record of damage. But without a schedule, no drill may ever follow it.
       work.hasFailedDrill = verdict == .damaged || specification.backup?.drill != nil
     }
+    return work
+  }
+
+  fileprivate func copyWork(for run: BackupRun, in state: State) -> BackupWork? {
+    var work: BackupWork
+    if let original = state.source(of: run.request) {
+      work = original.work(for: run, in: state)
+      work.hasSourceServer = original.completeCopies.contains(run.node)
+    } else if let source = run.request.source, source.repository != nil {
+      var foreign = specification
+      (foreign.name, foreign.backup) = (source.database, source.repository)
+      work = BackupWork(token: run.token, request: run.request, specification: foreign)
+    } else {
+      return nil
+    }
+    (work.target, work.reportsOrigin) = (specification, false)
     return work
   }
 

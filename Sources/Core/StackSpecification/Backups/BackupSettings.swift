@@ -75,7 +75,7 @@ extension BackupSettings {
   }
 
   /// Why backups cannot be made with these settings; nil if they can. It never quotes a secret.
-  var diagnostic: String? {
+  package var diagnostic: String? {
     if let reason = Self.diagnostic(aboutRepository: repository) { return reason }
     let texts = [
       ("endpoint", endpoint), ("region", region), ("ca_file", authorityFile), ("access_key", accessKey),

@@ -6,6 +6,8 @@ internal import Glibc
 struct BackupFiles: Sendable {
   let path: String
   let database: String
+  /// The database whose part of the repository is used, if it is another.
+  var source: String?
 
   init(dataDirectory: String, database: String) {
     path = Self.root(of: dataDirectory) + "/" + database
@@ -34,6 +36,11 @@ struct BackupFiles: Sendable {
   static let archiveSeconds = 60
 
   func write(_ settings: BackupSettings, to file: String, owner: Owner?) throws {
+    try makeDirectories(owner: owner)
+    _ = try DurableFile.update(text(of: settings), at: file, mode: 0o600, owner: owner)
+  }
+
+  func makeDirectories(owner: Owner?) throws {
     let root = String(path.dropLast(database.count + 1))
     mkdir(root, 0o755)
     var status = stat()
@@ -42,12 +49,11 @@ struct BackupFiles: Sendable {
     }
     for directory in [root, path] { try Directory.make(directory, mode: 0o755, owner: nil) }
     try Directory.make(state, mode: 0o700, owner: owner)
-    _ = try DurableFile.update(text(of: settings), at: file, mode: 0o600, owner: owner)
   }
 
   private func text(of settings: BackupSettings) -> String {
     var options = [
-      ("repo1-path", (settings.bucket?.path ?? settings.repository) + "/" + database),
+      ("repo1-path", (settings.bucket?.path ?? settings.repository) + "/" + (source ?? database)),
       // `BackupWork.expiry` decides what expires. Without a limit pgBackRest would warn.
       ("repo1-retention-full", "9999999"),
       ("repo1-bundle", "y"), ("compress-type", "zst"), ("process-max", String(settings.processes)),

@@ -3,9 +3,6 @@ internal import Glibc
 internal import Support
 
 extension BackupJob {
-  /// A restore leaves at least this much free for the live servers on the disk.
-  private static let reservedBytes: UInt64 = 256 << 20
-
   /// Restores into a directory of its own and replays the WAL there. A drill then checks the data and deletes it.
   func restore() async throws -> BackupOutcome {
     let scratch = ScratchServer(
@@ -47,14 +44,8 @@ extension BackupJob {
   ) async throws -> String {
     let (request, isDrill) = (work.request, work.request.kind == .drill)
     let tools = try await configuration.tools(version: Int(backup.version))
-    try checkRoom(for: backup.databaseBytes)
-    let watchRoom: @Sendable () throws -> Void = { [configuration] in
-      guard let free = Directory.freeBytes(of: configuration.dataDirectory), free < Self.reservedBytes else {
-        return
-      }
-      throw BackupError(
-        "the disk of \(configuration.dataDirectory) on \(configuration.node) is nearly full; make room")
-    }
+    try scratch.checkRoom(for: backup.databaseBytes)
+    let watchRoom: @Sendable () throws -> Void = { try scratch.watchRoom() }
     try scratch.create()
     let options = ["--stanza=" + backup.stanza, "--pg1-path=" + scratch.data]
     do {
@@ -65,8 +56,10 @@ extension BackupJob {
     } catch let error as BackupError where Self.showsDamage(error.description) {
       throw BackupError("backup \(backup.label) is damaged: \(error)", .damaged)
     }
-    let fetch = ([pgBackRest.program, "--config=" + pgBackRest.file] + options).map(shellQuoted).joined(
-      separator: " ")
+    // The source of a copy is not asked to archive, so its newest commits are only in its server's own WAL.
+    let hasTail = work.hasSourceServer && backup.stanza == pgBackRest.settings.stanza
+    let fetch = ScratchServer.restoreCommand(
+      [pgBackRest.program, "--config=" + pgBackRest.file] + options, then: hasTail ? directory.data + "/pg_wal" : nil)
     let limits = await recoveryLimits(of: scratch, tools)
     try await scratch.start(for: work, limits: limits, fetchingWith: fetch, tools)
     var recovered = try await awaitRecovery(of: scratch, check: watchRoom)
@@ -81,12 +74,14 @@ extension BackupJob {
       scratch.session.connect(to: server), catalog[backup.stanza], from: backup, proof: proof)
     var notes = [end.lastCommit.map { "last commit at \($0)" }, end.warning].compactMap(\.self)
     notes += try checkDatabase(of: scratch, server, lastCommit: end.lastCommit)
-    if let note = try mergeTablespaces(of: scratch, server) { notes.append(note) }
+    if let note = try scratch.mergeTablespaces(server, progress: progress) { notes.append(note) }
     if isDrill { try await checkAllPages(of: scratch, server, from: backup, tools) }
     if backup.hasBadPages { notes.append("the backup has pages with wrong checksums") }
-    if let copy = request.copy { notes += try makeCopy(named: copy, scratch.session.connect(to: server)) }
+    let adoption = Adoption(work, scratch, server)
+    if let copy = request.copy { notes += try adoption.rename(to: copy) }
+    if let target = work.target { notes += try adoption.prepare(for: target, progress: progress) }
     progress("stopping the scratch server")
-    try await scratch.stop(tools, asCopy: request.copy != nil)
+    try await scratch.stop(tools, asCopy: request.copy != nil || work.target != nil)
     return (["backup \(backup.label) restored" + (isDrill ? " and checked" : "")] + notes).joined(
       separator: "; ")
   }
@@ -104,15 +99,6 @@ extension BackupJob {
       let desired = work.specification.parameters[name].flatMap { Int($0) }
       let values = (recorded.map { $0.limits[name] } + [desired]).compactMap(\.self)
       return values.max().map { Setting(name, String($0)) }
-    }
-  }
-
-  func checkRoom(for bytes: UInt64) throws {
-    let needed = bytes + Self.reservedBytes
-    if let free = Directory.freeBytes(of: configuration.dataDirectory), free < needed {
-      throw BackupError(
-        "\(sizeText(needed)) are needed in \(configuration.dataDirectory) on \(configuration.node), "
-          + "and \(sizeText(free)) are free")
     }
   }
 
@@ -170,24 +156,5 @@ extension BackupJob {
     let isDamaged = Self.showsDamage(text) || ServerLog.showsDamage(text)
     return BackupError(
       "the WAL after backup \(backup.label) cannot be replayed: \(text)", isDamaged ? .damaged : .failed)
-  }
-
-  /// Clients find a database under its name in the cluster. A copy's subscriptions would consume the changes that the
-  /// live database needs, and dropping one would drop its slot at the publisher. Returns notes for the operator.
-  private func makeCopy(named name: String, _ connection: Connection) throws -> [String] {
-    // `ALTER SUBSCRIPTION` would need a connection to each database.
-    let subscriptions = try connection.query(
-      "UPDATE pg_subscription SET subenabled = false, subslotname = NULL RETURNING subname",
-      within: .seconds(30))
-    let (old, new) = (
-      try connection.quoted(identifier: work.specification.name), try connection.quoted(identifier: name)
-    )
-    let owner = try connection.quoted(identifier: work.specification.owner)
-    // The manager needs the database `postgres`.
-    _ = try connection.query(
-      work.specification.name == "postgres"
-        ? "CREATE DATABASE \(new) TEMPLATE \(old) OWNER \(owner)" : "ALTER DATABASE \(old) RENAME TO \(new)",
-      within: Self.longestQuery)
-    return subscriptions.isEmpty ? [] : ["its subscriptions are disabled"]
   }
 }

@@ -44,39 +44,41 @@ extension BackupJob {
     guard let next = commits.withLock({ $0.first }) else { return nil }
     return next > String(utcText(milliseconds: target).prefix(23)) + "000" ? position : nil
   }
+}
 
+extension ScratchServer {
   /// Moves everything into `pg_default` and drops the other tablespaces. Returns a note if there were any.
-  func mergeTablespaces(of scratch: ScratchServer, _ server: ServerProcess) throws -> String? {
-    try scratch.allowTablespaceChanges()
-    let spaces = try scratch.session.connect(to: server).query(
+  func mergeTablespaces(_ server: ServerProcess, progress: (String) -> Void) throws -> String? {
+    try allowTablespaceChanges()
+    let spaces = try session.connect(to: server).query(
       "SELECT quote_ident(spcname), pg_tablespace_size(oid) FROM pg_tablespace WHERE spcname NOT LIKE 'pg\\_%'",
       within: .seconds(600))
     if !spaces.isEmpty {
       progress("merging tablespaces")
       try checkRoom(for: spaces.reduce(0) { $0 + ($1[1].flatMap { UInt64($0) } ?? 0) })
-      let databases = try scratch.session.connect(to: server).query(
+      let databases = try session.connect(to: server).query(
         """
         SELECT datname, quote_ident(spcname) FROM pg_database JOIN pg_tablespace t ON t.oid = dattablespace
         WHERE datallowconn AND datconnlimit <> -2
         """, within: .seconds(30))
       for row in databases {
         guard let name = row[0], let space = row[1] else { continue }
-        try moveRelations(of: name, to: space, scratch, server)
+        try moveRelations(of: name, to: space, server)
         guard space != "pg_default" else { continue }
-        let other = try scratch.session.connect(
+        let other = try session.connect(
           to: server, database: name == "postgres" ? "template1" : "postgres")
         _ = try other.query(
           "ALTER DATABASE \(try other.quoted(identifier: name)) SET TABLESPACE pg_default",
-          within: Self.longestQuery)
+          within: BackupJob.longestQuery)
       }
     }
     let names = spaces.compactMap { $0[0] }
     for name in names {
-      _ = try scratch.session.connect(to: server).query("DROP TABLESPACE \(name)", within: Self.longestQuery)
+      _ = try session.connect(to: server).query("DROP TABLESPACE \(name)", within: BackupJob.longestQuery)
     }
     // A replayed `DROP TABLESPACE` could not remove its link.
-    for link in Directory.names(in: scratch.tablespaceLinks) {
-      try Directory.remove(scratch.tablespaceLinks + "/" + link)
+    for link in Directory.names(in: tablespaceLinks) {
+      try Directory.remove(tablespaceLinks + "/" + link)
     }
     return names.isEmpty
       ? nil : "its tablespaces were merged into pg_default: \(names.joined(separator: ", "))"
@@ -84,11 +86,11 @@ extension BackupJob {
 
   /// `ALTER DATABASE` moves a database only as a whole, so its relations first go to its own tablespace.
   private func moveRelations(
-    of database: String, to space: String, _ scratch: ScratchServer, _ server: ServerProcess
+    of database: String, to space: String, _ server: ServerProcess
   )
     throws
   {
-    let connection = try scratch.session.connect(to: server, database: database)
+    let connection = try session.connect(to: server, database: database)
     let relations = try connection.query(
       """
       SELECT oid::regclass FROM pg_class
@@ -97,7 +99,7 @@ extension BackupJob {
       """, within: .seconds(600))
     // Postgres has quoted the names.
     for case let relation? in relations.map({ $0[0] }) {
-      _ = try connection.query("ALTER TABLE \(relation) SET TABLESPACE \(space)", within: Self.longestQuery)
+      _ = try connection.query("ALTER TABLE \(relation) SET TABLESPACE \(space)", within: BackupJob.longestQuery)
     }
   }
 }

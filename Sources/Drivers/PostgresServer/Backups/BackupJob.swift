@@ -39,13 +39,16 @@ actor BackupJob {
     self.audit = audit
     self.progress = progress
     directory = DatabaseDirectory(dataDirectory: configuration.dataDirectory, database: name)
-    files = BackupFiles(dataDirectory: configuration.dataDirectory, database: name)
+    // A copy keeps its locks, sockets and processes apart from those of its source's own runs.
+    var own = BackupFiles(dataDirectory: configuration.dataDirectory, database: work.database)
+    own.source = name
+    files = own
     pgBackRest = PgBackRest(
-      settings: settings, file: files.configuration(ofRun: work.token),
+      settings: settings, file: own.configuration(ofRun: work.token),
       program: PgBackRest.program(binaries: configuration.binaries),
       owner: try Tools.owner(user: configuration.user),
       environment: BackupSession(data: directory.data).environment)
-    executor = QueueExecutor(label: "postgres.backups.\(name)")
+    executor = QueueExecutor(label: "postgres.backups.\(work.database)")
   }
 
   func perform() async throws -> BackupOutcome {

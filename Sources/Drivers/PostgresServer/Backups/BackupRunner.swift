@@ -42,11 +42,11 @@ final class BackupRunner: Sendable {
         run.task.cancel()
         shared.runs[database] = nil
       }
-      for work in plan.work where shared.runs[work.specification.name] == nil {
+      for work in plan.work where shared.runs[work.database] == nil {
         var seen = BackupObservation()
         seen.token = work.token
-        let audit = shared.audits[work.specification.name]?.audit
-        shared.runs[work.specification.name] = (Task { await self.run(work, audit, changed: changed) }, seen)
+        let audit = work.target == nil ? shared.audits[work.database]?.audit : nil
+        shared.runs[work.database] = (Task { await self.run(work, audit, changed: changed) }, seen)
       }
     }
     QueueExecutor.detach(label: "postgres.backups.tidy") { self.tidy() }
@@ -198,7 +198,7 @@ final class BackupRunner: Sendable {
   private func run(_ work: BackupWork, _ audit: ArchiveAudit?, changed: @escaping @Sendable (String) -> Void)
     async
   {
-    let database = work.specification.name
+    let database = work.database
     @Sendable func note(_ change: (inout BackupObservation) -> Void) {
       let isChange = shared.withLock { shared in
         guard var seen = shared.runs[database]?.seen, seen.token == work.token else { return false }
@@ -210,10 +210,12 @@ final class BackupRunner: Sendable {
     }
     let outcome: BackupOutcome
     do {
-      let job = try BackupJob(work, configuration: configuration, audit: audit) { text in
-        note { $0.progress = text }
+      let progress: @Sendable (String) -> Void = { text in note { $0.progress = text } }
+      if let target = work.target, work.specification.backup == nil {
+        outcome = try await ServerCopy(work, into: target, configuration: configuration, progress: progress).perform()
+      } else {
+        outcome = try await BackupJob(work, configuration: configuration, audit: audit, progress: progress).perform()
       }
-      outcome = try await job.perform()
     } catch {
       outcome = BackupOutcome((error as? BackupError)?.verdict ?? .failed, "\(error)")
     }

@@ -6,8 +6,11 @@ internal import Support
 /// That server has no TCP port, archives nothing and starts no background workers, which might act on other systems.
 struct ScratchServer: Sendable {
   static let prefix = ".restore-"
+  /// A restore leaves at least this much free for the live servers on the disk.
+  private static let reservedBytes: UInt64 = 256 << 20
 
   private let token: String
+  private let node: String
   private let dataDirectory: String
   private let socketDirectory: String
   private let owner: Owner?
@@ -15,7 +18,7 @@ struct ScratchServer: Sendable {
   init(token: String, configuration: PostgresServer.Configuration, files: BackupFiles, owner: Owner?) {
     self.token = token
     self.owner = owner
-    dataDirectory = configuration.dataDirectory
+    (node, dataDirectory) = (configuration.node, configuration.dataDirectory)
     socketDirectory = files.state
   }
 
@@ -36,14 +39,28 @@ struct ScratchServer: Sendable {
     return RestoreOrigin(cluster: String(lines[0]), stanza: String(lines[1]), label: String(lines[2]))
   }
 
-  func complete(_ message: String, _ origin: RestoreOrigin) throws {
-    try DurableFile.write("\(origin.cluster)\n\(origin.stanza)\n\(origin.label)", to: path + "/origin")
+  func complete(_ message: String, _ origin: RestoreOrigin?) throws {
+    if let origin {
+      try DurableFile.write("\(origin.cluster)\n\(origin.stanza)\n\(origin.label)", to: path + "/origin")
+    }
     try DurableFile.write(message, to: marker)
   }
 
   func create() throws {
     try Directory.make(path, mode: 0o755, owner: nil)
     for directory in [data, tablespaces] { try Directory.make(directory, mode: 0o700, owner: owner) }
+  }
+
+  func checkRoom(for bytes: UInt64) throws {
+    let needed = bytes + Self.reservedBytes
+    if let free = Directory.freeBytes(of: dataDirectory), free < needed {
+      throw BackupError("\(sizeText(needed)) are needed in \(dataDirectory) on \(node), and \(sizeText(free)) are free")
+    }
+  }
+
+  func watchRoom() throws {
+    guard let free = Directory.freeBytes(of: dataDirectory), free < Self.reservedBytes else { return }
+    throw BackupError("the disk of \(dataDirectory) on \(node) is nearly full; make room")
   }
 
   func remove() throws { try Self.remove(token: token, in: dataDirectory) }
@@ -61,18 +78,28 @@ struct ScratchServer: Sendable {
     try Directory.remove(path)
   }
 
+  /// Postgres aborts recovery on a status above 125. It would take any other error for the end of the WAL.
+  ///
+  /// - Parameters:
+  ///   - pgBackRest: the program with its options.
+  ///   - directory: has the WAL files that the repository lacks.
+  static func restoreCommand(_ pgBackRest: [String], then directory: String?) -> String {
+    func quoted(_ word: String) -> String { shellQuoted(word).replacing("%", with: "%%") }
+    let missing = directory.map { "cp \(quoted($0))/%f %p 2>/dev/null" } ?? "exit 1"
+    return pgBackRest.map(quoted).joined(separator: " ")
+      + " archive-get %f %p || { [ $? = 1 ] || exit 126; \(missing); }"
+  }
+
   /// Returns when the replay has begun, or the server has ended.
   ///
   /// - Parameters:
   ///   - position: replaces the run's target.
-  ///   - command: pgBackRest with its options, for a shell.
+  ///   - fetch: Postgres' `restore_command`.
   func start(
     for work: BackupWork, limits: [Setting], stoppingBefore position: LSN? = nil,
-    fetchingWith command: String,
+    fetchingWith fetch: String,
     _ tools: Tools
   ) async throws {
-    // Postgres aborts recovery on a status above 125. It would take any other error for the end of the WAL.
-    let fetch = command.replacing("%", with: "%%") + " archive-get %f %p || exit $(($? == 1 ? 1 : 126))"
     var settings = [
       ("restore_command", fetch), ("recovery_target_action", "promote"), ("hot_standby", "off"),
       ("listen_addresses", ""), ("unix_socket_directories", socketDirectory), ("archive_mode", "off"),
@@ -96,8 +123,9 @@ struct ScratchServer: Sendable {
       .joined()
     // `ALTER SYSTEM` settings would override these.
     if FileState(overrides) != nil { try Directory.move(overrides, to: keptOverrides) }
+    // Only the servers' user can open the socket.
     let contents = [
-      ("postgresql.conf", text), ("pg_hba.conf", "local all postgres trust\n"), ("recovery.signal", ""),
+      ("postgresql.conf", text), ("pg_hba.conf", "local all all trust\n"), ("recovery.signal", ""),
     ]
     for (name, content) in contents {
       try DurableFile.write(content, to: data + "/" + name, mode: 0o600, owner: owner)

@@ -30,16 +30,19 @@ extension ViewReader {
     }
     status.sharingFailure =
       database.members.sorted().compactMap { observation(of: name, on: $0)?.backup?.sharingFailure }.first
-    status.running = backups.run.map {
-      .init(
-        id: $0.id, kind: .init(rawValue: $0.request.kind.description), node: $0.node,
-        startedMilliseconds: $0.startedMilliseconds,
-        progress: progress(of: $0, database))
-    }
+    status.running = run(of: database)
     (status.lastBackup, status.lastGoodBackup) = (backups.lastBackup?.status, backups.lastGoodBackup?.status)
     (status.lastDrill, status.lastGoodDrill) = (backups.lastDrill?.status, backups.lastGoodDrill?.status)
     status.lastRestore = backups.lastRestore?.status
     return status
+  }
+
+  func run(of database: Database) -> BackupStatus.Run? {
+    database.backups.run.map {
+      .init(
+        id: $0.id, kind: .init(rawValue: $0.request.kind.description), node: $0.node,
+        startedMilliseconds: $0.startedMilliseconds, progress: progress(of: $0, database))
+    }
   }
 
   private func progress(of run: BackupRun, _ database: Database) -> String {
@@ -59,7 +62,7 @@ extension ViewReader {
 }
 
 extension BackupResult {
-  fileprivate var status: BackupStatus.Result {
+  var status: BackupStatus.Result {
     let name: BackupStatus.Result.Outcome =
       switch outcome.verdict {
       case .succeeded: .succeeded

@@ -38,6 +38,8 @@ extension ViewReader {
     status.vacuumStartedMilliseconds = database.vacuum.map { $0.startedAt &* 1_000 }
     status.vacuumFinishedMilliseconds = database.vacuum?.finishedAt.map { $0 &* 1_000 }
     status.backup = backupStatus(of: database)
+    status.runningCopy = database.backups.run?.request.source == nil ? nil : run(of: database)
+    status.lastRestore = database.backups.lastRestore?.status
     return status
   }
 

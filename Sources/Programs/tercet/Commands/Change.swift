@@ -9,6 +9,8 @@ struct Change {
   var stack: String?
   /// The command to suggest after a timeout.
   var followUp = "tercet ps"
+  /// How long its goal may stay halted.
+  var patience = Duration.seconds(10)
 
   /// - Parameters:
   ///   - interrupted: the message for Ctrl-C after the cluster has accepted the intent.
@@ -29,7 +31,7 @@ struct Change {
     }
     do {
       let report = try await Waiting(
-        client: client, options: waiting, isSilent: cluster.json, stack: stack, followUp: followUp
+        client: client, options: waiting, isSilent: cluster.json, stack: stack, followUp: followUp, patience: patience
       ).wait(for: goal(reply))
       printResult(reply, result: "done", reply.outcome == .unchanged ? "done; nothing had to change" : "done")
       return report

@@ -51,3 +51,31 @@ struct BackupIdleGoal: Goal {
     return [.init(name: database, text: "waiting for the \(run.kind) on \(run.node): \(run.progress)")]
   }
 }
+
+/// A copy that has ended, in a database that need not have `backup:`.
+struct CopyGoal: Goal {
+  /// Also the run's identity.
+  let index: UInt64
+  let database: String
+
+  func progress(in report: ProgressReport) -> Progress {
+    guard let status = report.databases.first(where: { $0.name == database }) else {
+      return .failed("\(database) was removed meanwhile")
+    }
+    if status.runningCopy?.id == index { return .moving }
+    guard let result = status.lastRestore, result.id == index else {
+      return .stuck("a later run has replaced the result; see `tercet log`")
+    }
+    guard result.hasSucceeded else { return .failed("database \(database) on \(result.node): \(result.message)") }
+    return status.writable ? .done : .moving
+  }
+
+  func items(in report: ProgressReport) -> [ProgressDisplay.Item] {
+    let status = report.databases.first { $0.name == database }
+    if let run = status?.runningCopy, run.id == index {
+      return [.init(name: database, text: "copy on \(run.node): \(run.progress)")]
+    }
+    guard let result = status?.lastRestore, result.id == index else { return [] }
+    return [.init(name: database, text: result.hasSucceeded ? result.message : "failed")]
+  }
+}

@@ -66,15 +66,7 @@ extension BackupCommand {
         throw ValidationError("--in-place cannot be combined with --into or --port")
       }
       if !inPlace, confirm != nil { throw ValidationError("--confirm is only for --in-place") }
-      guard let to, to != "backup" else { return }
-      guard let time = RestoreTime.milliseconds(to) else {
-        throw ValidationError(
-          "'\(to)' is not a time; write one such as '2026-01-05 14:30:00' or 2026-01-05T13:30:00Z")
-      }
-      guard Double(time) / 1_000 <= Date().timeIntervalSince1970 else {
-        throw ValidationError(
-          "'\(to)' is in the future; without an offset it is read in this machine's time zone")
-      }
+      try RestoreTime.check(to)
     }
 
     func run(with client: OperatorClient) async throws {

@@ -141,7 +141,7 @@ struct BackupCommand: ParsableCommand {
 
   struct Cancel: ClusterCommand {
     static let configuration = CommandConfiguration(
-      abstract: "Cancels a database's running backup, drill or restore.",
+      abstract: "Cancels a database's running backup, drill, restore or copy.",
       discussion: """
         A restore can be cancelled until it moves the old data away.
 
@@ -156,7 +156,9 @@ struct BackupCommand: ParsableCommand {
     @OptionGroup var cluster: ClusterOptions
 
     func run(with client: OperatorClient) async throws {
-      _ = try await BackupCommand.status(of: database, client)
+      if try await client.operableDatabase(named: database).database.runningCopy == nil {
+        _ = try await BackupCommand.status(of: database, client)
+      }
       try await Change(database: database, client: client, cluster: cluster, waiting: waiting).make(
         .backup(BackupOrder(database: database, action: .cancel)), interrupted: "it is cancelled"
       ) { AppliedGoal(index: $0.index) }

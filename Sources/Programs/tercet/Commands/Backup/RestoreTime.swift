@@ -1,7 +1,19 @@
+import ArgumentParser
 import Foundation
 
-/// Reads the time of `tercet backup restore --to`.
+/// Reads the time of `--to` for a restore or a copy.
 enum RestoreTime {
+  /// - Throws: `ValidationError` unless it is missing, `backup` or a time in the past.
+  static func check(_ text: String?) throws {
+    guard let text, text != "backup" else { return }
+    guard let time = milliseconds(text) else {
+      throw ValidationError("'\(text)' is not a time; write one such as '2026-01-05 14:30:00' or 2026-01-05T13:30:00Z")
+    }
+    guard Double(time) / 1_000 <= Date().timeIntervalSince1970 else {
+      throw ValidationError("'\(text)' is in the future; without an offset it is read in this machine's time zone")
+    }
+  }
+
   /// Takes `2026-01-05 14:30`, with optional seconds and fraction, `T` for the space, and `Z` or an offset. Without one
   /// it is in this machine's time zone.
   ///

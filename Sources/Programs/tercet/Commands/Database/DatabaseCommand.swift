@@ -10,7 +10,7 @@ struct DatabaseCommand: ParsableCommand {
       "Databases are created and configured by `tercet deploy`. For a switchover, see `tercet promote`.",
     subcommands: [
       Status.self, History.self, Psql.self, Restart.self, Reinit.self, Pause.self, Resume.self, Remove.self,
-      Dump.self, Import.self, Upgrade.self, CertificateCommand.self,
+      Copy.self, Dump.self, Import.self, Upgrade.self, CertificateCommand.self,
     ])
 }
 

@@ -1,0 +1,162 @@
+import APIClient
+import APIDocuments
+import ArgumentParser
+import Cluster
+import Foundation
+
+extension DatabaseCommand {
+  struct Copy: ClusterCommand {
+    static let configuration = CommandConfiguration(
+      abstract: "Replaces a database's data with a copy of another's, as for staging.",
+      discussion: """
+        The source is only read. The copy is prepared beside the target, which stays as it is if that fails. Then the \
+        target's stack is stopped, its data is replaced, its caches are flushed and its services start again. The \
+        target keeps its owner, password, service name and backups.
+
+        With --repository the source is another cluster's. Its secrets are read from the variables \
+        TERCET_REPOSITORY_ACCESS_KEY, TERCET_REPOSITORY_SECRET_KEY and TERCET_REPOSITORY_PASSPHRASE.
+
+        Examples:
+          tercet db copy plone plone-staging
+          tercet db copy plone plone-staging --to "2026-01-05 14:30:00" --sql anonymise.sql
+          tercet db copy plone plone --repository /mnt/production-backups --confirm plone
+        """)
+
+    @Argument(help: "The database to read.")
+    var source: String
+
+    @Argument(help: "The database whose data is replaced.")
+    var target: String
+
+    @Option(
+      help: ArgumentHelp(
+        "Copy the state at this time, in this machine's time zone unless it ends in Z or an offset. `backup` is the "
+          + "end of the newest backup.", valueName: "time"))
+    var to: String?
+
+    @Option(
+      help: ArgumentHelp(
+        "SQL that the target's owner runs on the copy before any service sees it.", valueName: "file"))
+    var sql: String?
+
+    @Option(help: ArgumentHelp("The source's history to read, if there are several.", valueName: "stanza"))
+    var history: String?
+
+    @Option(
+      help: ArgumentHelp(
+        "The target's name again, instead of typing it; required without a terminal.", valueName: "name"))
+    var confirm: String?
+
+    @OptionGroup(title: "Another cluster's repository") var foreign: RepositoryOptions
+    @OptionGroup var waiting: BackupCommand.Wait
+    @OptionGroup var cluster: ClusterOptions
+
+    func validate() throws {
+      if source == target, foreign.repository == nil {
+        throw ValidationError("the source is the target; for an earlier state, use `tercet backup restore`")
+      }
+      try RestoreTime.check(to)
+    }
+
+    func run(with client: OperatorClient) async throws {
+      var order = BackupOrder(database: target, action: .copy)
+      (order.source, order.history, order.sql) = (source, history, try sql.map(Self.script))
+      (order.toBackup, order.toMilliseconds) = (to == "backup", to.flatMap(RestoreTime.milliseconds))
+      order.repository = try foreign.settings(environment: ProcessInfo.processInfo.environment)
+      let status = try await client.status(isCurrent: true)
+      guard status.redundancy != nil else {
+        throw CommandFailure(.error, "\(status.answeredBy) runs a version without this command: upgrade the managers")
+      }
+      let stack = try status.database(named: target).stack
+      if order.repository == nil { _ = try status.database(named: source) }
+      try Question.confirm(
+        "This replaces the data of database \(target) with a copy of \(source), and restarts stack \(stack).",
+        byTyping: target, given: confirm)
+      var change = Change(database: target, client: client, cluster: cluster, waiting: waiting.options)
+      change.patience = .seconds(600)
+      try await change.make(
+        .backup(order), interrupted: "it continues; see `tercet status`, or run `tercet backup cancel \(target)`"
+      ) { reply in
+        let services = status.services.map(\.name).filter { $0.hasPrefix(stack + "/") }
+        return CopyAndStartGoal(
+          copy: CopyGoal(index: reply.index, database: target),
+          services: ServicesGoal(index: reply.index, names: services))
+      }
+    }
+
+    /// An empty file is refused: it would leave the data as it is, unnoticed.
+    private static func script(at path: String) throws -> String {
+      guard let text = try? String(contentsOfFile: path, encoding: .utf8), !text.allSatisfy(\.isWhitespace) else {
+        throw CommandFailure(.error, "nothing was changed: \(path) cannot be read, is empty, or is not UTF-8")
+      }
+      guard text.utf8.count <= CopySource.maximumScriptBytes else {
+        throw CommandFailure(
+          .error, "nothing was changed: \(path) is larger than \(CopySource.maximumScriptBytes >> 10) KiB")
+      }
+      return text
+    }
+  }
+}
+
+/// A copy after which the stack's services have started again. One that does not start must not hold the command for
+/// the hours that a copy may take.
+private struct CopyAndStartGoal: Goal {
+  let copy: CopyGoal
+  let services: ServicesGoal
+
+  var index: UInt64 { copy.index }
+
+  func progress(in report: ProgressReport) -> Progress {
+    let progress = copy.progress(in: report)
+    guard progress == .done else { return progress }
+    let waiting = report.services.filter { services.names.contains($0.name) && $0.serving < $0.desired }
+    guard !waiting.isEmpty else { return .done }
+    return .halted(
+      "the data is replaced, but \(waiting.map(\.name).joined(separator: ", ")) has not started; see `tercet status`")
+  }
+
+  func items(in report: ProgressReport) -> [ProgressDisplay.Item] {
+    copy.items(in: report) + (copy.progress(in: report) == .done ? services.items(in: report) : [])
+  }
+}
+
+/// The keys of `backup:` that say where a repository is.
+struct RepositoryOptions: ParsableArguments {
+  @Option(help: ArgumentHelp("A directory on the target's node, or s3://BUCKET/PREFIX.", valueName: "location"))
+  var repository: String?
+
+  @Option(help: ArgumentHelp("The S3 server.", valueName: "host[:port]"))
+  var endpoint: String?
+
+  @Option(help: "The S3 region.")
+  var region: String?
+
+  @Flag(help: "Put the bucket in the path instead of the host name.")
+  var pathStyle = false
+
+  @Option(help: ArgumentHelp("The S3 server's certificate authority, on the target's node.", valueName: "file"))
+  var caFile: String?
+
+  func validate() throws {
+    if repository == nil, endpoint != nil || region != nil || caFile != nil || pathStyle {
+      throw ValidationError("--endpoint, --region, --path-style and --ca-file need --repository")
+    }
+  }
+
+  /// - Throws: `CommandFailure`.
+  func settings(environment: [String: String]) throws -> BackupSettings? {
+    guard var location = repository else { return nil }
+    while location.hasSuffix("/") { location.removeLast() }
+    // A repository that is only read follows no schedule.
+    var settings = BackupSettings(repository: location, schedule: try Schedule("@daily"))
+    (settings.endpoint, settings.region) = (endpoint ?? "", region ?? "")
+    (settings.usesPathStyle, settings.authorityFile) = (pathStyle, caFile ?? "")
+    settings.accessKey = environment["TERCET_REPOSITORY_ACCESS_KEY"] ?? ""
+    settings.secretKey = environment["TERCET_REPOSITORY_SECRET_KEY"] ?? ""
+    settings.passphrase = environment["TERCET_REPOSITORY_PASSPHRASE"] ?? ""
+    if let reason = settings.diagnostic {
+      throw CommandFailure(.error, "nothing was changed: \(reason); see `tercet db copy --help`")
+    }
+    return settings
+  }
+}
