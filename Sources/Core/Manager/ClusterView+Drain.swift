@@ -24,7 +24,7 @@ extension ClusterView {
         isPinned: state.pinnedNode(of: name) == node && done < state.desiredTasks(of: service))
     }
     input.databases = state.databases.map { name, database in
-      .init(name: name, stage: database.drainStage, hasSecondZone: database.specification.zones.count > 1)
+      .init(name: name, stage: database.drainStage, hasSecondZone: state.expectsSecondary(database))
     }
     input.orphans = orphans(on: node)
     input.ingresses = ingressPlacements

@@ -49,6 +49,8 @@ public struct ClusterStatus: Hashable, Codable, Sendable {
   public var problemDetails: [ProblemDetail]?
   /// Missing if no service publishes a port or has an uptime check. Older managers omit it.
   public var visitors: VisitorStatus?
+  /// Older managers omit it.
+  public var redundancy: Redundancy?
 
   package init(
     cluster: String, answeredBy: String, isCurrent: Bool, takesPart: Bool? = nil,
@@ -75,6 +77,16 @@ public struct ClusterStatus: Hashable, Codable, Sendable {
     self.caches = caches
     self.network = network
     self.problems = problems
+  }
+
+  /// Whether the cluster has the machines to outlast the loss of one. Too few are a choice, not a problem.
+  public struct Redundancy: Hashable, Codable, Sendable {
+    /// The managers that vote.
+    public var voters: Int
+    /// The cost of losing a machine, for people; missing with three voters or more.
+    public var warning: String?
+
+    package init(voters: Int, warning: String?) { (self.voters, self.warning) = (voters, warning) }
   }
 
   public struct Leader: Hashable, Codable, Sendable {

@@ -33,7 +33,7 @@ package struct DatabaseDiagnosis {
         problem(.databaseNotWritable, "\(subject) \(verdict): \(database.summary)", on: database.primary)
       ]
     }
-    if database.replicated || database.zones.count < 2 { return [] }
+    if database.replicated || !database.expectsSecondary { return [] }
     let reason = database.promotionObstacle ?? database.summary
     return [
       problem(.databaseNotReplicated, "\(subject) is not replicated: \(reason)", on: database.secondary)

@@ -30,6 +30,8 @@ public struct DatabaseStatus: Hashable, Codable, Sendable {
   public var writable: Bool
   /// Whether every acknowledged commit is on two nodes, and the secondary can be promoted.
   public var replicated: Bool
+  /// True while it names two zones and the cluster has one manager; otherwise missing.
+  public var awaitsSecondMachine: Bool?
   /// The nodes' servers, as the nodes last reported; sorted by node.
   public var servers: [Server]
   /// Whether failover and automatic starts, stops and copies are suspended. Older managers omit it.
@@ -69,6 +71,9 @@ public struct DatabaseStatus: Hashable, Codable, Sendable {
     self.parameterChange = parameterChange
     self.request = request
   }
+
+  /// Whether it lacks something while it is not replicated.
+  package var expectsSecondary: Bool { zones.count > 1 && awaitsSecondMachine != true }
 
   public struct ParameterChange: Hashable, Codable, Sendable {
     public enum State: OpenEnum {

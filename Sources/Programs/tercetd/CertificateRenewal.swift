@@ -40,7 +40,7 @@ struct CertificateRenewal: ServiceLifecycle.Service {
         // Pause after a renewal: with a wrong clock, the new certificate is due at once.
         let pause = Swift.Duration.seconds(min(lifetime / 12, 3_600))
         do {
-          try await importAuthority(view)
+          try await foundCluster(view)
           if try await renew(details, view, unsaved: &unsaved) { notBefore = .now + pause }
           if let certificate = unsaved {
             try SecretFile.write(
@@ -55,13 +55,19 @@ struct CertificateRenewal: ServiceLifecycle.Service {
     }
   }
 
-  /// Imports the key that `tercet init` made into the log, once.
-  private func importAuthority(_ view: ClusterView) async throws {
+  /// Imports the key that `tercet init` made into the log, once. The network comes first, so that it too is enabled
+  /// once, whenever this process ends.
+  private func foundCluster(_ view: ClusterView) async throws {
     guard let file = configuration.certificateFiles.authorityKey, view.state.access.authorityKey == nil,
       view.state.featureLevel >= .controlsAccess, view.leadership.leader != nil
     else { return }
     let text = try String(contentsOfFile: file, encoding: .utf8)
     let key = try Authority(bundle: store.current.authorityPEM, keyPEM: text).keyPEM
+    if let settings = configuration.initialNetwork, view.state.network == nil {
+      // A refusal is in the history, and must not keep the cluster from issuing certificates.
+      _ = try await runtime.submit(
+        .network(.enable(settings)), request: .random(), origin: "manager/\(configuration.name)")
+    }
     _ = try await runtime.submit(
       .access(.storeAuthority(key: SecretContent(Array(key.utf8)))), request: .random(),
       origin: "manager/\(configuration.name)")

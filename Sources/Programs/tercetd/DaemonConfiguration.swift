@@ -38,6 +38,8 @@ struct DaemonConfiguration: Sendable {
   var purge: Purge
   var haproxy: HAProxy?
   var outside: OutsideProbe.Configuration?
+  /// The cluster network that the founding manager enables.
+  var initialNetwork: NetworkSettings?
   var monitoring: Receivers
   var raft: Settings
   var control: ControlSettings
@@ -127,7 +129,7 @@ extension DaemonConfiguration {
       "managers",
       "zoneEndpoint", "purge", "docker", "postgres", "varnish", "caches", "haproxy", "outside", "timings",
       "log",
-      "monitoring", "role",
+      "monitoring", "role", "initialNetwork",
     ])
     let listen = root.section("listen")
     listen?.expect(["operators", "peers", "zoneEndpoint"])
@@ -156,6 +158,7 @@ extension DaemonConfiguration {
       varnish: varnish(root),
       cacheSecret: cacheSecret(root), purge: purge(root), haproxy: root.section("haproxy").map(HAProxy.init),
       outside: root.section("outside").map(OutsideProbe.Configuration.init),
+      initialNetwork: initialNetwork(root),
       monitoring: root.section("monitoring").map { Receivers($0, directory: directory) } ?? Receivers(),
       raft: timings.raft, control: timings.control, logLevel: logLevel(root))
     isWorker ? configuration.checkWorker(root) : configuration.checkMembership(root)
@@ -220,6 +223,16 @@ extension DaemonConfiguration {
       section.report(key, "\(key) must be 1 to 63 letters, digits, -, _ or ., not \(name)")
     }
     return name
+  }
+
+  private static func initialNetwork(_ root: Section) -> NetworkSettings? {
+    guard let section = root.section("initialNetwork") else { return nil }
+    section.expect(["range", "mtu"])
+    var settings = NetworkSettings()
+    settings.range = section.text("range", default: settings.range)
+    settings.mtu = section.integer("mtu", in: 576...8_950, default: settings.mtu)
+    if let reason = settings.error { section.report("range", "initialNetwork: \(reason)") }
+    return settings
   }
 
   private static func labels(_ root: Section) -> [Setting] {

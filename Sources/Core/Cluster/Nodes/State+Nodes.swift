@@ -105,3 +105,14 @@ extension State {
     if case .global? = services[service]?.specification.mode { true } else { false }
   }
 }
+
+extension State {
+  /// Whether the cluster has not grown beyond its first machine, workers aside. A database then has no secondary,
+  /// whatever zones it names, and that is no problem.
+  public var hasOneManager: Bool { nodes.values.count { $0.description.isManager } == 1 }
+
+  /// Whether the database lacks something while it has one copy.
+  public func expectsSecondary(_ database: Database) -> Bool {
+    database.specification.zones.count > 1 && !hasOneManager
+  }
+}

@@ -81,7 +81,7 @@ extension Controllers {
       pass.wait(until: hold.until)
       return nil
     }
-    if database.specification.zones.count > 1 {
+    if input.state.expectsSecondary(database) {
       pass.note(.databaseNotReplicated, "database \(name) has no secondary: it runs alone", subject: name)
     }
     return nil

@@ -44,7 +44,7 @@ package struct AlertRules {
 
   // MARK: Nodes and databases
 
-  private var degraded: [DatabaseStatus] { status.databases.filter { $0.zones.count > 1 && !$0.replicated } }
+  private var degraded: [DatabaseStatus] { status.databases.filter { $0.expectsSecondary && !$0.replicated } }
 
   /// The nodes that could hold the database's missing copy.
   private func absentees(of database: DatabaseStatus) -> [ClusterStatus.Node] {

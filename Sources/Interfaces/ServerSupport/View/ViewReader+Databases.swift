@@ -34,6 +34,7 @@ extension ViewReader {
     if let text = heldRequests(of: name) { status.summary += "; \(text)" }
     if status.promotionObstacle != nil { status.replicated = false }
     if case .conflict = database.condition { status.replicated = false }
+    if database.specification.zones.count > 1, state.hasOneManager { status.awaitsSecondMachine = true }
     status.upgrade = database.upgrade.map(DatabaseUpgradeStatus.init)
     status.vacuumStartedMilliseconds = database.vacuum.map { $0.startedAt &* 1_000 }
     status.vacuumFinishedMilliseconds = database.vacuum?.finishedAt.map { $0 &* 1_000 }

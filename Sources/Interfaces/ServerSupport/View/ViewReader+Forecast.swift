@@ -16,7 +16,9 @@ extension ViewReader {
     let services = forecast.shortfalls.map {
       PlacementForecast.Finding(kind: .service, name: $0.service.service, reason: $0.reason)
     }
-    let databases = stack.databases.flatMap { database in
+    // On one machine, a database's second zone is yet to come.
+    let affected = stack.databases.filter { !state.hasOneManager || !$0.zones.contains(where: runsDatabases) }
+    let databases = affected.flatMap { database in
       database.zones.filter { !runsDatabases($0) }.map {
         PlacementForecast.Finding(
           kind: .database, name: database.name, reason: "no available node in zone \($0) runs databases")

@@ -26,6 +26,7 @@ extension ViewReader {
     status.jobs = jobs
     status.ingresses = ingresses
     status.certificates = certificates
+    status.redundancy = redundancy
     let problems = Diagnosis(status, self).problems
     status.problems = problems.map(\.message)
     status.problemDetails = ProblemCauses(problems, status, self).details

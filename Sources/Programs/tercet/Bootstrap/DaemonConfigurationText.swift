@@ -1,5 +1,6 @@
 import APIClient
 import APIDocuments
+import Cluster
 import Foundation
 
 /// Generates `tercetd.yaml`: the known settings, and commented examples of the others. It writes the released
@@ -19,6 +20,8 @@ struct DaemonConfigurationText {
   var workerID: UInt64?
   /// The file from which the manager imports the authority's key.
   var authorityKey: String?
+  /// The cluster network that a founding manager enables.
+  var initialNetwork: NetworkSettings?
   /// The YAML sections of the managed programs.
   var sections: [String] = []
   /// Who may use the zone endpoint besides loopback; the managers when nil.
@@ -46,6 +49,7 @@ struct DaemonConfigurationText {
     door: "\(endpoint(Self.zoneEndpointPort))"}
     certificates: {authority: authority.pem, certificate: \(role).pem, key: \(role).key\(authorityKey.map { ", authorityKey: \($0)" } ?? "")}
 
+    \(network)\
     # The same on all managers.
     managers:
     \(members)
@@ -89,6 +93,12 @@ struct DaemonConfigurationText {
     log: {level: info}
 
     """
+  }
+
+  private var network: String {
+    guard let initialNetwork else { return "" }
+    return "# Read at the cluster's first start only; `tercet network enable` changes it.\n"
+      + "initialNetwork: {range: \(initialNetwork.range), mtu: \(initialNetwork.mtu)}\n\n"
   }
 
   private var role: String { workerID == nil ? "manager" : "worker" }

@@ -19,7 +19,8 @@ struct StatusText {
   private var head: String {
     let leader = status.leader.map { "led by \($0.name) (zone \($0.zone))" } ?? "without a leader"
     let title = "\(status.cluster), \(leader), term \(status.term), index \(status.commitIndex)\n"
-    return title + ProblemText(status: status, terminal: terminal).lines.map { $0 + "\n" }.joined()
+    let warning = status.redundancy?.warning.map { [terminal.paint($0.escapingControls, .yellow)] } ?? []
+    return title + (ProblemText(status: status, terminal: terminal).lines + warning).map { $0 + "\n" }.joined()
   }
 
   private var managers: String {

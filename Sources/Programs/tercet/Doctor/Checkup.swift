@@ -94,7 +94,7 @@ struct Checkup {
       problems.append(
         (
           .warning, "without zone \(zone) there is no quorum",
-          "run managers in three zones: `tercet token create manager`"
+          "run managers in three zones: see `tercet machine add`"
         ))
     }
     return problems

@@ -1,6 +1,7 @@
 import APIClient
 import APIDocuments
 import ArgumentParser
+import Cluster
 import ClusterAuthority
 import Foundation
 import Support
@@ -10,8 +11,9 @@ struct Init: AsyncParsableCommand {
     abstract: "Starts a new cluster on this machine.",
     discussion: """
       Creates the certificate authority, the first admin's directory, and this manager's configuration for \
-      the Docker, Postgres, HAProxy and Varnish that it finds. Then it starts tercetd and prints the \
-      commands for the other two managers. Run it as root.
+      the Docker, Postgres, HAProxy and Varnish that it finds. Then it starts tercetd, enables the cluster \
+      network, and prints the commands for two more managers. The cluster works without them. Run it as root; \
+      `machine add` does the same over ssh.
 
       Example:
         tercet init --cluster shop --zone a
@@ -38,11 +40,16 @@ struct Init: AsyncParsableCommand {
     let home = OperatorHome.find(home, environment: ProcessInfo.processInfo.environment)
     var report = try await write(home)
     report.started = try await node.start()
-    if report.started { report.tokens = try await tokens(from: try OperatorClient(try home.read())) }
+    if report.started {
+      let client = try OperatorClient(try home.read())
+      report.tokens = try await tokens(from: client)
+      if report.network != nil { await awaitNetwork(client) }
+    }
     guard !json else { return Terminal.standardOutput.line(JSON.text(report)) }
     let next =
       report.tokens.map { tokens in
-        "Within an hour, run one of these on each of the other two machines; add --witness on one that only votes:\n\n"
+        "To grow to three machines, run one of these on each of the others within an hour; add --witness on one that\n"
+          + "only votes. Later, `tercet token create manager` prints new ones.\n\n"
           + tokens.map { "  tercet join \($0) --zone ZONE" }.joined(separator: "\n")
       }
       ?? "Start it with `\(node.startAdvice)`. Then `tercet token create manager` prints a token for another machine."
@@ -75,6 +82,14 @@ struct Init: AsyncParsableCommand {
     var configuration = DaemonConfigurationText(
       cluster: identity, manager: own, managers: [own], dataDirectory: node.dataDirectory)
     configuration.authorityKey = "authority/authority.key"
+    // The network takes HAProxy over, and one that serves a site must wait for its migration.
+    let managed = programs.filter { $0.section != nil }.map(\.program)
+    if managed.contains("Docker"), managed.contains("HAProxy"), !LocalPrograms.onThisMachine.hasBusyHAProxy {
+      configuration.initialNetwork = .forThisMachine(at: own.address)
+    } else {
+      StandardError.line(
+        "tercet: the cluster network needs Docker and an unused HAProxy, so it waits for `tercet network enable`")
+    }
     var files = NewFiles()
     try CommandFailure.wrapping {
       let postgres = try authority.issuePostgres(node: own.name, addresses: [own.address])
@@ -94,7 +109,17 @@ struct Init: AsyncParsableCommand {
     return SetupReport(
       cluster: identity, role: "manager", name: own.name, zone: own.zone, address: own.address,
       directory: node.directory, programs: programs,
-      firewall: HostFirewall(on: .onThisMachine, programs: programs))
+      firewall: HostFirewall(on: .onThisMachine, programs: programs), network: configuration.initialNetwork)
+  }
+
+  /// A deploy that follows at once needs it. The cluster exists by now, so a failure is only a warning.
+  private func awaitNetwork(_ client: OperatorClient) async {
+    do {
+      _ = try await NetworkCommand.Enable.waitUntilActive(
+        client, limit: TimeLimit(duration: .seconds(60), description: "1m"), detach: false, isSilent: true)
+    } catch {
+      StandardError.line("tercet: warning: \((error as? CommandFailure)?.message ?? "\(error)")")
+    }
   }
 
   /// The new manager needs a moment to elect itself and to store the authority's key.

@@ -46,7 +46,9 @@ struct Join: AsyncParsableCommand {
       throw ValidationError("--varnish is for a node, and this is an operator's token")
     }
     do {
-      let report = token.kind == .operator ? try await joinOperator(token) : try await joinNode(token)
+      let home = OperatorHome.find(home, environment: ProcessInfo.processInfo.environment)
+      let report =
+        token.kind == .operator ? try await Self.joinOperator(token, home, within: timeout) : try await joinNode(token)
       let advice = report.started || token.kind == .operator ? "" : "\n\nStart it with `\(node.startAdvice)`."
       Terminal.standardOutput.line(json ? JSON.text(report) : report.text + advice)
     } catch let error as ClientError {
@@ -55,11 +57,14 @@ struct Join: AsyncParsableCommand {
     Foundation.exit(0)
   }
 
-  private func joinOperator(_ token: TokenText) async throws -> SetupReport {
-    let home = OperatorHome.find(home, environment: ProcessInfo.processInfo.environment)
+  /// Writes an operator's directory.
+  ///
+  /// - Throws: `ClientError`, `CommandFailure`.
+  @discardableResult
+  static func joinOperator(_ token: TokenText, _ home: OperatorHome, within timeout: TimeLimit) async throws -> SetupReport {
     try home.prepare()
     let key = KeyPair()
-    let (reply, credentials) = try await redeem(token, key, node: nil)
+    let (reply, credentials) = try await redeem(token, key, node: nil, within: timeout)
     var files = NewFiles()
     files.add(credentials, as: "operator", in: home.path)
     files.add(
@@ -82,11 +87,11 @@ struct Join: AsyncParsableCommand {
     }
     var varnish = node.varnish ? try await VarnishSetup.onThisMachine() : nil
     let (key, postgresKey) = (KeyPair(), KeyPair())
-    let (reply, credentials) = try await redeem(
+    let (reply, credentials) = try await Self.redeem(
       token, key,
       node: .init(
         name: own.name, zone: own.zone, address: own.address,
-        postgresKey: isWorker ? nil : postgresKey.publicKeyPEM))
+        postgresKey: isWorker ? nil : postgresKey.publicKeyPEM), within: timeout)
     // Only now, so that a bad token leaves Varnish alone. The token is spent, so a failure must not end the join.
     do throws(VarnishSetup.Problem) { try await varnish?.apply(restarts: !node.noStart) } catch {
       StandardError.line("tercet: warning: Varnish stays as it was, and is not managed: \(error.text)")
@@ -117,7 +122,7 @@ struct Join: AsyncParsableCommand {
   }
 
   /// The secret goes only to a server that the pinned authority has certified for a manager's address.
-  private func redeem(_ token: TokenText, _ key: KeyPair, node: JoinRequest.Node?) async throws -> (
+  private static func redeem(_ token: TokenText, _ key: KeyPair, node: JoinRequest.Node?, within timeout: TimeLimit) async throws -> (
     JoinReply, Credentials
   ) {
     let authority = try await pinnedAuthority(of: token)
@@ -137,7 +142,7 @@ struct Join: AsyncParsableCommand {
     )
   }
 
-  private func pinnedAuthority(of token: TokenText) async throws -> String {
+  private static func pinnedAuthority(of token: TokenText) async throws -> String {
     var reasons: [String] = []
     for _ in 0..<3 {
       reasons = []

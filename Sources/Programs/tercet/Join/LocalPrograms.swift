@@ -45,6 +45,14 @@ struct LocalPrograms {
 
   var hasDocker: Bool { docker.section != nil }
 
+  /// Whether HAProxy's configuration has listeners, which the cluster network would put an end to.
+  var hasBusyHAProxy: Bool {
+    let text = (try? String(contentsOfFile: root + haproxyFile, encoding: .utf8)) ?? ""
+    return text.split(separator: "\n").contains { $0.split(whereSeparator: \.isWhitespace).first == "bind" }
+  }
+
+  private var haproxyFile: String { value(of: "-f", in: command(of: "haproxy") ?? []) ?? "/etc/haproxy/haproxy.cfg" }
+
   private var docker: Found {
     let named = environment["DOCKER_HOST"].flatMap {
       $0.hasPrefix("unix:///") ? String($0.dropFirst(7)) : nil
@@ -58,7 +66,7 @@ struct LocalPrograms {
 
   private var haproxy: Found {
     let command = command(of: "haproxy") ?? []
-    let file = value(of: "-f", in: command) ?? "/etc/haproxy/haproxy.cfg"
+    let file = haproxyFile
     guard let text = try? String(contentsOfFile: root + file, encoding: .utf8) else {
       return Found(program: "HAProxy", remark: "not found; this node serves no ports (apt install haproxy)")
     }

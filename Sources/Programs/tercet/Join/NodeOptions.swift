@@ -121,7 +121,7 @@ struct NodeOptions: ParsableArguments {
     text.sections = programs.compactMap(\.section)
     // Tasks purge from their addresses on the cluster network.
     let hasDocker = programs.contains { $0.program == "Docker" && $0.section != nil }
-    text.networks = [text.manager.network] + (hasDocker ? [NetworkSettings().range] : []) + allow
+    text.networks = [text.manager.network] + (hasDocker ? [(text.initialNetwork ?? NetworkSettings()).range] : []) + allow
     return text.text
   }
 
@@ -167,6 +167,8 @@ struct SetupReport: Encodable {
   var directory: String
   var programs: [LocalPrograms.Found] = []
   var firewall: HostFirewall?
+  /// The cluster network that `init` enables.
+  var network: NetworkSettings?
   var started = false
   var tokens: [String]?
 

@@ -89,7 +89,7 @@ extension ClusterStatus {
       )
     }
     for database in databases
-    where !database.writable || database.zones.count > 1 && !database.replicated || database.paused == true {
+    where !database.writable || database.expectsSecondary && !database.replicated || database.paused == true {
       result.append("database \(database.name): \(database.paused == true ? "paused" : database.summary)")
     }
     return result.reduce(into: []) { if !$0.contains($1) { $0.append($1) } }

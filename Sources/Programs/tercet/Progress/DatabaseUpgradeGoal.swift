@@ -18,7 +18,7 @@ struct DatabaseUpgradeGoal: Goal {
       return .halted("\(database) was paused meanwhile; run `tercet db resume \(database)`")
     }
     let version = status.servers.first { $0.node == status.primary }?.version
-    let isWhole = status.writable && (status.replicated || status.zones.count < 2)
+    let isWhole = status.writable && (status.replicated || !status.expectsSecondary)
     let reason = upgrade.failure ?? "no reason was given"
     switch (action, upgrade.phase) {
     case (.check, .checked): return .done

@@ -17,7 +17,7 @@ extension ProgressReport {
         isPinned: service.pin?.node == node && service.pin?.waiting != nil)
     }
     input.databases = databases.map {
-      .init(name: $0.name, stage: $0.drainStage, hasSecondZone: $0.zones.count > 1)
+      .init(name: $0.name, stage: $0.drainStage, hasSecondZone: $0.expectsSecondary)
     }
     input.orphans = orphans?[node] ?? []
     input.ingresses = (ingresses ?? []).map {
