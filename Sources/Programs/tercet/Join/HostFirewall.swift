@@ -2,7 +2,7 @@ import Cluster
 import Foundation
 
 /// An active firewall on this machine, and the rules that a node needs in it. Property names are the JSON keys.
-struct HostFirewall: Encodable, Equatable {
+struct HostFirewall: Codable, Equatable {
   /// `ufw` or `firewalld`.
   var name: String
   /// Shell commands. Tercet does not run them.

@@ -45,17 +45,22 @@ struct NodeOptions: ParsableArguments {
   var noStart = false
 
   func validate() throws {
+    try Self.check(zone: zone, address: address, allow: allow, witness: witness, varnish: varnish)
+    guard dataDirectory.hasPrefix("/"), !dataDirectory.hasSuffix("/"),
+      !dataDirectory.contains(where: \.isWhitespace)
+    else {
+      throw ValidationError("--data-directory must be an absolute path without spaces or a slash at its end")
+    }
+  }
+
+  /// - Throws: `ValidationError`.
+  static func check(zone: String?, address: String?, allow: [String], witness: Bool, varnish: Bool) throws {
     if witness, varnish { throw ValidationError("a witness manages no Varnish; leave out --varnish") }
     if let zone, !isValidName(zone) {
       throw ValidationError("--zone takes 1 to 63 letters, digits, -, _ or .")
     }
     if let address, Self.canonical(address) == nil {
       throw ValidationError("--address must be an IP address")
-    }
-    guard dataDirectory.hasPrefix("/"), !dataDirectory.hasSuffix("/"),
-      !dataDirectory.contains(where: \.isWhitespace)
-    else {
-      throw ValidationError("--data-directory must be an absolute path without spaces or a slash at its end")
     }
     for network in allow {
       let parts = network.split(separator: "/", omittingEmptySubsequences: false).map(String.init)

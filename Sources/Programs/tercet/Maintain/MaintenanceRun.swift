@@ -139,24 +139,10 @@ struct MaintenanceRun {
     return try await client.inspect(client.endpoint(of: name), probes: false).boot
   }
 
-  /// Waits until there has been no obstacle for `steady`. A failed request counts as an obstacle.
   func wait(_ goal: String, for steady: Duration = .zero, _ obstacles: () async throws -> [String])
     async throws
   {
-    var lastObstacle = ContinuousClock.now
-    var shown: [String] = []
-    var display = ProgressDisplay(isSilent: isSilent)
-    let isReached = try await waitUntil(every: .milliseconds(500), within: timeout.duration) {
-      var found: [String]
-      do { found = try await obstacles() } catch { found = ["\(error)"] }
-      if found.isEmpty { return ContinuousClock.now - lastObstacle >= steady }
-      (lastObstacle, shown) = (.now, found)
-      display.show(found.map { .init(name: "waiting until \(goal)", text: $0) })
-      return false
-    }
-    guard isReached else {
-      throw CommandFailure(.unfinished, "waited \(timeout) until \(goal): \(shown.joined(separator: "; "))")
-    }
+    try await ObstacleWait(timeout: timeout, isSilent: isSilent).until(goal, for: steady, obstacles)
   }
 
   func say(_ text: String) { if !isSilent { Terminal.standardOutput.line(text) } }

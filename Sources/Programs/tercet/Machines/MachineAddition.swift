@@ -1,0 +1,233 @@
+import APIClient
+import APIDocuments
+import Cluster
+import ClusterAuthority
+import Foundation
+import Support
+
+/// Carries `tercet machine add` out. It keeps no record of its steps: each one looks at the machine and the cluster.
+struct MachineAddition {
+  /// Property names are the JSON keys.
+  struct Report: Encodable {
+    var cluster: String
+    var name: String
+    var zone: String
+    var address: String
+    /// `manager`, `witness` or `worker`.
+    var role: String
+    /// `ClusterStatus.Redundancy.warning`.
+    var warning: String?
+
+    var text: String {
+      "\(name) is a \(role) of cluster \(cluster) in zone \(zone), at \(address)." + (warning.map { "\n" + $0 } ?? "")
+    }
+  }
+
+  let options: MachineCommand.Add
+  let home: OperatorHome
+  var known: KnownMachines
+  /// Nil until the cluster is founded.
+  let client: OperatorClient?
+  let status: ClusterStatus?
+  let machine: MachineShell
+  let survey: MachineSurvey
+
+  var name: String { survey.facts["node"] ?? options.name ?? survey.hostName }
+  var role: String { options.worker ? "worker" : options.witness ? "witness" : "manager" }
+  var runsTasks: Bool { !options.witness }
+  var runsDatabases: Bool { !options.witness && !options.worker }
+
+  /// Connects to the cluster, if there is one, and to the machine.
+  init(_ options: MachineCommand.Add) async throws {
+    self.options = options
+    home = OperatorHome.find(options.cluster.home, environment: ProcessInfo.processInfo.environment)
+    known = try KnownMachines.read(in: home)
+    let hasCluster = FileManager.default.fileExists(atPath: home.path + "/operator.yaml")
+    guard hasCluster || !options.worker else {
+      throw CommandFailure(.error, "\(home.path) knows no cluster, and a worker cannot found one; see --home")
+    }
+    let client = hasCluster ? try options.cluster.client() : nil
+    // Only an admin gets the token, which is the last step.
+    _ = try await client?.access()
+    let status = try await client?.status(isCurrent: true)
+    (self.client, self.status) = (client, status)
+    Interrupt.announce("the machine finishes its present step; run the same command again to continue")
+    options.cluster.say("\(options.destination): checking the machine")
+    let machine = try await MachineShell.connect(to: options.destination, options: options.common.sshOption)
+    self.machine = machine
+    survey = try await MachineSurvey.take(on: machine, toward: status?.nodes.first { $0.isWorker != true }?.address)
+  }
+
+  mutating func finish() async throws -> Report {
+    if let reason = refusal { throw CommandFailure(.error, "\(machine.name): \(reason). Nothing was changed") }
+    if !survey.isConfigured { try await setUp() }
+    try await machine.change(MachineScripts.start, "starting tercetd")
+    if client == nil { try await becomeOperator() }
+    known.nodes[name] = .init(destination: options.destination, options: options.common.sshOption)
+    known.founding = nil
+    try known.save(in: home)
+    return try await awaitReadiness(try client ?? options.cluster.client())
+  }
+
+  func say(_ text: String) { options.cluster.say("\(machine.name): \(text)") }
+
+  private var refusal: String? {
+    if let reason = survey.unfitness { return reason }
+    guard survey.isConfigured else { return survey.obstacle(toRunningTasks: runsTasks) ?? nameRefusal }
+    guard status != nil || known.founding == options.destination else {
+      return "it belongs to the cluster \(survey.facts["cluster"] ?? "in /etc/tercet"), for which \(home.path) has no "
+        + "operator; see --home and `tercet operator add`"
+    }
+    return survey.mismatch(cluster: status?.cluster, name: options.name, zone: options.zone, role: role)
+  }
+
+  private var nameRefusal: String? {
+    do throws(AuthorityError) {
+      try PeerIdentity.manager(cluster: "", id: 0, name: name).checkName()
+    } catch {
+      return "\(error); choose one with --name"
+    }
+    guard let node = status?.nodes.first(where: { $0.name.lowercased() == name.lowercased() }) else { return nil }
+    return "the cluster has a node \(node.name), at \(node.address); choose another --name, or remove and forget that node"
+  }
+
+  // MARK: A new node
+
+  private mutating func setUp() async throws {
+    let address = try nodeAddress()
+    if client == nil { try home.prepare() }
+    let managers = await managerShells()
+    say("checking the ports of \(address)")
+    try await PortCheck(machine: machine, address: address, peers: try await peers(managers)).run()
+    try await survey.awaitApt(on: machine, within: options.common.timeout, say: say)
+    try await install(beside: managers)
+    var arguments = ["--zone", options.zone, "--name", name, "--address", address]
+    arguments += (options.witness ? ["--witness"] : []) + (options.varnish ? ["--varnish"] : [])
+    // Tasks purge from their addresses, and `join` knows only the default range.
+    let range = [status?.network?.range].compactMap(\.self).filter { runsTasks && $0 != NetworkSettings().range }
+    arguments += (options.allow + range).flatMap { ["--allow", $0] }
+    if let client { try await join(client, at: address, arguments) } else { try await found(arguments) }
+  }
+
+  private func nodeAddress() throws -> String {
+    let own = survey.addresses
+    let connected = machine.address.flatMap { own.contains($0) ? $0 : nil }
+    let guess = survey.facts["source"] ?? connected ?? (own.count == 1 ? own[0] : nil)
+    guard let address = options.address.flatMap(NodeOptions.canonical) ?? guess, own.contains(address) else {
+      throw CommandFailure(
+        .error,
+        "\(machine.name): name the address at which other nodes reach it with --address; it has "
+          + own.joined(separator: ", "))
+    }
+    if let range = status?.network?.range, let own = IPAddress(ipv4: address),
+      IPPrefix(ipv4Network: range)?.contains(own) == true
+    {
+      throw CommandFailure(.error, "\(machine.name): \(address) is in the cluster network, \(range); name another --address")
+    }
+    return address
+  }
+
+  private mutating func found(_ arguments: [String]) async throws {
+    say("founding a new cluster, because \(home.path) knows none")
+    known.founding = options.destination
+    try known.save(in: home)
+    let command = ["init", "--cluster", options.clusterName, "--home", MachineScripts.founderHome, "--json"]
+    let output = try await machine.change(
+      MachineScripts.setUp, "founding the cluster", [runsTasks ? "docker" : ""] + command + arguments)
+    // The output has tokens, and is not shown.
+    if let firewall = Self.decode(Setup.self, output)?.firewall { say(firewall.advice) }
+    say("move /etc/tercet/authority/ to a safe place: it opens exports and renews expired certificates")
+  }
+
+  private struct Setup: Decodable {
+    var firewall: HostFirewall?
+  }
+
+  /// A login script may have printed something before it.
+  private static func decode<Value: Decodable>(_ type: Value.Type, _ output: [UInt8]) -> Value? {
+    try? JSONDecoder().decode(type, from: Data(output.drop { $0 != UInt8(ascii: "{") }))
+  }
+
+  /// The key is made here, and the token comes over ssh.
+  private func becomeOperator() async throws {
+    let user = ProcessInfo.processInfo.environment["USER"].flatMap { isValidName($0) && $0 != "root" ? $0 : nil }
+    let arguments = [MachineScripts.founderHome, options.operatorName ?? user ?? "admin"]
+    // After a restart, the manager needs a moment to elect itself.
+    let output = try await retry(every: .seconds(1), within: options.common.timeout.duration) {
+      try await machine.change(MachineScripts.invite, "making your token", arguments)
+    } while: { _ in
+      true
+    }
+    guard let token = Self.decode(TokenReply.self, output).flatMap({ TokenText($0.token) }) else {
+      throw CommandFailure(.error, "\(machine.name) has printed no token; see `journalctl -u tercetd` there")
+    }
+    try await Join.joinOperator(token, home, within: options.common.timeout)
+    say("\(home.path) has your certificate as the admin \(arguments[1])")
+  }
+
+  private func join(_ client: OperatorClient, at address: String, _ arguments: [String]) async throws {
+    try await cancelLostJoin(client, at: address)
+    say("joining")
+    let token = try await client.createToken(TokenRequest(options.worker ? .worker : .manager, seconds: 900)).token
+    let command = ["join", "-", "--timeout", options.common.timeout.description, "--json"]
+    let output = try await machine.change(
+      MachineScripts.setUp, "joining", [runsTasks ? "docker" : ""] + command + arguments, input: Array("\(token)\n".utf8))
+    if let firewall = Self.decode(Setup.self, output)?.firewall { say(firewall.advice) }
+  }
+
+  /// An attempt may have used its token, and lost its key before it wrote a file. That member never was a node.
+  private func cancelLostJoin(_ client: OperatorClient, at address: String) async throws {
+    let isOwn: (ClusterStatus.Manager) -> Bool = { [name] in $0.name == name && $0.address == address }
+    if let id = status?.managers.first(where: { isOwn($0) && $0.part == .learner })?.id {
+      say("cancelling an earlier attempt")
+      _ = try await client.submit(.removeManager(id: id))
+      try await options.cluster.wait("that attempt is cancelled", within: options.common.timeout) {
+        try await client.status(isCurrent: true).managers.filter(isOwn).map { "\($0.name) is still listed" }
+      }
+    } else if options.worker, client.nodes.contains(where: { $0.name == name && $0.address == address }) {
+      say("cancelling an earlier attempt")
+      _ = try await client.submit(.removeWorker(name))
+    }
+  }
+
+  // MARK: The result
+
+  private func awaitReadiness(_ client: OperatorClient) async throws -> Report {
+    let before = try await client.status(isCurrent: true)
+    // A witness has founded the cluster, and had no servers for a network.
+    if runsTasks, before.network == nil, before.stacks.isEmpty,
+      try await client.nodes()?.nodes.allSatisfy({ $0.name == name || !$0.runsContainers }) == true
+    {
+      let settings = NetworkSettings(besides: before.nodes.map(\.address), node: "", linkMTU: nil)
+      _ = try await client.submit(.enableNetwork(settings))
+    }
+    try await options.cluster.wait("\(name) is ready", within: options.common.timeout) {
+      try await client.status().obstacles(toAdding: name, runsTasks: runsTasks)
+    }
+    let status = try await client.status()
+    return Report(
+      cluster: status.cluster, name: name, zone: options.zone,
+      address: status.nodes.first { $0.name == name }?.address ?? "",
+      role: role, warning: status.redundancy?.warning)
+  }
+}
+
+extension ClusterStatus {
+  /// Why a node that has joined cannot do its work yet. A database's copy may take hours, and does not count.
+  func obstacles(toAdding name: String, runsTasks: Bool) -> [String] {
+    guard nodes.contains(where: { $0.name == name }) else {
+      return ["\(name) has not reported; allow TCP ports 7443 and 7444 in both directions, and see `journalctl -u tercetd`"]
+    }
+    let codes: [ProblemCode] = [.dockerUnavailable, .balancerFailed, .postgresUnavailable, .hostUnfit, .dataPathBroken]
+    var found = obstacles(toUsing: name)
+    found += (problemDetails ?? []).filter { $0.node == name && codes.contains($0.code) }.map(\.message)
+    guard runsTasks, let network else { return found }
+    guard network.active, let own = network.nodes.first(where: { $0.name == name }), own.mtu != nil else {
+      return found + ["the cluster network is not set up there"]
+    }
+    let ready = nodes.filter { $0.health == .ready && $0.name != name }.map(\.name)
+    return found
+      + network.nodes.filter { ready.contains($0.name) && !own.reaches.contains($0.name) }
+      .map { "it does not reach \($0.name) through the tunnel; allow UDP port \(network.port) between them" }
+  }
+}

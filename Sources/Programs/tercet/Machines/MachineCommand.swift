@@ -1,0 +1,128 @@
+import APIClient
+import APIDocuments
+import ArgumentParser
+import Cluster
+import Foundation
+
+struct MachineCommand: ParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "machine", abstract: "Sets machines up as nodes, and upgrades them, over ssh.",
+    subcommands: [Add.self, Upgrade.self])
+
+  /// The options of both commands.
+  struct Common: ParsableArguments {
+    @Option(help: ArgumentHelp("An option for ssh, such as Port=2222; may be repeated.", valueName: "key=value"))
+    var sshOption: [String] = []
+
+    @Option(help: ArgumentHelp("How long to wait for apt's lock, and for the cluster at each step.", valueName: "time"))
+    var timeout = TimeLimit(duration: .seconds(120), description: "2m")
+  }
+
+  struct Add: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+      abstract: "Makes a Debian machine a node. The first one founds the cluster.",
+      discussion: """
+        Checks the machine, installs the packages and the servers that it lacks, and joins it. The user must be root, \
+        or run sudo without a password. Without an operator's directory, it founds a cluster and writes one. After \
+        an interruption or an error, run the same command again.
+
+        Without --packages, the machine gets those that a manager has installed, or else this machine.
+
+        Examples:
+          tercet machine add root@a.example.org --zone a --packages packages
+          tercet machine add root@b.example.org --zone b
+          tercet machine add admin@c.example.org --zone c --witness
+        """)
+
+    @Argument(help: ArgumentHelp("The machine, as ssh takes it.", valueName: "user@host"))
+    var destination: String
+
+    @Option(help: "The machine's zone.")
+    var zone: String
+
+    @Flag(help: "A manager that only votes, and runs no servers.")
+    var witness = false
+
+    @Flag(help: "A node that runs tasks, and neither votes nor holds databases.")
+    var worker = false
+
+    @Option(help: "The node's name. (default: the host name)")
+    var name: String?
+
+    @Option(help: ArgumentHelp("The address at which nodes and operators reach it, if it has several.", valueName: "ip"))
+    var address: String?
+
+    @Flag(help: "Install Varnish too, and connect it to Tercet.")
+    var varnish = false
+
+    @Option(
+      help: ArgumentHelp(
+        "A network that may purge and read health checks and metrics on port 7480; may be repeated.", valueName: "cidr"))
+    var allow: [String] = []
+
+    @Option(name: .customLong("cluster"), help: ArgumentHelp("The name of a new cluster.", valueName: "name"))
+    var clusterName = "tercet"
+
+    @Option(
+      name: .customLong("operator"),
+      help: ArgumentHelp("Your name as a new cluster's admin. (default: your user name)", valueName: "name"))
+    var operatorName: String?
+
+    @OptionGroup var packages: PackageOptions
+    @OptionGroup var common: Common
+    @OptionGroup var cluster: ClusterOptions
+
+    func validate() throws {
+      if witness, worker { throw ValidationError("a worker does not vote, and cannot be a witness") }
+      if destination.isEmpty || destination.contains(where: \.isWhitespace) {
+        throw ValidationError("name the machine as ssh takes it, such as root@a.example.org")
+      }
+      for (option, text) in [("--name", name), ("--cluster", clusterName), ("--operator", operatorName)]
+      where text.map(isValidName) == false {
+        throw ValidationError("\(option) takes 1 to 63 letters, digits, -, _ or .")
+      }
+      // The machine's own command would refuse them only after the installation.
+      try NodeOptions.check(zone: zone, address: address, allow: allow, witness: witness, varnish: varnish)
+    }
+
+    @concurrent
+    func run() async throws {
+      do {
+        var addition = try await MachineAddition(self)
+        let report = try await addition.finish()
+        Terminal.standardOutput.line(cluster.json ? JSON.text(report) : report.text)
+      } catch let error as ClientError {
+        throw CommandFailure(error)
+      }
+      Foundation.exit(0)
+    }
+  }
+
+  struct Upgrade: ClusterCommand {
+    static let configuration = CommandConfiguration(
+      abstract: "Upgrades Tercet on every node, one at a time.",
+      discussion: """
+        The order is workers, witnesses, the databases' secondaries, and their primaries. Containers and databases \
+        keep running. It needs a healthy cluster, and stops at the first problem; run it again to continue. Read the \
+        manual's upgrading.md first.
+
+        Without --packages, the nodes get those that are installed on this machine.
+
+        Examples:
+          tercet machine upgrade --packages packages
+          tercet machine upgrade --packages https://apt.example.org/tercet --key tercet.asc
+        """)
+
+    @Option(help: "The ssh user of nodes that were not added from this operator's directory.")
+    var user = "root"
+
+    @OptionGroup var packages: PackageOptions
+    @OptionGroup var common: Common
+    @OptionGroup var cluster: ClusterOptions
+
+    func run(with client: OperatorClient) async throws {
+      let report = try await MachineUpgrade(options: self, client: client).finish()
+      Terminal.standardOutput.line(cluster.json ? JSON.text(report) : report.text)
+    }
+  }
+}

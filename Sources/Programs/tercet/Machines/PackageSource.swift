@@ -1,0 +1,138 @@
+import ArgumentParser
+import Foundation
+
+/// Where Tercet's two packages come from.
+enum PackageSource {
+  /// The output of `deploy/package`.
+  case directory(String, version: String, architecture: String)
+  /// The same on a web server. The key is nil if it is not signed.
+  case repository(url: String, key: [UInt8]?)
+  /// The packages that are installed on a machine.
+  case installed(on: MachineShell, version: String)
+
+  private static let names = ["tercet", "tercetd"]
+
+  /// Nil if the machine has no package `tercetd`.
+  static func installed(on shell: MachineShell) async -> PackageSource? {
+    let output = try? await shell.run(MachineScripts.version, "reading the version", asRoot: false)
+    return Facts(output ?? [])["version"].map { .installed(on: shell, version: $0) }
+  }
+
+  /// - Throws: `CommandFailure` unless it has one version of both packages.
+  static func directory(at path: String) throws -> PackageSource {
+    let files = (try? FileManager.default.contentsOfDirectory(atPath: path)) ?? []
+    let builds = files.compactMap { $0.wholeMatch(of: #/tercetd_([^_]+)_([^_]+)\.deb/#) }
+    guard builds.count == 1, files.contains("tercet_\(builds[0].1)_\(builds[0].2).deb") else {
+      throw CommandFailure(
+        .error, "\(path) must hold one tercet_*.deb and one tercetd_*.deb, as from `deploy/package --output \(path)`")
+    }
+    return .directory(path, version: String(builds[0].1), architecture: String(builds[0].2))
+  }
+
+  /// Nil for a repository, which may have several.
+  var version: String? {
+    switch self {
+    case .directory(_, let version, _), .installed(_, let version): version
+    case .repository: nil
+    }
+  }
+
+  /// A package's version without its build, as programs report it.
+  static func release(of version: String) -> String { String(version.prefix { $0 != "+" }) }
+
+  /// The versions that a machine can get, the newest first. A repository becomes one of its sources.
+  func versions(for machine: MachineShell, _ survey: MachineSurvey) async throws -> [String] {
+    switch self {
+    case .installed(_, let version):
+      return [version]
+    case .directory(let path, let version, let architecture):
+      guard survey.facts["architecture"] == architecture else {
+        throw CommandFailure(
+          .error,
+          "\(machine.name) is \(survey.facts["architecture"] ?? "?"), and the packages in \(path) are for \(architecture)")
+      }
+      return [version]
+    case .repository(let url, let key):
+      let format = key.map { $0.starts(with: "-----BEGIN".utf8) ? "asc" : "gpg" } ?? ""
+      let output = try await machine.change(MachineScripts.addRepository, "reading \(url)", [url, format], input: key ?? [])
+      let versions = Facts(output).all("version")
+      guard !versions.isEmpty else { throw CommandFailure(.error, "\(url) has no package tercetd for \(machine.name)") }
+      return versions
+    }
+  }
+
+  /// Makes a version available on a machine, and returns apt's arguments for it.
+  func deliver(_ version: String, to machine: MachineShell) async throws -> [String] {
+    var arguments: [String] = []
+    for name in Self.names {
+      guard let bytes = try await file(of: name) else {
+        arguments.append("\(name)=\(version)")
+        continue
+      }
+      try await machine.change(MachineScripts.receive, "copying the package \(name)", [name], input: bytes)
+      arguments.append("/var/cache/tercet/\(name).deb")
+    }
+    return arguments
+  }
+
+  /// Nil if apt fetches it.
+  private func file(of name: String) async throws -> [UInt8]? {
+    switch self {
+    case .repository:
+      return nil
+    case .directory(let path, let version, let architecture):
+      let file = "\(path)/\(name)_\(version)_\(architecture).deb"
+      guard let data = FileManager.default.contents(atPath: file) else {
+        throw CommandFailure(.error, "\(file) cannot be read")
+      }
+      return Array(data)
+    case .installed(let shell, _):
+      let output = try await shell.run(MachineScripts.repack, "packing \(name)", [name], asRoot: false)
+      // A login script may have printed something before the archive.
+      return Array(output[(output.prefix(1 << 16).firstRange(of: "!<arch>\n".utf8)?.lowerBound ?? 0)...])
+    }
+  }
+}
+
+struct PackageOptions: ParsableArguments {
+  @Option(
+    help: ArgumentHelp("The output of deploy/package: a directory, or its URL on a web server.", valueName: "place"))
+  var packages: String?
+
+  @Option(help: ArgumentHelp("The public key that has signed the repository at that URL.", valueName: "file"))
+  var key: String?
+
+  @Flag(help: "Trust the repository at that URL without a signature.")
+  var unsigned = false
+
+  private var isURL: Bool { packages?.contains("://") == true }
+
+  func validate() throws {
+    guard isURL else {
+      if key != nil || unsigned { throw ValidationError("--key and --unsigned are for a URL in --packages") }
+      return
+    }
+    guard packages?.wholeMatch(of: #/https?://[^\s@]+/#) != nil else {
+      throw ValidationError("--packages takes an http or https URL; put a password into /etc/apt/auth.conf.d")
+    }
+    guard (key == nil) == unsigned else {
+      throw ValidationError("name the repository's public key with --key, or trust it with --unsigned")
+    }
+  }
+
+  /// Nil without `--packages`.
+  ///
+  /// - Throws: `CommandFailure`.
+  func source() throws -> PackageSource? {
+    guard let packages else { return nil }
+    guard isURL else { return try .directory(at: packages) }
+    guard let key else { return .repository(url: packages, key: nil) }
+    guard let data = FileManager.default.contents(atPath: key), !data.isEmpty else {
+      throw CommandFailure(.error, "\(key) cannot be read, or is empty")
+    }
+    guard !String(decoding: data, as: UTF8.self).contains("PRIVATE KEY") else {
+      throw CommandFailure(.error, "\(key) is a secret key; name the public one, tercet.asc")
+    }
+    return .repository(url: packages, key: Array(data))
+  }
+}
