@@ -46,7 +46,7 @@ def test_plone_trace(receivers):
     for each in targets:
         text = lab.run("exec", "a", "curl", "--silent", "--noproxy", "*", f"http://{each['targets'][0]}/metrics")
         check("traefik_config_reloads_total" in text, f"{each['targets'][0]} has Traefik's metrics")
-    names = "DB_PASSWORD", "ADMIN_PASSWORD", "REPAIR_PASSWORD", "BACKUP_PASSPHRASE"
+    names = "DB_PASSWORD", "ADMIN_PASSWORD", "BACKUP_PASSPHRASE"
     passwords = [os.environ[f"PLONE_{name}"] for name in names]
     check(not any(each.encode() in body for each in passwords for body in receivers.bodies), "no password is exported")
 

@@ -85,7 +85,7 @@ services:
 
   backend:
     image: example/plone-backend:${PLONE_VERSION:-1}
-    environment:
+    environment: &zope
       RELSTORAGE_DSN: &dsn host=db dbname=plone user=plone passfile=/run/secrets/pgpass connect_timeout=2
       # Objects for each thread, pickles for the whole process, and files on disk.
       ZODB_CACHE_SIZE: 50000
@@ -97,7 +97,8 @@ services:
     secrets:
       # libpq ignores a password file that others can read.
       - &pgpass {source: pgpass, uid: "65534", mode: 0400}
-      - &repair-password {source: repair-password, uid: "65534", mode: 0400}
+    configs:
+      - {source: upgrade-site, target: /upgrade_site.py}
     volumes:
       - backend-cache:/data
     networks: [web, search, database]
@@ -110,6 +111,8 @@ services:
       mode: global
       update_config: *rolling
       labels:
+        # Plone's upgrade steps, once every backend has the new code.
+        - tercet.after-update=/opt/tercet-site/bin/zconsole run /app/zope.conf /upgrade_site.py
         - traefik.enable=true
         - traefik.http.services.backend.loadbalancer.server.port=8080
         - traefik.http.middlewares.virtual-host.addprefix.prefix=/VirtualHostBase/https/${PLONE_HOST:-plone.example}/Plone/VirtualHostRoot
@@ -140,9 +143,18 @@ services:
   # collective.solr drops the updates that it cannot deliver, and keeps those of a save that fails in a failover.
   search-repair: &repair
     image: example/plone-backend:${PLONE_VERSION:-1}
-    command: [python3, /app/repair_search.py]
-    secrets: [*repair-password]
-    networks: [search]
+    command: [/opt/tercet-site/bin/zconsole, run, /app/zope.conf, /repair_search.py]
+    environment:
+      <<: *zope
+      # Not "solr", which falls back to the follower's older copy.
+      COLLECTIVE_SOLR_HOST: solr-leader
+      ADMIN_PASSWORD: ""
+    configs:
+      - {source: repair-search, target: /repair_search.py}
+    secrets: [*pgpass]
+    networks: [search, database]
+    # As process 1, zconsole ignores the stop signal. It has nothing to save.
+    stop_grace_period: 1s
     deploy:
       replicas: 0
       restart_policy: {condition: on-failure, delay: 2s, max_attempts: 3}
@@ -210,10 +222,11 @@ secrets:
   # The same password in the format of libpq's password file.
   pgpass: {content: "db:5432:plone:plone:${PLONE_DB_PASSWORD:?}"}
   backup-passphrase: {environment: PLONE_BACKUP_PASSPHRASE}
-  repair-password: {environment: PLONE_REPAIR_PASSWORD}
 
 configs:
   zodbpack: {file: ./zodbpack.conf}
+  repair-search: {file: ./scripts/repair_search.py}
+  upgrade-site: {file: ./scripts/upgrade_site.py}
 
 x-ingress:
   address: ${PLONE_ADDRESS:?the address of the site with its prefix length, such as 203.0.113.10/24}

@@ -65,7 +65,7 @@ def create_settings() -> None:
     issuer = dict(line.split("=", 1) for line in lab.run("issuer", "env").splitlines())
     SETTINGS.parent.mkdir(mode=0o700, exist_ok=True)
     shutil.copyfile(issuer["ACME_ROOT"], CERTIFICATE)
-    passwords = ("DB_PASSWORD", "BACKUP_PASSPHRASE", "REPAIR_PASSWORD", "ADMIN_PASSWORD")
+    passwords = ("DB_PASSWORD", "BACKUP_PASSPHRASE", "ADMIN_PASSWORD")
     settings = {
         "PLONE_HOST": HOST,
         "PLONE_ADDRESS": f"{ingress_address()}/24",

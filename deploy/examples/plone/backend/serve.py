@@ -3,8 +3,6 @@
 # These imports exist in the image only.
 # mypy: disable-error-code="import-not-found, import-untyped"
 
-import hmac
-import json
 import logging
 import os
 import signal
@@ -17,8 +15,7 @@ from wsgiref.types import StartResponse, WSGIApplication, WSGIEnvironment
 
 import psycopg2
 import waitress
-from repair_search import PASSWORD, PATH
-from webob import Request, Response
+from webob import Request
 from Zope2.Startup.run import make_wsgi_app
 from ZPublisher.httpexceptions import HTTPExceptionHandler
 
@@ -64,31 +61,12 @@ def load_traced_plone() -> WSGIApplication:
     return tracing.traced(load_plone())
 
 
-def answer_repair(request: Request) -> WSGIApplication:
-    """Visitors do not get here: Traefik puts a prefix before their paths."""
-    import search_index
-
-    password = PASSWORD.read_text().strip() if PASSWORD.exists() else ""
-    given = request.headers.get("Authorization", "")
-    actions: dict[str, Any] = {"compare": search_index.compare, "correct": search_index.correct}
-    response: WSGIApplication
-    if not password or not hmac.compare_digest(given.encode("latin-1"), f"Bearer {password}".encode()):
-        response = Response(status=403)
-    elif action := actions.get(request.path_info.removeprefix(PATH)):
-        response = Response(json=action(json.loads(request.body)))
-    else:
-        response = Response(status=404)
-    return response
-
-
 def behind_proxy(plone: WSGIApplication) -> WSGIApplication:
     def application(environ: WSGIEnvironment, start_response: StartResponse) -> Iterable[bytes]:
         # The health check leaves the database out: restarting Plone does not help during a failover.
         if environ["PATH_INFO"] == "/ok":
             start_response("200 OK", [("Content-Length", "0")])
             return []
-        if environ["PATH_INFO"].startswith(PATH):
-            return answer_repair(Request(environ))(environ, start_response)
         # Traefik overwrites this header on its public entry points.
         environ["REMOTE_ADDR"] = environ.get("HTTP_X_REAL_IP", environ["REMOTE_ADDR"])
         log.info("%s %s %r", environ["REMOTE_ADDR"], environ["REQUEST_METHOD"], environ["PATH_INFO"])
