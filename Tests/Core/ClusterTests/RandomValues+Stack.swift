@@ -20,6 +20,9 @@ extension RandomValues {
       restart: restartPolicy(), update: updatePolicy(), rollback: updatePolicy(), labels: settings())
     service.endpoint = optional { $0.serviceEndpoint() }
     service.job = optional { $0.job() }
+    service.updateCommands = optional {
+      UpdateCommands(before: $0.optional { [$0.text()] }, after: $0.optional { [$0.text(), $0.text()] }, timeLimit: $0.duration())
+    }
     return service
   }
 

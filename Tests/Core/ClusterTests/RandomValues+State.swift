@@ -15,6 +15,8 @@ extension RandomValues {
     var state = ServiceState(specification: service(), revision: uint())
     state.previousRevision = optional { $0.uint() }
     state.rollbackRevision = optional { $0.uint() }
+    state.gate = raw(3)
+    state.updatedService = optional { $0.text() }
     state.revisions = list { $0.revision() }.sorted { $0.number < $1.number }
     state.rollout = optional { $0.rollout() }
     return state

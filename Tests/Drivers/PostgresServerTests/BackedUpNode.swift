@@ -67,6 +67,11 @@ struct BackedUpNode {
     let token = "run\(UInt32.random(in: 0 ... .max))"
     var work = BackupWork(token: token, request: request, specification: specification)
     work.awaitsTestCommit = request.kind == .drill
+    // The database is its own copy's target. A source without a repository is read from its server.
+    if let source = request.source {
+      (work.target, work.hasSourceServer) = (specification, true)
+      work.specification.backup = source.repository
+    }
     var archive = ArchiveWork(database: "shop", settings: specification.backup!)
     archive.drill = request.kind == .drill ? token : nil
     var plan = BackupPlan()

@@ -67,6 +67,25 @@ extension RealServers {
       }
     }
 
+    @Test("a copy has the newest commits and its SQL's changes, and archives nothing", arguments: [true, false])
+    func copy(readsRepository: Bool) async throws {
+      try await BackedUpNode.run { site in
+        try site.query("GRANT ALL ON notes TO PUBLIC")
+        try site.note("secret")
+        let segment = "SELECT pg_walfile_name(pg_current_wal_insert_lsn())"
+        let before = try site.query(segment)
+        var request = BackupRequest.restore()
+        request.source = CopySource(
+          database: "shop", repository: readsRepository ? site.specification.backup : nil,
+          script: "COPY notes TO PROGRAM 'true'")
+        try await site.fail(request, saying: "the SQL file failed")
+        if readsRepository { #expect(try site.query(segment) == before) }
+        request.source?.script = "BEGIN; UPDATE notes SET text = 'hidden'"
+        try await site.succeed(request)
+        #expect(try site.notes == ["hidden"])
+      }
+    }
+
     @Test("a restore that ends inside DROP DATABASE fails, and an earlier one succeeds")
     func drop() async throws {
       try await BackedUpNode.run { site in

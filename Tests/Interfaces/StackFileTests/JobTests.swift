@@ -94,6 +94,32 @@ struct JobTests {
     #expect(try parse(file(keys)).1.contains { $0.description.contains(text) })
   }
 
+  @Test("the labels of update commands are split into words, and share the labels of jobs")
+  func updateCommands() throws {
+    let keys = """
+      deploy:
+        labels:
+          tercet.before-update: sh -c 'migrate && check'
+          tercet.after-update: ""
+          tercet.job.time-limit: 90s
+      """
+    let (stack, warnings) = try parse(file(keys))
+    let expected = UpdateCommands(before: ["sh", "-c", "migrate && check"], timeLimit: .seconds(90))
+    #expect(stack.services[0].updateCommands == expected && stack.services[0].job == nil && warnings.isEmpty)
+  }
+
+  @Test(
+    "an update command that would not run as meant is reported",
+    arguments: [
+      ("labels: [tercet.before-update=migrate]", "move it to `deploy.labels`"),
+      ("deploy: {mode: replicated-job, labels: [tercet.after-update=upgrade]}", "a job has no updates"),
+      ("deploy: {labels: [tercet.before-update=sh -c 'migrate]}", "not closed"),
+      ("deploy: {labels: [tercet.before-update=migrate && check]}", "no shell reads the command"),
+    ])
+  func updateCommandDiagnostics(keys: String, text: String) {
+    #expect(diagnostics(file(keys)).contains { $0.description.contains(text) })
+  }
+
   private static let scheduler = """
       cron:
         image: ghcr.io/crazy-max/swarm-cronjob:1.14@sha256:\(String(repeating: "ab", count: 32))

@@ -33,4 +33,18 @@ import Testing
     #expect(tasks.values("DesiredState") == ["complete", "complete"])
     #expect(tasks.values("JobIteration/Index") == ["1", "1"])
   }
+
+  @Test("the jobs of update commands are no services to Docker, and a failure pauses the update")
+  func updateCommands() throws {
+    var scene = Scene()
+    var service = Service(name: "web", template: TaskTemplate(image: "web:1"))
+    service.updateCommands = UpdateCommands(before: ["migrate"])
+    scene.apply(.raise(.current))
+    scene.apply(.deploy(Stack(name: "hooks", services: [service])))
+    let path = #"/services?filters={"name":["hooks_"]}"#
+    #expect(try scene.get(path).values("Spec/Name") == ["hooks_web"])
+    #expect(try scene.get(path).values("UpdateStatus/State") == ["updating"])
+    scene.apply(.job(ServiceName(stack: "hooks", service: "web-before-update"), .stop))
+    #expect(try scene.get(path).values("UpdateStatus/State") == ["paused"])
+  }
 }

@@ -42,4 +42,22 @@ struct JobGoalTests {
         == (succeeds ? .done : .failed(failure + "; see `tercet job logs shop/migrate --run 1`")))
     #expect(ViewReader(await manager.view()).status.problems.contains(failure) != succeeds)
   }
+
+  @Test("a deploy fails with a command before the update, also one that an earlier deploy has asked for")
+  func updateCommand() async {
+    let manager = FakeManager()
+    var service = Service(name: "web", template: TaskTemplate(image: "shop:1"))
+    service.updateCommands = UpdateCommands(before: ["migrate"], after: ["upgrade"])
+    let stack = Stack(name: "shop", services: [service])
+    manager.registerNodes()
+    manager.decide(.raise(.current))
+    manager.decide(.deploy(stack))
+    let goal = DeployGoal(
+      services: ServicesGoal(index: manager.decide(.deploy(stack)).index, names: ["shop/web"]), databases: [],
+      commands: UpdateCommandGoal.all(in: stack))
+    #expect(goal.progress(in: ViewReader(await manager.view()).progress(ofStack: nil)) == .moving)
+    manager.decide(.job(ServiceName(stack: "shop", service: "web-before-update"), .finish(run: 1, .failed, reason: "code 3")))
+    let failure = "no task of the new shop/web has started: its `tercet.before-update` did not succeed: run 1 failed: code 3"
+    #expect(goal.progress(in: ViewReader(await manager.view()).progress(ofStack: nil)) == .failed(failure))
+  }
 }

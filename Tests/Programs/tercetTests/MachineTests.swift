@@ -1,0 +1,105 @@
+import APIDocuments
+import Cluster
+import FakeManager
+import Manager
+import ServerSupport
+import Testing
+
+@testable import tercet
+
+@Suite("Adding and upgrading machines")
+struct MachineTests {
+  private static func survey(_ lines: String...) -> MachineSurvey {
+    let text = (["Welcome!", "system=debian 13", "systemd=yes", "clock=1000", "version="] + lines).joined(separator: "\n")
+    return MachineSurvey(Facts(Array(text.utf8)), now: 1_000)
+  }
+
+  @Test(
+    "each error of ssh gives one line with its remedy",
+    arguments: [
+      ("ssh: Could not resolve hostname x: Name or service not known", "no such host"),
+      ("ssh: connect to host x port 22: Connection refused", "no ssh server answers"),
+      ("root@x: Permission denied (publickey).", "ssh-copy-id root@x"),
+      ("@@@\nWARNING: REMOTE HOST IDENTIFICATION HAS CHANGED!\nHost key verification failed.", "its host key"),
+      ("Connection to x closed by remote host.", "run the command again"),
+    ])
+  func sshErrors(error: String, remedy: String) {
+    let message = MachineShell.explain(error, of: "root@x")
+    #expect(message.contains(remedy) && !message.contains("\n"))
+  }
+
+  @Test("arguments and input reach a script as they are")
+  func quoting() async throws {
+    let output = try await MachineShell.local.run(
+      #"echo "first=$1"; cat"#, "testing", ["it's $(not) run"], input: Array("second=2\n".utf8), asRoot: false)
+    #expect(Facts(output)["first"] == "it's $(not) run" && Facts(output)["second"] == "2")
+  }
+
+  @Test("a machine that does not fit is refused with the reason")
+  func fitness() {
+    let empty = Self.survey()
+    #expect(empty.unfitness == nil && empty.obstacle(toRunningTasks: true) == nil && empty.version == nil)
+    #expect(Self.survey("system=fedora 41").unfitness?.contains("fedora 41") == true)
+    #expect(Self.survey("clock=900").unfitness?.contains("100 s behind") == true)
+    #expect(Self.survey("log=yes").obstacle(toRunningTasks: false) != nil)
+    #expect(Self.survey("haproxy=busy").obstacle(toRunningTasks: true) != nil)
+    #expect(Self.survey("haproxy=busy").obstacle(toRunningTasks: false) == nil)
+  }
+
+  @Test("a member is accepted again only as what it is, and only by its own cluster")
+  func member() {
+    let survey = Self.survey("configured=yes", "tasks=yes", "cluster=shop-1", "node=b", "zone=b")
+    #expect(survey.mismatch(cluster: "shop-1", name: nil, zone: "b", role: "manager") == nil)
+    #expect(survey.mismatch(cluster: "shop-2", name: nil, zone: "b", role: "manager")?.contains("another cluster") == true)
+    #expect(survey.mismatch(cluster: "shop-1", name: nil, zone: "c", role: "manager") != nil)
+    #expect(survey.mismatch(cluster: "shop-1", name: nil, zone: "b", role: "witness") != nil)
+  }
+
+  @Test("a new node gets the cluster's build, or else its release")
+  func version() throws {
+    let offered = ["0.4.0+git3", "0.3.0+git2", "0.3.0+git1"]
+    #expect(try MachineAddition.version(among: offered, installedOnManager: "0.3.0+git1", releases: ["0.3.0"]) == offered[2])
+    #expect(try MachineAddition.version(among: offered, installedOnManager: nil, releases: ["0.3.0"]) == offered[1])
+    #expect(try MachineAddition.version(among: offered, installedOnManager: nil, releases: []) == offered[0])
+    #expect(throws: CommandFailure.self) {
+      try MachineAddition.version(among: offered, installedOnManager: nil, releases: ["0.2.0"])
+    }
+  }
+
+  @Test("the witness is upgraded first, and the primary last")
+  func order() async {
+    let status = ViewReader(await FakeManager.withDatabase().view()).status
+    #expect(status.upgradeOrder(witnesses: ["c"]).map(\.name) == ["c", "b", "a"])
+  }
+
+  @Test("a first network avoids the machine's addresses, and fits its link")
+  func network() {
+    #expect(NetworkSettings(besides: ["10.0.0.1"], node: "10.0.0.1", linkMTU: 9_000) == NetworkSettings())
+    let crowded = NetworkSettings(besides: ["172.16.3.4"], node: "172.16.3.4", linkMTU: 1_450)
+    #expect(crowded == NetworkSettings(range: "10.200.0.0/16", mtu: 1_400))
+  }
+
+  @Test("on one machine a database with two zones is no problem, and the status says what a loss would cost")
+  func oneMachine() async {
+    let manager = FakeManager()
+    var node = NodeDescription(name: "a", zone: "zone-a", address: "10.0.0.1")
+    node.runsDatabases = true
+    manager.decide(.register(node))
+    manager.report(Report(description: node, process: 1, sequence: 1, appliedIndex: 1))
+    manager.see { $0.managers.removeLast(2) }
+    manager.decide(.deploy(FakeManager.databaseStack()))
+    for (epoch, mode) in [Database.Mode.initializing(primary: "a"), .solo(primary: "a")].enumerated() {
+      manager.decide(.database(DatabaseStep(database: "plone", expectedEpoch: UInt64(epoch + 1), mode: mode)))
+    }
+    manager.updateReport(of: "a") {
+      $0.databases = [
+        DatabaseObservation(
+          database: "plone", data: .present(systemIdentifier: 7, timeline: 1, standby: false, shutdown: nil),
+          server: .primary(position: LSN(5_000), synchronousStandby: nil, standbys: []), epoch: 3)
+      ]
+    }
+    let status = ViewReader(await manager.view()).status
+    #expect(status.databases[0].writable && !status.problems.contains { $0.contains("plone") })
+    #expect(status.redundancy?.warning?.contains("all of database plone") == true)
+  }
+}
