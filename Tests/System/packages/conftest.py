@@ -1,4 +1,7 @@
-"""The fixture `machines`: one cluster of Debian 13 machines, which tests share until one fails."""
+"""The fixture `machines`: one cluster of Debian 13 machines, which tests share until one fails.
+
+The fixture `empty` gives a test machines of its own, without Tercet.
+"""
 
 import os
 import subprocess
@@ -6,6 +9,7 @@ from pathlib import Path
 
 import lab
 import pytest
+from empty_machines import EmptyMachines
 from machines import Machines, new_directory, run_case
 
 
@@ -68,3 +72,20 @@ def machines(request, running_machines):
                 print(f"end them with: {cluster.stop_command()}")
             else:
                 cluster.stop()
+
+
+@pytest.fixture
+def empty(request, machine_tools, packages):
+    failures = request.session.testsfailed
+    cluster = EmptyMachines(new_directory())
+    try:
+        cluster.start(packages, "empty")
+        yield cluster
+    finally:
+        has_failed = request.session.testsfailed > failures
+        if has_failed:
+            print(*cluster.evidence(), sep="\n")
+        if has_failed and request.config.option.keep:
+            print(f"the machines are running; end them with: {cluster.stop_command()}")
+        else:
+            cluster.stop()

@@ -74,6 +74,9 @@ class Machine:
         # The shutdown may end systemctl before it returns.
         self.run("systemctl", "poweroff", exit_codes=range(-64, 256))
 
+    def cut_power(self):
+        os.kill(int(self.init()), signal.SIGKILL)
+
     def boot(self):
         """Waits until the machine is off, and boots it. Its interface keeps the addresses that it had."""
         self.machines.step(f"boot-{self.name}")

@@ -1,0 +1,79 @@
+# shellcheck shell=bash disable=SC2154 # work, root, packages and the lists come from run-case and shared.sh
+#
+# The case `empty`: the machines a, b and c of empty_machines.py, which have only sshd, and the workstation w. The
+# workstation also stands in for the internet, with a Debian mirror, a registry and an ACME issuer.
+
+workstation=10.202.0.10
+on_workstation='openssh-client ca-certificates openssl busybox-static docker-registry pebble'
+
+case_empty() {
+  local name
+  need_packages
+  copy_empty_roots
+  install -d -m 1777 "$work/backups"
+  start_bridge
+  plug_in w "$workstation"
+  for name in a b c; do
+    plug_in "$name" "${addresses[$name]}"
+    echo "${addresses[$name]} $name.example.org" >>"$work/w/etc/hosts"
+    boot_with_backups "$name"
+  done
+  echo "${addresses[a]} www.example.org" >>"$work/w/etc/hosts"
+  mkdir "$work/w/root/packages"
+  cp "$packages"/tercet{,d}_*.deb "$work/w/root/packages"
+  boot w
+  for name in w a b c; do eventually 120 "machine $name has booted" has_booted "$name"; done
+  quietly on w sh -ec 'dpkg --install /root/packages/tercet_*.deb
+    ssh-keygen -q -t ed25519 -N "" -f /root/.ssh/id_ed25519
+    systemd-run --quiet --unit mirror busybox httpd -f -h /srv'
+  for name in a b c; do install -D -m 600 "$work/w/root/.ssh/id_ed25519.pub" "$work/$name/root/.ssh/authorized_keys"; done
+}
+
+copy_empty_roots() {
+  local clean cache name contents="$everywhere / $on_data_nodes / $on_workstation"
+  clean=$("$root/Tests/System/platforms/enter" --clean-root)
+  cache=${clean%/*}/empty
+  (
+    flock 9
+    if [[ $(cat "$cache.ready" 2>/dev/null) != "$contents" ]]; then
+      rm -rf --one-file-system "$cache" "$cache.ready"
+      create_empty_roots "$clean" "$cache"
+      echo "$contents" >"$cache.ready"
+    fi
+    for name in a b c; do cp -a "$cache/server" "$work/$name"; done
+    cp -a "$cache/workstation" "$work/w"
+  ) 9>"$cache.lock"
+}
+
+# create_empty_roots CLEAN CACHE
+create_empty_roots() {
+  local mirror=$work/workstation/srv/debian file
+  cp -a "$1" "$work/workstation"
+  # Miniflux is only unpacked, for the tutorial's image.
+  quietly offline workstation "apt-get update; apt-get install -y --no-install-recommends $everywhere $on_workstation
+    cd /tmp; apt-get download miniflux; dpkg-deb --extract miniflux_*.deb /opt/miniflux
+    apt-get clean; systemctl disable docker-registry; systemctl mask apt-daily.timer apt-daily-upgrade.timer"
+  cp -a "$1" "$work/server"
+  # Postgres' user has one number everywhere, as a shared repository needs.
+  quietly offline server "apt-get update; apt-get install -y --no-install-recommends openssh-server; apt-get clean
+    systemctl mask apt-daily.timer apt-daily-upgrade.timer
+    useradd --system --uid 900 --user-group --home-dir /var/lib/postgresql --shell /bin/bash postgres
+    apt-get install -y --download-only --no-install-recommends $everywhere ${on_data_nodes//$'\n'/} \
+      ca-certificates apparmor sudo"
+  mkdir -p "$mirror"
+  for file in "$work"/server/var/cache/apt/archives/*.deb; do mv "$file" "$mirror/$(basename "$file" | tr -d %)"; done
+  (cd "$mirror" && dpkg-scanpackages . 2>/dev/null >Packages)
+  echo "deb [trusted=yes] http://$workstation/debian ./" >"$work/server/etc/apt/sources.list"
+  echo 'Acquire::http::Pipeline-Depth "0";' >"$work/server/etc/apt/apt.conf.d/mirror"
+  rm -rf "$work"/server/var/lib/apt/lists/*
+  mkdir -p "$work/server/etc/docker"
+  echo "{\"insecure-registries\": [\"$workstation:5000\"]}" >"$work/server/etc/docker/daemon.json"
+  mkdir "$2"
+  mv "$work/server" "$work/workstation" "$2"
+}
+
+# The registry with the image miniflux:2, and Pebble, whose root the workstation trusts.
+case_internet() {
+  install -m 755 "$here/internet" "$work/w/root/internet"
+  quietly on w /root/internet "$workstation"
+}
