@@ -66,7 +66,9 @@ extension JobChange {
 
 extension Edit {
   var requiredLevel: FeatureLevel {
-    guard case .service(let service, _, _, _) = change, service.updateCommands != nil else { return .editsObjects }
+    guard case .service(let service, _, _, _) = change, service.updateCommands != nil else {
+      return .editsObjects
+    }
     return .runsUpdateCommands
   }
 }

@@ -65,7 +65,9 @@ extension Intent {
     case .oneOff(let change):
       IntentRule(change.summary, needs: .runsOneOffs) { $0.change(change, at: $1.index) }
     case .edit(let edit):
-      IntentRule(edit.summary, needs: edit.requiredLevel) { $0.perform(edit: edit, at: $1.index, time: $1.time) }
+      IntentRule(edit.summary, needs: edit.requiredLevel) {
+        $0.perform(edit: edit, at: $1.index, time: $1.time)
+      }
     case .assign(let remove, let add):
       IntentRule(Self.summary(removing: remove, adding: add), needs: .first) {
         $0.assign(remove: remove, add: add, at: $1.index)
@@ -119,7 +121,10 @@ extension Intent {
         $0.change(database: database, change, at: $1.index)
       }
     case .backup(let database, let change):
-      IntentRule("database \(database): \(change.summary)", in: change.scope(for: database), needs: change.requiredLevel) {
+      IntentRule(
+        "database \(database): \(change.summary)", in: change.scope(for: database),
+        needs: change.requiredLevel
+      ) {
         $0.change(backupsOf: database, change, $1.proposal, at: $1.index)
       }
     case .purge(let purges):
@@ -183,7 +188,8 @@ extension SecretChange {
 extension BackupChange {
   /// Another cluster's repository is a path of the host or any server, so only an admin names one.
   fileprivate func scope(for database: String) -> IntentRule.Scope {
-    guard case .begin(let request) = self, let source = request.source, source.repository == nil, request.node == nil
+    guard case .begin(let request) = self, let source = request.source, source.repository == nil,
+      request.node == nil
     else { return .cluster }
     return .copy(of: source.database, into: database)
   }

@@ -19,7 +19,8 @@ struct Tercet: AsyncParsableCommand {
       """,
     version: Release.version,
     groupedSubcommands: [
-      CommandGroup(name: "Setup", subcommands: [MachineCommand.self, Init.self, Join.self, Bootstrap.self, Doctor.self]),
+      CommandGroup(
+        name: "Setup", subcommands: [MachineCommand.self, Init.self, Join.self, Bootstrap.self, Doctor.self]),
       CommandGroup(
         name: "Monitoring",
         subcommands: [

@@ -11,7 +11,9 @@ struct CopyTests {
   init() throws {
     for (name, port) in [("shop", 5432), ("staging", 5433)] {
       var database = DatabaseSpecification(name: name, zones: ["a"], port: port, owner: name, password: name)
-      if name == "shop" { database.backup = BackupSettings(repository: "/backups", schedule: try Schedule("@daily")) }
+      if name == "shop" {
+        database.backup = BackupSettings(repository: "/backups", schedule: try Schedule("@daily"))
+      }
       replica.accept(.deploy(Stack(name: name, services: shop().services, databases: [database])))
       start(name)
     }
@@ -20,11 +22,14 @@ struct CopyTests {
   private mutating func start(_ name: String) {
     for mode in [Database.Mode.initializing(primary: "a"), .solo(primary: "a")] {
       let epoch = replica.state.databases[name]?.epoch ?? 0
-      replica.accept(.database(DatabaseStep(database: name, expectedEpoch: epoch, mode: mode, systemIdentifier: 7)))
+      replica.accept(
+        .database(DatabaseStep(database: name, expectedEpoch: epoch, mode: mode, systemIdentifier: 7)))
     }
   }
 
-  private static func copy(_ source: CopySource, into target: String = "staging", at time: Int64? = nil) -> Intent {
+  private static func copy(_ source: CopySource, into target: String = "staging", at time: Int64? = nil)
+    -> Intent
+  {
     var request = BackupRequest(.restore)
     (request.source, request.targetMilliseconds) = (source, time)
     return .backup(target, .begin(request))
@@ -36,7 +41,9 @@ struct CopyTests {
     replica.accept(Self.copy(CopySource(database: "shop", script: "DELETE FROM users")))
     let run = replica.state.appliedIndex
     replica.accept(.backup("staging", .finish(run: run, BackupOutcome(.succeeded, "copied"))))
-    #expect(replica.state.isStoppedForRestore(stack: "staging") && !replica.state.isStoppedForRestore(stack: "shop"))
+    #expect(
+      replica.state.isStoppedForRestore(stack: "staging") && !replica.state.isStoppedForRestore(stack: "shop")
+    )
     replica.accept(.backup("staging", .replace(run: run)))
     start("staging")
     #expect(staging?.backups.lastRestore?.outcome.verdict == .succeeded && staging?.backups.run == nil)
@@ -49,7 +56,9 @@ struct CopyTests {
   mutating func refusals() {
     let intents = [
       Self.copy(CopySource(database: "missing")), Self.copy(CopySource(database: "staging")),
-      Self.copy(CopySource(database: "shop", script: String(repeating: "x", count: CopySource.maximumScriptBytes + 1))),
+      Self.copy(
+        CopySource(database: "shop", script: String(repeating: "x", count: CopySource.maximumScriptBytes + 1))
+      ),
       // It has no backups.
       Self.copy(CopySource(database: "staging"), into: "shop", at: 1_000),
     ]
@@ -62,7 +71,8 @@ struct CopyTests {
       .access(.grant(operator: "tester", Grant(.deployer, stacks: ["staging"]), key: nil)),
       .access(.grant(operator: "both", Grant(.deployer, stacks: ["shop", "staging"]), key: nil)))
     let own = Self.copy(CopySource(database: "shop"))
-    let foreign = Self.copy(CopySource(database: "shop", repository: replica.state.databases["shop"]?.specification.backup))
+    let foreign = Self.copy(
+      CopySource(database: "shop", repository: replica.state.databases["shop"]?.specification.backup))
     #expect("\(replica.apply(own, by: "tester"))".contains("may not read database shop"))
     #expect("\(replica.apply(own, by: "ci"))".contains("may not change database staging"))
     #expect("\(replica.apply(foreign, by: "both"))".contains("needs an admin"))

@@ -79,7 +79,9 @@ extension RandomValues {
     )
     (request.targetMilliseconds, request.port) = (optional { $0.int64() }, optional { $0.int() })
     request.history = optional { $0.text() }
-    request.source = optional { CopySource(database: $0.text(), repository: $0.backupSettings(), script: $0.text()) }
+    request.source = optional {
+      CopySource(database: $0.text(), repository: $0.backupSettings(), script: $0.text())
+    }
     return request
   }
 

@@ -21,7 +21,9 @@ extension RandomValues {
     service.endpoint = optional { $0.serviceEndpoint() }
     service.job = optional { $0.job() }
     service.updateCommands = optional {
-      UpdateCommands(before: $0.optional { [$0.text()] }, after: $0.optional { [$0.text(), $0.text()] }, timeLimit: $0.duration())
+      UpdateCommands(
+        before: $0.optional { [$0.text()] }, after: $0.optional { [$0.text(), $0.text()] },
+        timeLimit: $0.duration())
     }
     return service
   }

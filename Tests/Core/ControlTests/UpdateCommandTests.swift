@@ -84,7 +84,9 @@ struct UpdateCommandTests {
     #expect(images == ["web:2", "web:2", "web:2"] && running(Self.after).map(image) == ["web:2"])
   }
 
-  @Test("a failure pauses the update, and the same file or `job run` repeats the command", arguments: [true, false])
+  @Test(
+    "a failure pauses the update, and the same file or `job run` repeats the command",
+    arguments: [true, false])
   mutating func failure(deploysAgain: Bool) {
     release("web:1")
     scene.accept(Self.deploy("web:2"))
@@ -126,7 +128,8 @@ struct UpdateCommandTests {
       pass()
     }
     #expect(images == ["web:1", "web:1"])
-    #expect(phases(Self.before) == [.succeeded, .succeeded] && phases(Self.after) == [.succeeded, .succeeded])
+    #expect(
+      phases(Self.before) == [.succeeded, .succeeded] && phases(Self.after) == [.succeeded, .succeeded])
   }
 
   @Test("a rollback takes back the command that has not started")

@@ -67,7 +67,8 @@ extension RealServers {
       }
     }
 
-    @Test("a copy has the newest commits and its SQL's changes, and archives nothing", arguments: [true, false])
+    @Test(
+      "a copy has the newest commits and its SQL's changes, and archives nothing", arguments: [true, false])
     func copy(readsRepository: Bool) async throws {
       try await BackedUpNode.run { site in
         try site.query("GRANT ALL ON notes TO PUBLIC")

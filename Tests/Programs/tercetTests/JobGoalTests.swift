@@ -56,8 +56,11 @@ struct JobGoalTests {
       services: ServicesGoal(index: manager.decide(.deploy(stack)).index, names: ["shop/web"]), databases: [],
       commands: UpdateCommandGoal.all(in: stack))
     #expect(goal.progress(in: ViewReader(await manager.view()).progress(ofStack: nil)) == .moving)
-    manager.decide(.job(ServiceName(stack: "shop", service: "web-before-update"), .finish(run: 1, .failed, reason: "code 3")))
-    let failure = "no task of the new shop/web has started: its `tercet.before-update` did not succeed: run 1 failed: code 3"
+    manager.decide(
+      .job(
+        ServiceName(stack: "shop", service: "web-before-update"), .finish(run: 1, .failed, reason: "code 3")))
+    let failure =
+      "no task of the new shop/web has started: its `tercet.before-update` did not succeed: run 1 failed: code 3"
     #expect(goal.progress(in: ViewReader(await manager.view()).progress(ofStack: nil)) == .failed(failure))
   }
 }

@@ -10,7 +10,8 @@ import Testing
 @Suite("Adding and upgrading machines")
 struct MachineTests {
   private static func survey(_ lines: String...) -> MachineSurvey {
-    let text = (["Welcome!", "system=debian 13", "systemd=yes", "clock=1000", "version="] + lines).joined(separator: "\n")
+    let text = (["Welcome!", "system=debian 13", "systemd=yes", "clock=1000", "version="] + lines).joined(
+      separator: "\n")
     return MachineSurvey(Facts(Array(text.utf8)), now: 1_000)
   }
 
@@ -20,7 +21,9 @@ struct MachineTests {
       ("ssh: Could not resolve hostname x: Name or service not known", "no such host"),
       ("ssh: connect to host x port 22: Connection refused", "no ssh server answers"),
       ("root@x: Permission denied (publickey).", "ssh-copy-id root@x"),
-      ("@@@\nWARNING: REMOTE HOST IDENTIFICATION HAS CHANGED!\nHost key verification failed.", "its host key"),
+      (
+        "@@@\nWARNING: REMOTE HOST IDENTIFICATION HAS CHANGED!\nHost key verification failed.", "its host key"
+      ),
       ("Connection to x closed by remote host.", "run the command again"),
     ])
   func sshErrors(error: String, remedy: String) {
@@ -31,7 +34,8 @@ struct MachineTests {
   @Test("arguments and input reach a script as they are")
   func quoting() async throws {
     let output = try await MachineShell.local.run(
-      #"echo "first=$1"; cat"#, "testing", ["it's $(not) run"], input: Array("second=2\n".utf8), asRoot: false)
+      #"echo "first=$1"; cat"#, "testing", ["it's $(not) run"], input: Array("second=2\n".utf8), asRoot: false
+    )
     #expect(Facts(output)["first"] == "it's $(not) run" && Facts(output)["second"] == "2")
   }
 
@@ -50,7 +54,9 @@ struct MachineTests {
   func member() {
     let survey = Self.survey("configured=yes", "tasks=yes", "cluster=shop-1", "node=b", "zone=b")
     #expect(survey.mismatch(cluster: "shop-1", name: nil, zone: "b", role: "manager") == nil)
-    #expect(survey.mismatch(cluster: "shop-2", name: nil, zone: "b", role: "manager")?.contains("another cluster") == true)
+    #expect(
+      survey.mismatch(cluster: "shop-2", name: nil, zone: "b", role: "manager")?.contains("another cluster")
+        == true)
     #expect(survey.mismatch(cluster: "shop-1", name: nil, zone: "c", role: "manager") != nil)
     #expect(survey.mismatch(cluster: "shop-1", name: nil, zone: "b", role: "witness") != nil)
   }
@@ -58,8 +64,11 @@ struct MachineTests {
   @Test("a new node gets the cluster's build, or else its release")
   func version() throws {
     let offered = ["0.4.0+git3", "0.3.0+git2", "0.3.0+git1"]
-    #expect(try MachineAddition.version(among: offered, installedOnManager: "0.3.0+git1", releases: ["0.3.0"]) == offered[2])
-    #expect(try MachineAddition.version(among: offered, installedOnManager: nil, releases: ["0.3.0"]) == offered[1])
+    #expect(
+      try MachineAddition.version(among: offered, installedOnManager: "0.3.0+git1", releases: ["0.3.0"])
+        == offered[2])
+    #expect(
+      try MachineAddition.version(among: offered, installedOnManager: nil, releases: ["0.3.0"]) == offered[1])
     #expect(try MachineAddition.version(among: offered, installedOnManager: nil, releases: []) == offered[0])
     #expect(throws: CommandFailure.self) {
       try MachineAddition.version(among: offered, installedOnManager: nil, releases: ["0.2.0"])

@@ -43,7 +43,8 @@ extension State {
     guard request.isInPlace, isValidName(name) else { return "the source of the copy is invalid" }
     // The manager needs a database of that name, so it can be neither renamed nor replaced.
     guard name != "postgres", target.specification.name != "postgres" else {
-      return "a database called postgres cannot take part in a copy; use `tercet db dump` and `tercet db import`"
+      return
+        "a database called postgres cannot take part in a copy; use `tercet db dump` and `tercet db import`"
     }
     guard source.script.utf8.count <= CopySource.maximumScriptBytes, !source.script.utf8.contains(0) else {
       return "the SQL must be text of at most \(CopySource.maximumScriptBytes >> 10) KiB"
@@ -51,11 +52,16 @@ extension State {
     if let repository = source.repository { return repository.diagnostic }
     guard let original = databases[name] else { return "there is no database \(name) to copy" }
     guard original.stack != target.stack else {
-      return "it is in one stack with \(name), whose services would be stopped; deploy it in a stack of its own"
+      return
+        "it is in one stack with \(name), whose services would be stopped; deploy it in a stack of its own"
     }
-    if isStoppedForRestore(stack: original.stack) { return "the stack of \(name) is being restored; try again later" }
+    if isStoppedForRestore(stack: original.stack) {
+      return "the stack of \(name) is being restored; try again later"
+    }
     guard original.specification.backup == nil else { return nil }
-    if request.targetMilliseconds != nil || request.stopsAtBackup || request.label != nil || request.history != nil {
+    if request.targetMilliseconds != nil || request.stopsAtBackup || request.label != nil
+      || request.history != nil
+    {
       return "\(name) has no `backup:`, so only its present state can be copied"
     }
     return original.completeCopies.contains(node)

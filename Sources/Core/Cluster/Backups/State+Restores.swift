@@ -23,7 +23,9 @@ extension State {
 
   /// Why the restored data on a node cannot replace the database's or become a new one; nil if it can.
   public func refusalToRestore(_ request: BackupRequest, _ database: Database, on node: String) -> String? {
-    if let reason = request.source.flatMap({ refusalToCopy($0, request, into: database, on: node) }) { return reason }
+    if let reason = request.source.flatMap({ refusalToCopy($0, request, into: database, on: node) }) {
+      return reason
+    }
     if request.copy != nil {
       guard let copy = copySpecification(request, of: database, on: node) else {
         return "there is no free port for the new database; name one with --port"
@@ -143,7 +145,8 @@ extension State {
     guard seed.isInPlace else { return }
     // Any cache may hold the stack's pages, except those in the stack that was copied from.
     let spared = database.backups.run.flatMap { source(of: $0.request)?.stack }
-    for (name, cache) in caches where spared == nil || cache.task.flatMap({ tasks[$0, \.service.stack] }) != spared {
+    for (name, cache) in caches
+    where spared == nil || cache.task.flatMap({ tasks[$0, \.service.stack] }) != spared {
       caches.update(name) { ($0.position, $0.isNew) = (appliedIndex, true) }
     }
   }

@@ -62,7 +62,8 @@ extension State {
     for stage in commands.stages {
       let job = stage.job(of: service.name)
       guard isValidName(job), !stack.services.contains(where: { $0.name == job }) else {
-        return "service \(service.name): `\(stage.label)` needs the job name \(job), which is taken or longer than "
+        return
+          "service \(service.name): `\(stage.label)` needs the job name \(job), which is taken or longer than "
           + "63 characters; rename the service"
       }
     }
@@ -116,13 +117,16 @@ extension State {
       if case .rollingBack? = services[name, \.rollout?.phase] ?? nil, run.trigger == .deploy {
         jobs.update(job) { $0.skipWaitingRuns(because: "the update was rolled back") }
       }
-      guard job == UpdateCommands.Stage.before.job(of: name), services[name, \.gate] != .open else { continue }
+      guard job == UpdateCommands.Stage.before.job(of: name), services[name, \.gate] != .open else {
+        continue
+      }
       // The service's first task must find the data that the command writes.
       if let node = run.tasks.first?.node {
         volumeRecords.update(name) { if $0.slots.isEmpty { $0.slots[1] = node } }
       }
       services.update(name) { service in
-        let reason = "`\(UpdateCommands.Stage.before.label)` did not succeed (\(run.reason)); see `tercet job logs \(job)`"
+        let reason =
+          "`\(UpdateCommands.Stage.before.label)` did not succeed (\(run.reason)); see `tercet job logs \(job)`"
         service.rollout?.phase = run.hasFailed ? .paused(reason: reason) : .updating
         if run.phase == .succeeded { service.openGate() }
       }

@@ -5,7 +5,8 @@ import Raft
 extension ServiceState {
   /// The revision that `tercet rollback` returns to; nil if there is none with another template.
   public var rollbackTarget: UInt64? {
-    guard gate != .beforeFirstVersion, updatedService == nil, let target = rollbackRevision ?? previousRevision,
+    guard gate != .beforeFirstVersion, updatedService == nil,
+      let target = rollbackRevision ?? previousRevision,
       let old = template(of: target),
       old != template(of: revision)
     else { return nil }

@@ -49,7 +49,9 @@ public struct WorkerProjection: Sendable {
       guard let service = full.services[task.service], let template = service.template(of: task.revision)
       else { continue }
       result.services.update(task.service) { $0.reveal(task.revision, of: service) }
-      if let owner = full.updatedService(of: task.service), let updated = full.services[owner, \.specification] {
+      if let owner = full.updatedService(of: task.service),
+        let updated = full.services[owner, \.specification]
+      {
         result.services.update(owner) { $0.specification.labels = updated.labelsForWorkers }
       }
       for file in full.secretFiles(of: template) { result.add(file) }

@@ -7,7 +7,8 @@ extension ControllerInput {
   func service(ofJob name: ServiceName) -> ServiceState? {
     var service = state.services[name]
     if let node = state.updatedService(of: name).flatMap(state.pinnedNode(of:)) {
-      service?.specification.placement.constraints.append(Constraint(attribute: .id, isEqual: true, value: node))
+      service?.specification.placement.constraints.append(
+        Constraint(attribute: .id, isEqual: true, value: node))
     }
     return service
   }
@@ -40,7 +41,8 @@ extension JobPlan {
     let tasks = input.index.tasks(of: owner)
     guard !tasks.contains(where: { input.hasOrphan(of: owner, slot: $0.slot) }) else { return false }
     guard let rollout = service.rollout else {
-      return tasks.count { input.standing(of: $0, in: service).isServing } >= input.state.desiredTasks(of: service)
+      return tasks.count { input.standing(of: $0, in: service).isServing }
+        >= input.state.desiredTasks(of: service)
     }
     return !rollout.isMoving && !rollout.isPaused
   }

@@ -7,7 +7,9 @@ extension Controllers {
     // Shared by all services, so that capacity is not reserved twice in one pass.
     var scheduler = Scheduler(input, settings: settings, setbacks: setbacks)
     for (name, deployed) in input.state.services where deployed.specification.job == nil {
-      guard !input.state.isStoppedForRestore(stack: name.stack), let service = deployed.admitted else { continue }
+      guard !input.state.isStoppedForRestore(stack: name.stack), let service = deployed.admitted else {
+        continue
+      }
       // A second reference would make the plan's first change copy the scheduler's tables.
       var plan = ServicePlan(
         name: name, service: service, input: input, settings: settings, scheduler: consume scheduler)

@@ -15,7 +15,9 @@ extension DatabaseReconciler {
       if run.phase == .stopping { plan.seeds.append(run.token) }
       guard run.phase == .working else { continue }
       // The leader ends a copy whose source was removed.
-      let work = run.request.source == nil ? database.work(for: run, in: state) : database.copyWork(for: run, in: state)
+      let work =
+        run.request.source == nil
+        ? database.work(for: run, in: state) : database.copyWork(for: run, in: state)
       if let work { plan.work.append(work) }
     }
     if plan != backupPlan { desired.append(.backups(plan)) }

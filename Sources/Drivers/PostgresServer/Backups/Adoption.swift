@@ -26,7 +26,8 @@ struct Adoption {
     if name != source.name {
       try run(
         source.name == "postgres"
-          ? "CREATE DATABASE \(new) TEMPLATE \(old) OWNER \(owner)" : "ALTER DATABASE \(old) RENAME TO \(new)",
+          ? "CREATE DATABASE \(new) TEMPLATE \(old) OWNER \(owner)"
+          : "ALTER DATABASE \(old) RENAME TO \(new)",
         connection)
     }
     return subscriptions.isEmpty ? [] : ["its subscriptions are disabled"]
@@ -72,7 +73,9 @@ struct Adoption {
     }
     let verifier =
       target.password.isEmpty
-      ? "NULL" : try connection.quoted(literal: connection.scramVerifier(password: target.password, user: target.owner))
+      ? "NULL"
+      : try connection.quoted(
+        literal: connection.scramVerifier(password: target.password, user: target.owner))
     // No password of the source opens the copy.
     try run(
       """
@@ -87,7 +90,8 @@ struct Adoption {
     do {
       let connection = try Connection(
         [
-          ("host", server.socketDirectory), ("port", server.port), ("user", target.owner), ("dbname", target.name),
+          ("host", server.socketDirectory), ("port", server.port), ("user", target.owner),
+          ("dbname", target.name),
           ("application_name", "tercetd"), ("client_encoding", "UTF8"), ("options", "-c statement_timeout=0"),
         ], within: .seconds(30))
       try run(script, connection)

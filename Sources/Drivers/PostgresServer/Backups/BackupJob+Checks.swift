@@ -15,7 +15,9 @@ extension BackupJob {
   /// Has the primary commit and archive. Nil if the run needs nothing newer than the archive has.
   func prepareProof() async throws -> Proof? {
     // A test commit would write to a copy's source.
-    guard pgBackRest.settings.stanza != nil, !work.request.stopsAtBackup, work.target == nil else { return nil }
+    guard pgBackRest.settings.stanza != nil, !work.request.stopsAtBackup, work.target == nil else {
+      return nil
+    }
     progress("archiving WAL")
     guard work.request.kind == .restore else {
       guard work.awaitsTestCommit else { return nil }

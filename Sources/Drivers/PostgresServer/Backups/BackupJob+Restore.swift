@@ -59,7 +59,8 @@ extension BackupJob {
     // The source of a copy is not asked to archive, so its newest commits are only in its server's own WAL.
     let hasTail = work.hasSourceServer && backup.stanza == pgBackRest.settings.stanza
     let fetch = ScratchServer.restoreCommand(
-      [pgBackRest.program, "--config=" + pgBackRest.file] + options, then: hasTail ? directory.data + "/pg_wal" : nil)
+      [pgBackRest.program, "--config=" + pgBackRest.file] + options,
+      then: hasTail ? directory.data + "/pg_wal" : nil)
     let limits = await recoveryLimits(of: scratch, tools)
     try await scratch.start(for: work, limits: limits, fetchingWith: fetch, tools)
     var recovered = try await awaitRecovery(of: scratch, check: watchRoom)

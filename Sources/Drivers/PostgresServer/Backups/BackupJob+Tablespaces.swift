@@ -99,7 +99,8 @@ extension ScratchServer {
       """, within: .seconds(600))
     // Postgres has quoted the names.
     for case let relation? in relations.map({ $0[0] }) {
-      _ = try connection.query("ALTER TABLE \(relation) SET TABLESPACE \(space)", within: BackupJob.longestQuery)
+      _ = try connection.query(
+        "ALTER TABLE \(relation) SET TABLESPACE \(space)", within: BackupJob.longestQuery)
     }
   }
 }

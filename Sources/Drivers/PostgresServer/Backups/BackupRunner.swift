@@ -212,9 +212,11 @@ final class BackupRunner: Sendable {
     do {
       let progress: @Sendable (String) -> Void = { text in note { $0.progress = text } }
       if let target = work.target, work.specification.backup == nil {
-        outcome = try await ServerCopy(work, into: target, configuration: configuration, progress: progress).perform()
+        outcome = try await ServerCopy(work, into: target, configuration: configuration, progress: progress)
+          .perform()
       } else {
-        outcome = try await BackupJob(work, configuration: configuration, audit: audit, progress: progress).perform()
+        outcome = try await BackupJob(work, configuration: configuration, audit: audit, progress: progress)
+          .perform()
       }
     } catch {
       outcome = BackupOutcome((error as? BackupError)?.verdict ?? .failed, "\(error)")

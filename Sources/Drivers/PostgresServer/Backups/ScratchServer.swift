@@ -54,7 +54,8 @@ struct ScratchServer: Sendable {
   func checkRoom(for bytes: UInt64) throws {
     let needed = bytes + Self.reservedBytes
     if let free = Directory.freeBytes(of: dataDirectory), free < needed {
-      throw BackupError("\(sizeText(needed)) are needed in \(dataDirectory) on \(node), and \(sizeText(free)) are free")
+      throw BackupError(
+        "\(sizeText(needed)) are needed in \(dataDirectory) on \(node), and \(sizeText(free)) are free")
     }
   }
 

@@ -28,7 +28,8 @@ actor ServerCopy {
   func perform() async throws -> BackupOutcome {
     let tools = try await configuration.tools(for: source.data)
     let files = BackupFiles(dataDirectory: configuration.dataDirectory, database: target.name)
-    let scratch = ScratchServer(token: work.token, configuration: configuration, files: files, owner: tools.owner)
+    let scratch = ScratchServer(
+      token: work.token, configuration: configuration, files: files, owner: tools.owner)
     // The Raft log may already rely on this data.
     if let message = DurableFile.text(scratch.marker) { return BackupOutcome(.succeeded, message) }
     try scratch.remove()
@@ -86,7 +87,8 @@ actor ServerCopy {
       ServerProcess.running(in: scratch.data).map { $0.status == "ready" } ?? true
     }
     guard let server = scratch.session.readyServer else {
-      throw BackupError("the copy does not start: \(scratch.lastLogged(after: "FATAL:  ") ?? "its server was ended")")
+      throw BackupError(
+        "the copy does not start: \(scratch.lastLogged(after: "FATAL:  ") ?? "its server was ended")")
     }
     return server
   }

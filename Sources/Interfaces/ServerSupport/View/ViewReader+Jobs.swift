@@ -62,7 +62,9 @@ extension ViewReader {
       add(.jobFailed, last.summary)
     }
     for run in record.activeRuns {
-      if run.phase == .waiting, !["", JobRun.awaitsRollout].contains(run.reason), now - run.due >= Self.noticeableWaitSeconds {
+      if run.phase == .waiting, !["", JobRun.awaitsRollout].contains(run.reason),
+        now - run.due >= Self.noticeableWaitSeconds
+      {
         add(.jobWaiting, document(run).summary)
       }
       if let task = run.tasks.first(where: { $0.phase == .running && state.nodes[$0.node, \.health] == .lost }

@@ -7,8 +7,10 @@ extension ViewReader {
     let voters = view.managers.filter(\.isVoter)
     let warning: String? =
       switch voters.count {
-      case 1: "One manager: losing \(voters[0].name) \(costOfLosing(voters[0].name)). `tercet machine add` adds two more."
-      case 2: "Two managers: losing either stops failover and every change. `tercet machine add` adds the third."
+      case 1:
+        "One manager: losing \(voters[0].name) \(costOfLosing(voters[0].name)). `tercet machine add` adds two more."
+      case 2:
+        "Two managers: losing either stops failover and every change. `tercet machine add` adds the third."
       default: nil
       }
     return .init(voters: voters.count, warning: warning)
@@ -25,7 +27,9 @@ extension ViewReader {
       return "about a minute of commits to database \(name)\(proviso)"
     }
     let pinned = state.services.keys.filter { state.pinnedNode(of: $0) == node }
-    if !pinned.isEmpty { losses.append("the volumes of " + pinned.map(\.description).joined(separator: ", ")) }
+    if !pinned.isEmpty {
+      losses.append("the volumes of " + pinned.map(\.description).joined(separator: ", "))
+    }
     return "stops the cluster" + (losses.isEmpty ? "" : ", and loses " + losses.joined(separator: "; "))
   }
 }

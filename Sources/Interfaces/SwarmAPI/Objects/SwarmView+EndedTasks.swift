@@ -21,7 +21,8 @@ extension SwarmView {
     let services = try filters["service"].map(service).map(\.name)
     let current = Set(state.tasks.keys.map(\.description))
     return EndedTask.latest(tasks).compactMap { task -> JSON? in
-      guard let name = ServiceName(task.service), state.services.has(name), state.updatedService(of: name) == nil,
+      guard let name = ServiceName(task.service), state.services.has(name),
+        state.updatedService(of: name) == nil,
         !current.contains(task.id),
         services.isEmpty || services.contains(name), filters.accepts("id", prefixOf: task.id),
         filters.accepts("name", prefixOf: "\(name.swarmName).\(task.slot).\(task.id)"),

@@ -24,11 +24,15 @@ extension SwarmView {
   /// An update lasts until its `tercet.after-update` has succeeded; nil if the rollout alone decides.
   func updateStatus(ofCommandAfter service: NamedService) -> JSON? {
     let stage = UpdateCommands.Stage.after
-    guard service.state.rollout?.phase ?? .completed == .completed, let run = state.latestRun(stage, of: service.name),
+    guard service.state.rollout?.phase ?? .completed == .completed,
+      let run = state.latestRun(stage, of: service.name),
       run.phase.isActive || run.hasFailed
     else { return nil }
-    let message = "`\(stage.label)`, run \(run.number): \(run.phase); see `tercet job logs \(stage.job(of: service.name))`"
-    return ["State": run.hasFailed ? "paused" : "updating", "Message": message, "StartedAt": timestamp(run.index)]
+    let message =
+      "`\(stage.label)`, run \(run.number): \(run.phase); see `tercet job logs \(stage.job(of: service.name))`"
+    return [
+      "State": run.hasFailed ? "paused" : "updating", "Message": message, "StartedAt": timestamp(run.index),
+    ]
   }
 
   func jobStatus(of name: ServiceName) -> JSON? {

@@ -7,7 +7,9 @@ extension SwarmView {
   typealias NamedService = (name: ServiceName, state: ServiceState)
 
   /// Without the jobs of update commands, which `docker stack deploy --prune` would try to remove.
-  private var allServices: [NamedService] { state.services.filter { $0.1.updatedService == nil }.map { ($0, $1) } }
+  private var allServices: [NamedService] {
+    state.services.filter { $0.1.updatedService == nil }.map { ($0, $1) }
+  }
 
   func id(_ service: ServiceName) -> String { id(.services, service.description) }
 

@@ -20,7 +20,8 @@ extension SwarmView {
     let services = try filters["service"].map(service).map(\.name)
     let nodes = try filters["node"].map(node).map(\.name)
     return state.tasks.values.filter { task in
-      guard state.updatedService(of: task.service) == nil, services.isEmpty || services.contains(task.service),
+      guard state.updatedService(of: task.service) == nil,
+        services.isEmpty || services.contains(task.service),
         nodes.isEmpty || nodes.contains(task.node),
         filters["_up-to-date"].isEmpty || state.services[task.service, \.revision] == task.revision
       else { return false }

@@ -31,7 +31,8 @@ struct Change {
     }
     do {
       let report = try await Waiting(
-        client: client, options: waiting, isSilent: cluster.json, stack: stack, followUp: followUp, patience: patience
+        client: client, options: waiting, isSilent: cluster.json, stack: stack, followUp: followUp,
+        patience: patience
       ).wait(for: goal(reply))
       printResult(reply, result: "done", reply.outcome == .unchanged ? "done; nothing had to change" : "done")
       return report

@@ -68,7 +68,8 @@ struct Deploy: ClusterCommand {
         interrupted: "the deployment of \(stack.name) continues; see `tercet ps \(stack.name)`"
       ) { reply in
         DeployGoal(
-          services: ServicesGoal(index: reply.index, names: stack.services.map { "\(stack.name)/\($0.name)" }),
+          services: ServicesGoal(
+            index: reply.index, names: stack.services.map { "\(stack.name)/\($0.name)" }),
           databases: stack.databases.map(\.name), ingress: stack.ingress == nil ? nil : stack.name,
           commands: commands)
       }

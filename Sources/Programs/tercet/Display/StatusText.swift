@@ -20,7 +20,8 @@ struct StatusText {
     let leader = status.leader.map { "led by \($0.name) (zone \($0.zone))" } ?? "without a leader"
     let title = "\(status.cluster), \(leader), term \(status.term), index \(status.commitIndex)\n"
     let warning = status.redundancy?.warning.map { [terminal.paint($0.escapingControls, .yellow)] } ?? []
-    return title + (ProblemText(status: status, terminal: terminal).lines + warning).map { $0 + "\n" }.joined()
+    return title
+      + (ProblemText(status: status, terminal: terminal).lines + warning).map { $0 + "\n" }.joined()
   }
 
   private var managers: String {

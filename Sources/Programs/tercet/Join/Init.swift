@@ -88,7 +88,8 @@ struct Init: AsyncParsableCommand {
       configuration.initialNetwork = .forThisMachine(at: own.address)
     } else {
       StandardError.line(
-        "tercet: the cluster network needs Docker and an unused HAProxy, so it waits for `tercet network enable`")
+        "tercet: the cluster network needs Docker and an unused HAProxy, so it waits for `tercet network enable`"
+      )
     }
     var files = NewFiles()
     try CommandFailure.wrapping {

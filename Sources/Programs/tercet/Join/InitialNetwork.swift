@@ -12,7 +12,9 @@ extension NetworkSettings {
   init(besides addresses: [String], node: String, linkMTU: Int?) {
     self.init()
     let own = addresses.compactMap { IPAddress(ipv4: $0) }
-    range = Self.ranges.first { text in !own.contains { IPPrefix(ipv4Network: text)?.contains($0) == true } } ?? range
+    range =
+      Self.ranges.first { text in !own.contains { IPPrefix(ipv4Network: text)?.contains($0) == true } }
+      ?? range
     // VXLAN's headers.
     if let linkMTU { mtu = max(576, min(mtu, linkMTU - (node.contains(":") ? 70 : 50))) }
   }

@@ -48,7 +48,8 @@ struct Join: AsyncParsableCommand {
     do {
       let home = OperatorHome.find(home, environment: ProcessInfo.processInfo.environment)
       let report =
-        token.kind == .operator ? try await Self.joinOperator(token, home, within: timeout) : try await joinNode(token)
+        token.kind == .operator
+        ? try await Self.joinOperator(token, home, within: timeout) : try await joinNode(token)
       let advice = report.started || token.kind == .operator ? "" : "\n\nStart it with `\(node.startAdvice)`."
       Terminal.standardOutput.line(json ? JSON.text(report) : report.text + advice)
     } catch let error as ClientError {
@@ -61,7 +62,9 @@ struct Join: AsyncParsableCommand {
   ///
   /// - Throws: `ClientError`, `CommandFailure`.
   @discardableResult
-  static func joinOperator(_ token: TokenText, _ home: OperatorHome, within timeout: TimeLimit) async throws -> SetupReport {
+  static func joinOperator(_ token: TokenText, _ home: OperatorHome, within timeout: TimeLimit) async throws
+    -> SetupReport
+  {
     try home.prepare()
     let key = KeyPair()
     let (reply, credentials) = try await redeem(token, key, node: nil, within: timeout)
@@ -122,7 +125,9 @@ struct Join: AsyncParsableCommand {
   }
 
   /// The secret goes only to a server that the pinned authority has certified for a manager's address.
-  private static func redeem(_ token: TokenText, _ key: KeyPair, node: JoinRequest.Node?, within timeout: TimeLimit) async throws -> (
+  private static func redeem(
+    _ token: TokenText, _ key: KeyPair, node: JoinRequest.Node?, within timeout: TimeLimit
+  ) async throws -> (
     JoinReply, Credentials
   ) {
     let authority = try await pinnedAuthority(of: token)

@@ -51,7 +51,9 @@ struct LocalPrograms {
     return text.split(separator: "\n").contains { $0.split(whereSeparator: \.isWhitespace).first == "bind" }
   }
 
-  private var haproxyFile: String { value(of: "-f", in: command(of: "haproxy") ?? []) ?? "/etc/haproxy/haproxy.cfg" }
+  private var haproxyFile: String {
+    value(of: "-f", in: command(of: "haproxy") ?? []) ?? "/etc/haproxy/haproxy.cfg"
+  }
 
   private var docker: Found {
     let named = environment["DOCKER_HOST"].flatMap {

@@ -126,7 +126,8 @@ struct NodeOptions: ParsableArguments {
     text.sections = programs.compactMap(\.section)
     // Tasks purge from their addresses on the cluster network.
     let hasDocker = programs.contains { $0.program == "Docker" && $0.section != nil }
-    text.networks = [text.manager.network] + (hasDocker ? [(text.initialNetwork ?? NetworkSettings()).range] : []) + allow
+    text.networks =
+      [text.manager.network] + (hasDocker ? [(text.initialNetwork ?? NetworkSettings()).range] : []) + allow
     return text.text
   }
 

@@ -22,15 +22,19 @@ extension MachineAddition {
   func peers(_ managers: [Manager]) async throws -> [PortCheck.Peer] {
     var databasePorts: [String: Int] = [:]
     for stack in Set((status?.databases ?? []).map(\.stack)) {
-      for database in try await client?.stack(named: stack)?.databases ?? [] { databasePorts[database.name] = database.port }
+      for database in try await client?.stack(named: stack)?.databases ?? [] {
+        databasePorts[database.name] = database.port
+      }
     }
     let others = managers.map { node, shell -> PortCheck.Peer in
       var peer = PortCheck.Peer(
-        name: node.name, shell: shell, inbound: PortCheck.nodePorts, address: node.address, outbound: PortCheck.nodePorts)
+        name: node.name, shell: shell, inbound: PortCheck.nodePorts, address: node.address,
+        outbound: PortCheck.nodePorts)
       if runsTasks, let network = status?.network, network.nodes.contains(where: { $0.name == node.name }) {
         peer.inbound.append("\(network.port)/udp")
       }
-      for database in status?.databases ?? [] where database.primary == node.name && database.writable && runsTasks {
+      for database in status?.databases ?? []
+      where database.primary == node.name && database.writable && runsTasks {
         guard let port = databasePorts[database.name] else { continue }
         peer.outbound.append("\(port)/tcp")
         if runsDatabases, database.zones.contains(options.zone) { peer.inbound.append("\(port)/tcp") }
@@ -42,15 +46,19 @@ extension MachineAddition {
 
   func install(beside managers: [Manager]) async throws {
     var clusters: PackageSource?
-    for case let shell? in managers.map(\.shell) where clusters == nil { clusters = await .installed(on: shell) }
+    for case let shell? in managers.map(\.shell) where clusters == nil {
+      clusters = await .installed(on: shell)
+    }
     var source = try options.packages.source() ?? clusters
     if source == nil { source = await .installed(on: .local) }
     if source == nil { source = await .installed(on: machine) }
     guard let source else {
-      throw CommandFailure(.error, "no packages were found; build them with deploy/package, and name them with --packages")
+      throw CommandFailure(
+        .error, "no packages were found; build them with deploy/package, and name them with --packages")
     }
     let offered = try await source.versions(for: machine, survey)
-    let version = try Self.version(among: offered, installedOnManager: clusters?.version, releases: managers.map(\.node.version))
+    let version = try Self.version(
+      among: offered, installedOnManager: clusters?.version, releases: managers.map(\.node.version))
     let servers = try await servers()
     if runsTasks, survey.hasDocker { say("keeping its Docker") }
     var own: [String] = []
@@ -68,9 +76,12 @@ extension MachineAddition {
   ///   - exact: the version of a manager's package, if it is known.
   ///   - releases: the managers' versions; none for a new cluster.
   /// - Throws: `CommandFailure` if none is the cluster's.
-  static func version(among offered: [String], installedOnManager exact: String?, releases: [String]) throws -> String {
+  static func version(among offered: [String], installedOnManager exact: String?, releases: [String]) throws
+    -> String
+  {
     let fitting = offered.first { version in
-      exact.map { $0 == version } ?? (releases.isEmpty || releases.contains(PackageSource.release(of: version)))
+      exact.map { $0 == version }
+        ?? (releases.isEmpty || releases.contains(PackageSource.release(of: version)))
     }
     guard let fitting else {
       throw CommandFailure(
@@ -93,9 +104,12 @@ extension MachineAddition {
     if let client {
       for node in client.nodes where status?.databases.contains(where: { $0.primary == node.name }) == true {
         let programs = try? await client.inspect(node, probes: false, programs: true).programs
-        majors.formUnion((programs ?? []).filter { $0.name == "postgres" }.compactMap { $0.version?.prefix { $0 != "." } })
+        majors.formUnion(
+          (programs ?? []).filter { $0.name == "postgres" }.compactMap { $0.version?.prefix { $0 != "." } })
       }
     }
-    return names + (majors.isEmpty ? ["postgresql"] : majors.sorted().map { "postgresql-\($0)" }) + ["pgbackrest"]
+    return names + (majors.isEmpty ? ["postgresql"] : majors.sorted().map { "postgresql-\($0)" }) + [
+      "pgbackrest"
+    ]
   }
 }

@@ -19,7 +19,8 @@ struct MachineAddition {
     var warning: String?
 
     var text: String {
-      "\(name) is a \(role) of cluster \(cluster) in zone \(zone), at \(address)." + (warning.map { "\n" + $0 } ?? "")
+      "\(name) is a \(role) of cluster \(cluster) in zone \(zone), at \(address)."
+        + (warning.map { "\n" + $0 } ?? "")
     }
   }
 
@@ -55,11 +56,14 @@ struct MachineAddition {
     options.cluster.say("\(options.destination): checking the machine")
     let machine = try await MachineShell.connect(to: options.destination, options: options.common.sshOption)
     self.machine = machine
-    survey = try await MachineSurvey.take(on: machine, toward: status?.nodes.first { $0.isWorker != true }?.address)
+    survey = try await MachineSurvey.take(
+      on: machine, toward: status?.nodes.first { $0.isWorker != true }?.address)
   }
 
   mutating func finish() async throws -> Report {
-    if let reason = refusal { throw CommandFailure(.error, "\(machine.name): \(reason). Nothing was changed") }
+    if let reason = refusal {
+      throw CommandFailure(.error, "\(machine.name): \(reason). Nothing was changed")
+    }
     if !survey.isConfigured { try await setUp() }
     try await machine.change(MachineScripts.start, "starting tercetd")
     if client == nil { try await becomeOperator() }
@@ -75,7 +79,8 @@ struct MachineAddition {
     if let reason = survey.unfitness { return reason }
     guard survey.isConfigured else { return survey.obstacle(toRunningTasks: runsTasks) ?? nameRefusal }
     guard status != nil || known.founding == options.destination else {
-      return "it belongs to the cluster \(survey.facts["cluster"] ?? "in /etc/tercet"), for which \(home.path) has no "
+      return
+        "it belongs to the cluster \(survey.facts["cluster"] ?? "in /etc/tercet"), for which \(home.path) has no "
         + "operator; see --home and `tercet operator add`"
     }
     return survey.mismatch(cluster: status?.cluster, name: options.name, zone: options.zone, role: role)
@@ -87,8 +92,11 @@ struct MachineAddition {
     } catch {
       return "\(error); choose one with --name"
     }
-    guard let node = status?.nodes.first(where: { $0.name.lowercased() == name.lowercased() }) else { return nil }
-    return "the cluster has a node \(node.name), at \(node.address); choose another --name, or remove and forget that node"
+    guard let node = status?.nodes.first(where: { $0.name.lowercased() == name.lowercased() }) else {
+      return nil
+    }
+    return
+      "the cluster has a node \(node.name), at \(node.address); choose another --name, or remove and forget that node"
   }
 
   // MARK: A new node
@@ -104,7 +112,9 @@ struct MachineAddition {
     var arguments = ["--zone", options.zone, "--name", name, "--address", address]
     arguments += (options.witness ? ["--witness"] : []) + (options.varnish ? ["--varnish"] : [])
     // Tasks purge from their addresses, and `join` knows only the default range.
-    let range = [status?.network?.range].compactMap(\.self).filter { runsTasks && $0 != NetworkSettings().range }
+    let range = [status?.network?.range].compactMap(\.self).filter {
+      runsTasks && $0 != NetworkSettings().range
+    }
     arguments += (options.allow + range).flatMap { ["--allow", $0] }
     if let client { try await join(client, at: address, arguments) } else { try await found(arguments) }
   }
@@ -122,7 +132,8 @@ struct MachineAddition {
     if let range = status?.network?.range, let own = IPAddress(ipv4: address),
       IPPrefix(ipv4Network: range)?.contains(own) == true
     {
-      throw CommandFailure(.error, "\(machine.name): \(address) is in the cluster network, \(range); name another --address")
+      throw CommandFailure(
+        .error, "\(machine.name): \(address) is in the cluster network, \(range); name another --address")
     }
     return address
   }
@@ -150,7 +161,9 @@ struct MachineAddition {
 
   /// The key is made here, and the token comes over ssh.
   private func becomeOperator() async throws {
-    let user = ProcessInfo.processInfo.environment["USER"].flatMap { isValidName($0) && $0 != "root" ? $0 : nil }
+    let user = ProcessInfo.processInfo.environment["USER"].flatMap {
+      isValidName($0) && $0 != "root" ? $0 : nil
+    }
     let arguments = [MachineScripts.founderHome, options.operatorName ?? user ?? "admin"]
     // After a restart, the manager needs a moment to elect itself.
     let output = try await retry(every: .seconds(1), within: options.common.timeout.duration) {
@@ -168,10 +181,12 @@ struct MachineAddition {
   private func join(_ client: OperatorClient, at address: String, _ arguments: [String]) async throws {
     try await cancelLostJoin(client, at: address)
     say("joining")
-    let token = try await client.createToken(TokenRequest(options.worker ? .worker : .manager, seconds: 900)).token
+    let token = try await client.createToken(TokenRequest(options.worker ? .worker : .manager, seconds: 900))
+      .token
     let command = ["join", "-", "--timeout", options.common.timeout.description, "--json"]
     let output = try await machine.change(
-      MachineScripts.setUp, "joining", [runsTasks ? "docker" : ""] + command + arguments, input: Array("\(token)\n".utf8))
+      MachineScripts.setUp, "joining", [runsTasks ? "docker" : ""] + command + arguments,
+      input: Array("\(token)\n".utf8))
     if let firewall = Self.decode(Setup.self, output)?.firewall { say(firewall.advice) }
   }
 
@@ -216,9 +231,13 @@ extension ClusterStatus {
   /// Why a node that has joined cannot do its work yet. A database's copy may take hours, and does not count.
   func obstacles(toAdding name: String, runsTasks: Bool) -> [String] {
     guard nodes.contains(where: { $0.name == name }) else {
-      return ["\(name) has not reported; allow TCP ports 7443 and 7444 in both directions, and see `journalctl -u tercetd`"]
+      return [
+        "\(name) has not reported; allow TCP ports 7443 and 7444 in both directions, and see `journalctl -u tercetd`"
+      ]
     }
-    let codes: [ProblemCode] = [.dockerUnavailable, .balancerFailed, .postgresUnavailable, .hostUnfit, .dataPathBroken]
+    let codes: [ProblemCode] = [
+      .dockerUnavailable, .balancerFailed, .postgresUnavailable, .hostUnfit, .dataPathBroken,
+    ]
     var found = obstacles(toUsing: name)
     found += (problemDetails ?? []).filter { $0.node == name && codes.contains($0.code) }.map(\.message)
     guard runsTasks, let network else { return found }

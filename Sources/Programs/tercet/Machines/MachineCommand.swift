@@ -11,10 +11,13 @@ struct MachineCommand: ParsableCommand {
 
   /// The options of both commands.
   struct Common: ParsableArguments {
-    @Option(help: ArgumentHelp("An option for ssh, such as Port=2222; may be repeated.", valueName: "key=value"))
+    @Option(
+      help: ArgumentHelp("An option for ssh, such as Port=2222; may be repeated.", valueName: "key=value"))
     var sshOption: [String] = []
 
-    @Option(help: ArgumentHelp("How long to wait for apt's lock, and for the cluster at each step.", valueName: "time"))
+    @Option(
+      help: ArgumentHelp(
+        "How long to wait for apt's lock, and for the cluster at each step.", valueName: "time"))
     var timeout = TimeLimit(duration: .seconds(120), description: "2m")
   }
 
@@ -49,7 +52,9 @@ struct MachineCommand: ParsableCommand {
     @Option(help: "The node's name. (default: the host name)")
     var name: String?
 
-    @Option(help: ArgumentHelp("The address at which nodes and operators reach it, if it has several.", valueName: "ip"))
+    @Option(
+      help: ArgumentHelp(
+        "The address at which nodes and operators reach it, if it has several.", valueName: "ip"))
     var address: String?
 
     @Flag(help: "Install Varnish too, and connect it to Tercet.")
@@ -57,7 +62,8 @@ struct MachineCommand: ParsableCommand {
 
     @Option(
       help: ArgumentHelp(
-        "A network that may purge and read health checks and metrics on port 7480; may be repeated.", valueName: "cidr"))
+        "A network that may purge and read health checks and metrics on port 7480; may be repeated.",
+        valueName: "cidr"))
     var allow: [String] = []
 
     @Option(name: .customLong("cluster"), help: ArgumentHelp("The name of a new cluster.", valueName: "name"))

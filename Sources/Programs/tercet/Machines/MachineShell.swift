@@ -26,14 +26,20 @@ struct MachineShell: Sendable {
   /// - Throws: `CommandFailure`.
   static func connect(to destination: String, options: [String]) async throws -> MachineShell {
     // The first value of an option counts.
-    var all = options + ["BatchMode=yes", "ConnectTimeout=10", "ServerAliveInterval=10", "RemoteCommand=none"]
+    var all =
+      options + ["BatchMode=yes", "ConnectTimeout=10", "ServerAliveInterval=10", "RemoteCommand=none"]
     // Nobody can be asked here. Any stricter setting stays, and a key that has changed is always refused.
-    let effective = try await execute(["ssh", "-G"] + all.flatMap { ["-o", $0] } + ["--", destination], input: [])
-    if effective.text.contains("\nstricthostkeychecking ask\n") { all.append("StrictHostKeyChecking=accept-new") }
-    var shell = MachineShell(ssh: ["-T"] + all.flatMap { ["-o", $0] } + ["--", destination], name: destination)
+    let effective = try await execute(
+      ["ssh", "-G"] + all.flatMap { ["-o", $0] } + ["--", destination], input: [])
+    if effective.text.contains("\nstricthostkeychecking ask\n") {
+      all.append("StrictHostKeyChecking=accept-new")
+    }
+    var shell = MachineShell(
+      ssh: ["-T"] + all.flatMap { ["-o", $0] } + ["--", destination], name: destination)
     let facts = Facts(try await shell.run(MachineScripts.identify, "logging in", asRoot: false))
     guard let user = facts["user"] else {
-      throw CommandFailure(.error, "\(destination) runs no commands for this user; name another, as in admin@HOST")
+      throw CommandFailure(
+        .error, "\(destination) runs no commands for this user; name another, as in admin@HOST")
     }
     guard facts["root"] == "yes" || facts["root"] == "sudo" else {
       throw CommandFailure(
@@ -51,7 +57,9 @@ struct MachineShell: Sendable {
   /// - Parameter input: secrets go here, because arguments are in the process list.
   /// - Returns: the standard output.
   @discardableResult
-  func change(_ script: String, _ step: String, _ arguments: [String] = [], input: [UInt8] = []) async throws -> [UInt8] {
+  func change(_ script: String, _ step: String, _ arguments: [String] = [], input: [UInt8] = []) async throws
+    -> [UInt8]
+  {
     let lock = ["flock", "--close", "/run/tercet-machine.lock"]
     return try await run(script, step, arguments, input: input, asRoot: true, under: lock)
   }
@@ -63,14 +71,21 @@ struct MachineShell: Sendable {
     _ script: String, _ step: String, _ arguments: [String] = [], input: [UInt8] = [], asRoot: Bool,
     under wrapper: [String] = []
   ) async throws -> [UInt8] {
-    let words = (asRoot && needsSudo ? ["sudo", "-n", "-H"] : []) + wrapper + ["sh", "-c", Self.prelude + script, "tercet"]
+    let words =
+      (asRoot && needsSudo ? ["sudo", "-n", "-H"] : []) + wrapper + [
+        "sh", "-c", Self.prelude + script, "tercet",
+      ]
     let command = words + arguments
     let remote = command.map { "'" + $0.replacing("'", with: "'\\''") + "'" }.joined(separator: " ")
     let result = try await Self.execute(ssh.map { ["ssh"] + $0 + [remote] } ?? command, input: input)
     guard result.status != 0 else { return result.output }
-    let lines = result.error.split(whereSeparator: \.isNewline).filter { !$0.hasPrefix("Warning: Permanently added") }
+    let lines = result.error.split(whereSeparator: \.isNewline).filter {
+      !$0.hasPrefix("Warning: Permanently added")
+    }
     let text = lines.suffix(15).map { $0.trimmingPrefix("tercet: ") }.joined(separator: "\n")
-    guard result.status != 255 || ssh == nil else { throw CommandFailure(.error, Self.explain(text, of: name)) }
+    guard result.status != 255 || ssh == nil else {
+      throw CommandFailure(.error, Self.explain(text, of: name))
+    }
     throw CommandFailure(.error, "\(name): \(step) failed: \(text.isEmpty ? result.text : text)")
   }
 
@@ -122,11 +137,15 @@ struct MachineShell: Sendable {
 struct Facts {
   private let lines: [Substring]
 
-  init(_ output: [UInt8]) { lines = String(decoding: output, as: UTF8.self).split(whereSeparator: \.isNewline) }
+  init(_ output: [UInt8]) {
+    lines = String(decoding: output, as: UTF8.self).split(whereSeparator: \.isNewline)
+  }
 
   /// The values that are not empty.
   func all(_ key: String) -> [String] {
-    lines.filter { $0.hasPrefix(key + "=") }.map { String($0.dropFirst(key.count + 1)) }.filter { !$0.isEmpty }
+    lines.filter { $0.hasPrefix(key + "=") }.map { String($0.dropFirst(key.count + 1)) }.filter {
+      !$0.isEmpty
+    }
   }
 
   subscript(key: String) -> String? { all(key).last }

@@ -36,7 +36,8 @@ struct MachineSurvey {
     guard Self.systems.contains(system) else { return "it runs \(system); Tercet needs Debian 12 or 13" }
     guard facts["systemd"] != nil else { return "it does not run systemd, which starts tercetd" }
     guard abs(clockOffset) > Self.toleratedSeconds else { return nil }
-    return "its clock is \(abs(clockOffset)) s \(clockOffset > 0 ? "ahead of" : "behind") this machine's; run an NTP "
+    return
+      "its clock is \(abs(clockOffset)) s \(clockOffset > 0 ? "ahead of" : "behind") this machine's; run an NTP "
       + "client on both, such as systemd-timesyncd"
   }
 
@@ -60,9 +61,12 @@ struct MachineSurvey {
 
   /// Why a machine without a configuration must not be set up; nil if it may.
   func obstacle(toRunningTasks runsTasks: Bool) -> String? {
-    if facts["log"] != nil { return "/var/lib/tercet holds the log of an earlier cluster; move /var/lib/tercet* away" }
+    if facts["log"] != nil {
+      return "/var/lib/tercet holds the log of an earlier cluster; move /var/lib/tercet* away"
+    }
     guard runsTasks, facts["haproxy"] != nil else { return nil }
-    return "its HAProxy has listeners, and Tercet would overwrite /etc/haproxy/haproxy.cfg; remove them, or follow "
+    return
+      "its HAProxy has listeners, and Tercet would overwrite /etc/haproxy/haproxy.cfg; remove them, or follow "
       + "the manual's migrating.md"
   }
 
@@ -76,6 +80,8 @@ struct MachineSurvey {
     let output = try await shell.run(MachineScripts.awaitApt, "waiting for apt", [seconds], asRoot: true)
     guard let remaining = Facts(output)["apt"] else { return }
     throw CommandFailure(
-      .error, "\(shell.name): apt is still locked by \(remaining) after \(limit); run the command again when that has ended")
+      .error,
+      "\(shell.name): apt is still locked by \(remaining) after \(limit); run the command again when that has ended"
+    )
   }
 }

@@ -11,7 +11,9 @@ struct MachineUpgrade {
     /// In the order of the upgrade.
     var upgraded: [String] = []
 
-    var text: String { "every node runs Tercet \(version)" + (upgraded.isEmpty ? "; nothing had to change" : "") }
+    var text: String {
+      "every node runs Tercet \(version)" + (upgraded.isEmpty ? "; nothing had to change" : "")
+    }
   }
 
   private struct Target {
@@ -48,7 +50,8 @@ struct MachineUpgrade {
       if target.survey.version != report.version { report.upgraded.append(target.name) }
     }
     if PackageSource.release(of: report.version) != Release.version {
-      StandardError.line("tercet: this client is \(Release.version); upgrade the operators' package tercet too")
+      StandardError.line(
+        "tercet: this client is \(Release.version); upgrade the operators' package tercet too")
     }
     return report
   }
@@ -65,9 +68,12 @@ struct MachineUpgrade {
       let survey = try await MachineSurvey.take(on: shell, toward: nil)
       guard survey.facts["cluster"] == status.cluster, survey.facts["node"] == node.name else {
         throw CommandFailure(
-          .error, "\(shell.name) is not node \(node.name) of this cluster; correct \(home.path)/machines.json")
+          .error, "\(shell.name) is not node \(node.name) of this cluster; correct \(home.path)/machines.json"
+        )
       }
-      try await survey.awaitApt(on: shell, within: options.common.timeout) { options.cluster.say("\(node.name): \($0)") }
+      try await survey.awaitApt(on: shell, within: options.common.timeout) {
+        options.cluster.say("\(node.name): \($0)")
+      }
       targets.append(Target(name: node.name, shell: shell, survey: survey))
     }
     return targets
@@ -81,23 +87,29 @@ struct MachineUpgrade {
       common = common?.filter(offered.contains) ?? offered
     }
     guard let version = common?.first else {
-      throw CommandFailure(.error, "the repository offers the nodes different versions; run the command again")
+      throw CommandFailure(
+        .error, "the repository offers the nodes different versions; run the command again")
     }
     return version
   }
 
-  private func upgrade(_ target: Target, to version: String, from source: PackageSource, _ before: ClusterStatus)
+  private func upgrade(
+    _ target: Target, to version: String, from source: PackageSource, _ before: ClusterStatus
+  )
     async throws
   {
     let isCurrent = target.survey.version == version
     options.cluster.say(
-      "\(target.name): " + (isCurrent ? "has \(version)" : "upgrading from \(target.survey.version ?? "no package") to \(version)"))
+      "\(target.name): "
+        + (isCurrent
+          ? "has \(version)" : "upgrading from \(target.survey.version ?? "no package") to \(version)"))
     let packages = isCurrent ? [] : try await source.deliver(version, to: target.shell)
     try await target.shell.change(MachineScripts.upgrade, "upgrading", packages)
     try await options.cluster.wait(
       "\(target.name) is back", within: options.common.timeout, for: isCurrent ? .zero : Self.settle
     ) {
-      try await client.status().obstacles(afterUpgrading: target.name, to: PackageSource.release(of: version), since: before)
+      try await client.status().obstacles(
+        afterUpgrading: target.name, to: PackageSource.release(of: version), since: before)
     }
   }
 }
@@ -120,8 +132,10 @@ extension ClusterStatus {
     let new = (problemDetails ?? []).filter { problem in
       // Both are expected between the first node and the last, or until an operator restarts a guard.
       ![.featureLevelHeld, .restartDue].contains(problem.code)
-        && before.problemDetails?.contains { $0.code == problem.code && $0.subject == problem.subject } == false
+        && before.problemDetails?.contains { $0.code == problem.code && $0.subject == problem.subject }
+          == false
     }
-    return obstaclesToMaintenance + (version == release ? [] : ["\(name) reports version \(version)"]) + new.map(\.message)
+    return obstaclesToMaintenance + (version == release ? [] : ["\(name) reports version \(version)"])
+      + new.map(\.message)
   }
 }

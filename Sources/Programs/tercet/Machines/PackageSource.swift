@@ -24,7 +24,8 @@ enum PackageSource {
     let builds = files.compactMap { $0.wholeMatch(of: #/tercetd_([^_]+)_([^_]+)\.deb/#) }
     guard builds.count == 1, files.contains("tercet_\(builds[0].1)_\(builds[0].2).deb") else {
       throw CommandFailure(
-        .error, "\(path) must hold one tercet_*.deb and one tercetd_*.deb, as from `deploy/package --output \(path)`")
+        .error,
+        "\(path) must hold one tercet_*.deb and one tercetd_*.deb, as from `deploy/package --output \(path)`")
     }
     return .directory(path, version: String(builds[0].1), architecture: String(builds[0].2))
   }
@@ -49,14 +50,18 @@ enum PackageSource {
       guard survey.facts["architecture"] == architecture else {
         throw CommandFailure(
           .error,
-          "\(machine.name) is \(survey.facts["architecture"] ?? "?"), and the packages in \(path) are for \(architecture)")
+          "\(machine.name) is \(survey.facts["architecture"] ?? "?"), and the packages in \(path) are for \(architecture)"
+        )
       }
       return [version]
     case .repository(let url, let key):
       let format = key.map { $0.starts(with: "-----BEGIN".utf8) ? "asc" : "gpg" } ?? ""
-      let output = try await machine.change(MachineScripts.addRepository, "reading \(url)", [url, format], input: key ?? [])
+      let output = try await machine.change(
+        MachineScripts.addRepository, "reading \(url)", [url, format], input: key ?? [])
       let versions = Facts(output).all("version")
-      guard !versions.isEmpty else { throw CommandFailure(.error, "\(url) has no package tercetd for \(machine.name)") }
+      guard !versions.isEmpty else {
+        throw CommandFailure(.error, "\(url) has no package tercetd for \(machine.name)")
+      }
       return versions
     }
   }
@@ -96,7 +101,8 @@ enum PackageSource {
 
 struct PackageOptions: ParsableArguments {
   @Option(
-    help: ArgumentHelp("The output of deploy/package: a directory, or its URL on a web server.", valueName: "place"))
+    help: ArgumentHelp(
+      "The output of deploy/package: a directory, or its URL on a web server.", valueName: "place"))
   var packages: String?
 
   @Option(help: ArgumentHelp("The public key that has signed the repository at that URL.", valueName: "file"))

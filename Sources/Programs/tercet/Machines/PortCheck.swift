@@ -23,7 +23,8 @@ struct PortCheck {
   func run() async throws {
     let own = Self.nodePorts + ["\(DaemonConfigurationText.zoneEndpointPort)/tcp"]
     let ports = Set(own + peers.flatMap(\.inbound)).sorted()
-    let taken = Facts(try await machine.change(MachineScripts.listen, "opening ports", [address] + ports)).all("taken")
+    let taken = Facts(try await machine.change(MachineScripts.listen, "opening ports", [address] + ports))
+      .all("taken")
     let closed = taken.isEmpty ? try await closedPaths() : []
     try await machine.change(MachineScripts.stopListening, "closing ports")
     guard taken.isEmpty else {

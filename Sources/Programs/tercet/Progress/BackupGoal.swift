@@ -66,7 +66,9 @@ struct CopyGoal: Goal {
     guard let result = status.lastRestore, result.id == index else {
       return .stuck("a later run has replaced the result; see `tercet log`")
     }
-    guard result.hasSucceeded else { return .failed("database \(database) on \(result.node): \(result.message)") }
+    guard result.hasSucceeded else {
+      return .failed("database \(database) on \(result.node): \(result.message)")
+    }
     return status.writable ? .done : .moving
   }
 

@@ -7,7 +7,8 @@ extension ClusterOptions {
   func say(_ text: String) { json ? StandardError.line(text) : Terminal.standardOutput.line(text) }
 
   func wait(
-    _ goal: String, within timeout: TimeLimit, for steady: Duration = .zero, _ obstacles: () async throws -> [String]
+    _ goal: String, within timeout: TimeLimit, for steady: Duration = .zero,
+    _ obstacles: () async throws -> [String]
   ) async throws {
     try await ObstacleWait(timeout: timeout, isSilent: json).until(goal, for: steady, obstacles)
   }

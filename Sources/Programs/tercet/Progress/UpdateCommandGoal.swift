@@ -32,7 +32,8 @@ struct UpdateCommandGoal: Equatable {
     guard report.services.first(where: { $0.name == service.description })?.rollout?.phase == .paused else {
       return .done
     }
-    return .failed("no task of the new \(service) has started: its `\(stage.label)` did not succeed: \(run.summary)")
+    return .failed(
+      "no task of the new \(service) has started: its `\(stage.label)` did not succeed: \(run.summary)")
   }
 
   func items(in report: ProgressReport) -> [ProgressDisplay.Item] {
@@ -42,7 +43,9 @@ struct UpdateCommandGoal: Equatable {
   /// Prints the output of a run that has failed. The deploy's own error follows, so a node that does not answer
   /// is only named.
   func showFailure(_ client: OperatorClient) async {
-    guard let run = try? await client.runs(of: job).last, run.state == .failed, !run.tasks.isEmpty else { return }
+    guard let run = try? await client.runs(of: job).last, run.state == .failed, !run.tasks.isEmpty else {
+      return
+    }
     StandardError.line("tercet: output of \(job), run \(run.run):")
     let own = Set(run.tasks.map(\.id))
     var printer = LogPrinter(client: client, service: job, tail: 100, follow: false, json: false)

@@ -65,7 +65,8 @@ extension ClusterSimulation {
     // Ignore job containers that the state still has, finished or not.
     let containers = machines.map { machine in
       machine.containers.running.filter {
-        !$0.isOfWork && !$0.isOfCron && !$0.isOfRepair && !$0.isOfRoute && !$0.isOfUpdateCommand || state.tasks[$0.task] == nil
+        !$0.isOfWork && !$0.isOfCron && !$0.isOfRepair && !$0.isOfRoute && !$0.isOfUpdateCommand
+          || state.tasks[$0.task] == nil
       }
     }
     let running = containers.reduce(0) { $0 + $1.count { $0.isHealthy } }

@@ -122,7 +122,9 @@ public struct ScenarioRun: Sendable {
       simulation.leader != nil && simulation.newestState?.nodes.count == simulation.machines.count
     }
     if scenario.settings.contains(.network) { enableNetwork(within: limit) }
-    if simulation.eventJob != nil || simulation.updateCommands != nil { simulation.run(within: limit) { $0.meets(.levelRaised) } }
+    if simulation.eventJob != nil || simulation.updateCommands != nil {
+      simulation.run(within: limit) { $0.meets(.levelRaised) }
+    }
     deploy(jobs: 0)
     let goals: [Scenario.Goal] = [.oneLeader, .onePrimary, .desiredIsActual]
     for _ in 0..<600 where simulation.isGoingOn {

@@ -56,9 +56,11 @@ extension ClusterSimulation {
   mutating func noteForUpdateCommands(_ launch: TaskLaunch, on index: Int) {
     let (task, image) = (launch.task, launch.template.image)
     guard !machines[index].containers.running.contains(where: { $0.task == task.id }) else { return }
-    if task.service == ExampleStack.web, updateCommands?.succeeded.contains(.init(stage: .before, image: image)) == false
+    if task.service == ExampleStack.web,
+      updateCommands?.succeeded.contains(.init(stage: .before, image: image)) == false
     {
-      violate(.updateCommandsRunOnce, "\(task.containerName) starts before the command for \(image) has succeeded")
+      violate(
+        .updateCommandsRunOnce, "\(task.containerName) starts before the command for \(image) has succeeded")
     }
     guard let stage = task.service.updateStage else { return }
     let containers = machines.flatMap(\.containers.running)
@@ -66,11 +68,15 @@ extension ClusterSimulation {
       violate(.updateCommandsRunOnce, "\(task.containerName) starts beside \(other.name)")
     }
     if let state = newestState, let run = state.run(of: task) {
-      if let first = updateCommands?.firstTasks.updateValue(task.id, forKey: "\(task.service) \(run.number)") {
+      if let first = updateCommands?.firstTasks.updateValue(task.id, forKey: "\(task.service) \(run.number)")
+      {
         violate(.updateCommandsRunOnce, "\(task.containerName) repeats the work of task \(first)")
       }
-      if stage == .after, let old = state.tasks(of: ExampleStack.web).first(where: { $0.revision < run.index }) {
-        violate(.updateCommandsRunOnce, "\(task.containerName) starts while \(old.containerName) is not replaced")
+      if stage == .after,
+        let old = state.tasks(of: ExampleStack.web).first(where: { $0.revision < run.index })
+      {
+        violate(
+          .updateCommandsRunOnce, "\(task.containerName) starts while \(old.containerName) is not replaced")
       }
     }
     counters[.updateCommands] += 1

@@ -7,10 +7,12 @@ enum RestoreTime {
   static func check(_ text: String?) throws {
     guard let text, text != "backup" else { return }
     guard let time = milliseconds(text) else {
-      throw ValidationError("'\(text)' is not a time; write one such as '2026-01-05 14:30:00' or 2026-01-05T13:30:00Z")
+      throw ValidationError(
+        "'\(text)' is not a time; write one such as '2026-01-05 14:30:00' or 2026-01-05T13:30:00Z")
     }
     guard Double(time) / 1_000 <= Date().timeIntervalSince1970 else {
-      throw ValidationError("'\(text)' is in the future; without an offset it is read in this machine's time zone")
+      throw ValidationError(
+        "'\(text)' is in the future; without an offset it is read in this machine's time zone")
     }
   }
 

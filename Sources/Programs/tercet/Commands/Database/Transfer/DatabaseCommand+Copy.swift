@@ -65,7 +65,8 @@ extension DatabaseCommand {
       order.repository = try foreign.settings(environment: ProcessInfo.processInfo.environment)
       let status = try await client.status(isCurrent: true)
       guard status.redundancy != nil else {
-        throw CommandFailure(.error, "\(status.answeredBy) runs a version without this command: upgrade the managers")
+        throw CommandFailure(
+          .error, "\(status.answeredBy) runs a version without this command: upgrade the managers")
       }
       let stack = try status.database(named: target).stack
       if order.repository == nil { _ = try status.database(named: source) }
@@ -75,7 +76,8 @@ extension DatabaseCommand {
       var change = Change(database: target, client: client, cluster: cluster, waiting: waiting.options)
       change.patience = .seconds(600)
       try await change.make(
-        .backup(order), interrupted: "it continues; see `tercet status`, or run `tercet backup cancel \(target)`"
+        .backup(order),
+        interrupted: "it continues; see `tercet status`, or run `tercet backup cancel \(target)`"
       ) { reply in
         let services = status.services.map(\.name).filter { $0.hasPrefix(stack + "/") }
         return CopyAndStartGoal(
@@ -86,7 +88,8 @@ extension DatabaseCommand {
 
     /// An empty file is refused: it would leave the data as it is, unnoticed.
     private static func script(at path: String) throws -> String {
-      guard let text = try? String(contentsOfFile: path, encoding: .utf8), !text.allSatisfy(\.isWhitespace) else {
+      guard let text = try? String(contentsOfFile: path, encoding: .utf8), !text.allSatisfy(\.isWhitespace)
+      else {
         throw CommandFailure(.error, "nothing was changed: \(path) cannot be read, is empty, or is not UTF-8")
       }
       guard text.utf8.count <= CopySource.maximumScriptBytes else {
@@ -112,7 +115,8 @@ private struct CopyAndStartGoal: Goal {
     let waiting = report.services.filter { services.names.contains($0.name) && $0.serving < $0.desired }
     guard !waiting.isEmpty else { return .done }
     return .halted(
-      "the data is replaced, but \(waiting.map(\.name).joined(separator: ", ")) has not started; see `tercet status`")
+      "the data is replaced, but \(waiting.map(\.name).joined(separator: ", ")) has not started; see `tercet status`"
+    )
   }
 
   func items(in report: ProgressReport) -> [ProgressDisplay.Item] {
@@ -122,7 +126,8 @@ private struct CopyAndStartGoal: Goal {
 
 /// The keys of `backup:` that say where a repository is.
 struct RepositoryOptions: ParsableArguments {
-  @Option(help: ArgumentHelp("A directory on the target's node, or s3://BUCKET/PREFIX.", valueName: "location"))
+  @Option(
+    help: ArgumentHelp("A directory on the target's node, or s3://BUCKET/PREFIX.", valueName: "location"))
   var repository: String?
 
   @Option(help: ArgumentHelp("The S3 server.", valueName: "host[:port]"))
@@ -134,7 +139,8 @@ struct RepositoryOptions: ParsableArguments {
   @Flag(help: "Put the bucket in the path instead of the host name.")
   var pathStyle = false
 
-  @Option(help: ArgumentHelp("The S3 server's certificate authority, on the target's node.", valueName: "file"))
+  @Option(
+    help: ArgumentHelp("The S3 server's certificate authority, on the target's node.", valueName: "file"))
   var caFile: String?
 
   func validate() throws {
