@@ -50,6 +50,7 @@ extension Stack {
       (.managesVolumeData, volumes != nil),
       (.runsJobsOnEvents, jobs.contains { $0.runsAfterIngressMove != nil || $0.runsAfterOutageOf != nil }),
       (.limitsJobTime, jobs.contains { $0.timeLimit != nil }),
+      (.runsUpdateCommands, hasUpdateCommands),
     ]
     return features.filter(\.isUsed).map(\.level).max() ?? .first
   }
@@ -61,6 +62,15 @@ extension JobChange {
     case .observe, .repeatElsewhere: .runsJobsOnEvents
     case .run, .stop, .advance, .coverNewNodes, .wait, .start, .endTask, .finish: .runsJobs
     }
+  }
+}
+
+extension Edit {
+  var requiredLevel: FeatureLevel {
+    guard case .service(let service, _, _, _) = change, service.updateCommands != nil else {
+      return .editsObjects
+    }
+    return .runsUpdateCommands
   }
 }
 

@@ -4,7 +4,7 @@ public struct BackupPlan: Hashable, Sendable {
   public var work: [BackupWork] = []
   /// The tokens of restored data that a database is about to start from.
   public var seeds: [String] = []
-  /// The databases with backups. The keys of any other are deleted from the node.
+  /// The databases with backups or a run. The keys of any other are deleted from the node.
   public var databases: [String] = []
   public var archives: [ArchiveWork] = []
   public var spools: [SpoolWork] = []
@@ -89,7 +89,8 @@ public typealias BackupWork = RunWork<DatabaseSpecification>
 public struct RunWork<Specification: BackupSubject>: Hashable, Sendable {
   public var token: String
   public var request: BackupRequest
-  /// The `effectiveSpecification`; it has `backup`.
+  /// The `effectiveSpecification`; it has `backup`. For a copy, this and the histories below are the source's, which may
+  /// have no `backup`.
   public var specification: Specification
   public var formerStanzas: [String] = []
   public var ownsRepository = false
@@ -103,12 +104,21 @@ public struct RunWork<Specification: BackupSubject>: Hashable, Sendable {
   /// The backup of the last drill that passed. The repository may lack its record of that.
   public var provenLabel: String?
   public var hasFailedDrill = false
+  /// The database whose data a copy replaces.
+  public var target: Specification?
+  /// This node has a server of a copy's source with every commit.
+  public var hasSourceServer = false
 
   public init(token: String, request: BackupRequest, specification: Specification) {
     self.token = token
     self.request = request
     self.specification = specification
   }
+}
+
+extension BackupWork {
+  /// The database that the run belongs to.
+  public var database: String { (target ?? specification).name }
 }
 
 extension Backups {

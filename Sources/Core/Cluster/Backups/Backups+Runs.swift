@@ -84,10 +84,12 @@ extension Backups {
     let isMoved = settings.map { $0.location != location } ?? false
     let isRekeyed = generation.map { $0.cipher != State.hash(settings?.passphrase ?? "") } ?? false
     let hasOtherSettings = settings == nil || isMoved || isRekeyed
+    // A copy does not read this database's repository.
+    let losesRepository = hasOtherSettings && run?.request.source == nil
     if let run, run.phase != .opening,
-      hasOtherSettings || isHistoryBroken || hasOtherData && run.request.kind == .backup
+      losesRepository || isHistoryBroken || hasOtherData && run.request.kind == .backup
     {
-      let reason = hasOtherSettings ? "its backup settings changed" : "its data was replaced"
+      let reason = losesRepository ? "its backup settings changed" : "its data was replaced"
       end(BackupOutcome(.failed, "\(reason) meanwhile"), time: time)
     }
     if hasOtherSettings || isHistoryBroken || hasOtherData { closeGeneration() }

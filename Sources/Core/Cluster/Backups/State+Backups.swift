@@ -53,7 +53,8 @@ extension State {
     -> String?
   {
     let name = database.specification.name
-    guard let settings = database.specification.backup else {
+    let settings = database.specification.backup
+    guard settings != nil || request.source != nil && request.isInPlace else {
       return "it has no `backup:` in its stack file"
     }
     if let reason = database.backups.refusal(of: request, for: name) { return reason }
@@ -70,9 +71,10 @@ extension State {
     let suffix = runSuffix(at: index, time: time)
     let run = BackupRun(
       id: index, token: "\(index)-\(suffix)", request: request, node: node, startedMilliseconds: time)
-    let generation = database.systemIdentifier.map {
-      BackupGeneration(
-        stanza: "\(name)-\(suffix)", systemIdentifier: $0, cipher: Self.hash(settings.passphrase))
+    var generation: BackupGeneration?
+    if let settings, let identifier = database.systemIdentifier {
+      generation = BackupGeneration(
+        stanza: "\(name)-\(suffix)", systemIdentifier: identifier, cipher: Self.hash(settings.passphrase))
     }
     databases.update(name) { $0.backups.begin(run, or: generation) }
     return nil

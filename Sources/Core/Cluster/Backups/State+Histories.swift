@@ -40,13 +40,17 @@ extension Backups {
 
   /// The data of an in-place restore begins a history.
   mutating func takeRestoredData(of run: BackupRun, for name: String, in cluster: String, time: Int64) {
+    let refusedBackup = isSuspended ? lastBackup : nil
     closeGeneration()
     (failures, lastBackup) = (0, nil)
-    guard let origin = run.origin else {
+    if let origin = run.origin {
+      adopt(origin, of: name, in: cluster, on: run.node, time: time)
+    } else if run.request.source != nil {
+      // The source's histories do not become its own, and it gains no right to a repository.
+      (restoredFrom, lastBackup) = (nil, refusedBackup)
+    } else {
       ownsRepository = true
-      return
     }
-    adopt(origin, of: name, in: cluster, on: run.node, time: time)
   }
 
   /// The ways on for a database whose repository holds other data than its own.

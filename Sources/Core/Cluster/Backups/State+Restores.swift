@@ -23,6 +23,9 @@ extension State {
 
   /// Why the restored data on a node cannot replace the database's or become a new one; nil if it can.
   public func refusalToRestore(_ request: BackupRequest, _ database: Database, on node: String) -> String? {
+    if let reason = request.source.flatMap({ refusalToCopy($0, request, into: database, on: node) }) {
+      return reason
+    }
     if request.copy != nil {
       guard let copy = copySpecification(request, of: database, on: node) else {
         return "there is no free port for the new database; name one with --port"
@@ -98,7 +101,9 @@ extension State {
   mutating func stopTasks(ofStack stack: String, time: Int64, at index: Index) {
     // Nothing runs in a held stack, and the runs that wait there are meant for the restored data.
     guard !heldStacks.contains(stack) else { return }
-    for name in jobs.keys where name.stack == stack {
+    for (name, job) in jobs where name.stack == stack {
+      // An update command that has not started stays due: its service may be waiting for it.
+      if updatedService(of: name) != nil, !job.runs.contains(where: { $0.phase == .running }) { continue }
       _ = change(job: name, .stop, proposedAt: time, at: index)
       jobs.update(name) { $0.forgetEvents() }
     }
@@ -129,11 +134,15 @@ extension State {
       return
     }
     databases.update(name) { $0.backups.seed = nil }
-    if seed.isInPlace { flushCaches() }
+    if seed.isInPlace { flushCaches(sparing: database.backups.run.flatMap { source(of: $0.request)?.stack }) }
   }
 
-  mutating func flushCaches() {
-    for cache in caches.keys { caches.update(cache) { ($0.position, $0.isNew) = (appliedIndex, true) } }
+  /// Any cache may hold a restored stack's pages, except those in the stack that was copied from.
+  mutating func flushCaches(sparing spared: String? = nil) {
+    for (name, cache) in caches
+    where spared == nil || cache.task.flatMap({ tasks[$0, \.service.stack] }) != spared {
+      caches.update(name) { ($0.position, $0.isNew) = (appliedIndex, true) }
+    }
   }
 
   mutating func endOpenedRestore(of name: String, time: Int64) {

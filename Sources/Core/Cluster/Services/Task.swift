@@ -65,6 +65,10 @@ public struct ServiceState: Hashable, Sendable {
   public var rollout: Rollout?
   /// The last entry that stopped it for the sake of a volume; 0 if none has. Earlier containers must not serve.
   public var stoppedAt: UInt64 = 0
+  /// While it is closed, `assign` refuses tasks of `revision`.
+  public var gate = UpdateGate.open
+  /// For the job of an update command: its service, in the same stack. No stack file lists such a job.
+  public var updatedService: String?
 
   public struct Revision: Hashable, Sendable {
     public var number: UInt64

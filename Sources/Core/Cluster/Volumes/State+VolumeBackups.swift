@@ -81,6 +81,7 @@ extension State {
   {
     let name = volume.name
     if let reason = volume.backups.refusal(of: request, for: name) ?? request.diagnostic { return reason }
+    guard request.source == nil else { return "only a database can be replaced with a copy" }
     if let service = movedService(using: volume) { return "\(service) is moving; wait for that" }
     if request.kind == .backup, volume.awaitsRestore {
       guard request.startsOver else { return "it awaits a restore. " + Backups.choices(for: name) }

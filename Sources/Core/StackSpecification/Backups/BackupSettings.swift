@@ -75,7 +75,7 @@ extension BackupSettings {
   }
 
   /// Why backups cannot be made with these settings; nil if they can. It never quotes a secret.
-  var diagnostic: String? {
+  package var diagnostic: String? {
     if let reason = Self.diagnostic(aboutRepository: repository) { return reason }
     let texts = [
       ("endpoint", endpoint), ("region", region), ("ca_file", authorityFile), ("access_key", accessKey),
@@ -133,6 +133,6 @@ extension DatabaseSpecification {
 }
 
 extension Service {
-  /// On a job: the database, or the `stack/volume`, that is backed up before each run.
+  /// On a job, or a service with update commands: the database or `stack/volume` that is backed up before each run.
   public static let backupFirstLabel = ServiceLabel.backupFirst.rawValue
 }

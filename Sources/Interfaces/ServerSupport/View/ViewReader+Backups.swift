@@ -32,6 +32,10 @@ extension ViewReader {
     return status
   }
 
+  func run(of database: Database) -> BackupStatus.Run? {
+    database.backups.run.map { $0.status(progress: progress(of: $0, database)) }
+  }
+
   private func progress(of run: BackupRun, _ database: Database) -> String {
     guard let own = observation(of: database.specification.name, on: run.node) else {
       return "waiting for node \(run.node)"
@@ -53,11 +57,7 @@ extension BackupStatus {
   init(_ backups: Backups, in settings: BackupSettings, progress: (BackupRun) -> String) {
     self.init(repository: settings.location)
     stanza = backups.generation?.stanza
-    running = backups.run.map {
-      .init(
-        id: $0.id, kind: .init(rawValue: $0.request.kind.description), node: $0.node,
-        startedMilliseconds: $0.startedMilliseconds, progress: progress($0))
-    }
+    running = backups.run.map { $0.status(progress: progress($0)) }
     (lastBackup, lastGoodBackup) = (backups.lastBackup?.status, backups.lastGoodBackup?.status)
     (lastDrill, lastGoodDrill) = (backups.lastDrill?.status, backups.lastGoodDrill?.status)
     lastRestore = backups.lastRestore?.status
@@ -65,8 +65,16 @@ extension BackupStatus {
   }
 }
 
+extension BackupRun {
+  fileprivate func status(progress: String) -> BackupStatus.Run {
+    .init(
+      id: id, kind: .init(rawValue: request.kind.description), node: node,
+      startedMilliseconds: startedMilliseconds, progress: progress)
+  }
+}
+
 extension BackupResult {
-  fileprivate var status: BackupStatus.Result {
+  var status: BackupStatus.Result {
     let name: BackupStatus.Result.Outcome =
       switch outcome.verdict {
       case .succeeded: .succeeded

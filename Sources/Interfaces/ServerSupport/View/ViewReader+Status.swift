@@ -29,6 +29,7 @@ extension ViewReader {
     status.volumes = volumes()
     if case let running = moves.filter({ $0.succeeded == nil }), !running.isEmpty { status.moves = running }
     if !state.heldStacks.isEmpty { status.heldStacks = state.heldStacks }
+    status.redundancy = redundancy
     let problems = Diagnosis(status, self).problems
     status.problems = problems.map(\.message)
     status.problemDetails = ProblemCauses(problems, status, self).details
@@ -78,7 +79,7 @@ extension ViewReader {
   package func stack(named name: String) -> Stack? {
     guard state.stacks.contains(name) else { return nil }
     var stack = Stack(
-      name: name, services: state.services.filter { $0.0.stack == name }.map(\.1.specification),
+      name: name, services: state.declaredServices(ofStack: name),
       databases: state.databases.values.filter { $0.stack == name }.map(\.specification),
       purger: state.purgers[name])
     stack.ingress = state.ingresses[name]?.specification

@@ -74,6 +74,7 @@ extension Scenario.Measure.Counter {
     case .volumeStops: 44
     case .volumeBackups: 45
     case .volumeRestores: 46
+    case .updateCommands: 47
     }
   }
 }
