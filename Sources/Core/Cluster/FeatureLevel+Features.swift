@@ -138,6 +138,8 @@ extension FeatureLevel {
   public static let recordsBackupOrigins = FeatureLevel(rawValue: 9)
   /// An entry that changes a service twice gives it one revision. Before, tasks got only the first change.
   public static let mergesRevisions = FeatureLevel(rawValue: 9)
+  /// A new service needs a free Swarm name, and a new network a valid one: `State.nameRefusal`.
+  public static let checksSwarmNames = FeatureLevel(rawValue: 9)
   /// Certificates with the same issuer and contact get the same account.
   public static let sharesACMEAccounts = FeatureLevel(rawValue: 9)
   /// An issuer's answers decide the time and the domains of the next order: `CertificateChange.reject`, `.advise`.

@@ -15,7 +15,13 @@ public struct ServiceName: Hashable, Comparable, Sendable, CustomStringConvertib
     self.init(stack: String(parts[0]), service: String(parts[1]))
   }
 
+  /// Holds the services that `docker service create` makes outside any stack.
+  public static let standaloneStack = "docker-services"
+
   public var description: String { "\(stack)/\(service)" }
+
+  /// The name that Docker's clients use, such as `shop_web`.
+  public var swarmName: String { stack == Self.standaloneStack ? service : "\(stack)_\(service)" }
 
   public static func < (left: ServiceName, right: ServiceName) -> Bool {
     (left.stack, left.service) < (right.stack, right.service)

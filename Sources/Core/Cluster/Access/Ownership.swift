@@ -61,6 +61,14 @@ package struct Ownership {
       && !othersVolumes.contains { $0.overlaps(volume, ofStack: stack) }
   }
 
+  /// The stack outside the grant whose services are called like this one, as those of `shop_old` are like
+  /// `shop/old_web`.
+  func stack(claiming service: ServiceName) -> String? {
+    let name = service.swarmName.lowercased()
+    let ownPrefix = name.utf8.count - service.service.utf8.count
+    return others.first { $0.utf8.count >= ownPrefix && name.utf8.starts(with: "\($0.lowercased())_".utf8) }
+  }
+
   private func hasPrefix(_ name: String, of stack: String) -> Bool {
     grant.stacks.contains(stack) && name.utf8.starts(with: "\(stack)_".utf8)
       && !others.contains { $0.utf8.count > stack.utf8.count && name.utf8.starts(with: "\($0)_".utf8) }

@@ -66,12 +66,24 @@ public struct Policy {
     if case .refused(let reason) = after.perform(trial, at: before.appliedIndex + 1) {
       return .invalid(reason: reason)
     }
+    if let reason = refusal(ofNewServicesIn: after, ownership) { return forbid(reason) }
     for changed in [stack] + otherStacks(changedIn: after, besides: stack) {
       let reason = refusal(
         ofChanging: changed, to: after, isDeployed: isDeploy && changed == stack, ownership)
       if let reason { return forbid(changed == stack ? reason : "in stack \(changed), \(reason)") }
     }
     return .allowed
+  }
+
+  /// A service that took another stack's name first would keep that stack from being deployed.
+  private func refusal(ofNewServicesIn after: State, _ ownership: Ownership) -> String? {
+    guard before.featureLevel >= .checksSwarmNames, !grant.isPrivileged else { return nil }
+    let known = Set(before.serviceNames)
+    for name in after.serviceNames where !known.contains(name) {
+      guard let owner = ownership.stack(claiming: name) else { continue }
+      return "service \(name.service) would be called \(name.swarmName), which is a name of stack \(owner)"
+    }
+    return nil
   }
 
   /// New content of a secret reaches every stack that uses it.

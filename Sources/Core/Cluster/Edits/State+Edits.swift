@@ -159,10 +159,7 @@ extension State {
   }
 
   private mutating func create(network name: String, labels new: [Setting]) -> Outcome {
-    guard SecretID(.secret, name).error == nil else {
-      return .refused(
-        reason: "a network's name has 1 to 127 letters, digits, `-`, `_` or `.`, the first a letter or digit")
-    }
+    if let reason = Self.refusal(ofNetworkName: name) { return .refused(reason: reason) }
     if let known = labels(ofNetwork: name) {
       return known == new ? .unchanged : .refused(reason: "network with name \(name) already exists")
     }

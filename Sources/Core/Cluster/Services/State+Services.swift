@@ -57,7 +57,7 @@ extension State {
     for specification in stack.databases {
       if let reason = refusal(of: specification, of: stack.name) { return reason }
     }
-    return databaseConflict(in: stack) ?? networkRefusal(of: stack)
+    return databaseConflict(in: stack) ?? networkRefusal(of: stack) ?? nameRefusal(of: stack)
   }
 
   /// A published port belongs to one service in the cluster, unless all have it as a host port.

@@ -124,13 +124,6 @@ extension SwarmView {
   }
 }
 
-extension ServiceName {
-  /// Holds the services that `docker service create` makes outside any stack.
-  static let standaloneStack = "docker-services"
-
-  var swarmName: String { stack == Self.standaloneStack ? service : "\(stack)_\(service)" }
-}
-
 extension Service.Mode {
   fileprivate var swarmDocument: JSON {
     switch self {
