@@ -332,7 +332,7 @@ let package = Package(
     tests("Manager", ["ManagerSubject", "Control", "Cluster", "Raft", "WireFormat"]),
     tests("Simulation", ["Manager", "Control", "Cluster", "Raft"]),
     tests("StackFile", ["Mutation", "WireFormat", "Cluster", "Raft"]),
-    tests("Monitoring", ["MonitoringLabels", "APIDocuments", "Cluster", nioHTTP1]),
+    tests("Monitoring", ["MonitoringLabels", "APIDocuments", "Cluster", nio, nioHTTP1]),
     tests("LogStore", ["StoreSimulation", "Raft", "CSQLite"]),
     tests("StoreSimulation", ["LogStore", "Raft", "CSQLite"]),
     tests("ClusterAuthority", [x509, asn1, subprocess, system]),

@@ -140,6 +140,10 @@ extension FeatureLevel {
   public static let mergesRevisions = FeatureLevel(rawValue: 9)
   /// A new service needs a free Swarm name, and a new network a valid one: `State.nameRefusal`.
   public static let checksSwarmNames = FeatureLevel(rawValue: 9)
+  /// A secret that an admin has withheld stays so after its use ends: `StoredSecret.isWithheld`.
+  public static let remembersWithheldSecrets = FeatureLevel(rawValue: 9)
+  /// A plain deployer cannot aim an uptime check at a manager itself: `StackEffect.localRequest`.
+  public static let restrictsUptimeTargets = FeatureLevel(rawValue: 9)
   /// Certificates with the same issuer and contact get the same account.
   public static let sharesACMEAccounts = FeatureLevel(rawValue: 9)
   /// An issuer's answers decide the time and the domains of the next order: `CertificateChange.reject`, `.advise`.

@@ -31,6 +31,7 @@ extension State {
     let outcome =
       refusal(ofAuthorOf: proposal).map { Outcome.refused(reason: $0) } ?? perform(proposal, at: index)
     if !outcome.isRefused { recordStacks(after: proposal.intent) }
+    if !outcome.isRefused { recordWithheldSecrets(after: proposal.intent) }
     recordJobs(after: proposal)
     recordVolumes(after: proposal.intent, at: index)
     if case .accepted = outcome { recordBackups(after: proposal) }

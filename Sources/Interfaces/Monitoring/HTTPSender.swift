@@ -10,6 +10,8 @@ import Support
 /// Requests to receivers and probed sites. It follows no redirect, and no reason that it gives holds a URL.
 struct HTTPSender: Sendable {
   private let client: HTTPClient
+  /// Sends nothing to an address that `LocalTargetRule` refuses, even if a name changes after it was checked.
+  private let restrictedClient: HTTPClient
 
   init(authorityFile: String?) {
     var tls = TLSConfiguration.makeClientConfiguration()
@@ -19,20 +21,40 @@ struct HTTPSender: Sendable {
     configuration.httpVersion = .http1Only
     configuration.connectionPool.retryConnectionEstablishment = false
     client = HTTPClient(eventLoopGroupProvider: .singleton, configuration: configuration)
+    configuration.http1_1ConnectionDebugInitializer = { channel in
+      guard LocalTargetRule.refuses(channel.remoteAddress) else {
+        return channel.eventLoop.makeSucceededVoidFuture()
+      }
+      channel.close(promise: nil)
+      return channel.eventLoop.makeFailedFuture(LocalTargetRule.Refusal())
+    }
+    restrictedClient = HTTPClient(eventLoopGroupProvider: .singleton, configuration: configuration)
   }
 
   /// Shutdown fails only if the client was already shut down.
-  func shutdown() async { try? await client.shutdown() }
+  func shutdown() async {
+    try? await client.shutdown()
+    try? await restrictedClient.shutdown()
+  }
+
+  /// - Parameter isRestricted: whether `LocalTargetRule` applies.
+  private func client(for url: String, isRestricted: Bool) async throws -> HTTPClient {
+    guard isRestricted else { return client }
+    try await LocalTargetRule.check(host: Self.endpoint(of: url)?.host ?? "", withinSeconds: 5)
+    return restrictedClient
+  }
 
   /// A POST, or a GET if there is no body. It takes 10 s at most.
-  func send(_ body: [UInt8]?, to url: String, headers: [(String, String)] = [], rules: Delivery.Rules = .http)
-    async -> Delivery
-  {
+  func send(
+    _ body: [UInt8]?, to url: String, headers: [(String, String)] = [], rules: Delivery.Rules = .http,
+    isRestricted: Bool = false
+  ) async -> Delivery {
     var request = HTTPClientRequest(url: url)
     request.headers = HTTPHeaders(headers + [("user-agent", "tercet")])
     if let body { (request.method, request.body) = (.POST, .bytes(body)) }
     do {
       return try await withDeadline(.seconds(10)) { [request] in
+        let client = try await self.client(for: url, isRestricted: isRestricted)
         let response = try await client.execute(request, deadline: .distantFuture)
         // Only OTLP uses the body. Reading it also frees the connection for the next request.
         let body = try? await response.body.collect(upTo: 64 << 10)
@@ -46,10 +68,11 @@ struct HTTPSender: Sendable {
   }
 
   /// Requests the URL on a new connection, and returns why that failed; nil for a status below 400.
-  func probe(_ url: String, timeoutSeconds: Int) async -> String? {
+  func probe(_ url: String, timeoutSeconds: Int, isRestricted: Bool) async -> String? {
     var request = HTTPClientRequest(url: url)
     request.headers = ["user-agent": "tercet-uptime", "connection": "close"]
     do {
+      let client = try await self.client(for: url, isRestricted: isRestricted)
       let status = try await client.execute(request, timeout: .seconds(Int64(timeoutSeconds))).status.code
       return status < 400 ? nil : "status \(status)"
     } catch {
@@ -68,8 +91,9 @@ struct HTTPSender: Sendable {
   }
 
   /// The end of the certificate that an HTTPS URL's server shows, valid or not; milliseconds since 1970.
-  static func certificateExpiry(of url: String) async -> Int64? {
+  static func certificateExpiry(of url: String, isRestricted: Bool) async -> Int64? {
     guard url.hasPrefix("https:"), let (host, port) = endpoint(of: url) else { return nil }
+    if isRestricted, (try? await LocalTargetRule.check(host: host, withinSeconds: 5)) == nil { return nil }
     var tls = TLSConfiguration.makeClientConfiguration()
     (tls.certificateVerification, tls.trustRoots) = (.noHostnameVerification, .certificates([]))
     guard let context = try? NIOSSLContext(configuration: tls) else { return nil }
@@ -88,6 +112,7 @@ struct HTTPSender: Sendable {
       }
     guard let channel = try? await bootstrap.connect(host: host, port: port).get() else { return nil }
     defer { channel.close(promise: nil) }
+    if isRestricted, LocalTargetRule.refuses(channel.remoteAddress) { return nil }
     channel.closeFuture.whenComplete { _ in continuation.finish() }
     let timeout = channel.eventLoop.scheduleTask(in: .seconds(5)) { continuation.finish() }
     defer { timeout.cancel() }
@@ -102,7 +127,8 @@ struct HTTPSender: Sendable {
 
   private static func reason(_ error: any Error) -> String {
     switch error {
-    case is DeadlineExceeded: "no answer in time"
+    case is DeadlineExceeded, ChannelError.connectTimeout: "no answer in time"
+    case is LocalTargetRule.Refusal: LocalTargetRule.reason
     case let error as HTTPClientError:
       [.deadlineExceeded, .connectTimeout, .tlsHandshakeTimeout, .getConnectionFromPoolTimeout].contains(
         error)

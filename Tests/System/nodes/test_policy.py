@@ -7,12 +7,17 @@ import secrets
 import ssl
 import threading
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 
 import lab
 import pytest
 from checks import Failure, check, step, wait_until
+from docker_clients import SOCKET
 from labs import Flavour
-from shop_cluster import ADMIN, SHOP, add_operator, new_path, refused, stack_file, tercet
+from shop_cluster import ADMIN, SHOP, add_operator, logs, new_path, refused, stack_file, tercet
+
+HERE = Path(__file__).parent
+LOCAL_TARGET = "it leads to a loopback or link-local address"
 
 
 class ImageOnly(Flavour):
@@ -152,6 +157,62 @@ def plan(deployer):
     refused("host mount", "plan", "--stack", "site", stack("volumes: ['/etc:/host']"), home=deployer)
 
 
+def swarm_names(deployer):
+    def service(name):
+        return stack_file(f"services: {{{name}: {{image: 'example/shop:1', deploy: {{replicas: 0}}}}}}")
+
+    deploy("name_old", service("web"))
+    refused("like name_old/web", "deploy", "--stack", "name", service("old_web"), home=deployer)
+    refused("a name of stack name_old", "deploy", "--stack", "name", service("old_api"), home=deployer)
+    lab.docker("a", "--host", SOCKET, "service", "scale", "--detach", "name_old_web=0")
+
+
+def withheld_credential(deployer):
+    """The issuer and the DNS provider are a closed port of zone c."""
+    lab.tercet("secret", "create", "cert_dns", str(text_file("dns-credential")))
+    nowhere = f"{lab.address('c')}:9"
+    dns = {"provider": "pdns", "environment": {"PDNS_API_URL": f"http://{nowhere}"}, "secrets": {"PDNS_API_KEY": "dns"}}
+    site = {"domains": ["cert.test"], "email": "a@cert.test", "directory": f"https://{nowhere}/dir", "dns": dns}
+    secret = "secrets: {dns: {external: true, name: cert_dns}}\n"
+    deploy("cert", stack(rest=f"{secret}x-certificates: {json.dumps({'site': site})}"), "--detach")
+    deploy("cert", stack(), home=deployer)
+    mount = stack("secrets: [dns]", secret)
+    refused("an admin has to deploy any other use", "deploy", "--stack", "cert", mount, home=deployer)
+
+
+def uptime_targets(deployer):
+    """Each manager has a listener of this test, which notes the paths and redirects /away to its loopback address."""
+    requests = text_file("")
+    for zone in "abc":
+        lab.run("exec", zone, "bash", "-c", f"setsid python3 {HERE}/uptime_listener.py 8097 {requests} &>/dev/null &")
+        probe = ["curl", "-fsS", "--max-time", "3", "http://127.0.0.1:8097/ready"]
+        wait_until(f"{zone} listens", lambda zone=zone, probe=probe: lab.run("exec", zone, *probe) == "")
+
+    def checks(**urls):
+        labels = {f"tercet.uptime.{name}.url": url for name, url in urls.items()}
+        labels |= {f"tercet.uptime.{name}.interval": "1s" for name in urls}
+        labels |= {"tercet.uptime.away.push-secret": "up_push"}
+        push = "secrets: {push: {content: 'http://127.0.0.1:8097/pushed'}}"
+        return stack(f"deploy: {json.dumps({'labels': labels})}", push)
+
+    away = f"http://{lab.address('c')}:8097/away"
+    literal = checks(away=away, own="http://127.0.0.1:8097/admin")
+    refused("loopback or link-local", "deploy", "--stack", "up", literal, home=deployer)
+    deploy("up", checks(away=away, short="http://127.1:8097/short"), home=deployer)
+
+    def failures():
+        return [each.get("failure") for found in uptime() if found["name"] == "short" for each in found["zones"]]
+
+    def uptime():
+        return json.loads(lab.tercet("uptime", "--json", exit_codes=(0, 1, 2)))["checks"]
+
+    wait_until("every zone refuses the short form", lambda: failures() == [LOCAL_TARGET] * 3)
+    wait_until("the heartbeat is refused", lambda: f"its heartbeat failed: {LOCAL_TARGET}" in logs())
+    check(set(requests.read_text().split()) == {"/ready", "/away"}, "no request has reached a loopback address")
+    deploy("up", literal)
+    wait_until("an admin's check does", lambda: "/admin" in requests.read_text())
+
+
 def mutual_revocation(_):
     def revoke(connection, name, start):
         start.wait()
@@ -171,11 +232,12 @@ def mutual_revocation(_):
 
 def test_roles_hold():
     """Every step runs, so that one lab shows all that fail."""
-    stacks = ["leak", "vol", "back", "auto", "site", "blog", "vault", "cache"]
+    stacks = ["leak", "vol", "back", "auto", "site", "blog", "vault", "cache", "name", "cert", "up"]
     deployer = add_operator("policy-ci", "deployer", *[word for name in stacks for word in ("--stack", name)])
     steps = [container_output, host_volume, rollbacks, automatic_rollback, templated_volume, removed_stack]
+    steps += [backup_secrets, cache_label, plan, swarm_names, withheld_credential, uptime_targets, mutual_revocation]
     failures = []
-    for each in [*steps, backup_secrets, cache_label, plan, mutual_revocation]:
+    for each in steps:
         step(each.__name__)
         try:
             each(deployer)

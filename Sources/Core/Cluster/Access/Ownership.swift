@@ -31,15 +31,18 @@ package struct Ownership {
     owns(id) && !isWithheld(id) || grantedEffects.contains(.readsSecret(id))
   }
 
-  /// Whether an admin has created the secret and the deployer's stacks only have Tercet use it, as for a backup. Its
+  /// Whether an admin has created the secret for another use than the deployer's containers, such as a backup. Its
   /// prefix then gives no right to its content.
   func isWithheld(_ id: SecretID) -> Bool {
     guard let secret = state.secrets[id], secret.stack == nil else { return false }
-    return grantedEffects.contains(.usesSecret(id)) && !grantedEffects.contains(.readsSecret(id))
+    return (secret.isWithheld || grantedEffects.contains(.usesSecret(id)))
+      && !grantedEffects.contains(.readsSecret(id))
   }
 
   /// Whether the deployer may know that a secret exists.
-  package func mayList(_ id: SecretID) -> Bool { mayRead(id) || grantedEffects.contains(.usesSecret(id)) }
+  package func mayList(_ id: SecretID) -> Bool {
+    owns(id) || !grantedEffects.isDisjoint(with: [.readsSecret(id), .usesSecret(id)])
+  }
 
   func owns(_ id: SecretID) -> Bool { grant.stacks.contains { owns(id, as: $0) } }
 
@@ -72,5 +75,27 @@ package struct Ownership {
   private func hasPrefix(_ name: String, of stack: String) -> Bool {
     grant.stacks.contains(stack) && name.utf8.starts(with: "\(stack)_".utf8)
       && !others.contains { $0.utf8.count > stack.utf8.count && name.utf8.starts(with: "\($0)_".utf8) }
+  }
+}
+
+extension State {
+  /// Sets `StoredSecret.isWithheld` after an intent that was not refused. A deployer can end a use, such as a
+  /// certificate's, so the present uses alone would not protect the secret.
+  mutating func recordWithheldSecrets(after intent: Intent) {
+    switch intent {
+    case .deploy, .edit, .secret, .remove, .rollBack, .raise: break
+    default: return
+    }
+    guard featureLevel >= .remembersWithheldSecrets else { return }
+    let candidates = secrets.values.filter { $0.stack == nil && $0.current != nil && !$0.isWithheld }
+    guard !candidates.isEmpty else { return }
+    let uses = stacks.map { (stack: $0, effects: Set(Reach(of: $0, in: self).desired.map(\.effect))) }
+    for id in candidates.map(\.id) {
+      let users = uses.filter { !$0.effects.isDisjoint(with: [.readsSecret(id), .usesSecret(id)]) }
+      let isReadByOwner = users.contains {
+        $0.effects.contains(.readsSecret(id)) && id.name.utf8.starts(with: "\($0.stack)_".utf8)
+      }
+      if !users.isEmpty, !isReadByOwner { secrets.update(id) { $0.isWithheld = true } }
+    }
   }
 }

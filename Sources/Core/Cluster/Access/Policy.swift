@@ -144,8 +144,9 @@ public struct Policy {
     switch effect {
     case .definesSecret(let id):
       return ownership.owns(id, as: stack) ? nil : "\(id) is not the stack's own; an admin has to create it"
-    case .readsSecret(let id) where ownership.isWithheld(id):
-      return "\(id) is only for a backup or a heartbeat; an admin has to deploy any other use"
+    case .readsSecret(let id) where ownership.isWithheld(id) && ownership.owns(id, as: stack):
+      return
+        "\(id) is only for a backup, a certificate, a heartbeat or another stack; an admin has to deploy any other use"
     case .readsSecret(let id), .usesSecret(let id):
       return firstUse(of: id.description, isOwn: ownership.owns(id, as: stack))
     case .volume(let volume, let isWritable):
@@ -170,6 +171,10 @@ public struct Policy {
     case .writesSwarmAPI:
       return "write access to the Swarm API is an admin's, so only an admin deploys this stack"
     case .ingress: return privilege("a new or changed ingress")
+    case .localRequest:
+      return privilege(
+        "an uptime check of a loopback or link-local address",
+        unless: before.featureLevel < .restrictsUptimeTargets)
     case .unknownLabel(let label): return privilege("the unknown label \(label.name)")
     }
   }

@@ -9,6 +9,7 @@ extension StoredSecret: WireRecord {
     coder.field(3, &stack)
     coder.field(4, &updatedMilliseconds)
     coder.field(5, &versions)
+    coder.field(20, &isWithheld)
   }
 }
 

@@ -33,6 +33,9 @@ public struct StoredSecret: Hashable, Sendable {
   public var updatedMilliseconds: Int64 = 0
   /// Invariant: not empty, each version once, and `current` among them.
   public var versions: [Version] = []
+  /// An operator created it, and it has been in use while no stack with its prefix could read it. From then on the
+  /// prefix gives no right to its content.
+  var isWithheld = false
 
   package init(_ id: SecretID) { self.id = id }
 

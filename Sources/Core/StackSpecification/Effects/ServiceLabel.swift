@@ -34,8 +34,10 @@ package enum ServiceLabel: String, CaseIterable, Sendable {
     case .hold, .jobAfterIngressMove, .jobAfterOutage, .jobTimeLimit: return nil
     case .swarmAPI: return label.value == "write" ? .writesSwarmAPI : nil
     case .uptimePushSecret: return .usesSecret(SecretID(.secret, label.value))
+    case .uptimePush, .uptimeURL:
+      return namesLocalHost(url: label.value) ? .localRequest(url: label.value) : nil
     case .httpPorts, .jobStartDeadline, .metricsPath, .metricsPort, .movable, .proxyProtocol, .tcpPorts,
-      .uptimeInterval, .uptimePush, .uptimeTimeout, .uptimeURL:
+      .uptimeInterval, .uptimeTimeout:
       return nil
     }
   }

@@ -27,6 +27,8 @@ package enum StackEffect: Hashable, Sendable {
   case certificate(CertificateSpecification, versions: [String?])
   /// The stack brings an ACME account, for which every node would answer challenges.
   case importsCertificate
+  /// Managers request this URL, which names a loopback or link-local address.
+  case localRequest(url: String)
   /// A `tercet.` label that `ServiceLabel` lacks.
   case unknownLabel(Setting)
 }

@@ -9,8 +9,10 @@ import Support
 /// Runs this node's uptime probes, and sends heartbeats while its manager leads.
 actor Prober {
   private struct Key: Hashable {
-    var service: String
+    var name: ServiceName
     var check: UptimeCheck
+
+    var service: String { name.description }
   }
 
   private struct Running {
@@ -28,6 +30,7 @@ actor Prober {
   private let notice: RareNotice
   private lazy var heartbeats = instruments.destination("heartbeats")
   private var services = SortedMap<ServiceName, ServiceState>()
+  private var access: Access?
   private var running: [Key: Running] = [:]
 
   init(sender: HTTPSender, instruments: Instruments, logger: Logger) {
@@ -42,10 +45,11 @@ actor Prober {
 
   /// Starts and stops probes as the services' labels say.
   func update(from state: State) {
+    access = state.access
     guard state.services != services else { return }
     services = state.services
     let keys = services.flatMap { name, service in
-      MonitoringLabels(service.specification.labels).checks.map { Key(service: name.description, check: $0) }
+      MonitoringLabels(service.specification.labels).checks.map { Key(name: name, check: $0) }
     }
     for key in running.keys where !keys.contains(key) { running.removeValue(forKey: key)?.task.cancel() }
     for key in keys where running[key] == nil {
@@ -54,6 +58,11 @@ actor Prober {
   }
 
   func stop() { for each in running.values { each.task.cancel() } }
+
+  /// - Parameter label: the URL, unless it comes from a secret.
+  private func isRestricted(_ key: Key, label: String?) -> Bool {
+    access.map { LocalTargetRule.applies(toStack: key.name.stack, label: label, in: $0) } ?? true
+  }
 
   private func probe(_ key: Key) async {
     let check = key.check
@@ -64,7 +73,9 @@ actor Prober {
     result.isNew = true
     while !_Concurrency.Task.isCancelled {
       let began = ContinuousClock.now
-      let failure = await sender.probe(check.url, timeoutSeconds: check.timeoutSeconds)
+      let isRestricted = isRestricted(key, label: check.url)
+      let failure = await sender.probe(
+        check.url, timeoutSeconds: check.timeoutSeconds, isRestricted: isRestricted)
       defer { hasFailed = failure != nil }
       // One failure may be a lost packet.
       if failure != nil, !hasFailed {
@@ -79,7 +90,7 @@ actor Prober {
       running[key]?.result = result
       if hasChanged || certificateReadAt.map({ .now - $0 > Self.certificateInterval }) ?? true {
         certificateReadAt = .now
-        if let end = await HTTPSender.certificateExpiry(of: check.url) {
+        if let end = await HTTPSender.certificateExpiry(of: check.url, isRestricted: isRestricted) {
           result.certificateExpiresMilliseconds = end
         }
         running[key]?.result = result
@@ -109,7 +120,11 @@ actor Prober {
   }
 
   private func push(_ url: String, for key: Key) async {
-    switch await heartbeats.measure({ [sender] in await sender.send(nil, to: url) }).outcome {
+    let isRestricted = isRestricted(key, label: key.check.pushURL)
+    let delivery = await heartbeats.measure { [sender] in
+      await sender.send(nil, to: url, isRestricted: isRestricted)
+    }
+    switch delivery.outcome {
     case .accepted: heartbeats.sent.increment()
     case .postponed(let reason), .rejected(let reason):
       heartbeats.dropped.increment()

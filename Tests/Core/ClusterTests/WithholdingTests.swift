@@ -1,0 +1,84 @@
+import Cluster
+import Testing
+import WireFormat
+
+@Suite("Secrets and addresses that a plain deployer does not get")
+struct WithholdingTests {
+  private static let id = SecretID(.secret, "shop_dns")
+  private static let create = Intent.secret(
+    .create(SecretDefinition(id, version: "1", content: SecretContent([120])), replaces: false))
+
+  private static func deploy(_ name: String = "shop", mounts: Bool = false, label: Setting? = nil) -> Stack {
+    var service = Service(name: "web", template: template(), labels: label.map { [$0] } ?? [])
+    if mounts { service.template.secrets = [SecretMount(id, target: "/key")] }
+    return Stack(name: name, services: [service])
+  }
+
+  private static var uses: [Stack] {
+    var certified = deploy()
+    var certificate = CertificateSpecification(
+      name: "site", domains: ["shop.example"], email: "a@shop.example")
+    certificate.dns = DNSChallenge(provider: "pdns")
+    certificate.dns?.secrets = [Setting("PDNS_API_KEY", id.name)]
+    certified.certificates = [certificate]
+    return [
+      certified, deploy(label: Setting("tercet.uptime.home.push-secret", id.name)),
+      deploy("blog", mounts: true),
+    ]
+  }
+
+  @Test("an admin's secret stays withheld when its use ends, also after a snapshot", arguments: uses)
+  func afterUse(stack: Stack) throws {
+    var replica = Replica(withRolesAt: .current)
+    replica.accept(Self.create, .deploy(stack))
+    let removal = replica.apply(.remove(stack: stack.name), by: stack.name == "shop" ? "ci" : "ana")
+    let mount = replica.apply(.deploy(Self.deploy(mounts: true)), by: "ci")
+    #expect(removal == .accepted && "\(mount)".contains("an admin has to deploy any other use"))
+    let restored = try State(decoding: replica.state.encoded())
+    #expect(!Ownership(Grant(.deployer, stacks: ["shop"]), in: restored).mayRead(Self.id))
+  }
+
+  @Test("a use from an earlier release counts from the upgrade on")
+  func upgrade() {
+    var replica = Replica(withRolesAt: .editsObjects)
+    replica.accept(Self.create, .deploy(Self.uses[0]), .raise(.current), .remove(stack: "shop"))
+    let mount = replica.apply(.deploy(Self.deploy(mounts: true)), by: "ci")
+    #expect(mount.isRefused)
+  }
+
+  @Test("an admin hands it over by mounting it, or by creating it anew")
+  func handOver() {
+    var replica = Replica(withRolesAt: .current)
+    replica.accept(Self.create, .deploy(Self.uses[0]), .deploy(Self.deploy(mounts: true)))
+    let kept = replica.apply(.deploy(Self.deploy(mounts: true)), by: "ci")
+    replica.accept(.remove(stack: "shop"), .secret(.remove(Self.id)), Self.create)
+    let outcomes = [true, false, true].map { replica.apply(.deploy(Self.deploy(mounts: $0)), by: "ci") }
+    #expect(kept == .unchanged && outcomes == [.accepted, .accepted, .accepted])
+  }
+
+  @Test(
+    "only an admin or a privileged deployer adds a check of a local address",
+    arguments: ["url", "push"],
+    [
+      "http://127.0.0.1:7480/", "https://LocalHost", "http://[::1]:80/", "http://169.254.0.7?a",
+      "http://0.0.0.0",
+    ])
+  func localTargets(key: String, url: String) {
+    let intent = Intent.deploy(Self.deploy(label: Setting("tercet.uptime.home.\(key)", url)))
+    var replica = Replica(withRolesAt: .current)
+    let outcomes = ["ci", "root", "ci"].map { replica.apply(intent, by: $0) }
+    #expect("\(outcomes[0])".contains("loopback or link-local"))
+    #expect(outcomes[1] == .accepted && outcomes[2] == .unchanged)
+  }
+
+  @Test("local addresses are known in both IP versions")
+  func addresses() {
+    let local = [
+      "127.8.0.1", "0.0.0.0", "169.254.3.4", "::", "::1", "fe80::1", "febf::1", "::ffff:127.0.0.1",
+    ]
+    let others = ["10.0.0.1", "126.0.0.1", "169.253.0.1", "2001:db8::1", "::ffff:10.0.0.1", "fd00::7f00:1"]
+    #expect(local.allSatisfy { IPAddress($0)?.isLocalTarget == true })
+    #expect(others.allSatisfy { IPAddress($0)?.isLocalTarget == false })
+    #expect(!namesLocalHost(url: "https://localhost.example/127.0.0.1"))
+  }
+}
