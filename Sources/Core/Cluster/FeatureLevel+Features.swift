@@ -144,6 +144,10 @@ extension FeatureLevel {
   public static let remembersWithheldSecrets = FeatureLevel(rawValue: 9)
   /// A plain deployer cannot aim an uptime check at a manager itself: `StackEffect.localRequest`.
   public static let restrictsUptimeTargets = FeatureLevel(rawValue: 9)
+  /// Objects have rising versions, and keep what Docker's clients wrote: `ObjectRecord`, `Edit.document`.
+  public static let recordsObjects = FeatureLevel(rawValue: 9)
+  /// Nodes report their tasks' container IDs: `TaskReport.container`.
+  public static let reportsContainers = FeatureLevel(rawValue: 9)
   /// Certificates with the same issuer and contact get the same account.
   public static let sharesACMEAccounts = FeatureLevel(rawValue: 9)
   /// An issuer's answers decide the time and the domains of the next order: `CertificateChange.reject`, `.advise`.

@@ -63,7 +63,9 @@ extension Intent {
     case .oneOff(let change):
       IntentRule(change.summary, needs: .runsOneOffs) { $0.change(change, at: $1.index) }
     case .edit(let edit):
-      IntentRule(edit.summary, needs: .editsObjects) { $0.perform(edit: edit, at: $1.index, time: $1.time) }
+      IntentRule(edit.summary, needs: edit.requiredLevel) {
+        $0.perform(edit: edit, at: $1.index, time: $1.time)
+      }
     case .assign(let remove, let add):
       IntentRule(Self.summary(removing: remove, adding: add), needs: .first) {
         $0.assign(remove: remove, add: add, at: $1.index)

@@ -56,6 +56,7 @@ extension TaskReport: WireRecord {
     coder.field(2, &phase, required: "a task's phase")
     coder.field(3, &name)
     coder.field(4, &closedPorts)
+    coder.field(19, &container)
     coder.skipUnknownFields()
   }
 }

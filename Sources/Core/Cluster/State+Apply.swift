@@ -28,6 +28,7 @@ extension State {
     if let request = proposal.request, let answer = requests[request] {
       return Applied(index: answer.index, outcome: answer.outcome, isRepeated: true)
     }
+    let oldObjects = objects(before: proposal.intent)
     let outcome =
       refusal(ofAuthorOf: proposal).map { Outcome.refused(reason: $0) } ?? perform(proposal, at: index)
     if !outcome.isRefused { recordStacks(after: proposal.intent) }
@@ -38,6 +39,7 @@ extension State {
     if case .accepted = outcome { recordTransition(after: proposal, at: index) }
     if proposal.intent.movesTasks { setServiceCaches(at: index) }
     if !proposal.intent.isPurge { forgetUnusedSecrets(time: proposal.wallClockMilliseconds) }
+    if let oldObjects { recordObjects(since: oldObjects, proposal, outcome) }
     if let request = proposal.request, !proposal.isShared {
       requests.record(request, RequestLedger.Answer(index: index, outcome: outcome))
     }

@@ -34,6 +34,7 @@ extension State: WireRecord {
     coder.field(20, entries: &removedDatabases)
     coder.field(30, &secrets, by: \.id)
     coder.field(130, entries: &objectLabels)
+    coder.field(145, entries: &objectRecords)
     coder.field(110, &certificates, by: \.name)
     coder.field(40, entries: &registryLogins)
     coder.field(64, &access, unless: .blank)

@@ -49,6 +49,9 @@ public struct State: Hashable, Sendable {
   public internal(set) var secrets = SortedMap<SecretID, StoredSecret>()
   /// By kind and name, such as `network public`.
   var objectLabels = SortedMap<String, ObjectLabels>()
+  /// By `ObjectName.key`.
+  /// Invariant: a change of a service raises its version.
+  var objectRecords = SortedMap<String, ObjectRecord>()
   /// By `stack/name`.
   public internal(set) var certificates = SortedMap<String, CertificateState>()
   /// Invariant: exactly the caches that nodes describe, and the unfinished tasks of cache services.

@@ -182,6 +182,9 @@ extension Breach {
     Breach("a new task on an active network has an address") {
       $0.addTask(on: "a", placedAt: $0.appliedIndex)
     },
+    Breach("a change of a service raises its version") {
+      $0.services[shopWeb]?.specification.mode = .replicated(7)
+    },
     Breach("a task changes only by ending, once") { $0.tasks.updateAll { $0.slot = 2 } },
     Breach("a task keeps its address") { $0.network?.attachments = SortedMap() },
     Breach("a service keeps its address") {

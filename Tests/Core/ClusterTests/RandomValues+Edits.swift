@@ -17,6 +17,8 @@ extension RandomValues {
       let availability: Node.Availability? = optional { $0.raw(2) }
       change = .node(labelChange(), availability)
     }
-    return Edit(change, version: optional { $0.uint() })
+    var edit = Edit(change, version: optional { $0.uint() }, document: optional { $0.text() })
+    edit.isRollback = bool()
+    return edit
   }
 }

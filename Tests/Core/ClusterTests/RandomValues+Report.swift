@@ -44,6 +44,7 @@ extension RandomValues {
   mutating func taskReport() -> TaskReport {
     var report = TaskReport(task: taskID(), name: text(), phase: taskPhase())
     report.closedPorts = list { $0.below(65_536) }
+    report.container = text()
     return report
   }
 

@@ -46,6 +46,53 @@ struct StateEditTests {
     }
   }
 
+  @Test("versions rise, also for an object that is removed and created again")
+  mutating func risingVersions() {
+    let id = SecretID(.secret, "shop_key")
+    var versions: [UInt64?] = []
+    for intent in [put("web"), .scale(shopWeb, replicas: 5), .scale(shopWeb, replicas: 1)] {
+      replica.accept(intent)
+      versions.append(webVersion)
+    }
+    replica.accept(.edit(Edit(.removeService(shopWeb))))
+    #expect(replica.state.record(of: .service(shopWeb)) == nil)
+    replica.accept(put("web"))
+    versions.append(webVersion)
+    replica.accept(secret("1"))
+    versions.append(replica.state.version(ofSecret: id))
+    replica.accept(secret("2", version: replica.state.version(ofSecret: id)))
+    versions.append(replica.state.version(ofSecret: id))
+    for intent in [Intent.drain(node: "a"), .activate(node: "a")] {
+      replica.accept(intent)
+      versions.append(replica.state.version(ofNode: "a"))
+    }
+    let numbers = versions.compactMap { $0 }
+    #expect(numbers.count == 8 && numbers == Set(numbers).sorted())
+  }
+
+  @Test("a service keeps its document and its previous version, in a snapshot too, and no worker gets them")
+  mutating func documents() throws {
+    func edit(_ image: String, version: UInt64?) -> Intent {
+      let service = Service(name: "web", template: template(image))
+      let change = Edit.Change.service(service, stack: "shop", login: nil, restarts: false)
+      return .edit(Edit(change, version: version, document: "with \(image)"))
+    }
+    replica.accept(edit("web:1", version: nil))
+    replica.accept(edit("web:2", version: webVersion))
+    let written = try #require(replica.state.record(of: .service(shopWeb)))
+    #expect(written.document?.text == "with web:2" && written.document?.service == nil)
+    #expect(written.previous?.template.image == "web:1" && written.previousDocument?.text == "with web:1")
+    #expect(try State(decoding: replica.state.encoded()) == replica.state)
+    #expect(WorkerProjection(replica.state).state(for: "a").record(of: .service(shopWeb)) == nil)
+
+    var scaled = replica
+    scaled.accept(.scale(shopWeb, replicas: 4))
+    #expect(scaled.state.record(of: .service(shopWeb))?.document?.service?.mode == .replicated(1))
+    replica.accept(.rollout(shopWeb, revision: replica.state.appliedIndex, .rollBack(reason: "failed")))
+    let restored = replica.state.record(of: .service(shopWeb))
+    #expect(restored?.document?.text == "with web:1" && restored?.previous == nil)
+  }
+
   @Test("deploying the restored version ends the report of an automatic rollback")
   mutating func afterRollback() {
     replica.accept(put("web"))

@@ -204,7 +204,7 @@ def uptime_targets(deployer):
         return [each.get("failure") for found in uptime() if found["name"] == "short" for each in found["zones"]]
 
     def uptime():
-        return json.loads(lab.tercet("uptime", "--json", exit_codes=(0, 1, 2)))["checks"]
+        return json.loads(lab.tercet("uptime", "--json"))["checks"]
 
     wait_until("every zone refuses the short form", lambda: failures() == [LOCAL_TARGET] * 3)
     wait_until("the heartbeat is refused", lambda: f"its heartbeat failed: {LOCAL_TARGET}" in logs())

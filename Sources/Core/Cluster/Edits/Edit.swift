@@ -19,17 +19,22 @@ public struct Edit: Hashable, Sendable {
   public var change: Change
   /// The version of the object that the author has read; nil to create or remove one.
   public var version: UInt64?
+  /// The request as its client is to read it back. The state keeps it in the `ObjectRecord`.
+  public var document: String?
+  /// The change restores a service's previous version, under its rollback policy.
+  public var isRollback = false
 
-  public init(_ change: Change, version: UInt64? = nil) {
+  public init(_ change: Change, version: UInt64? = nil, document: String? = nil) {
     self.change = change
     self.version = version
+    self.document = document
   }
 
   /// Swarm's words, on which its clients retry.
   public static let outOfSequence = "update out of sequence"
 
   var summary: String {
-    let verb = version == nil ? "create" : "update"
+    let verb = isRollback ? "roll back" : version == nil ? "create" : "update"
     switch change {
     case .service(let service, let stack, _, let restarts):
       var details = service.template.image
@@ -46,6 +51,19 @@ public struct Edit: Hashable, Sendable {
       let hasLabels = !labels.set.isEmpty || !labels.remove.isEmpty
       let parts = [action, hasLabels ? labels.summary : nil].compactMap { $0 }
       return parts.isEmpty ? "update node \(labels.node)" : parts.joined(separator: "; ")
+    }
+  }
+
+  var requiredLevel: FeatureLevel { document != nil || isRollback ? .recordsObjects : .editsObjects }
+
+  var object: ObjectName {
+    switch change {
+    case .service(let service, let stack, _, _): .service(ServiceName(stack: stack, service: service.name))
+    case .rollBack(let name), .removeService(let name): .service(name)
+    case .secret(let secret, _, _): .secret(secret.id)
+    case .removeSecret(let id): .secret(id)
+    case .network(let name, _), .removeNetwork(let name): .network(name)
+    case .node(let labels, _): .node(labels.node)
     }
   }
 
@@ -71,6 +89,8 @@ extension Edit: WireRecord {
 
   public mutating func describe(to coder: inout WireCoder) {
     coder.field(2, &version)
+    coder.field(28, &document)
+    coder.field(29, &isRollback)
     change.describe(to: &coder)
   }
 }

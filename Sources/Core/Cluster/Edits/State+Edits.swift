@@ -4,7 +4,7 @@ import Raft
 
 extension State {
   public static let maximumCreatedNetworks = 1_000
-  /// Of the labels of one network, secret or config.
+  /// Of the labels of one network, secret or config, and again of its `Edit.document`.
   public static let maximumObjectLabelBytes = 16 << 10
 
   private static let networkPrefix = "network "
@@ -44,11 +44,17 @@ extension State {
       if current == nil { return .refused(reason: "there is no \(object)") }
       return .refused(reason: "\(Edit.outOfSequence): \(object) has changed since it was read; try again")
     }
+    if edit.deployedStack == nil, edit.document?.utf8.count ?? 0 > Self.maximumObjectLabelBytes {
+      return .refused(reason: "the options have more than \(Self.maximumObjectLabelBytes) bytes")
+    }
     switch edit.change {
     case .service(let service, let stack, let login, let restarts):
       let name = ServiceName(stack: stack, service: service.name)
       if isReplaced(name) { return .unchanged }
       if let refusal = conflict("service \(name)", version(ofService: name)) { return refusal }
+      guard edit.document == nil else {
+        return write(service, as: name, login: login, restarts: restarts, edit, at: index, time: time)
+      }
       let outcome = deployAlone(service, as: name, login: login, at: index)
       guard restarts, !outcome.isRefused, services[name]?.revision != index else { return outcome }
       guard service.job != nil else { return isJob(name) ? outcome : restart(name, at: index) }
@@ -90,10 +96,37 @@ extension State {
     }
   }
 
+  /// An edit of a service from `FeatureLevel.recordsObjects` on.
+  private mutating func write(
+    _ service: Service, as name: ServiceName, login: RegistryLogin?, restarts: Bool, _ edit: Edit,
+    at index: Index, time: Int64
+  ) -> Outcome {
+    let known = services[name]
+    // Returning to the revision itself keeps the tasks that still run it. If that is refused, it is deployed anew.
+    if edit.isRollback, let known, known.rollbackTarget.flatMap(known.template(of:)) == service.template {
+      _ = rollBack(name)
+    }
+    let outcome = deployAlone(service, as: name, login: login, keepsPin: false, at: index)
+    guard !outcome.isRefused, let known else { return outcome }
+    if restarts, service.job?.runsOnDeploy == false {
+      return isJob(name) ? change(job: name, .run, proposedAt: time, at: index) : outcome
+    }
+    services.update(name) {
+      // A new revision also runs a job again, after the run that is active.
+      if restarts, $0.revision == known.revision { $0.begin($0.specification.template, at: index) }
+      if edit.isRollback, $0.revision == index {
+        $0.rollout?.phase = .rollingBack(reason: Rollout.operatorReason)
+      }
+    }
+    return services[name] == known ? outcome : .accepted
+  }
+
   /// The steps of a stack's deployment, for one service. The stack's other services take part in the checks
   /// only: deploying them too would retry their paused rollouts.
+  ///
+  /// - Parameter keepsPin: whether a template that is unchanged but for a missing pin keeps the deployed one.
   private mutating func deployAlone(
-    _ service: Service, as name: ServiceName, login: RegistryLogin?, at index: Index
+    _ service: Service, as name: ServiceName, login: RegistryLogin?, keepsPin: Bool = true, at index: Index
   ) -> Outcome {
     let others = services.filter { $0.0.stack == name.stack && $0.0 != name }.map { $0.1.specification }
     var draft = Stack(name: name.stack, services: others + [service])
@@ -107,7 +140,8 @@ extension State {
       return .refused(reason: reason)
     }
     let (known, logins) = (services[name], registryLogins)
-    for own in takeImages(of: stack).services where own.name == name.service {
+    let pinned = takeImages(of: stack)
+    for own in (keepsPin ? pinned : stack).services where own.name == name.service {
       deploy(own, as: name, at: index)
     }
     // As in Swarm, an update ends the report of an earlier rollback. Pipelines fail while they see it.

@@ -1,33 +1,146 @@
+import Raft
 import WireFormat
 
-// An object's version is a hash of what an edit can overwrite. So it needs no state, every kind of intent
-// changes it, and the progress of tasks does not. Clients can read it, so it covers nothing secret.
+// An object's version changes with everything that an edit can overwrite, and not with the progress of tasks.
+
+// MARK: Reading
 
 extension State {
-  /// The revision stands for the template.
+  /// Nil for an object that has not changed since `FeatureLevel.recordsObjects`, and on a worker.
+  public func record(of object: ObjectName) -> ObjectRecord? { objectRecords[object.key] }
+
   public func version(ofService name: ServiceName) -> UInt64? {
     guard let service = services[name] else { return nil }
-    var visible = service.specification
-    visible.template = TaskTemplate(image: String(service.revision))
-    return Self.version(of: visible.encoded())
+    return version(of: .service(name), first: service.revision) {
+      // The revision stands for the template, which is secret.
+      var visible = service.specification
+      visible.template = TaskTemplate(image: String(service.revision))
+      return visible.encoded()
+    }
   }
 
   public func version(ofSecret id: SecretID) -> UInt64? {
     guard let secret = secrets[id], secret.current != nil else { return nil }
-    var writer = WireWriter()
-    writer.field(1, secret.updatedMilliseconds)
-    writer.repeated(2, labels(ofSecret: id))
-    return Self.version(of: writer.bytes)
+    return version(of: .secret(id)) {
+      var writer = WireWriter()
+      writer.field(1, secret.updatedMilliseconds)
+      writer.repeated(2, labels(ofSecret: id))
+      return writer.bytes
+    }
   }
 
   public func version(ofNode name: String) -> UInt64? {
     guard let node = nodes[name] else { return nil }
-    var writer = WireWriter()
-    writer.field(1, node.availability)
-    writer.repeated(2, node.labels)
-    return Self.version(of: writer.bytes)
+    return version(of: .node(name)) {
+      var writer = WireWriter()
+      writer.field(1, node.availability)
+      writer.repeated(2, node.labels)
+      return writer.bytes
+    }
   }
 
-  /// Cut to the 53 bits that every JSON reader holds exactly.
-  private static func version(of bytes: [UInt8]) -> UInt64 { fnv1a(bytes) >> 11 }
+  /// Below `FeatureLevel.recordsObjects` it is a hash of the content, cut to the 53 bits that every JSON reader
+  /// holds exactly.
+  private func version(of object: ObjectName, first: UInt64 = 1, content: () -> [UInt8]) -> UInt64 {
+    featureLevel >= .recordsObjects ? objectRecords[object.key, \.version] ?? first : fnv1a(content()) >> 11
+  }
+}
+
+// MARK: Recording
+
+extension State {
+  /// The objects before an entry.
+  struct Objects {
+    let services: SortedMap<ServiceName, ServiceState>
+    let secrets: SortedMap<SecretID, StoredSecret>
+    let nodes: SortedMap<String, Node>
+  }
+
+  /// Nil if nothing is to be recorded. The frequent intents that change no object spare the state a copy.
+  func objects(before intent: Intent) -> Objects? {
+    switch intent {
+    case .purge, .cachePositions, .assign, .databaseChange(_, .acknowledged): nil
+    default:
+      featureLevel < .recordsObjects ? nil : Objects(services: services, secrets: secrets, nodes: nodes)
+    }
+  }
+
+  /// Keeps `objectRecords` in step with the objects, whichever intent changed those.
+  mutating func recordObjects(since old: Objects, _ proposal: Proposal, _ outcome: Outcome) {
+    var edit: Edit?
+    if case .edit(let own) = proposal.intent,
+      outcome == .accepted || own.document != nil && !outcome.isRefused
+    {
+      edit = own
+    }
+    let written = edit?.object
+    let document = edit?.document.map { ObjectRecord.Document(text: $0) }
+    let time = proposal.wallClockMilliseconds
+    if edit != nil || services != old.services {
+      for name in old.services.keys where !services.has(name) { forget(.service(name)) }
+      for (name, new) in services {
+        let (known, isWritten) = (old.services[name], written == .service(name))
+        guard isWritten || known?.revision != new.revision || known?.specification != new.specification else {
+          continue
+        }
+        touch(.service(name), isNew: known == nil, at: time) {
+          if isWritten {
+            ($0.previous, $0.previousDocument, $0.document) = (known?.specification, $0.document, document)
+          } else if let known, known.specification != new.specification {
+            $0.follow(from: known.specification, to: new)
+          }
+        }
+      }
+    }
+    if edit != nil || secrets != old.secrets {
+      for id in old.secrets.keys where secrets[id]?.current == nil { forget(.secret(id)) }
+      for (id, new) in secrets where new.current != nil {
+        let (known, isWritten) = (old.secrets[id]?.current, written == .secret(id))
+        guard isWritten || known != new.current else { continue }
+        touch(.secret(id), isNew: known == nil, at: time) { $0.document = isWritten ? document : nil }
+      }
+    }
+    if nodes != old.nodes {
+      for name in old.nodes.keys where !nodes.has(name) { forget(.node(name)) }
+      for (name, new) in nodes {
+        let known = old.nodes[name]
+        guard known?.availability != new.availability || known?.labels != new.labels else { continue }
+        touch(.node(name), isNew: known == nil, at: time) { _ in }
+      }
+    }
+    guard case .network(let name)? = written, outcome == .accepted else { return }
+    guard labels(ofNetwork: name) != nil else { return forget(.network(name)) }
+    touch(.network(name), isNew: true, at: time) { $0.document = document }
+  }
+
+  private mutating func forget(_ object: ObjectName) { objectRecords[object.key] = nil }
+
+  private mutating func touch(
+    _ object: ObjectName, isNew: Bool, at time: Int64, _ change: (inout ObjectRecord) -> Void
+  ) {
+    var record = objectRecords[object.key] ?? ObjectRecord(createdMilliseconds: isNew ? time : 0)
+    (record.version, record.updatedMilliseconds) = (appliedIndex, time)
+    change(&record)
+    objectRecords[object.key] = record
+  }
+}
+
+extension ObjectRecord {
+  /// Records a change of a service that no client of Docker's has written.
+  fileprivate mutating func follow(from old: Service, to new: ServiceState) {
+    let replaced = document
+    if new.specification == previous {
+      document = previousDocument
+    } else {
+      let basis = replaced?.service ?? old
+      document?.service = basis == new.specification ? nil : basis
+    }
+    (previous, previousDocument) = (old, replaced)
+    // A client's rollback must not bring back the version that has just failed.
+    if case .rollingBack(let reason)? = new.rollout?.phase, reason != Rollout.operatorReason,
+      old.template != new.specification.template
+    {
+      (previous, previousDocument) = (nil, nil)
+    }
+  }
 }

@@ -11,6 +11,16 @@ extension State {
     check(owners.allSatisfy(stacks.contains), "every part of a stack belongs to a listed stack")
   }
 
+  func checkVersionTransition(from old: State, _ check: InvariantCheck) {
+    guard old.featureLevel >= .recordsObjects else { return }
+    for (name, service) in services {
+      guard let known = old.services[name, \.specification], known != service.specification else { continue }
+      check(
+        version(ofService: name) ?? 0 > old.version(ofService: name) ?? 0,
+        "a change of a service raises its version")
+    }
+  }
+
   func checkPorts(_ check: InvariantCheck) {
     // An earlier rollback could return to a port that was taken.
     guard featureLevel >= .checksPortsOnRollback else { return }

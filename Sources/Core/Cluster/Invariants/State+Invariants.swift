@@ -43,6 +43,7 @@ extension State {
     if isIgnored { check(!changed.includeIntended, "a refused or repeated intent has no effect") }
     if changed.managers { managers.checkTransition(from: old.managers, check) }
     if changed.access { access.checkTransition(from: old.access, check) }
+    if changed.services { checkVersionTransition(from: old, check) }
     if changed.tasks { checkTaskTransition(from: old, check) }
     if changed.jobs { jobs.forEachKept(from: old.jobs) { $0.checkTransition(from: $1, check) } }
     if changed.volumes {

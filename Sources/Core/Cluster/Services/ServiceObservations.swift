@@ -89,6 +89,8 @@ public struct TaskReport: Hashable, Sendable {
   public var phase: Phase
   /// The published ports at which the healthy task has accepted no connection for a while.
   public var closedPorts: [Int] = []
+  /// Docker's ID of the container; empty before it is created, and for an orphan.
+  public var container = ""
 
   public init(task: TaskID, name: String, phase: Phase) {
     self.task = task

@@ -138,6 +138,7 @@ extension ServiceReconciler {
       var report = TaskReport(
         task: task.id, name: task.containerName, phase: phase(of: task, container, state))
       if container?.isHealthy == true { report.closedPorts = closedPorts.overdue[task.id] ?? [] }
+      if state.featureLevel >= .reportsContainers { report.container = container?.container ?? "" }
       reports.append(report)
     }
     for container in containers ?? [] where !state.tasks.has(container.task) {
