@@ -79,10 +79,13 @@ extension ContainerBody {
     // Docker's resolver answers first with any `hostname` on the bridge, also another stack's. It is left out
     // unless the container needs it for node-local networks or resolver settings of its own.
     let file = "/etc/resolv.conf"
+    let hasOptions = !(hostConfig.resolverOptions ?? []).isEmpty
+    // Programs such as nginx ask Docker's resolver at 127.0.0.11 whatever the file says.
+    keepNdotsFromDocker()
     guard launch.networks.isEmpty, launch.template.nameServers.isEmpty,
-      (hostConfig.searchDomains ?? []).isEmpty, (hostConfig.resolverOptions ?? []).isEmpty,
+      (hostConfig.searchDomains ?? []).isEmpty, !hasOptions,
       !hostConfig.mounts.contains(where: { [file, "/etc"].contains($0.target) })
-    else { return keepNdotsFromDocker() }
+    else { return }
     hostConfig.mounts.append(
       MountBody(type: "bind", source: ClusterNetwork.resolverFile, target: file, isReadOnly: true))
   }
