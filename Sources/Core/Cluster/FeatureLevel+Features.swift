@@ -148,6 +148,8 @@ extension FeatureLevel {
   public static let recordsObjects = FeatureLevel(rawValue: 9)
   /// Nodes report their tasks' container IDs: `TaskReport.container`.
   public static let reportsContainers = FeatureLevel(rawValue: 9)
+  /// A secret or config may be a template: `SecretDefinition.isTemplate`.
+  public static let rendersSecrets = FeatureLevel(rawValue: 9)
   /// Certificates with the same issuer and contact get the same account.
   public static let sharesACMEAccounts = FeatureLevel(rawValue: 9)
   /// An issuer's answers decide the time and the domains of the next order: `CertificateChange.reject`, `.advise`.

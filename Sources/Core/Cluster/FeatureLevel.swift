@@ -42,6 +42,7 @@ extension Stack {
       (.pinsImages, hasImageFields),
       (.maintainsDatabases, hasMaintenance),
       (.storesSecrets, hasSecrets),
+      (.rendersSecrets, secrets?.contains(where: \.isTemplate) == true),
       (.fullStackFormat, needsFullFormat),
       (.runsJobs, hasJobs),
       (.runsIngresses, ingress != nil),

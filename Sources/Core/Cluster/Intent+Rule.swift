@@ -88,7 +88,7 @@ extension Intent {
         needs: change.requiredLevel
       ) { $0.change(job: name, change, proposedAt: $1.time, at: $1.index) }
     case .secret(let change):
-      IntentRule(change.summary, in: change.scope, needs: .storesSecrets) {
+      IntentRule(change.summary, in: change.scope, needs: change.requiredLevel) {
         $0.change(change, at: $1.index, time: $1.time)
       }
     case .certificate(let name, let change):
@@ -175,6 +175,13 @@ extension Intent {
 }
 
 extension SecretChange {
+  fileprivate var requiredLevel: FeatureLevel {
+    switch self {
+    case .create(let secret, _), .stage(let secret): secret.isTemplate ? .rendersSecrets : .storesSecrets
+    case .remove: .storesSecrets
+    }
+  }
+
   fileprivate var scope: IntentRule.Scope {
     if case .stage(let secret) = self { .secret(secret.id) } else { .cluster }
   }

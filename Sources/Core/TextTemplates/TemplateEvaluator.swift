@@ -52,6 +52,13 @@ public enum TemplateValue: Equatable {
 public protocol TemplateFields {
   /// The value of a path such as `.Node.Hostname`; nil if there is no such field.
   func value(at path: String) -> TemplateValue?
+
+  /// The result of a function that looks a name up, as in `env "HOME"`; nil if there is none.
+  func value(of function: String, for name: String) -> TemplateValue?
+}
+
+extension TemplateFields {
+  public func value(of function: String, for name: String) -> TemplateValue? { nil }
 }
 
 /// Evaluates the pipeline of one action. Every method returns nil where Go would report an error.
@@ -99,6 +106,9 @@ struct TemplateEvaluator {
     // `index` reads one entry, however large the map is.
     if name != "index" { budget -= arguments.reduce(0) { $0 + $1.byteCount } }
     guard budget >= 0 else { return nil }
+    if arguments.count == 1, let key = arguments[0].string, let found = fields.value(of: name, for: key) {
+      return found
+    }
     let result = Self.call(name, arguments)
     return result?.string?.utf8.count ?? 0 > Self.maximumBytes ? nil : result
   }

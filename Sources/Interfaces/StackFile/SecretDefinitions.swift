@@ -16,12 +16,11 @@ struct SecretDefinitions {
   private var defined: [SecretID: SecretDefinition] = [:]
 
   private static let keys = Keys(
-    known: ["name", "file", "environment", "content", "external"],
+    known: ["name", "file", "environment", "content", "external", "template_driver"],
     ignored: ["labels": "secrets and configs have no labels"],
     unsupported: [
       "driver": "store the value with `tercet secret create`, and declare it `external`",
       "driver_opts": "store the value with `tercet secret create`, and declare it `external`",
-      "template_driver": "render the file before deploying, or in the container's entry point",
     ])
 
   init(_ root: Record, stackName: String) {
@@ -70,7 +69,9 @@ struct SecretDefinitions {
     let name = record?["name"]?.nonEmptyText()
     let sources = ["file", "environment", "content"].filter { record?[$0] != nil }
     if let external = External(record?["external"]), external.isExternal {
-      for key in sources { record?.keyElement(key)?.warning("the key has no effect beside `external`") }
+      for key in sources + ["template_driver"] {
+        record?.keyElement(key)?.warning("the key has no effect beside `external`")
+      }
       return Entry(id: SecretID(kind, external.name ?? name ?? field.key), definition: nil)
     }
     let id = SecretID(kind, name ?? "\(stackName)_\(field.key)")
@@ -90,7 +91,9 @@ struct SecretDefinitions {
       element.error(error, remedy: content.bytes.isEmpty ? nil : "put it into the image or a volume")
       return Entry(id: id, definition: nil)
     }
-    return Entry(id: id, definition: SecretDefinition(id, content: content))
+    let isTemplate = record?["template_driver"]?.choice(["golang": true]) ?? false
+    if isTemplate, let error = content.templateError { element.error(error) }
+    return Entry(id: id, definition: SecretDefinition(id, content: content, isTemplate: isTemplate))
   }
 
   private static func bytes(from element: Element, source: String, kind: SecretID.Kind) -> [UInt8]? {
@@ -125,9 +128,9 @@ struct SecretDefinitions {
 
 extension SecretDefinition {
   /// With the SHA-256 of name and content as its version, so that unchanged content is an unchanged stack.
-  public init(_ id: SecretID, content: SecretContent) {
+  public init(_ id: SecretID, content: SecretContent, isTemplate: Bool = false) {
     let digest = SHA256.hash(data: Array("\(id)\0".utf8) + content.bytes)
     let version = digest.map { String(Int($0) + 256, radix: 16).dropFirst() }.joined()
-    self.init(id, version: version, content: content)
+    self.init(id, version: version + (isTemplate ? Self.templateSuffix : ""), content: content)
   }
 }

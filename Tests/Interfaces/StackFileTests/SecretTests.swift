@@ -67,3 +67,29 @@ struct SecretTests {
     #expect("\(found)".contains(message) && !"\(found)".contains("hunter2"))
   }
 }
+
+@Suite("Templates among secrets and configs")
+struct TemplateDriverTests {
+  private func configs(_ definition: String) throws -> [SecretDefinition] {
+    let file = "services: {web: {image: web, configs: [page]}}\nconfigs: {page: \(definition)}"
+    return try StackFile.parse(text: file, fileName: "stack.yml", stackName: "shop").0.secrets ?? []
+  }
+
+  @Test("`template_driver: golang` gives the content another version")
+  func version() throws {
+    let plain = try configs(#"{content: '{{ env "A" }}'}"#)[0]
+    let template = try configs(#"{content: '{{ env "A" }}', template_driver: golang}"#)[0]
+    #expect(template.isTemplate && !plain.isTemplate && template.content == plain.content)
+  }
+
+  @Test(
+    "another driver, and syntax that is not supported, are errors",
+    arguments: [
+      ("{content: a, template_driver: jinja}", "`jinja` is not one of `golang`"),
+      ("{content: '{{ range .A }}', template_driver: golang}", "line 1 of the template"),
+    ])
+  func errors(definition: String, words: String) {
+    let error = #expect(throws: StackFileError.self) { try configs(definition) }
+    #expect(error?.description.contains(words) == true)
+  }
+}

@@ -54,7 +54,10 @@ public struct Edit: Hashable, Sendable {
     }
   }
 
-  var requiredLevel: FeatureLevel { document != nil || isRollback ? .recordsObjects : .editsObjects }
+  var requiredLevel: FeatureLevel {
+    if case .secret(let secret, _, _) = change, secret.isTemplate { return .rendersSecrets }
+    return document != nil || isRollback ? .recordsObjects : .editsObjects
+  }
 
   var object: ObjectName {
     switch change {

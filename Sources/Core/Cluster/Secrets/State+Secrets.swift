@@ -36,7 +36,10 @@ extension State {
     var outcome: Outcome
     do throws(SecretRefusal) {
       for secret in stack.secrets ?? [] { try define(secret, by: stack.name, time: time) }
-      for secret in changed { _ = try resolvedDatabases(using: secret.id, besides: stack.name) }
+      for secret in changed {
+        _ = try resolvedDatabases(using: secret.id, besides: stack.name)
+        try checkTemplates(using: secret, besides: stack.name)
+      }
       outcome = deploy(try resolved(stack), at: index)
       // Other stacks may declare them `external`.
       for secret in changed where !outcome.isRefused {
@@ -93,6 +96,7 @@ extension State {
           throw SecretRefusal("service \(service.name): \(mount.id) has an invalid target, owner or mode")
         }
       }
+      try checkTemplates(of: service)
     }
     for place in stack.databases.indices { stack.databases[place] = try resolved(stack.databases[place]) }
     return stack
@@ -106,6 +110,10 @@ extension State {
       }
       guard let text = content.text, !text.isEmpty else {
         throw SecretRefusal("database \(database.name): \(setting.id) must be UTF-8 text, and not blank")
+      }
+      guard secret.current?.hasSuffix(SecretDefinition.templateSuffix) != true else {
+        throw SecretRefusal(
+          "database \(database.name): \(setting.id) is a template, which only a task can use")
       }
       result[keyPath: setting.value] = text
     }
@@ -160,6 +168,7 @@ extension State {
       }
     }
     try makeCurrent(secret, stack: nil, time: time)
+    try checkTemplates(using: secret, besides: nil)
     try updateUsers(of: secret, besides: nil, at: index)
   }
 

@@ -55,6 +55,14 @@ extension State {
       network: interface(of: task.id))
     launch.template.environment = environment(launch.template.environment, of: task)
     launch.secrets = secretFiles(of: template)
+    if launch.secrets.contains(where: \.mount.isTemplate) {
+      let values = SecretTemplate(
+        placeholders: TemplateContext(task: task, node: node, image: template.image, serviceLabels: labels),
+        environment: launch.template.environment, files: launch.secrets)
+      for (place, file) in launch.secrets.enumerated() where file.mount.isTemplate {
+        launch.secrets[place].content = values.render(file.content)
+      }
+    }
     launch.login = login(forImage: template.image, ofStack: task.service.stack)
     launch.startsOnce = !task.isOneOff && startsOnce(task.service)
     return launch

@@ -45,6 +45,12 @@ public struct SecretDefinition: Hashable, Codable, Sendable {
     self.version = version
     self.content = content
   }
+
+  /// Ends the version of content that is a Go template (`template_driver: golang`). As a part of the version, it
+  /// reaches mounts, workers and exports, and a change of it is rolled out.
+  public static let templateSuffix = ".golang"
+
+  public var isTemplate: Bool { version.hasSuffix(Self.templateSuffix) }
 }
 
 /// A secret that a task finds as a file.
@@ -70,6 +76,8 @@ public struct SecretMount: Hashable, Codable, Sendable {
     self.group = group
     self.mode = mode
   }
+
+  public var isTemplate: Bool { version?.hasSuffix(SecretDefinition.templateSuffix) == true }
 
   /// The highest user or group ID.
   public static let maximumID = 4_294_967_294

@@ -78,6 +78,8 @@ struct CreateSecret<Namespace: SecretNamespace>: ClusterCommand {
   var file: String
   @Flag(help: "Change the content if the name exists.")
   var replace = false
+  @Option(help: "With golang, each task gets the content rendered as a template.")
+  var templateDriver: String?
 
   @OptionGroup var waiting: WaitOptions
   @OptionGroup var cluster: ClusterOptions
@@ -86,10 +88,13 @@ struct CreateSecret<Namespace: SecretNamespace>: ClusterCommand {
 
   func validate() throws {
     if let error = id.error { throw ValidationError(error) }
+    guard templateDriver ?? "golang" == "golang" else {
+      throw ValidationError("the only --template-driver is golang")
+    }
   }
 
   func run(with client: OperatorClient) async throws {
-    let secret = SecretDefinition(id, content: try content())
+    let secret = SecretDefinition(id, content: try content(), isTemplate: templateDriver != nil)
     let users = try await client.secrets().required()[id]?.services ?? []
     try await Change(client: client, cluster: cluster, waiting: waiting).make(
       .createSecret(secret, replaces: replace), interrupted: "the update continues; see `tercet ps`"
@@ -110,7 +115,9 @@ struct CreateSecret<Namespace: SecretNamespace>: ClusterCommand {
       throw CommandFailure(.error, "the file cannot be read; name a file, or - for standard input")
     }
     let content = SecretContent(bytes)
-    if let error = content.error { throw CommandFailure(.error, "nothing was changed: \(error)") }
+    if let error = content.error ?? (templateDriver == nil ? nil : content.templateError) {
+      throw CommandFailure(.error, "nothing was changed: \(error)")
+    }
     return content
   }
 }
