@@ -1,4 +1,4 @@
-internal import Cluster
+package import Cluster
 internal import Foundation
 
 /// The logins saved by `docker login`. They are read for each pull, because registry tokens change.
@@ -30,7 +30,7 @@ package struct RegistryCredentials: Sendable {
     return Self.header(RegistryLogin(registry: registry, username: login[0], secret: login[1]))
   }
 
-  static func header(_ login: RegistryLogin) -> String? {
+  package static func header(_ login: RegistryLogin) -> String? {
     var fields =
       login.username.isEmpty
       ? ["identitytoken": login.secret] : ["username": login.username, "password": login.secret]

@@ -64,7 +64,8 @@ struct Element {
 
   /// The scalar's interpolated text, without diagnostics. Used to decide how to read or merge the value.
   var quietText: String? {
-    node.text.map { raw in
+    guard reading.surroundings.fillsVariables else { return rawText }
+    return node.text.map { raw in
       part((try? Interpolation.expand(raw, variables: countedVariables()) { _ in }) ?? raw)
     }
   }
@@ -85,6 +86,7 @@ struct Element {
       error("the value contains a null character")
       return nil
     }
+    guard reading.surroundings.fillsVariables else { return part(raw) }
     do {
       let text = try Interpolation.expand(raw, variables: countedVariables()) { name in
         warning(

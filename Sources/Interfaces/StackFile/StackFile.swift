@@ -17,7 +17,9 @@ public enum StackFile {
     /// The absolute path of the directory that relative bind mounts start from; nil refuses them.
     public var directory: String?
     /// False for a part of a stack, whose references to other parts cannot be checked.
-    public var isWholeStack = true
+    var isWholeStack = true
+    /// False for values in which `$` has no meaning.
+    var fillsVariables = true
 
     public init(
       variables: @escaping (String) -> String? = { _ in nil },

@@ -10,6 +10,9 @@ struct APIError: Error {
     self.message = message
   }
 
+  /// A bad value of a request's field.
+  init(at field: String, _ message: String) { self.init(.badRequest, "\(field): \(message)") }
+
   static func malformed(_ part: String) -> APIError {
     APIError(.badRequest, "malformed HTTP message: invalid \(part)")
   }

@@ -36,5 +36,10 @@ struct APIRequest: Sendable {
 
   var isRead: Bool { method == "GET" || method == "HEAD" }
 
+  /// Whether it names an API version below this one.
+  func precedes(_ other: [Int]) -> Bool {
+    version?.split(separator: ".").compactMap { Int($0) }.lexicographicallyPrecedes(other) ?? false
+  }
+
   func flag(_ name: String) -> Bool { ["1", "t", "true"].contains(query[name]?.lowercased()) }
 }

@@ -49,9 +49,7 @@ struct ContainerRequest {
 
   init(_ body: JSON) { self.body = body }
 
-  private var endpoints: [String: JSON] {
-    if case .object(let members)? = body["NetworkingConfig"]?["EndpointsConfig"] { members } else { [:] }
-  }
+  private var endpoints: [String: JSON] { body["NetworkingConfig"]?["EndpointsConfig"]?.members ?? [:] }
 
   /// Sorted, each once.
   var networks: [String] {
@@ -110,7 +108,5 @@ struct ContainerRequest {
     return [JSON(["Type": "bind", "Source": ClusterNetwork.resolverFile, "Target": file, "ReadOnly": true])]
   }
 
-  private static func list(_ value: JSON?) -> [JSON] {
-    if case .array(let items)? = value { items } else { [] }
-  }
+  private static func list(_ value: JSON?) -> [JSON] { value?.items ?? [] }
 }

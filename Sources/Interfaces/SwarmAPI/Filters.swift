@@ -7,7 +7,9 @@ struct Filters {
   private let values: [String: [String]]
 
   /// Reads both of Docker's forms: `{"name":{"web":true}}` and `{"name":["web"]}`.
-  init(_ request: APIRequest, allowed: [String]) throws(APIError) {
+  ///
+  /// - Parameter allowed: nil allows all.
+  init(_ request: APIRequest, allowed: [String]?) throws(APIError) {
     let data = Data((request.query["filters"] ?? "").utf8)
     if data.isEmpty {
       values = [:]
@@ -18,7 +20,7 @@ struct Filters {
     } else {
       throw APIError(.badRequest, #"invalid filters: expected JSON such as {"name":["web"]}"#)
     }
-    if let unknown = values.keys.sorted().first(where: { !allowed.contains($0) }) {
+    if let allowed, let unknown = values.keys.sorted().first(where: { !allowed.contains($0) }) {
       throw APIError(
         .badRequest, "invalid filter '\(unknown)': use one of \(allowed.joined(separator: ", "))")
     }

@@ -30,8 +30,14 @@ enum JSON: Equatable, Sendable {
     return ByteBuffer(bytes: data + [UInt8(ascii: "\n")])
   }
 
+  /// Only an object has members, and takes new ones.
   subscript(key: String) -> JSON? {
-    if case .object(let members) = self { members[key] } else { nil }
+    get { if case .object(let members) = self { members[key] } else { nil } }
+    set {
+      guard case .object(var members) = self else { return }
+      members[key] = newValue
+      self = .object(members)
+    }
   }
 
   /// Appends to an array, or replaces members of an object.

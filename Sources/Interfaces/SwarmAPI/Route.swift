@@ -9,6 +9,10 @@ enum Route: Equatable {
   case ping
   case info
   case swarm
+  case unlockKey
+  case events
+  case inspectContainer
+  case pruneNetworks
   case list(Collection)
   case inspect(Collection, String)
   case logs(Collection, String)
@@ -26,7 +30,12 @@ enum Route: Equatable {
     case (true, ["_ping"]): self = .ping
     case (true, ["info"]): self = .info
     case (true, ["swarm"]): self = .swarm
-    case (false, ["networks"]), (false, ["networks", "prune"]): return nil
+    case (true, ["swarm", "unlockkey"]): self = .unlockKey
+    case (true, ["events"]) where request.method == "GET": self = .events
+    case (true, _) where path.count == 3 && path[0] == "containers" && path[2] == "json":
+      self = .inspectContainer
+    case (false, ["networks", "prune"]): self = .pruneNetworks
+    case (false, ["networks"]): return nil
     case _ where path.first == "swarm":
       self = .unsupported(remedy: "change its members with `tercet manager`")
     default:
@@ -62,7 +71,9 @@ enum Route: Equatable {
   /// Whether the response depends on who asks.
   var dependsOnClient: Bool {
     switch self {
-    case .logs, .list(.configs), .inspect(.configs, _): true
+    case .list(let collection), .inspect(let collection, _):
+      [.services, .tasks, .configs].contains(collection)
+    case .logs, .pruneNetworks: true
     default: isWrite
     }
   }

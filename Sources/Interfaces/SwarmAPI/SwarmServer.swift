@@ -22,6 +22,7 @@ public final class SwarmServer: Service {
   private let provide: @Sendable (String) async throws -> Bool
   private let gateway: (any SwarmGateway)?
   private let loggedTasks = LoggedTasks()
+  private let events = EventLog()
   private let attacher: ContainerAttacher?
   private let connections = Atomic(0)
   /// The last failure of each step: a repeated one is logged once.
@@ -77,6 +78,7 @@ public final class SwarmServer: Service {
         await self.attempt("accept Swarm API connections") { try await self.accept(on: listener) }
       }
       group.addTask { await self.provideToContainers() }
+      group.addTask { await self.watchForEvents() }
       repeat {
         await attempt("set the permissions of the Swarm API socket") {
           try file.copyAccess(from: engineSocket)
@@ -99,13 +101,21 @@ public final class SwarmServer: Service {
     let peer = await client.peer()
     let session = ClientSession(
       client: client, peer: peer, engineSocket: engineSocket, view: view, gateway: gateway,
-      loggedTasks: loggedTasks, logger: logger, attacher: attacher)
+      loggedTasks: loggedTasks, events: events, logger: logger, attacher: attacher)
     defer { connections.subtract(1, ordering: .relaxed) }
     guard connections.add(1, ordering: .relaxed).newValue <= Self.maximumConnections else {
       return await session.refuse(
         APIError(.serviceUnavailable, "\(path) has \(Self.maximumConnections) open connections; close some"))
     }
     await session.run()
+  }
+
+  /// Without a client, the events only serve a later `since`.
+  private func watchForEvents() async {
+    guard gateway != nil else { return }
+    repeat {
+      events.observe(await view())
+    } while await pause(for: events.hasSubscribers ? checkInterval / 10 : checkInterval)
   }
 
   private func provideToContainers() async {

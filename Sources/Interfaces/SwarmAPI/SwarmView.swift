@@ -25,14 +25,25 @@ struct SwarmView {
   var author: Result<String, APIError> = .failure(.readOnly)
   /// The document of the inspected task, in case it is no longer in the state.
   var endedTask: JSON?
+  /// The run of `docker stack deploy` that the request belongs to.
+  var deployment: StackDeployment?
+  /// The registry's answer for `Write.imageToResolve`.
+  var resolvedDigest: String?
   var state: State { view.state }
+
+  /// Such a client also sees the values that others get masks for.
+  var mayWrite: Bool { (try? author.get()) != nil }
 
   init(_ view: ClusterView) { self.view = view }
 
   func answer(_ route: Route, _ request: APIRequest, body: JSON?) throws(APIError) -> Answer {
     switch route {
-    case .ping: return .engine(adding: nil)
-    case .info: return .engine(adding: ["Swarm": info])
+    case .ping, .events, .inspectContainer, .pruneNetworks: return .engine(adding: nil)
+    // As in Swarm, the engine's name is its node's host name.
+    case .info: return .engine(adding: ["Name": view.node, "Swarm": info])
+    // Tools tell a manager by this request.
+    case .swarm where view.isWorker, .unlockKey where view.isWorker:
+      throw APIError(.serviceUnavailable, "This node is not a swarm manager; send this request to a manager")
     case .unsupported(let remedy): throw .unsupported(remedy)
     case _ where isLocal(route, body: body): return .engine(adding: nil)
     case .connectNetwork:
@@ -43,7 +54,9 @@ struct SwarmView {
         .serviceUnavailable,
         "tercetd on node \(view.node) has not caught up with the cluster since it started; see `tercet status`"
       )
-    case .swarm: return .document(cluster)
+    // Nodes join with `tercet join`.
+    case .swarm: return .document(cluster.merging(["JoinTokens": JSON(["Worker": "", "Manager": ""])]))
+    case .unlockKey: return .document(["UnlockKey": ""])
     case .list(let collection): return try list(collection, request)
     case .inspect(let collection, let name): return try inspect(name, in: collection, request)
     case .logs(let collection, let name):
@@ -59,9 +72,10 @@ struct SwarmView {
   func isLocal(_ route: Route, body: JSON?) -> Bool {
     switch route {
     case .create(.networks):
-      let fields = try? Fields(body, known: nil)
-      return fields?["Driver"] != .string("overlay") && fields?["Scope"] != .string("swarm")
-    case .remove(.networks, let name), .connectNetwork(let name): return network(name) == nil
+      let fields = (body?.members ?? [:]).map { "\($0.key.lowercased())=\($0.value.text ?? "")" }
+      return !fields.contains("driver=overlay") && !fields.contains("scope=swarm")
+    case .remove(.networks, let name), .connectNetwork(let name):
+      return network(name) == nil && !isIngress(name)
     default: return false
     }
   }
@@ -88,10 +102,11 @@ struct SwarmView {
       if let endedTask, !state.tasks.keys.contains(where: { $0.description == name }) {
         return .document(endedTask)
       }
-      return .document(document(try task(name)))
+      return .document(try document(ofTask: name))
     case .nodes: return .document(document(try node(name)))
     case .networks:
-      guard request.query["scope"] != "local", let network = network(name) else {
+      guard request.query["scope"] != "local", let network = isIngress(name) ? Self.ingress : network(name)
+      else {
         return .engine(adding: nil)
       }
       return .document(document(network: network))
@@ -106,7 +121,8 @@ struct SwarmView {
     keys: (Object) -> (id: String, name: String)
   ) throws(APIError) -> Object {
     let keyed = objects.map { (object: $0, keys: keys($0)) }
-    let exact = keyed.filter { $0.keys.id == text || $0.keys.name == text }
+    if let identified = keyed.first(where: { $0.keys.id == text }) { return identified.object }
+    let exact = keyed.filter { $0.keys.name == text }
     let matches = exact.isEmpty ? keyed.filter { $0.keys.id.hasPrefix(text) } : exact
     guard let match = matches.first else {
       throw APIError(.notFound, "\(collection.singular) \(text) not found")
@@ -143,6 +159,14 @@ struct SwarmView {
     ]
   }
 
+  /// `CreatedAt` and `UpdatedAt`, as far as they are recorded.
+  func times(of object: ObjectName) -> JSON {
+    guard let record = state.record(of: object) else { return [:] }
+    let created: String? =
+      record.createdMilliseconds == 0 ? nil : Self.timestamp(milliseconds: record.createdMilliseconds)
+    return ["CreatedAt": created, "UpdatedAt": Self.timestamp(milliseconds: record.updatedMilliseconds)]
+  }
+
   /// The time of a log entry; for one older than the history, the time of the oldest record.
   func timestamp(_ index: Index) -> String {
     Self.timestamp(
@@ -150,10 +174,20 @@ struct SwarmView {
   }
 
   static func timestamp(milliseconds: Int64) -> String {
-    Date(timeIntervalSince1970: Double(milliseconds / 1_000)).formatted(.iso8601)
+    let fraction = max(0, milliseconds) % 1_000
+    return wholeSeconds(milliseconds) + (fraction == 0 ? "Z" : ".\(String(1_000 + fraction).dropFirst())Z")
+  }
+
+  /// RFC 3339 without the zone.
+  static func wholeSeconds(_ milliseconds: Int64) -> String {
+    String(Date(timeIntervalSince1970: Double(milliseconds / 1_000)).formatted(.iso8601).dropLast())
   }
 }
 
 extension [Setting] {
   var dictionary: [String: String] { Dictionary(map { ($0.name, $0.value) }) { $1 } }
+}
+
+extension [String: String] {
+  var settings: [Setting] { map { Setting($0.key, $0.value) }.sorted() }
 }

@@ -14,11 +14,18 @@ package struct YAMLNode {
 
   private let node: Yams.Node
   /// Nodes refer to their anchors weakly, and the YAML parser owns them.
-  private let parser: Yams.Parser
+  private let parser: Yams.Parser?
 
-  init(_ node: Yams.Node, parser: Yams.Parser) {
+  init(_ node: Yams.Node, parser: Yams.Parser?) {
     self.node = node
     self.parser = parser
+  }
+
+  /// A node that belongs to no document: a quoted scalar, or for nil an empty mapping.
+  package init(literal text: String?) {
+    let pairs: [(Yams.Node, Yams.Node)] = []
+    node = text.map { .scalar(Node.Scalar($0, .implicit, .doubleQuoted)) } ?? .mapping(Node.Mapping(pairs))
+    parser = nil
   }
 
   package var kind: Kind {

@@ -33,10 +33,11 @@ import Testing
       (#"/tasks?filters={"node":["b"],"label":["com.docker.stack.namespace=shop"]}"#, "Slot", "2"),
       (#"/nodes?filters={"node.label":["rack=b"],"role":["manager"]}"#, "ID", "b"),
       ("/nodes/b", "Status/Addr", "10.0.0.2"),
-      (#"/networks?filters={"scope":["swarm"]}"#, "Name", "ops_default public shop_inner"),
+      (#"/networks?filters={"scope":["swarm"]}"#, "Name", "ingress ops_default public shop_inner"),
       (#"/networks?filters={"scope":["local"]}"#, "Name", ""),
       (#"/networks?filters={"label":["com.docker.stack.namespace=shop"]}"#, "Name", "shop_inner"),
-      ("/info", "Swarm/NodeID", "a"),
+      ("/info", "Swarm/NodeID", "a"), ("/info", "Name", "a"), ("/networks/ingress", "Ingress", "bool(true)"),
+      ("/swarm", "Spec/Orchestration/TaskHistoryRetentionLimit", "5"),
     ])
   func reads(target: String, path: String, expected: String) throws {
     #expect(try scene.get(target).values(path[...]).joined(separator: " ") == expected)
@@ -81,6 +82,47 @@ import Testing
     scene.view.isCurrent = false
     let error = #expect(throws: APIError.self) { try scene.get("/\(collection)") }
     #expect(error?.status == .serviceUnavailable)
+  }
+
+  @Test("a worker does not pass for a manager")
+  mutating func worker() throws {
+    scene.view.isWorker = true
+    let worker = scene
+    #expect(try worker.get("/info")["Swarm"]?["ControlAvailable"] == .bool(false))
+    let error = #expect(throws: APIError.self) { try worker.get("/swarm") }
+    #expect(error?.status == .serviceUnavailable)
+  }
+
+  @Test("a task names its container, and its container the task's networks")
+  mutating func containers() throws {
+    scene.view.reports[0].report.tasks[0].container = "c0ffee"
+    let tasks = try scene.get(#"/tasks?filters={"node":["a"]}"#)
+    #expect(tasks.values("Status/ContainerStatus/ContainerID") == ["c0ffee"])
+    let address = String(tasks.values("NetworksAttachments/Addresses")[0].prefix { $0 != "/" })
+    func inspected(_ address: String) throws -> JSON? {
+      let text = #"{"NetworkSettings":{"Networks":{"0-tercet":{"NetworkID":"n","IPAddress":"\#(address)"}}}}"#
+      return SwarmView(scene.view).addingNetworks(to: try JSON.parse(text))?["NetworkSettings"]?["Networks"]
+    }
+    let networks = try #require(try inspected(address))
+    #expect(networks.members.keys.sorted() == ["0-tercet", "public", "shop_inner"])
+    #expect(networks.values("public/IPAddress") == [address])
+    let id = networks.values("public/NetworkID")[0]
+    #expect(try scene.get("/networks/\(id)").values("Scope") == ["swarm"])
+    #expect(try inspected("192.0.2.1") == nil)
+  }
+
+  @Test("the tasks that no node can take are pending, with the reason")
+  mutating func pending() throws {
+    scene.apply(.scale(Scene.web, replicas: 4))
+    scene.view.reports[0].report.problems = ["shop/web", "ops/agent"].map {
+      Problem(.taskUnplaceable, "no node for a task of \($0): a lacks memory", subject: $0)
+    }
+    let tasks = try scene.get(#"/tasks?filters={"service":["shop_web"]}"#)
+    #expect(tasks.values("Status/State") == ["running", "starting", "pending", "pending"])
+    #expect(tasks.values("Slot") == ["1", "2", "3", "4"] && !tasks.source.contains("hunter2"))
+    let last = try scene.get("/tasks/\(tasks.values("ID")[3].prefix(12))")
+    #expect(last.values("Status/Err") == ["no suitable node (a lacks memory)"])
+    #expect(try scene.get(#"/tasks?filters={"service":["ops_agent"]}"#).values("NodeID") == ["a", "b"])
   }
 
   @Test("a failed task's error does not quote its output")

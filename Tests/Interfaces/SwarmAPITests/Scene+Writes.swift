@@ -15,13 +15,29 @@ extension Scene {
     return scene
   }
 
+  var root: SwarmView {
+    var swarm = SwarmView(view)
+    (swarm.author, swarm.deployment, swarm.resolvedDigest) = (
+      .success("docker/a"), deployment, registryDigest
+    )
+    return swarm
+  }
+
+  /// `get` as root.
+  func read(_ target: String) throws -> JSON {
+    let request = APIRequest(method: "GET", target: target, userAgent: nil)
+    let route = try #require(Route(request))
+    guard case .document(let document) = try root.answer(route, request, body: nil) else {
+      preconditionFailure("\(target) is not a document")
+    }
+    return document
+  }
+
   func write(_ method: String, _ target: String, _ body: String = "", login: String? = nil) throws -> Write {
     var request = APIRequest(method: method, target: target, userAgent: nil)
     request.registryAuthentication = login
-    var swarm = SwarmView(view)
-    swarm.author = .success("docker/a")
     let route = try #require(Route(request))
-    let answer = try swarm.answer(route, request, body: JSON(parsing: ByteBuffer(string: body)))
+    let answer = try root.answer(route, request, body: JSON(parsing: ByteBuffer(string: body)))
     guard case .write(let write) = answer else { preconditionFailure("\(target) is not a write") }
     return write
   }
@@ -30,20 +46,31 @@ extension Scene {
   mutating func send(_ method: String, _ target: String, _ body: String = "", login: String? = nil) throws
     -> Outcome
   {
-    guard let edit = try write(method, target, body, login: login).edit else { return .unchanged }
-    let proposal = Proposal(request: nil, origin: "docker/a", wallClockMilliseconds: 0, intent: .edit(edit))
+    let write = try write(method, target, body, login: login)
+    guard let edit = write.edit else { return .unchanged }
+    let outcome = submit(.edit(edit))
+    if let intent = write.followUp, !outcome.isRefused { _ = submit(intent) }
+    return outcome
+  }
+
+  private mutating func submit(_ intent: Intent) -> Outcome {
+    let proposal = Proposal(request: nil, origin: "docker/a", wallClockMilliseconds: 0, intent: intent)
     let index = view.state.appliedIndex + 1
-    return view.state.apply(proposal, at: index).outcome
+    let (applied, violated) = view.state.applyAndCheck(proposal, at: index)
+    #expect(violated == [])
+    return applied.outcome
   }
 
   /// Reads an object, changes the text of its `Spec`, and writes that back.
+  ///
+  /// - Parameter masked: it is read by a client that may not write yet.
   @discardableResult
-  mutating func update(_ path: String, query: String = "", _ change: (String) -> String = { $0 }) throws
-    -> Outcome
-  {
-    let document = try get(path)
-    let text = String(buffer: try #require(document["Spec"]).bytes)
+  mutating func update(
+    _ path: String, query: String = "", masked: Bool = false, _ change: (String) -> String = { $0 }
+  ) throws -> Outcome {
+    let document = try masked ? get(path) : read(path)
     let version = document.values("Version/Index")[0]
+    let text = try #require(document["Spec"]).source
     return try send("POST", "\(path)/update?version=\(version)\(query)", change(text))
   }
 
@@ -61,4 +88,10 @@ extension Scene {
     let key = try #require(ServiceName(name))
     return try #require(view.state.services[key]).specification
   }
+}
+
+extension JSON {
+  var source: String { String(buffer: bytes) }
+
+  static func parse(_ text: String) throws -> JSON { try #require(JSON(parsing: ByteBuffer(string: text))) }
 }

@@ -13,6 +13,10 @@ struct Scene {
   var view = ClusterView(
     node: "a", leadership: Leadership(term: 1, leader: nil, isLeader: false), commitIndex: 0, managers: [],
     state: State(cluster: "c1"), reports: [], isCurrent: true)
+  /// The run of `docker stack deploy` that root's requests belong to.
+  var deployment: StackDeployment?
+  /// The digest that a registry gives any tag.
+  var registryDigest: String?
 
   init(hasNetwork: Bool = true, hasBalancer: Bool = true) {
     apply(.raise(.clusterNetwork))

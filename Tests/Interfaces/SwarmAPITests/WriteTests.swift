@@ -123,33 +123,42 @@ import Testing
     let version = try scene.get("/services/t_web").values("Version/Index")[0]
     let forced = Self.recorded.replacing("@" + Self.digest, with: "")
       .replacing(#""ForceUpdate":0"#, with: #""ForceUpdate":1"#)
-    let reply = try scene.write("POST", "/services/t_web/update?version=\(version)", forced).reply
-    #expect(reply?.values("Warnings").first?.contains("pinned build sha256:aaaa") == true)
+    let write = try scene.write("POST", "/services/t_web/update?version=\(version)", forced)
+    #expect(write.reply?.values("Warnings").first?.contains("pinned build sha256:aaaa") == true)
+    #expect(write.imageToResolve?.name == "r.example:5000/web" && write.imageToResolve?.login?.secret == "p")
   }
 
   @Test("a service that is read and written back stays as it is", arguments: ["app", "pack", "migrate"])
   func roundTrip(name: String) throws {
     var scene = scene
     try scene.deploy(file: Self.full, as: "full")
-    let before = scene.view.state.services
-    let outcome = try scene.update("/services/full_\(name)")
-    #expect(outcome == .unchanged)
-    #expect(scene.view.state.services == before)
+    let (before, read) = (try scene.service("full/\(name)"), try scene.read("/services/full_\(name)")["Spec"])
+    #expect(try Schema.service.read(try #require(read)) == read)
+    for _ in 1...2 {
+      let outcome = try scene.update("/services/full_\(name)")
+      #expect(outcome == (name == "migrate" ? .accepted : .unchanged))
+      #expect(try scene.service("full/\(name)") == before)
+      #expect(try scene.read("/services/full_\(name)")["Spec"] == read)
+    }
   }
 
-  @Test("an update changes what the client has changed, and stores no mask")
-  mutating func partialUpdate() throws {
-    try scene.deploy(file: Self.full, as: "full")
+  @Test("an update changes what the client has changed, and stores no mask", arguments: [false, true])
+  func partialUpdate(masked: Bool) throws {
+    var scene = scene
+    try scene.deploy(file: Self.full.replacing("traefik.enable", with: "team"), as: "full")
     var expected = try scene.service("full/app")
     expected.mode = .replicated(3)
     expected.template.environment.append(Setting("NEW", "1"))
     expected.template.environment.sort()
     expected.template.command?.insert("-v", at: 1)
-    try scene.update("/services/full_app") {
+    try scene.update("/services/full_app", masked: masked) {
       $0.replacing(#""Replicas":2"#, with: #""Replicas":3"#).replacing(#""Env":["#, with: #""Env":["NEW=1","#)
         .replacing(#""serve","#, with: #""serve","-v","#)
     }
     #expect(try scene.service("full/app") == expected)
+    #expect(
+      try scene.read("/services/full_app").values("Spec/TaskTemplate/ContainerSpec/Args").contains("hunter22")
+    )
   }
 
   @Test(
@@ -158,7 +167,7 @@ import Testing
   func strayMask(old: String, new: String, field: String) throws {
     var scene = scene
     let error = #expect(throws: APIError.self) {
-      try scene.update("/services/shop_web") { $0.replacing(old, with: new) }
+      try scene.update("/services/shop_web", masked: true) { $0.replacing(old, with: new) }
     }
     #expect(error?.message.hasPrefix(field) == true)
   }
@@ -187,7 +196,7 @@ import Testing
         #""ContainerSpec":{"Image":"a","Mounts":[{"VolumeOptions":{"Subpath":"s"}}]}"#,
         "Mounts[0].VolumeOptions.Subpath"
       ),
-      (#""ContainerSpec":{"Image":"a","Dir":"relative"}"#, "working_dir"),
+      (#""ContainerSpec":{"Image":"a","Dir":"relative"}"#, "TaskTemplate.ContainerSpec.Dir: `relative`"),
       (#""ContainerSpec":{"Image":"a","Env":"A=1"}"#, "Env: expected a list"),
       (#""ContainerSpec":{"Image":"a","Env":["A=***"]}"#, "Env: A"),
       (#""ContainerSpec":{"Image":"a","Args":["--password=***"]}"#, "Args[0]"),
@@ -285,9 +294,5 @@ import Testing
     #expect(try scene.get("/networks/edge").values("Scope") == ["swarm"])
     let node = try #require(scene.view.state.nodes["b"])
     #expect(node.availability == .drained && node.label("d") == "1")
-    let result = scene
-    #expect(throws: APIError.self) {
-      try result.write("POST", "/networks/create", #"{"Name":"x","Driver":"overlay","Internal":true}"#)
-    }
   }
 }

@@ -65,7 +65,7 @@ extension TaskTemplate {
     return effects
   }
 
-  private static func forbidsNewPrivileges(_ option: String) -> Bool {
+  package static func forbidsNewPrivileges(_ option: String) -> Bool {
     ["", ":true", "=true", ":True", "=True", ":1", "=1"].contains { option == "no-new-privileges" + $0 }
   }
 }

@@ -34,11 +34,12 @@ extension SwarmView {
     let word = task.state == .completed ? "complete" : task.state == .failed ? "failed" : "shutdown"
     let time = Self.timestamp(milliseconds: task.endedMilliseconds)
     let error: String? = task.state == .failed ? task.summary : nil
-    let container: JSON? = task.exitCode.map { JSON(["ExitCode": $0]) }
+    // The container is removed.
+    let container: JSON = ["ContainerID": "", "PID": 0, "ExitCode": task.exitCode ?? 0]
     let status: JSON = [
       "Timestamp": time, "State": word, "Message": word, "Err": error, "ContainerStatus": container,
     ]
-    let slot: Int? = task.isGlobal ? nil : state.isJob(service) ? task.slot - 1 : task.slot
+    let slot: Int? = task.isGlobal ? nil : swarmSlot(task.slot, of: service)
     // Clients sort a slot's tasks by the time of creation.
     let created = UInt64(task.id, radix: 36).map { TaskID($0).placedAt } ?? 0
     let template: JSON = ["ContainerSpec": JSON(["Image": task.image]), "Runtime": "container"]

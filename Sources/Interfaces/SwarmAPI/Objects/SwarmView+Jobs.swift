@@ -1,20 +1,25 @@
 internal import Cluster
 internal import Foundation
 
-// Swarm has no schedules: a cron job appears as a job whose iteration is the number of its latest run.
+// A job's iteration is the number of its latest run. Swarm has no schedules, so a cron job is a service with one.
 
 extension SwarmView {
   func latestRun(of name: ServiceName) -> JobRun? { state.jobs[name]?.runs.last { !$0.tasks.isEmpty } }
 
   /// The latest run that has started or is about to.
-  private func currentRun(of name: ServiceName) -> JobRun? {
+  func currentRun(of name: ServiceName) -> JobRun? {
     state.jobs[name]?.runs.last { !$0.tasks.isEmpty || $0.phase == .waiting }
+  }
+
+  /// Swarm counts a job's slots from 0, and its client's progress display relies on that.
+  func swarmSlot(_ slot: Int, of name: ServiceName) -> Int {
+    state.services[name, { $0.specification.job?.runsOnDeploy == true }] == true ? slot - 1 : slot
   }
 
   /// Docker's client waits until a job's tasks have completed. This ends its wait when they never will.
   func updateStatus(of name: ServiceName, job: Job) -> JSON? {
     guard job.runsOnDeploy, let run = currentRun(of: name) else {
-      return JSON(["State": "completed", "Message": "an update starts no run"])
+      return JSON(["State": "completed", "Message": "the job runs on its schedule or events"])
     }
     if run.phase.isActive { return nil }
     let message = "run \(run.number): \(run.phase); see `tercet job history \(name)`"
@@ -42,16 +47,5 @@ extension SwarmView {
 
   static func startTime(of run: JobRun) -> String {
     Date(timeIntervalSince1970: Double(run.startedMilliseconds / 1_000)).formatted(.iso8601)
-  }
-}
-
-extension Service {
-  /// As in the `mode` filter.
-  var swarmMode: String { (mode == .global ? "global" : "replicated") + (job == nil ? "" : "-job") }
-
-  var swarmJobMode: JSON? {
-    guard job != nil else { return nil }
-    guard case .replicated(let count) = mode else { return ["GlobalJob": JSON([:])] }
-    return ["ReplicatedJob": JSON(["MaxConcurrent": count, "TotalCompletions": count])]
   }
 }

@@ -33,8 +33,7 @@ struct LogRequest: Equatable, Sendable {
     var text = ""
     if showsTimes {
       let fraction = String(1_000 + max(0, line.wallClockMilliseconds) % 1_000).dropFirst()
-      text +=
-        "\(SwarmView.timestamp(milliseconds: line.wallClockMilliseconds).dropLast()).\(fraction)000000Z "
+      text += "\(SwarmView.wholeSeconds(line.wallClockMilliseconds)).\(fraction)000000Z "
     }
     if showsDetails {
       text += "com.docker.swarm.node.id=\(line.node),com.docker.swarm.service.id=\(serviceID),"

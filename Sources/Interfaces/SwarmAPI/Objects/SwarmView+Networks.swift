@@ -1,10 +1,15 @@
 internal import Cluster
+internal import DockerEngine
+internal import Manager
 
 // A stack network is a membership without a subnet of its own. Each is shown as an overlay with the cluster's range.
 
 extension SwarmView {
+  /// Stands for the ports that every node publishes. Tools expect it, and no task is on it.
+  static let ingress = "ingress"
+
   /// The networks that were created, those of services, and those that tasks of earlier revisions are still attached to.
-  private var networkNames: [String] {
+  var networkNames: [String] {
     let desired = state.services.flatMap { $1.specification.template.networks(inStack: $0.stack) }
     let attached: [String] = state.network?.attachments.values.flatMap(\.networks) ?? []
     return Set(state.createdNetworks + desired + attached).sorted()
@@ -15,10 +20,17 @@ extension SwarmView {
     networkNames.first { $0 == text || (text.count >= 12 && id(.networks, $0).hasPrefix(text)) }
   }
 
+  /// False if a stack has a network of that name.
+  func isIngress(_ text: String) -> Bool {
+    (text == Self.ingress || text.count >= 12 && id(.networks, Self.ingress).hasPrefix(text))
+      && !networkNames.contains(Self.ingress)
+  }
+
   func networks(_ request: APIRequest) throws(APIError) -> Answer {
     let filters = try Filters(
       request, allowed: ["dangling", "driver", "id", "label", "name", "scope", "type"])
-    let documents = networkNames.filter { name in
+    let names = networkNames + (isIngress(Self.ingress) ? [Self.ingress] : [])
+    let documents = names.sorted().filter { name in
       filters.accepts("driver", "overlay") && filters.accepts("scope", "swarm")
         && filters.accepts("type", "custom")
         && filters.accepts("id", prefixOf: id(.networks, name))
@@ -30,14 +42,43 @@ extension SwarmView {
     return excludesLocal ? .document(.array(documents)) : .engine(adding: .array(documents))
   }
 
+  /// With the options that it was created with, although they have no effect.
   func document(network name: String) -> JSON {
+    let record = state.record(of: .network(name))
+    var written = WrittenDocument(record?.document)?.specification ?? [:]
     let subnets = state.network.map { [JSON(["Subnet": $0.range.description])] }
-    return [
-      "Name": name, "Id": id(.networks, name), "Created": timestamp(0), "Scope": "swarm", "Driver": "overlay",
-      "IPAM": JSON(["Driver": "default", "Config": subnets]), "Labels": labels(ofNetwork: name),
-      "EnableIPv6": false,
-      "Internal": false, "Attachable": true, "Ingress": false, "Options": JSON([:]), "Containers": JSON([:]),
+    let addresses: JSON = ["Driver": "default", "Options": JSON.null, "Config": subnets]
+    written["IPAM"] = addresses.merging(written["IPAM"] ?? [:])
+    let isIngress = self.isIngress(name)
+    let standard: JSON = [
+      "Name": name, "Id": id(.networks, name), "Scope": "swarm", "Driver": "overlay",
+      "Created": record.map { Self.timestamp(milliseconds: $0.createdMilliseconds) } ?? timestamp(0),
+      "Labels": labels(ofNetwork: name), "EnableIPv4": true, "EnableIPv6": false, "Internal": false,
+      "Attachable": !isIngress, "Ingress": isIngress, "ConfigFrom": JSON(["Network": ""]),
+      "ConfigOnly": false,
+      "Options": JSON([:]), "Containers": JSON([:]),
     ]
+    return standard.merging(written)
+  }
+
+  /// An inspected container with the stack networks that it is on; nil if there are none. The engine knows only the
+  /// node's bridge.
+  func addingNetworks(to container: JSON) -> JSON? {
+    guard var networks = container["NetworkSettings"]?["Networks"],
+      var endpoint = networks[DockerEngine.clusterNetwork],
+      let address = endpoint["IPAddress"]?.text.flatMap({ IPAddress($0) }), let network = state.network,
+      let attachment = network.attachments.values.first(where: {
+        $0.address == address && $0.node == view.node
+      })
+    else { return nil }
+    endpoint["IPAMConfig"] = JSON.null
+    endpoint["IPPrefixLen"] = network.range.prefixLength.json
+    for name in attachment.networks where networks[name] == nil {
+      networks[name] = endpoint.merging(["NetworkID": id(.networks, name)])
+    }
+    var result = container
+    result["NetworkSettings"]?["Networks"] = networks
+    return result
   }
 
   func attachments(of task: Task) -> [JSON] {
@@ -51,7 +92,7 @@ extension SwarmView {
     }
   }
 
-  private func labels(ofNetwork name: String) -> [String: String] {
+  func labels(ofNetwork name: String) -> [String: String] {
     if let created = state.labels(ofNetwork: name) { return created.dictionary }
     let stack = state.stacks.filter { name.hasPrefix($0 + "_") }.max { $0.count < $1.count }
     return stack.map { [Self.stackLabel: $0] } ?? [:]

@@ -28,7 +28,8 @@ extension SwarmView {
       ]
     }
     let availability = node.swarmAvailability
-    return metadata(id: node.name, version: state.version(ofNode: node.name)).merging([
+    let common = metadata(id: node.name, version: state.version(ofNode: node.name))
+    return common.merging(times(of: .node(node.name))).merging([
       "Spec": JSON(["Labels": node.labels.dictionary, "Role": node.role, "Availability": availability]),
       "Description": JSON([
         "Hostname": node.name,
@@ -36,14 +37,24 @@ extension SwarmView {
         "Resources": JSON(["NanoCPUs": description.nanoCPUs, "MemoryBytes": description.memoryBytes]),
         "Engine": JSON(["EngineVersion": "tercet-\(description.version)", "Labels": node.engineLabels]),
       ]),
-      "Status": JSON(["State": node.health == .ready ? "ready" : "down", "Addr": description.address]),
+      "Status": JSON(["State": node.swarmState, "Addr": description.address]),
       "ManagerStatus": manager,
     ])
   }
 
-  /// `GET /swarm`
+  /// Swarm's `ClusterInfo`. The settings that Tercet lacks are empty, because tools expect their objects.
   var cluster: JSON {
-    metadata(id: state.cluster).merging(["Spec": JSON(["Name": "default", "Labels": JSON([:])])])
+    let specification: JSON = [
+      "Name": "default", "Labels": JSON([:]), "Orchestration": JSON(["TaskHistoryRetentionLimit": 5]),
+      "Raft": JSON([:]), "Dispatcher": JSON([:]), "CAConfig": JSON([:]), "TaskDefaults": JSON([:]),
+      "EncryptionConfig": JSON(["AutoLockManagers": false]),
+    ]
+    let network = state.network
+    return metadata(id: state.cluster).merging([
+      "Spec": specification, "TLSInfo": JSON([:]), "RootRotationInProgress": false,
+      "DefaultAddrPool": network.map { [$0.range.description] } ?? [String](),
+      "SubnetSize": network?.range.prefixLength ?? 0, "DataPathPort": network?.settings.port ?? 0,
+    ])
   }
 
   /// The `Swarm` member of `GET /info`.
@@ -54,17 +65,19 @@ extension SwarmView {
     let managers = view.managers.map {
       JSON(["NodeID": $0.name, "Addr": state.nodes[$0.name, \.description.address]])
     }
-    return [
+    let own: JSON = [
       "NodeID": view.node, "NodeAddr": state.nodes[view.node, \.description.address],
       "LocalNodeState": "active",
-      "ControlAvailable": true, "Error": "", "RemoteManagers": managers, "Managers": managers.count,
-      "Nodes": state.nodes.count, "Cluster": cluster,
+      "ControlAvailable": !view.isWorker, "Error": "", "RemoteManagers": managers,
     ]
+    guard !view.isWorker else { return own }
+    return own.merging(["Managers": managers.count, "Nodes": state.nodes.count, "Cluster": cluster])
   }
 }
 
 extension Node {
   var role: String { description.isManager ? "manager" : "worker" }
   var swarmAvailability: String { availability == .active && description.runsContainers ? "active" : "drain" }
+  var swarmState: String { health == .ready ? "ready" : "down" }
   fileprivate var engineLabels: [String: String] { ["tercet.zone": zone] }
 }

@@ -33,17 +33,21 @@ extension SwarmView {
   /// A secret's content is never shown, and a config's only to a client that may write.
   func document(secret: StoredSecret) -> JSON {
     var content: String?
-    if secret.id.kind == .config, case .success = author, let stored = secret.content(of: secret.current) {
+    if secret.id.kind == .config, mayWrite, let stored = secret.content(of: secret.current) {
       content = Data(stored.bytes).base64EncodedString()
     }
     let time = Self.timestamp(milliseconds: secret.updatedMilliseconds)
-    let specification: JSON = ["Name": secret.id.name, "Labels": labels(of: secret), "Data": content]
+    let specification: JSON = [
+      "Name": secret.id.name, "Labels": labels(of: secret), "Data": content,
+      "Templating": secret.isTemplate ? JSON(["Name": "golang"]) : nil,
+    ]
     return metadata(id: id(secret.id), version: state.version(ofSecret: secret.id))
-      .merging(["CreatedAt": time, "UpdatedAt": time, "Spec": specification])
+      .merging(["CreatedAt": time, "UpdatedAt": time, "Spec": specification]).merging(
+        times(of: .secret(secret.id)))
   }
 
   /// `docker stack rm` removes what has the stack's label, so a secret that outlives the services lacks it.
-  private func labels(of secret: StoredSecret) -> [String: String] {
+  func labels(of secret: StoredSecret) -> [String: String] {
     var labels = state.labels(ofSecret: secret.id).dictionary
     let isOfCertificate = state.certificates.values.contains {
       $0.files.contains(secret.id) || $0.specification.usedSecrets.contains(secret.id)
@@ -52,18 +56,29 @@ extension SwarmView {
     return labels
   }
 
-  /// The `Secrets` or `Configs` of a container.
+  /// The `Secrets` or `Configs` of a container, without their IDs.
   func references(_ kind: SecretID.Kind, of template: TaskTemplate) -> [JSON] {
-    let field = kind == .secret ? "Secret" : "Config"
-    return (template.secrets ?? []).filter { $0.id.kind == kind }.map { mount -> JSON in
+    (template.secrets ?? []).filter { $0.id.kind == kind }.map { mount -> JSON in
       let file: JSON = [
         "Name": mount.target, "UID": String(mount.user), "GID": String(mount.group), "Mode": mount.mode,
       ]
-      let isCurrent = mount.version == nil || mount.version == state.secrets[mount.id]?.current
-      let identifier = id(mount.id, isCurrent: isCurrent)
-      return .object([
-        "File": file, field + "ID": .string(identifier), field + "Name": .string(mount.id.name),
-      ])
+      return .object(["File": file, kind.field + "Name": .string(mount.id.name)])
     }
   }
+
+  /// The IDs tell whether the mounted versions are the current ones, which can change after a service was written.
+  func addSecretIDs(to container: inout JSON, of template: TaskTemplate) {
+    for kind in [SecretID.Kind.secret, .config] {
+      container[kind.field + "s"]?.updateItems { reference in
+        let secret = SecretID(kind, reference[kind.field + "Name"]?.text ?? "")
+        let version = template.secrets?.first { $0.id == secret }?.version
+        let isCurrent = version == nil || version == state.secrets[secret]?.current
+        reference[kind.field + "ID"] = .string(id(secret, isCurrent: isCurrent))
+      }
+    }
+  }
+}
+
+extension StoredSecret {
+  var isTemplate: Bool { current?.hasSuffix(SecretDefinition.templateSuffix) == true }
 }

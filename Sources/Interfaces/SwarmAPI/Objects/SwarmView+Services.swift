@@ -6,7 +6,7 @@ internal import Raft
 extension SwarmView {
   typealias NamedService = (name: ServiceName, state: ServiceState)
 
-  private var allServices: [NamedService] { state.services.map { ($0, $1) } }
+  var allServices: [NamedService] { state.services.map { ($0, $1) } }
 
   func id(_ service: ServiceName) -> String { id(.services, service.description) }
 
@@ -26,56 +26,52 @@ extension SwarmView {
     }.map { document($0, request) }
   }
 
-  /// `deploy.labels`, and those that `docker stack deploy` adds.
+  /// The labels that filters see.
   func labels(of name: ServiceName) -> [String: String] {
-    var labels = state.services[name, \.specification.labels]?.dictionary ?? [:]
-    guard name.stack != ServiceName.standaloneStack else { return labels }
-    labels[Self.stackLabel] = name.stack
-    labels[Self.imageLabel] = state.services[name, \.specification.template.image]
-    return labels
+    state.services[name] { Self.labels(of: $0.specification, in: name.stack) } ?? [:]
   }
 
   func document(_ service: NamedService, _ request: APIRequest) -> JSON {
-    var labels = labels(of: service.name)
-    if let label = addedTraefikLabel(of: service, request) { labels[label] = "true" }
-    let desired = specification(of: service).merging(["Labels": labels])
+    let name = service.name
+    var current = specification(of: service)
+    var previous = previousVersion(of: service).map { specification(of: $0.0, in: name.stack, $0.1) }
+    if !mayWrite {
+      // A password that has moved from the command into the environment is still in the earlier command.
+      previous?["TaskTemplate"]?.mask(alsoHiding: service.state.specification.template.environment)
+      current["TaskTemplate"]?.mask()
+    }
+    // A client that writes reads only what it wrote.
+    if !mayWrite || request.userAgent?.hasPrefix("Traefik") == true {
+      adaptForTraefik(&current, of: service, request)
+    }
+    if request.flag("insertDefaults") { current = Self.insertingDefaults(into: current) }
+    let ports = service.state.specification.template.ports.map(\.swarmDocument)
+    let addresses = virtualAddresses(of: service)
     let endpoint: JSON = [
-      "Spec": desired["EndpointSpec"],
-      "Ports": service.state.specification.template.ports.map(\.swarmDocument),
-      "VirtualIPs": virtualAddresses(of: service),
+      "Spec": current["EndpointSpec"] ?? JSON([:]), "Ports": ports.isEmpty ? nil : ports,
+      "VirtualIPs": addresses.isEmpty ? nil : addresses,
     ]
     let revisions = service.state.revisions.map(\.number)
     let common = metadata(
-      id: id(service.name), version: state.version(ofService: service.name), created: revisions.first ?? 0,
+      id: id(name), version: state.version(ofService: name), created: revisions.first ?? 0,
       updated: revisions.last ?? 0)
-    return common.merging([
-      "Spec": desired, "Endpoint": endpoint, "UpdateStatus": updateStatus(of: service),
-      "JobStatus": jobStatus(of: service.name),
+    return common.merging(times(of: .service(name))).merging([
+      "Spec": current, "PreviousSpec": previous, "Endpoint": endpoint,
+      "UpdateStatus": updateStatus(of: service),
+      "JobStatus": jobStatus(of: name),
       "ServiceStatus": request.flag("status") ? taskCounts(of: service) : nil,
     ])
   }
 
-  /// Swarm's `ServiceSpec`.
-  func specification(of service: NamedService) -> JSON {
-    let stored = service.state.specification
-    let endpoint: JSON = [
-      "Mode": stored.endpoint?.resolvesToTasks == true ? "dnsrr" : "vip",
-      "Ports": stored.template.ports.map(\.swarmDocument),
-    ]
-    return [
-      "Name": service.name.swarmName, "Labels": labels(of: service.name),
-      "Mode": stored.swarmJobMode ?? stored.mode.swarmDocument,
-      "TaskTemplate": taskSpecification(stored.template, of: stored, stack: service.name.stack),
-      "UpdateConfig": stored.update.swarmDocument, "RollbackConfig": stored.rollback.swarmDocument,
-      "EndpointSpec": endpoint,
-    ]
-  }
-
-  /// The label that this client is shown beside the service's own.
-  func addedTraefikLabel(of service: NamedService, _ request: APIRequest) -> String? {
-    guard !virtualAddresses(of: service).isEmpty, state.nodes[view.node, \.description.runsBalancer] == true
-    else { return nil }
-    return TraefikLabels.serviceAddressLabel(for: labels(of: service.name), userAgent: request.userAgent)
+  private func adaptForTraefik(_ specification: inout JSON, of service: NamedService, _ request: APIRequest) {
+    let labels = labels(of: service.name)
+    guard labels.keys.contains(where: { $0.lowercased().hasPrefix("traefik.") }) else { return }
+    // Without it, Traefik ignores the service's address.
+    if specification["EndpointSpec"] == nil { specification["EndpointSpec"] = ["Mode": "vip"] }
+    guard !virtualAddresses(of: service).isEmpty, state.nodes[view.node, \.description.runsBalancer] == true,
+      let label = TraefikLabels.serviceAddressLabel(for: labels, userAgent: request.userAgent)
+    else { return }
+    specification["Labels"]?[label] = .string("true")
   }
 
   /// The one service address, listed for each network: whichever network a client picks, the address works if
@@ -85,7 +81,11 @@ extension SwarmView {
     guard specification.endpoint?.resolvesToTasks != true, let network = state.network, network.isActive,
       let address = network.serviceAddresses[service.name]
     else { return [] }
-    return specification.template.networks(inStack: service.name.stack).map {
+    var networks = specification.template.networks(inStack: service.name.stack)
+    if specification.template.ports.contains(where: { $0.mode == .balanced }), isIngress(Self.ingress) {
+      networks.append(Self.ingress)
+    }
+    return networks.map {
       ["NetworkID": id(.networks, $0), "Addr": "\(address)/\(network.range.prefixLength)"]
     }
   }
@@ -102,58 +102,36 @@ extension SwarmView {
   private func updateStatus(of service: NamedService) -> JSON? {
     if let job = service.state.specification.job { return updateStatus(of: service.name, job: job) }
     guard let rollout = service.state.rollout else { return nil }
-    guard rollout.phase == .completed else { return updateStatus(rollout) }
+    guard rollout.phase == .completed else { return updateStatus(rollout, of: service.name) }
     // Docker's client stops waiting at `completed`, which after a scale would be an earlier update's.
     let states = state.tasks(of: service.name).filter { state.nodes[$0.node, \.health] == .ready }
       .map { status(of: $0).state }
     let isConverged = states.count == state.desiredTasks(of: service.state)
     return isConverged && states.allSatisfy({ $0 == .running || $0 == .complete })
-      ? updateStatus(rollout) : nil
+      ? updateStatus(rollout, of: service.name) : nil
   }
 
-  private func updateStatus(_ rollout: Rollout) -> JSON {
-    let (state, message) =
-      switch rollout.phase {
-      case .updating: ("updating", "update in progress")
-      case .completed: ("completed", "update completed")
-      case .paused(let reason): ("paused", reason)
-      case .rollingBack(let reason): ("rollback_started", reason)
-      case .rolledBack(let reason): ("rollback_completed", reason)
-      }
-    return ["State": state, "Message": message, "StartedAt": timestamp(rollout.to)]
-  }
-}
-
-extension Service.Mode {
-  fileprivate var swarmDocument: JSON {
-    switch self {
-    case .replicated(let count): ["Replicated": JSON(["Replicas": count])]
-    case .global: ["Global": JSON([:])]
+  private func updateStatus(_ rollout: Rollout, of name: ServiceName) -> JSON {
+    var (word, message) = rollout.swarmStatus
+    // An operator's rollback ends like an update, but Swarm's has its own states.
+    if let document = state.record(of: .service(name))?.document, document.service == nil,
+      WrittenDocument(document)?.isRollback == true, ["completed", "paused"].contains(word)
+    {
+      if word == "completed" { message = "rollback completed" }
+      word = "rollback_" + word
     }
+    return ["State": word, "Message": message, "StartedAt": timestamp(rollout.to)]
   }
 }
 
-extension Port {
-  var swarmDocument: JSON {
-    [
-      "Protocol": "\(transport)", "TargetPort": target, "PublishedPort": published,
-      "PublishMode": mode == .host ? "host" : "ingress",
-    ]
-  }
-}
-
-extension UpdatePolicy {
-  fileprivate var swarmDocument: JSON {
-    let action =
-      switch failureAction {
-      case .pause: "pause"
-      case .proceed: "continue"
-      case .rollBack: "rollback"
-      }
-    return [
-      "Parallelism": parallelism, "Delay": delay.nanoseconds, "Monitor": monitor.nanoseconds,
-      "FailureAction": action, "MaxFailureRatio": Double(maximumFailurePermille) / 1_000,
-      "Order": order == .startFirst ? "start-first" : "stop-first",
-    ]
+extension Rollout {
+  var swarmStatus: (state: String, message: String) {
+    switch phase {
+    case .updating: ("updating", "update in progress")
+    case .completed: ("completed", "update completed")
+    case .paused(let reason): ("paused", reason)
+    case .rollingBack(let reason): ("rollback_started", reason)
+    case .rolledBack(let reason): ("rollback_completed", reason)
+    }
   }
 }

@@ -1,31 +1,28 @@
 internal import Cluster
-internal import DockerEngine
 internal import Raft
 
 extension SwarmView {
-  /// Swarm's `TaskSpec`, with masks for environment values and for the options of log and volume drivers,
-  /// which may hold credentials.
+  /// Swarm's `TaskSpec` from the model, as `docker stack deploy` would write it.
   func taskSpecification(_ template: TaskTemplate, of service: Service, stack: String) -> JSON {
-    let networks = template.networks(inStack: stack).map { network -> JSON in
+    let isOfStack = stack != ServiceName.standaloneStack
+    var names = template.networks(inStack: stack)
+    if !isOfStack, names == ["\(stack)_default"] { names = [] }
+    let networks = names.map { network -> JSON in
       let aliases = service.endpoint?.aliases.filter { $0.network == network }.map(\.name) ?? []
-      return ["Target": id(.networks, network), "Aliases": aliases + [service.name]]
+      return ["Target": id(.networks, network), "Aliases": aliases + (isOfStack ? [service.name] : [])]
     }
     return [
       "ContainerSpec": containerSpecification(template, stack: stack), "Networks": networks,
-      "Runtime": "container",
       "Resources": template.resources.swarmDocument, "RestartPolicy": service.restart.swarmDocument,
       "Placement": service.placement.swarmDocument,
-      "LogDriver": template.logging.map { JSON(["Name": $0.driver, "Options": Masks.hiding($0.options)]) },
-      "ForceUpdate": 0,
+      "LogDriver": template.logging.map { JSON(["Name": $0.driver, "Options": $0.options.dictionary]) },
     ]
   }
 
   private func containerSpecification(_ template: TaskTemplate, stack: String) -> JSON {
-    // Stack files often interpolate one password into both the environment and a command.
-    let redact = Redaction(template.environment).apply(toCommand:)
     let healthcheck = template.healthcheck.map { check -> JSON in
       [
-        "Test": redact(check.test), "Interval": check.interval.nanoseconds,
+        "Test": check.test, "Interval": check.interval.nanoseconds,
         "Timeout": check.timeout.nanoseconds,
         "StartPeriod": check.startPeriod.nanoseconds, "Retries": check.retries,
       ]
@@ -33,9 +30,9 @@ extension SwarmView {
     var labels = template.labels.dictionary
     if stack != ServiceName.standaloneStack { labels[Self.stackLabel] = stack }
     let common: JSON = [
-      "Image": template.image, "Labels": labels,
-      "Command": template.entrypoint.map(redact), "Args": template.command.map(redact),
-      "Env": template.environment.map { "\($0.name)=***" }, "Hostname": template.hostname,
+      "Image": template.swarmImage, "Labels": labels,
+      "Command": template.entrypoint, "Args": template.command,
+      "Env": template.environment.map { "\($0.name)=\($0.value)" }, "Hostname": template.hostname,
       "Dir": template.workingDirectory, "User": template.user, "Init": template.runsInit,
       "ReadOnly": template.isReadOnly, "Mounts": template.mounts.map(\.swarmDocument),
       "Healthcheck": healthcheck,
@@ -53,11 +50,23 @@ extension SwarmView {
       return "\(host.dropFirst(name.count + 1)) \(name)"
     }
     let limits = template.ulimits.map { JSON(["Name": $0.name, "Soft": $0.soft, "Hard": $0.hard]) }
+    let forbidsPrivileges = template.securityOptions.contains(where: TaskTemplate.forbidsNewPrivileges)
+    let privileges: JSON? = forbidsPrivileges ? JSON(["NoNewPrivileges": true]) : nil
     return common.merging([
+      "Privileges": privileges, "OomScoreAdj": options.outOfMemoryScore,
       "Secrets": references(.secret, of: template), "Configs": references(.config, of: template),
       "DNSConfig": resolver, "Hosts": hosts, "Ulimits": limits, "Groups": options.addedGroups,
       "TTY": options.hasTerminal, "OpenStdin": options.keepsInputOpen,
     ])
+  }
+}
+
+extension TaskTemplate {
+  /// With the digest that it is pinned to, as Docker's client writes it.
+  var swarmImage: String {
+    let name = ImageName(image)
+    guard let digest = imagePin?.digest, name.digest == nil else { return image }
+    return image + (name.tag == nil ? ":latest@" : "@") + digest
   }
 }
 
@@ -72,7 +81,7 @@ extension Mount {
       ])
     case .volume(let settings):
       var driver: JSON?
-      if configuresDriver { driver = JSON(["Name": more.driver, "Options": Masks.hiding(settings)]) }
+      if configuresDriver { driver = JSON(["Name": more.driver, "Options": settings.dictionary]) }
       let volume: JSON = ["NoCopy": more.skipsCopy, "Labels": more.labels.dictionary, "DriverConfig": driver]
       return common.merging(["Type": "volume", "VolumeOptions": volume])
     case .temporary:
@@ -99,9 +108,10 @@ extension RestartPolicy {
       case .onFailure: "on-failure"
       case .none: "none"
       }
+    // Swarm's window of 0 has no end.
     return [
       "Condition": name, "Delay": delay.nanoseconds, "MaxAttempts": maximumAttempts,
-      "Window": window.nanoseconds,
+      "Window": max(1, window.nanoseconds),
     ]
   }
 }

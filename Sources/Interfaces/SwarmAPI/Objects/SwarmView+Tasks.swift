@@ -19,47 +19,98 @@ extension SwarmView {
     let filters = try Filters(request, allowed: Self.taskFilters)
     let services = try filters["service"].map(service).map(\.name)
     let nodes = try filters["node"].map(node).map(\.name)
-    return state.tasks.values.filter { task in
-      guard services.isEmpty || services.contains(task.service), nodes.isEmpty || nodes.contains(task.node),
-        filters["_up-to-date"].isEmpty || state.services[task.service, \.revision] == task.revision
-      else { return false }
-      return filters.accepts("id", prefixOf: task.id.description)
-        && filters.accepts("name", prefixOf: task.containerName)
-        && filters.accepts("label", labels: labels(of: task.service))
-        && filters.accepts("runtime", "container")
-        && filters.accepts("desired-state", desiredState(of: task))
-    }.map(document)
+    guard filters.accepts("runtime", "container") else { return [] }
+    let byService = Dictionary(grouping: state.tasks.values, by: \.service)
+    var placed: [(id: TaskID, document: JSON)] = []
+    var pending: [JSON] = []
+    for service in allServices where services.isEmpty || services.contains(service.name) {
+      guard filters.accepts("label", labels: labels(of: service.name)) else { continue }
+      var specifications: [UInt64: JSON] = [:]
+      func specification(of revision: UInt64) -> JSON {
+        let found = specifications[revision] ?? taskSpecification(of: service, revision: revision)
+        specifications[revision] = found
+        return found
+      }
+      for task in byService[service.name] ?? [] where nodes.isEmpty || nodes.contains(task.node) {
+        guard filters["_up-to-date"].isEmpty || service.state.revision == task.revision,
+          filters.accepts("id", prefixOf: task.id.description),
+          filters.accepts("name", prefixOf: task.containerName),
+          filters.accepts("desired-state", desiredState(of: task))
+        else { continue }
+        placed.append((task.id, document(task, of: service, specification: specification(of: task.revision))))
+      }
+      for task in pendingTasks(of: service) where nodes.isEmpty || nodes.contains(task.node ?? "") {
+        guard filters.accepts("id", prefixOf: task.id), filters.accepts("name", prefixOf: task.name),
+          filters.accepts("desired-state", state.isJob(service.name) ? "complete" : "running")
+        else { continue }
+        pending.append(document(task, of: service, specification: specification(of: service.state.revision)))
+      }
+    }
+    return placed.sorted { $0.id < $1.id }.map(\.document) + pending
   }
 
-  func document(_ task: Task) -> JSON {
-    guard let service = state.services[task.service] else {
+  func document(ofTask text: String) throws(APIError) -> JSON {
+    // `docker service ps` shows 12 characters of a pending task's ID. Those of placed tasks are shorter.
+    for service in allServices where text.count >= 12 {
+      guard let task = pendingTasks(of: service).first(where: { $0.id.hasPrefix(text) }) else { continue }
+      let specification = taskSpecification(of: service, revision: service.state.revision)
+      return document(task, of: service, specification: specification)
+    }
+    let task = try self.task(text)
+    guard let known = state.services[task.service] else {
       preconditionFailure("tasks are removed with their service")
     }
-    let template = service.template(of: task.revision) ?? service.specification.template
+    let service = (name: task.service, state: known)
+    return document(task, of: service, specification: taskSpecification(of: service, revision: task.revision))
+  }
+
+  /// The service's own `TaskTemplate` for the current revision.
+  private func taskSpecification(of service: NamedService, revision: UInt64) -> JSON {
+    var result: JSON
+    if revision != service.state.revision, let template = service.state.template(of: revision) {
+      var earlier = service.state.specification
+      earlier.template = template
+      result = specification(of: earlier, in: service.name.stack, nil)
+    } else {
+      result = specification(of: service)
+    }
+    if !mayWrite { result["TaskTemplate"]?.mask() }
+    return result["TaskTemplate"] ?? [:]
+  }
+
+  private func document(_ task: Task, of service: NamedService, specification: JSON) -> JSON {
     let status = status(of: task)
     let run = state.run(of: task)
-    // Swarm counts a job's slots from 0, and its client's progress display relies on that.
-    let slot = run == nil ? task.slot : task.slot - 1
-    let ports = template.ports.filter { $0.mode == .host }.map(\.swarmDocument)
+    let ports = service.state.ports(of: task.revision).filter { $0.mode == .host }.map(\.swarmDocument)
+    let exitCode = status.error.flatMap { Int($0.trimmingPrefix("exit code ").prefix(while: \.isNumber)) }
+    // Nodes do not report the process.
+    let container: JSON = [
+      "ContainerID": report(on: task.node)?.tasks.first { $0.task == task.id }?.container ?? "", "PID": 0,
+      "ExitCode": exitCode ?? 0,
+    ]
+    let slot: Int? =
+      service.state.specification.mode == .global ? nil : swarmSlot(task.slot, of: service.name)
+    let details: JSON = [
+      "Timestamp": run.map(Self.startTime) ?? timestamp(task.id.placedAt), "State": status.state.rawValue,
+      "Message": status.state.rawValue, "Err": status.error, "ContainerStatus": container,
+      "PortStatus": JSON(["Ports": ports.isEmpty ? nil : ports]),
+    ]
     return metadata(id: task.id.description, created: task.id.placedAt).merging([
       "ServiceID": id(task.service), "NodeID": task.node, "Labels": JSON([:]),
-      "DesiredState": desiredState(of: task),
-      "JobIteration": run.map { JSON(["Index": $0.number]) },
-      "Slot": service.specification.mode == .global ? nil : slot,
-      "Spec": taskSpecification(template, of: service.specification, stack: task.service.stack),
-      "NetworksAttachments": attachments(of: task),
-      "Status": JSON([
-        "Timestamp": run.map(Self.startTime) ?? timestamp(task.id.placedAt), "State": status.state.rawValue,
-        "Message": status.state.rawValue,
-        "Err": status.error, "PortStatus": JSON(["Ports": ports]),
-      ]),
+      "DesiredState": desiredState(of: task), "JobIteration": run.map { JSON(["Index": $0.number]) },
+      "Slot": slot,
+      "Spec": specification, "NetworksAttachments": attachments(of: task), "Status": details,
     ])
+  }
+
+  private func report(on node: String) -> Report? {
+    view.reports.first { $0.report.description.name == node }?.report
   }
 
   /// Containers outlive their manager, so a task keeps its last reported state, however old, until the log says
   /// that its node is lost.
   func status(of task: Task) -> (state: TaskState, error: String?) {
-    let report = view.reports.first { $0.report.description.name == task.node }?.report
+    let report = self.report(on: task.node)
     let phase = report?.tasks.first { $0.task == task.id }?.phase
     switch phase {
     case .ended(true, _): return (.complete, nil)

@@ -19,8 +19,10 @@ extension ClientSession {
     return head
   }
 
-  func askEngine(_ request: String) async throws -> (head: MessageHead, body: ByteBuffer) {
-    let head = try MessageHead(lines: ["\(request) HTTP/1.1", "Host: docker"])
+  func askEngine(_ request: String, headers: [String] = []) async throws -> (
+    head: MessageHead, body: ByteBuffer
+  ) {
+    let head = try MessageHead(lines: ["\(request) HTTP/1.1", "Host: docker"] + headers)
     return try await EngineRelay(head, from: client, engineSocket: engineSocket).fetch(body: ByteBuffer())
   }
 }

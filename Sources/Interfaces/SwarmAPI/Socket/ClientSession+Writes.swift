@@ -1,4 +1,5 @@
 internal import Cluster
+internal import DockerEngine
 internal import Logging
 internal import Manager
 internal import NIOCore
@@ -29,29 +30,84 @@ extension ClientSession {
     case .root: return .success("docker/\(node)")
     case .other: return .failure(.readOnly)
     case .container(let id):
+      let writers = swarm.state.tasks(on: node).filter { task in
+        swarm.state.services[task.service, \.specification.labels]?[ServiceLabel.swarmAPI.rawValue] == "write"
+      }
       // The engine gives a name to one container only, while any container may have a task's labels.
-      guard let details = try? await askEngine("GET /containers/\(id)/json"),
+      guard !writers.isEmpty, let details = try? await askEngine("GET /containers/\(id)/json"),
         let name = JSON(parsing: details.body)?["Name"],
-        let task = swarm.state.tasks(on: node).first(where: { name == .string("/" + $0.containerName) }),
-        swarm.state.services[task.service]?.specification.labels[ServiceLabel.swarmAPI.rawValue] == "write"
+        let task = writers.first(where: { name == .string("/" + $0.containerName) })
       else { return .failure(.readOnly) }
       return .success("docker/\(node)/\(task.service.swarmName)")
     }
   }
 
-  /// Returns when this manager has applied the edit.
-  func submit(_ write: Write, by origin: String) async throws(APIError) {
+  /// Returns the write as it was made, when this manager has applied it.
+  func carryOut(_ first: Write, _ route: Route, _ request: APIRequest, body: JSON?, in earlier: SwarmView)
+    async throws(APIError) -> Write
+  {
+    var (write, swarm) = (first, earlier)
+    if let image = write.imageToResolve, let digest = await digest(of: image) {
+      swarm.resolvedDigest = digest
+      write = try swarm.write(route, request, body: body)
+    }
+    // Another run of `docker stack deploy` may write between the view and the entry. A new view tells which goes on.
+    var attemptsLeft = swarm.deployment == nil ? 0 : 5
+    while let edit = write.edit,
+      case .refused(let reason) = try await submit(.edit(edit), by: swarm.author.get())
+    {
+      guard attemptsLeft > 0, reason.hasPrefix(Edit.outOfSequence) || reason.hasSuffix("already exists")
+      else {
+        throw APIError(.conflict, reason)
+      }
+      attemptsLeft -= 1
+      swarm = try await swarmView(for: route, body: body)
+      swarm.deployment = earlier.deployment
+      write = try swarm.write(route, request, body: body)
+    }
+    let origin = try swarm.author.get()
+    if let intent = write.followUp, case .refused(let reason) = try await submit(intent, by: origin) {
+      throw APIError(.conflict, reason)
+    }
     for warning in write.warnings {
       logger.warning(
         "a request to the Swarm API got a warning",
         metadata: ["origin": "\(origin)", "warning": "\(warning)"])
     }
-    guard let edit = write.edit, let gateway else { return }
+    return write
+  }
+
+  /// - Returns: the networks that were removed. One that has come into use meanwhile stays.
+  func remove(networks: [String], in swarm: SwarmView) async throws(APIError) -> [String] {
+    var removed: [String] = []
+    for name in networks {
+      let outcome = try await submit(.edit(Edit(.removeNetwork(name))), by: swarm.author.get())
+      if outcome == .accepted { removed.append(name) }
+    }
+    return removed
+  }
+
+  private func submit(_ intent: Intent, by origin: String) async throws(APIError) -> Outcome {
+    guard let gateway else { preconditionFailure("a client of a worker is no author") }
     let outcome: Outcome
-    do throws(GatewayError) { outcome = try await gateway.submit(.edit(edit), origin: origin) } catch {
+    do throws(GatewayError) { outcome = try await gateway.submit(intent, origin: origin) } catch {
       let remark = error == .noQuorum ? "; the change may still be applied, see `tercet log`" : ""
       throw APIError(.serviceUnavailable, "\(error)\(remark)")
     }
-    if case .refused(let reason) = outcome { throw APIError(.conflict, reason) }
+    // So that its event is not merged with that of the client's next write.
+    events.observe(await view())
+    return outcome
+  }
+
+  /// The digest that the image's tag has in its registry; nil if that does not answer, or the image was built here.
+  private func digest(of image: ImageRequest) async -> String? {
+    if image.pin == nil, let local = try? await askEngine("GET /images/\(image.name)/json"),
+      local.head.status == 200, JSON(parsing: local.body)?["RepoDigests"]?.items.isEmpty != false
+    {
+      return nil
+    }
+    let login = image.login.flatMap(RegistryCredentials.header).map { ["X-Registry-Auth: \($0)"] } ?? []
+    let answer = try? await askEngine("GET /distribution/\(image.name)/json", headers: login)
+    return answer.flatMap { JSON(parsing: $0.body) }?["Descriptor"]?["digest"]?.text
   }
 }

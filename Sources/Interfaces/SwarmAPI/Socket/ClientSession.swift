@@ -1,3 +1,4 @@
+internal import Cluster
 internal import Logging
 internal import Manager
 internal import NIOCore
@@ -12,6 +13,7 @@ struct ClientSession: Sendable {
   /// Nil on a worker.
   let gateway: (any SwarmGateway)?
   let loggedTasks: LoggedTasks
+  let events: EventLog
   let logger: Logger
   var attacher: ContainerAttacher?
 
@@ -19,7 +21,8 @@ struct ClientSession: Sendable {
     defer { client.close() }
     do {
       try await withTaskCancellationHandler {
-        while try await serve(client.readHead()) {}
+        var deployment: StackDeployment?
+        while try await serve(client.readHead(), &deployment) {}
       } onCancel: {
         client.close()
       }
@@ -38,8 +41,9 @@ struct ClientSession: Sendable {
     client.close()
   }
 
+  /// - Parameter deployment: the run of `docker stack deploy` that the connection carries.
   /// - Returns: whether the connection can carry another request.
-  private func serve(_ head: MessageHead) async throws -> Bool {
+  private func serve(_ head: MessageHead, _ deployment: inout StackDeployment?) async throws -> Bool {
     let framing = try head.requestFraming()
     var request = APIRequest(
       method: head.method, target: head.target, userAgent: head.headers.first(name: "user-agent"))
@@ -51,10 +55,19 @@ struct ClientSession: Sendable {
 
     if head.headers.contains(name: "expect") { try await client.write(MessageHead(status: .continue).bytes) }
     let body = try await client.readBody(framing, limit: route.maximumBodyBytes)
+    if route == .events {
+      try await sendEvents(head, request)
+      return false
+    }
     var response: (head: MessageHead, body: ByteBuffer)
     do {
       let json = JSON(parsing: body)
       var swarm = try await swarmView(for: route, body: json)
+      if StackDeployment.isEnded(by: route) { deployment = nil }
+      if let stack = StackDeployment.stack(listedBy: request, route), deployment?.stack != stack {
+        deployment = StackDeployment(stack: stack, start: Int64(clamping: swarm.state.appliedIndex))
+      }
+      swarm.deployment = deployment
       if case .inspect(.tasks, let id) = route { swarm.endedTask = loggedTasks.document(of: id) }
       switch try swarm.answer(route, request, body: json) {
       case .document(let current) where route == .list(.tasks):
@@ -62,11 +75,19 @@ struct ClientSession: Sendable {
         response = Self.response(.ok, current.merging(.array(ended)))
       case .document(let document):
         response = Self.response(.ok, document)
+      case .engine where route == .pruneNetworks && swarm.mayWrite:
+        let names = try swarm.prunableNetworks(request)
+        response = try await engineResponse(to: head, body: body) { _ in nil }
+        guard response.head.status == 200, let local = JSON(parsing: response.body) else { break }
+        let deleted = try await (local["NetworksDeleted"]?.texts ?? []) + remove(networks: names, in: swarm)
+        response.body = local.merging(["NetworksDeleted": deleted]).bytes
+      case .engine where route == .inspectContainer:
+        response = try await engineResponse(to: head, body: body, changing: swarm.addingNetworks)
       case .engine(let addition):
-        response = try await engineResponse(to: head, body: body, adding: addition)
+        response = try await engineResponse(to: head, body: body) { addition.map($0.merging) }
       case .write(let write):
-        try await submit(write, by: swarm.author.get())
-        response = Self.response(write.status, write.reply)
+        let made = try await carryOut(write, route, request, body: json, in: swarm)
+        response = Self.response(made.status, made.reply)
       case .logs(let logs):
         if let gateway { try await send(logs, through: gateway) }
         return false
@@ -75,7 +96,10 @@ struct ClientSession: Sendable {
       if case .remove(.networks, let id) = route, SwarmView.isID(id), response.head.status == 404 {
         response = Self.response(.noContent, nil)
       }
-      if route == .ping { response.head.headers.replaceOrAdd(name: "Swarm", value: "active/manager") }
+      if route == .ping {
+        response.head.headers.replaceOrAdd(
+          name: "Swarm", value: swarm.view.isWorker ? "active/worker" : "active/manager")
+      }
     } catch let error as APIError {
       response = Self.response(error.status, error.document)
     }
@@ -101,17 +125,18 @@ struct ClientSession: Sendable {
     return head.keepsAlive && response.head.keepsAlive
   }
 
-  private func engineResponse(to head: MessageHead, body: ByteBuffer, adding addition: JSON?) async throws
-    -> (MessageHead, ByteBuffer)
+  /// - Parameter change: gives the document to send in place of a successful response's, or nil to keep that.
+  private func engineResponse(to head: MessageHead, body: ByteBuffer, changing change: (JSON) -> JSON?)
+    async throws -> (MessageHead, ByteBuffer)
   {
     let response = try await relay(head).fetch(body: body)
-    guard let addition, response.head.status == 200, let document = JSON(parsing: response.body) else {
+    guard response.head.status == 200, let document = JSON(parsing: response.body).flatMap(change) else {
       return response
     }
-    return (response.head, document.merging(addition).bytes)
+    return (response.head, document.bytes)
   }
 
-  private func relay(_ head: MessageHead) async throws -> EngineRelay {
+  func relay(_ head: MessageHead) async throws -> EngineRelay {
     try await EngineRelay(raisingVersion(of: head), from: client, engineSocket: engineSocket)
   }
 

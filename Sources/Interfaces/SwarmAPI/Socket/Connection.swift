@@ -52,6 +52,11 @@ actor Connection {
     try await write(chunk)
   }
 
+  /// A part of a body that has no declared length.
+  func write(_ bytes: ByteBuffer, as framing: MessageHead.Framing) async throws {
+    if framing == .chunked { try await writeChunk(bytes) } else { try await write(bytes) }
+  }
+
   func peer() async -> Peer {
     guard let socket = channel as? any SocketOptionProvider else { return .other }
     let credentials: EventLoopFuture<Peer.Credentials> = socket.unsafeGetSocketOption(
@@ -78,6 +83,19 @@ actor Connection {
     guard framing == .chunked else { return try await read(framing) { try await other.write($0) } }
     try await read(framing) { try await other.writeChunk($0) }
     try await other.writeChunk(ByteBuffer())
+  }
+
+  /// Passes a body on in whole lines, so that others may be written between them. It does not end the body.
+  func copyLines(_ framing: MessageHead.Framing, to other: Connection) async throws {
+    var pending = ByteBuffer()
+    try await read(framing) { bytes in
+      pending.writeImmutableBuffer(bytes)
+      guard let end = pending.readableBytesView.lastIndex(of: UInt8(ascii: "\n")),
+        let lines = pending.readSlice(length: end + 1 - pending.readerIndex)
+      else { return }
+      pending.discardReadBytes()
+      try await other.write(lines, as: framing)
+    }
   }
 
   private func read(_ framing: MessageHead.Framing, into take: (ByteBuffer) async throws -> Void) async throws

@@ -62,6 +62,33 @@ struct EngineRelay: Sendable {
     }
   }
 
+  /// Relays a stream of lines, for a request without a body.
+  ///
+  /// - Parameters:
+  ///   - first: lines to send before the engine's.
+  ///   - others: writes more lines to the client, until it is cancelled.
+  func streamLines(
+    first: [ByteBuffer], others: @escaping @Sendable (MessageHead.Framing) async throws -> Void
+  )
+    async throws
+  {
+    defer { engine.close() }
+    try await engine.write(request.message(body: ByteBuffer()))
+    let response = try await finalResponse()
+    let framing = try response.responseFraming(to: request)
+    try await client.write(response.bytes)
+    guard response.status == 200, framing == .chunked || framing == .untilClose else {
+      return try await engine.copyBody(framing, to: client)
+    }
+    for line in first { try await client.write(line, as: framing) }
+    let writing = Task { try await others(framing) }
+    defer { writing.cancel() }
+    try await engine.copyLines(framing, to: client)
+    writing.cancel()
+    _ = await writing.result
+    if framing == .chunked { try await client.writeChunk(ByteBuffer()) }
+  }
+
   /// A hijacked connection (attach, exec, BuildKit): raw bytes both ways. The end of the client's input is passed
   /// on while output continues.
   private func tunnel(_ response: MessageHead, after upload: Task<Bool, Never>) async throws {

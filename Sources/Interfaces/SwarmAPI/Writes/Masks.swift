@@ -3,8 +3,45 @@ internal import DockerEngine
 internal import Foundation
 internal import NIOHTTP1
 
-/// Puts the stored values back where a client returns the masks that it has read. A mask without a stored
-/// value is an error.
+extension JSON {
+  /// Hides the values of a `TaskSpec` that may be credentials: those of the environment and of drivers' options, and
+  /// likely secrets in commands.
+  mutating func mask(alsoHiding others: [Setting] = []) {
+    func hide(_ options: inout JSON?) {
+      options = options.map { .object($0.members.mapValues { _ in .string(Masks.mask) }) }
+    }
+    hide(&self["LogDriver", "Options"])
+    self["Networks"]?.updateItems { hide(&$0["DriverOpts"]) }
+    guard var container = self["ContainerSpec"] else { return }
+    // A word without a value is left out: it may be a password whose name is missing.
+    let environment = container["Env"]?.texts.compactMap { Setting(assignment: $0) }
+    container["Env"] = environment?.map { "\($0.name)=\(Masks.mask)" }.json
+    // Stack files often interpolate one password into both the environment and a command.
+    let redaction = Redaction((environment ?? []) + others)
+    func redact(_ command: inout JSON?) {
+      command = command.map { redaction.apply(toCommand: $0.texts).json }
+    }
+    redact(&container["Command"])
+    redact(&container["Args"])
+    redact(&container["Healthcheck", "Test"])
+    container["Mounts"]?.updateItems { hide(&$0["VolumeOptions", "DriverConfig", "Options"]) }
+    self["ContainerSpec"] = container
+  }
+
+  /// A member of a member. Setting it adds no object on the way.
+  fileprivate subscript(first: String, second: String, third: String? = nil) -> JSON? {
+    get {
+      guard let third else { return self[first]?[second] }
+      return self[first]?[second]?[third]
+    }
+    set {
+      if let third { self[first]?[second]?[third] = newValue } else { self[first]?[second] = newValue }
+    }
+  }
+}
+
+/// Puts the stored values back where a client returns masks, which it has read while it could not write. A mask
+/// without a stored value is an error.
 struct Masks {
   static let mask = "***"
 
@@ -12,23 +49,48 @@ struct Masks {
   /// The template of the service that is updated.
   let stored: TaskTemplate?
 
-  static func hiding(_ settings: [Setting]) -> [String: String] {
-    settings.dictionary.mapValues { _ in mask }
+  func restore(in specification: inout JSON) throws(APIError) {
+    guard var task = specification["TaskTemplate"], var container = task["ContainerSpec"] else { return }
+    try restore(&task["LogDriver", "Options"], from: stored?.logging?.options, in: "LogDriver.Options")
+    try container["Env"]?.updateItems { entry throws(APIError) in
+      guard let setting = Setting(assignment: entry.text ?? ""), setting.value == Self.mask else { return }
+      let known = try value(of: setting.name, in: stored?.environment, field: "Env")
+      entry = .string("\(setting.name)=\(known)")
+    }
+    try restore(&container["Command"], command: stored?.entrypoint, in: "Command")
+    try restore(&container["Args"], command: stored?.command, in: "Args")
+    try restore(&container["Healthcheck", "Test"], command: stored?.healthcheck?.test, in: "Healthcheck.Test")
+    try container["Mounts"]?.updateItems { mount throws(APIError) in
+      var known: [Setting] = []
+      for own in stored?.mounts ?? [] where own.source == mount["Source"]?.text {
+        if case .volume(let options) = own.kind { known += options }
+      }
+      try restore(&mount["VolumeOptions", "DriverConfig", "Options"], from: known, in: "DriverConfig.Options")
+    }
+    task["ContainerSpec"] = container
+    specification["TaskTemplate"] = task
   }
 
-  func restore(_ values: [String: String], from settings: [Setting]?, in field: String) throws(APIError)
-    -> [String: String]
-  {
-    var result = values
-    for name in values.keys.sorted() where values[name] == Self.mask {
-      guard let value = settings?[name] else { throw Self.refusal(of: "\(field): \(name.prefix(100))") }
-      result[name] = value
+  private func restore(_ options: inout JSON?, from settings: [Setting]?, in field: String) throws(APIError) {
+    for (name, text) in options?.dictionary ?? [:] where text == Self.mask {
+      options?[name] = .string(try value(of: name, in: settings, field: field))
     }
-    return result
+  }
+
+  private func value(of name: String, in settings: [Setting]?, field: String) throws(APIError) -> String {
+    guard let value = settings?[name] else { throw Self.refusal(of: "\(field): \(name.prefix(100))") }
+    return value
+  }
+
+  private func restore(_ words: inout JSON?, command: [String]?, in field: String) throws(APIError) {
+    guard let given = words?.texts, given != command else { return }
+    words = try restore(given, from: command, in: field).json
   }
 
   /// A command may have asterisks of its own, so an argument is refused only if they are likely to be a mask.
-  func restore(_ words: [String], from command: [String]?, in field: String) throws(APIError) -> [String] {
+  private func restore(_ words: [String], from command: [String]?, in field: String) throws(APIError)
+    -> [String]
+  {
     let command = command ?? []
     let shown = Redaction(stored?.environment ?? []).apply(toCommand: command)
     if words == shown { return command }

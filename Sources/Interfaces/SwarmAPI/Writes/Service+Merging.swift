@@ -1,69 +1,54 @@
 internal import Cluster
+internal import Foundation
 
 extension Service {
-  /// The service with the changes that a client has made to it.
+  /// The service with the changes that a client has made to it, but for its image.
   ///
-  /// Swarm's JSON lacks some settings, such as `shm_size`, and clients reorder lists. So only the parts that
-  /// differ from what the client was shown are taken; otherwise a scale could replace every task.
+  /// Swarm's JSON lacks some settings, such as `shm_size`, and spells others in its own way. So only the settings that
+  /// differ from what the client was shown are taken; otherwise a scale could replace every task. They are compared in
+  /// their JSON form, so a new setting needs no line here.
   ///
   /// - Parameter shown: this service as a client reads it, translated back.
-  func merging(_ new: Service, shown: Service) -> Service {
-    var result = self
-    func take<Value: Equatable>(_ path: WritableKeyPath<Service, Value>) {
-      if new[keyPath: path] != shown[keyPath: path] { result[keyPath: path] = new[keyPath: path] }
+  func merging(_ new: Service, shown: Service) throws -> Service {
+    var new = new
+    new.template.takeOrder(from: shown.template)
+    if Set(new.endpoint?.aliases ?? []) == Set(endpoint?.aliases ?? []) {
+      new.endpoint?.aliases = shown.endpoint?.aliases ?? []
     }
-    func takeInAnyOrder<Element: Hashable>(_ path: WritableKeyPath<Service, [Element]>) {
-      if Set(new[keyPath: path]) != Set(shown[keyPath: path]) { result[keyPath: path] = new[keyPath: path] }
+    // The service's parts, and the settings in each.
+    let merged = try JSON.merge(comparable, from: shown.comparable, to: new.comparable, depth: 2)
+    var result = try JSONDecoder().decode(Service.self, from: JSONEncoder().encode(merged))
+    if result.endpoint == ServiceEndpoint() { result.endpoint = nil }
+    (result.template.image, result.template.imagePin) = (template.image, template.imagePin)
+    if new.template.securityOptions != shown.template.securityOptions {
+      // Swarm's JSON has one of them.
+      result.template.securityOptions =
+        template.securityOptions.filter { !TaskTemplate.forbidsNewPrivileges($0) }
+        + new.template.securityOptions
     }
-    take(\.mode)
-    take(\.placement)
-    take(\.restart)
-    take(\.update)
-    take(\.rollback)
-    take(\.labels)
-    take(\.job)
-    take(\.template.entrypoint)
-    take(\.template.command)
-    take(\.template.environment)
-    take(\.template.user)
-    take(\.template.workingDirectory)
-    take(\.template.hostname)
-    take(\.template.labels)
-    take(\.template.secrets)
-    take(\.template.healthcheck)
-    take(\.template.stopGracePeriod)
-    take(\.template.stopSignal)
-    take(\.template.resources)
-    take(\.template.runsInit)
-    take(\.template.isReadOnly)
-    take(\.template.sysctls)
-    take(\.template.ulimits)
-    take(\.template.nameServers)
-    take(\.template.logging)
-    take(\.template.options)
-    takeInAnyOrder(\.template.mounts)
-    takeInAnyOrder(\.template.networks)
-    takeInAnyOrder(\.template.ports)
-    takeInAnyOrder(\.template.addedCapabilities)
-    takeInAnyOrder(\.template.droppedCapabilities)
-    takeInAnyOrder(\.template.extraHosts)
-    for option in new.template.securityOptions where !template.securityOptions.contains(option) {
-      result.template.securityOptions.append(option)
-    }
-
-    // A client that has not resolved the image leaves its pin as it is.
-    if ImageName(new.template.image).canonical == ImageName(template.image).canonical {
-      result.template.imagePin = new.template.imagePin ?? template.imagePin
-    } else {
-      result.template.image = new.template.image
-      result.template.imagePin = new.template.imagePin
-    }
-
-    var merged = endpoint ?? ServiceEndpoint()
-    let aliases = new.endpoint?.aliases ?? []
-    if Set(aliases) != Set(merged.aliases) { merged.aliases = aliases }
-    merged.resolvesToTasks = new.endpoint?.resolvesToTasks ?? false
-    result.endpoint = merged == ServiceEndpoint() ? nil : merged
     return result
+  }
+
+  private var comparable: JSON {
+    get throws {
+      var service = self
+      service.endpoint = endpoint ?? ServiceEndpoint()
+      return try JSONDecoder().decode(JSON.self, from: JSONEncoder().encode(service))
+    }
+  }
+}
+
+extension TaskTemplate {
+  /// Clients sort these lists at will.
+  fileprivate mutating func takeOrder(from other: TaskTemplate) {
+    func take<Element: Hashable>(_ list: inout [Element], _ ordered: [Element]) {
+      if Set(list) == Set(ordered) { list = ordered }
+    }
+    take(&mounts, other.mounts)
+    take(&networks, other.networks)
+    take(&ports, other.ports)
+    take(&addedCapabilities, other.addedCapabilities)
+    take(&droppedCapabilities, other.droppedCapabilities)
+    take(&extraHosts, other.extraHosts)
   }
 }

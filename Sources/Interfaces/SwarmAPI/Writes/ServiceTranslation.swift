@@ -3,91 +3,80 @@ internal import Foundation
 internal import NIOHTTP1
 internal import StackFile
 
-/// Reads Swarm's `ServiceSpec` by rewriting it as a stack file of one service. The stack file reader then
-/// gives it the same checks, defaults and jobs as `tercet deploy` does.
+/// Turns Swarm's `ServiceSpec` into a `Service`. It hands each field to the reader of stack files as a value, so that
+/// both ways in have the same checks, defaults and jobs.
 struct ServiceTranslation {
-  static let keys = "Name Labels TaskTemplate Mode UpdateConfig RollbackConfig Networks EndpointSpec"
+  typealias Value = StackFile.Value
 
   let view: SwarmView
   let name: ServiceName
-  /// The service that is updated.
-  let stored: Service?
   private(set) var warnings: [String] = []
 
   /// The top-level definitions that the service refers to, by section and key.
-  var definitions: [String: [String: JSON]] = [:]
-  /// The targets of secrets that the client has read in a version that is no longer the current one.
-  var earlierSecrets: [String] = []
+  private var definitions: [String: [String: Value]] = [:]
 
-  init(view: SwarmView, name: ServiceName, stored: Service?) {
+  init(view: SwarmView, name: ServiceName) {
     self.view = view
     self.name = name
-    self.stored = stored
   }
 
-  var masks: Masks { Masks(state: view.state, stored: stored?.template) }
+  /// The label that a stack adds by itself.
+  var stackLabels: [String] { name.stack == ServiceName.standaloneStack ? [] : [SwarmView.stackLabel] }
 
-  /// Nil for swarm-cronjob, which is never deployed.
-  mutating func read(_ specification: Fields) throws(APIError) -> Service? {
-    let task = try specification.object(
-      "TaskTemplate",
-      known: "ContainerSpec Resources RestartPolicy Placement Networks LogDriver ForceUpdate Runtime")
-    guard (try task.text("Runtime") ?? "container") == "container" else {
-      throw task.error("Runtime", "Tercet runs containers only")
+  /// - Parameter specification: as `Schema.service` has read it.
+  /// - Returns: nil for swarm-cronjob, which is never deployed.
+  mutating func read(_ specification: JSON) throws(APIError) -> Service? {
+    let root = RequestField(json: specification)
+    let task = root["TaskTemplate"]
+    guard task["Runtime"].text ?? "container" == "container" else {
+      throw task["Runtime"].error("Tercet runs containers only")
     }
-    let container = try task.object("ContainerSpec", known: Self.containerKeys)
-    let endpoint = try specification.object("EndpointSpec", known: "Mode Ports")
-    var labels = try specification.dictionary("Labels")
-    let image = Self.image(try container.text("Image") ?? "", writtenAs: labels[SwarmView.imageLabel])
-    labels[SwarmView.stackLabel] = nil
-    labels[SwarmView.imageLabel] = nil
+    let written = task["ContainerSpec"]["Image"]
+    guard let text = written.text else { throw written.error("the service has no image") }
+    let image = Self.image(text, writtenAs: root["Labels"][SwarmView.imageLabel].text)
 
-    let policies: JSON = [
-      "labels": labels, "endpoint_mode": endpoint.given("Mode"),
-      "update_config": try Self.policy("UpdateConfig", of: specification),
-      "rollback_config": try Self.policy("RollbackConfig", of: specification),
-      "restart_policy": try Self.restartPolicy(of: task), "resources": try Self.resources(of: task),
-    ]
-    let placement = try self.placement(of: task)
-    let deploy = policies.merging(try mode(of: specification)).merging(["placement": placement])
-    let networks = try self.networks(of: task["Networks"] == nil ? specification : task)
-    let outer: JSON = [
-      "image": image.name, "deploy": deploy, "networks": networks, "ports": try Self.ports(of: endpoint),
-      "logging": try logging(of: task),
-    ]
-    let inner = try self.container(container)
+    var deploy = try Self.mode(root["Mode"])
+    deploy["labels"] = root["Labels"].removing([SwarmView.stackLabel, SwarmView.imageLabel]).value
+    deploy["endpoint_mode"] = root["EndpointSpec"]["Mode"].value
+    deploy["update_config"] = Self.policy(root["UpdateConfig"])
+    deploy["rollback_config"] = Self.policy(root["RollbackConfig"])
+    deploy["restart_policy"] = Self.restartPolicy(task["RestartPolicy"])
+    deploy["resources"] = Self.resources(task["Resources"])
+    deploy["placement"] = placement(task["Placement"])
 
-    guard var service = try parse(outer.merging(inner)) else { return nil }
+    var keys = try container(task["ContainerSpec"])
+    keys["image"] = written.scalar(image.name)
+    keys["deploy"] = Value(.mapping(deploy), at: "")
+    keys["networks"] = try networks(task["Networks"])
+    keys["ports"] = Self.ports(root["EndpointSpec"]["Ports"])
+    let logging = task["LogDriver"]
+    if logging.isGiven {
+      keys["logging"] = logging.mapping([
+        "driver": logging["Name"].value, "options": logging["Options"].value,
+      ])
+    }
+
+    guard var service = try parse(Value(.mapping(keys), at: "")) else { return nil }
     service.template.imagePin = image.digest.map { ImagePin(digest: $0) }
-    for (place, mount) in (service.template.secrets ?? []).enumerated() {
-      guard earlierSecrets.contains(mount.target) else { continue }
-      let known = stored?.template.secrets?.first { $0.id == mount.id && $0.target == mount.target }
-      service.template.secrets?[place].version = known?.version
-    }
+    keepEarlierSecrets(of: task["ContainerSpec"], in: &service.template)
     return service
   }
 
-  private mutating func parse(_ service: JSON) throws(APIError) -> Service? {
-    var file: [String: JSON] = definitions.mapValues { JSON.object($0) }
-    file["services"] = .object([name.service: service])
-    // A schedule's time zone is the only file that a request can name.
-    var surroundings = StackFile.Surroundings(readFile: { path in
-      guard path.hasPrefix("/usr/share/zoneinfo/") else { return nil }
-      return FileManager.default.contents(atPath: path).map { Array($0) }
-    })
-    surroundings.isWholeStack = false
-    let prefix = "services.\(name.service)"
+  private mutating func parse(_ service: Value) throws(APIError) -> Service? {
+    var sections = definitions
+    sections["services"] = [name.service: service]
+    let root = Value(.mapping(sections.mapValues { Value(.mapping($0), at: "") }), at: "")
     func text(_ diagnostic: Diagnostic) -> String {
-      let isOwn = diagnostic.path.hasPrefix(prefix)
-      let key = isOwn ? String(diagnostic.path.dropFirst(prefix.count + 1)) : diagnostic.path
       let remedy = diagnostic.remedy.map { "; \($0)" } ?? ""
-      return (key.isEmpty ? "" : "\(key): ") + diagnostic.message + remedy
+      return (diagnostic.path.isEmpty ? "" : "\(diagnostic.path): ") + diagnostic.message + remedy
     }
     let result: (Stack, [Diagnostic])
     do throws(StackFileError) {
-      result = try StackFile.parse(
-        text: JSON.object(file).stackFileText, fileName: "", stackName: name.stack, surroundings: surroundings
-      )
+      result = try StackFile.read(root, stackName: name.stack) { path in
+        // A schedule's time zone is the only file that a request can name.
+        guard path.hasPrefix("/usr/share/zoneinfo/") else { return nil }
+        return FileManager.default.contents(atPath: path).map { Array($0) }
+      }
     } catch {
       let errors = error.diagnostics.filter { $0.severity == .error }
       throw APIError(.badRequest, errors.map(text).joined(separator: "\n"))
@@ -109,122 +98,108 @@ struct ServiceTranslation {
 
   // MARK: Mode and policies
 
-  private func mode(of specification: Fields) throws(APIError) -> JSON {
-    let mode = try specification.object("Mode", known: "Replicated Global ReplicatedJob GlobalJob")
-    guard ["Replicated", "Global", "ReplicatedJob", "GlobalJob"].count(where: { mode[$0] != nil }) <= 1 else {
-      throw specification.error("Mode", "a service has one mode")
+  private static func mode(_ mode: RequestField) throws(APIError) -> [String: Value] {
+    guard mode.json?.members.count ?? 0 <= 1 else { throw mode.error("a service has one mode") }
+    if mode["Global"].json != nil { return ["mode": mode.scalar("global")] }
+    if mode["GlobalJob"].json != nil { return ["mode": mode.scalar("global-job")] }
+    let job = mode["ReplicatedJob"]
+    guard job.json != nil else {
+      return ["replicas": mode["Replicated"]["Replicas"].value ?? mode.scalar("1")]
     }
-    // A cron job is shown in a job's mode. Written back, it must not start to run at each update.
-    let isScheduled = stored?.job?.runsOnDeploy == false
-    if mode["Global"] != nil { return ["mode": "global"] }
-    if mode["GlobalJob"] != nil { return ["mode": isScheduled ? "global" : "global-job"] }
-    guard mode["ReplicatedJob"] != nil else {
-      return ["replicas": try mode.object("Replicated", known: "Replicas")["Replicas"]]
+    let total = job["TotalCompletions"].json?.whole ?? 1
+    guard job["MaxConcurrent"].json?.whole ?? total >= total else {
+      throw job["MaxConcurrent"].error("all tasks of a job run at once; set it to the number of replicas")
     }
-    let job = try mode.object("ReplicatedJob", known: "MaxConcurrent TotalCompletions")
-    let concurrent = try job.integer("MaxConcurrent")
-    let total = try job.integer("TotalCompletions") ?? concurrent ?? 1
-    if isScheduled {
-      guard stored?.mode == .replicated(Int(total)) else {
-        throw job.error("TotalCompletions", "the label `swarm.cronjob.replicas` sets the tasks of a cron job")
-      }
-      return ["replicas": 0]
-    }
-    guard (concurrent ?? total) >= total else {
-      throw job.error("MaxConcurrent", "all tasks of a job run at once; set it to the number of replicas")
-    }
-    return ["mode": "replicated-job", "replicas": total]
+    return ["mode": mode.scalar("replicated-job"), "replicas": job["TotalCompletions"].scalar(String(total))]
   }
 
-  private static func policy(_ key: String, of specification: Fields) throws(APIError) -> JSON {
-    let policy = try specification.object(
-      key, known: "Parallelism Delay FailureAction Monitor MaxFailureRatio Order")
-    return [
-      "parallelism": policy["Parallelism"], "delay": try policy.quantity("Delay", unit: "ns"),
-      "monitor": try policy.quantity("Monitor", unit: "ns"), "failure_action": policy["FailureAction"],
-      "max_failure_ratio": policy["MaxFailureRatio"], "order": policy["Order"],
-    ]
+  private static func policy(_ policy: RequestField) -> Value {
+    policy.mapping([
+      "parallelism": policy["Parallelism"].value, "delay": policy["Delay"].quantity("ns"),
+      "monitor": policy["Monitor"].quantity("ns"), "failure_action": policy["FailureAction"].value,
+      "max_failure_ratio": policy["MaxFailureRatio"].value, "order": policy["Order"].value,
+    ])
   }
 
-  private static func restartPolicy(of task: Fields) throws(APIError) -> JSON {
-    let policy = try task.object("RestartPolicy", known: "Condition Delay MaxAttempts Window")
-    return [
-      "condition": policy.given("Condition"),
-      "delay": try policy.quantity("Delay", unit: "ns", keepsZero: true),
-      "max_attempts": policy["MaxAttempts"], "window": try policy.quantity("Window", unit: "ns"),
-    ]
+  private static func restartPolicy(_ policy: RequestField) -> Value {
+    // Swarm's window of 0 has no end, and a stack file's would end at once.
+    let window = policy["Window"].isGiven ? policy["Window"].quantity("ns") : nil
+    return policy.mapping([
+      "condition": policy["Condition"].value, "delay": policy["Delay"].quantity("ns"),
+      "max_attempts": policy["MaxAttempts"].value, "window": window,
+    ])
   }
 
-  private static func resources(of task: Fields) throws(APIError) -> JSON {
-    let resources = try task.object("Resources", known: "Limits Reservations")
-    let limits = try resources.object("Limits", known: "NanoCPUs MemoryBytes Pids")
-    let reservations = try resources.object("Reservations", known: "NanoCPUs MemoryBytes")
-    let upper: JSON = [
-      "cpus": try limits.quantity("NanoCPUs", unit: "e-9"), "memory": limits["MemoryBytes"],
-      "pids": limits["Pids"],
-    ]
-    let lower: JSON = [
-      "cpus": try reservations.quantity("NanoCPUs", unit: "e-9"), "memory": reservations["MemoryBytes"],
-    ]
-    return ["limits": upper, "reservations": lower]
-  }
-
-  private mutating func placement(of task: Fields) throws(APIError) -> JSON {
-    let placement = try task.object("Placement", known: "Constraints Preferences MaxReplicas Platforms")
-    var preferences: [JSON] = []
-    for preference in try placement.objects("Preferences", known: "Spread") {
-      let spread = try preference.object("Spread", known: "SpreadDescriptor")
-      preferences.append(["spread": spread["SpreadDescriptor"]])
+  private static func resources(_ resources: RequestField) -> Value {
+    func amounts(_ part: RequestField) -> Value {
+      part.mapping([
+        "cpus": part["NanoCPUs"].quantity("e-9"), "memory": part["MemoryBytes"].value,
+        "pids": part["Pids"].value,
+      ])
     }
+    return resources.mapping([
+      "limits": amounts(resources["Limits"]), "reservations": amounts(resources["Reservations"]),
+    ])
+  }
+
+  private mutating func placement(_ placement: RequestField) -> Value {
     // Clients add the image's platforms by themselves, so they are not an error.
-    var architectures: [String] = []
-    for platform in try placement.objects("Platforms", known: "Architecture OS") {
-      let name = try platform.text("Architecture") ?? ""
-      architectures.append(["amd64": "x86_64", "arm64": "aarch64"][name] ?? name)
+    let architectures = placement["Platforms"].items.map { platform -> String in
+      let name = platform["Architecture"].text ?? ""
+      return ["amd64": "x86_64", "arm64": "aarch64"][name] ?? name
     }
     for node in view.state.nodes.values where node.description.runsContainers && !architectures.isEmpty {
       guard !architectures.contains(node.description.architecture) else { continue }
       warnings.append(
-        "Placement.Platforms has no effect, and node \(node.name) has another architecture; "
+        "\(placement["Platforms"].path) has no effect, and node \(node.name) has another architecture; "
           + "add a constraint on node.platform.arch")
     }
-    return [
-      "constraints": placement["Constraints"], "preferences": preferences,
-      "max_replicas_per_node": placement["MaxReplicas"],
-    ]
+    let preferences = placement["Preferences"].items.map { item -> Value? in
+      item.mapping(["spread": item["Spread"]["SpreadDescriptor"].value])
+    }
+    return placement.mapping([
+      "constraints": placement["Constraints"].value,
+      "preferences": placement["Preferences"].list(preferences),
+      "max_replicas_per_node": placement["MaxReplicas"].value,
+    ])
   }
 
   // MARK: Networks and ports
 
-  private mutating func networks(of owner: Fields) throws(APIError) -> JSON {
-    var networks: [String: JSON] = [:]
-    for attachment in try owner.objects("Networks", known: "Target Aliases DriverOpts") {
-      guard let target = try attachment.text("Target") else {
-        throw attachment.error("Target", "it is empty")
-      }
+  private mutating func networks(_ attachments: RequestField) throws(APIError) -> Value {
+    var networks: [String: Value] = [:]
+    for attachment in attachments.items {
+      let field = attachment["Target"]
+      guard let target = field.text else { throw field.error("it is empty") }
       let known = view.network(target)
       // As in a stack file, a name needs no earlier creation.
       guard known != nil || !SwarmView.isID(target) else {
         throw APIError(.notFound, "network \(target) not found")
       }
-      let key = define(["name": known ?? target, "external": true], in: "networks", as: known ?? target)
-      networks[key] = ["aliases": attachment["Aliases"], "driver_opts": attachment.given("DriverOpts")]
+      let network = known ?? target
+      let key = define(Self.external(network, at: field), in: "networks", as: network)
+      networks[key] = attachment.mapping(["aliases": attachment["Aliases"].value])
     }
-    return .object(networks)
+    return Value(.mapping(networks), at: attachments.path)
   }
 
-  private static func ports(of endpoint: Fields) throws(APIError) -> [JSON] {
-    try endpoint.objects("Ports", known: "Name Protocol TargetPort PublishedPort PublishMode").map {
-      port -> JSON in
-      [
-        "target": port["TargetPort"], "published": port.given("PublishedPort"), "protocol": port["Protocol"],
-        "mode": port["PublishMode"],
-      ]
-    }
+  private static func ports(_ ports: RequestField) -> Value {
+    ports.list(
+      ports.items.map { port -> Value? in
+        port.mapping([
+          "target": port["TargetPort"].value ?? port["TargetPort"].scalar("0"),
+          "published": port["PublishedPort"].value, "protocol": port["Protocol"].value,
+          "mode": port["PublishMode"].value,
+        ])
+      })
+  }
+
+  static func external(_ name: String, at field: RequestField) -> Value {
+    field.mapping(["name": field.scalar(name), "external": field.scalar("true")])
   }
 
   /// Adds a top-level definition and returns its key. The quotes keep the name from being read as an `x-` key.
-  mutating func define(_ definition: JSON, in section: String, as name: String) -> String {
+  mutating func define(_ definition: Value, in section: String, as name: String) -> String {
     let key = "'\(name)'"
     definitions[section, default: [:]][key] = definition
     return key

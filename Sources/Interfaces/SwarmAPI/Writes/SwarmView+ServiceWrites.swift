@@ -4,103 +4,128 @@ internal import NIOCore
 internal import NIOHTTP1
 
 extension SwarmView {
-  func createService(_ request: APIRequest, _ body: JSON?) throws(APIError) -> Write {
-    let fields = try Fields(body, known: ServiceTranslation.keys)
-    let name = try self.name(ofNew: fields)
-    func created(_ edit: Edit?, id: String, _ warnings: [String]) -> Write {
-      Write(edit: edit, status: .created, reply: ["ID": id, "Warnings": warnings], warnings: warnings)
+  func createService(_ request: APIRequest, _ body: JSON) throws(APIError) -> Write {
+    var write = Write(status: .created)
+    var specification = try serviceSpecification(in: body, warnings: &write.warnings)
+    if specification["Name"] == nil {
+      specification["Name"] = .string("service-" + String(UInt32.random(in: 0...UInt32.max), radix: 36))
     }
-    guard !state.isReplaced(name) else {
-      return created(nil, id: id(name), ["\(name.swarmName) is not deployed: \(Self.replacement)"])
-    }
-    guard !state.services.keys.contains(where: { $0.swarmName == name.swarmName }) else {
+    let name = try self.name(ofNew: specification)
+    var identifier = id(name)
+    if state.isReplaced(name) {
+      write.warnings = ["\(name.swarmName) is not deployed: \(Self.replacement)"]
+    } else if let known = state.services[name], try overtakesWriter(of: .service(name), in: name.stack) {
+      try replace((name, known), by: specification, request, in: &write)
+    } else if state.services.keys.contains(where: { $0.swarmName == name.swarmName }) {
       throw APIError(
         .conflict, "name conflicts with an existing object: service \(name.swarmName) already exists")
+    } else if let service = try translate(&specification, as: name, warnings: &write.warnings) {
+      let login = try Self.login(request, for: service)
+      write.edit = Edit(
+        .service(service, stack: name.stack, login: login, restarts: false),
+        document: stored(
+          WrittenDocument(specification: specification, deployment: deployment(of: name.stack))))
+    } else {
+      identifier = schedulerID
     }
-    var translation = ServiceTranslation(view: self, name: name, stored: nil)
-    guard let service = try translation.read(fields) else {
-      return created(nil, id: schedulerID, translation.warnings)
-    }
-    let login = try Self.login(request, for: service)
-    let edit = Edit(.service(service, stack: name.stack, login: login, restarts: false))
-    return created(edit, id: id(name), translation.warnings)
+    write.reply = ["ID": identifier, "Warnings": write.warnings]
+    return write
   }
 
-  func update(_ known: NamedService, _ request: APIRequest, _ body: JSON?) throws(APIError) -> Write {
-    let (name, stored) = (known.name, known.state.specification)
-    let read = try version(in: request, of: "service", current: state.version(ofService: name))
+  func update(_ known: NamedService, _ request: APIRequest, _ body: JSON) throws(APIError) -> Write {
+    let name = known.name
+    if try !overtakesWriter(of: .service(name), in: name.stack) {
+      try checkVersion(in: request, of: "service", current: state.version(ofService: name))
+    }
+    var write = Write()
     switch request.query["rollback"] ?? "" {
-    case "", "none": break
-    case "previous": return Write(edit: Edit(.rollBack(name), version: read), reply: ["Warnings": [String]()])
+    case "", "none":
+      let specification = try serviceSpecification(in: body, warnings: &write.warnings)
+      try replace(known, by: specification, request, in: &write)
+    case "previous": try rollBack(known, in: &write)
     default: throw APIError(.badRequest, "invalid rollback: use `previous` or `none`")
     }
-    let fields = try Fields(body, known: ServiceTranslation.keys)
-    guard (try fields.text("Name") ?? name.swarmName) == name.swarmName else {
-      throw fields.error("Name", "a service cannot be renamed")
-    }
-    guard (try fields.dictionary("Labels")[Self.stackLabel] ?? name.stack) == name.stack else {
-      throw fields.error("Labels", "\(Self.stackLabel) cannot change; a service stays in its stack")
-    }
-    var translation = ServiceTranslation(view: self, name: name, stored: stored)
-    var reference = translation
-    guard var new = try translation.read(fields) else {
-      throw APIError(.badRequest, "swarm-cronjob is not deployed: Tercet runs the jobs; remove the service")
-    }
-    if let added = addedTraefikLabel(of: known, request), new.labels[added] == "true" {
-      new.labels.removeAll { $0.name == added }
-    }
-    // A service from an earlier release may not pass today's checks. The request then replaces it.
-    let original = try Fields(specification(of: known), known: ServiceTranslation.keys)
-    let shown = try? reference.read(original)
-    let service = shown.map { stored.merging(new, shown: $0) } ?? new
-    // The counter is always shown as 0.
-    let restarts = try Fields(fields["TaskTemplate"], known: nil).given("ForceUpdate") != nil
-    var warnings = translation.warnings
-    if restarts, new.template.imagePin == nil, let pin = service.template.imagePin {
-      warnings.append(
-        "the tasks restart on the pinned build \(pin.summary); for a newer one, send the image's digest, "
-          + "or use --image with --with-registry-auth")
-    }
-    let login = try Self.login(request, for: service)
-    return Write(
-      edit: Edit(.service(service, stack: name.stack, login: login, restarts: restarts), version: read),
-      reply: ["Warnings": warnings])
+    write.reply = ["Warnings": write.warnings]
+    return write
   }
 
-  private func name(ofNew fields: Fields) throws(APIError) -> ServiceName {
-    let text = try fields.text("Name") ?? "service-" + String(UInt32.random(in: 0...UInt32.max), radix: 36)
+  /// The request's `ServiceSpec`, with the defaults that depend on other fields.
+  private func serviceSpecification(in body: JSON, warnings: inout [String]) throws(APIError) -> JSON {
+    var specification = try Schema.service.read(body, warnings: &warnings)
+    if specification["Mode"]?.members.isEmpty != false {
+      specification["Mode"] = ["Replicated": JSON(["Replicas": 1])]
+    }
+    if let job = specification["Mode"]?["ReplicatedJob"] {
+      let total = job["TotalCompletions"] ?? job["MaxConcurrent"] ?? .integer(1)
+      specification["Mode"]?["ReplicatedJob"] = [
+        "TotalCompletions": total, "MaxConcurrent": job["MaxConcurrent"] ?? total,
+      ]
+    }
+    if let networks = specification["Networks"], specification["TaskTemplate"]?["Networks"] == nil {
+      specification["TaskTemplate"]?["Networks"] = networks
+    }
+    specification["Networks"] = nil
+    for kind in [SecretID.Kind.secret, .config] {
+      try specification.container?[kind.field + "s"]?.updateItems { reference throws(APIError) in
+        guard reference[kind.field + "Name"] == nil else { return }
+        let found = try secret(reference[kind.field + "ID"]?.text ?? "", kind)
+        reference[kind.field + "Name"] = .string(found.id.name)
+      }
+    }
+    return specification
+  }
+
+  /// Also brings the specification into the form that is stored: without masks, and with the networks' IDs.
+  ///
+  /// - Returns: nil for swarm-cronjob.
+  func translate(_ specification: inout JSON, as name: ServiceName, warnings: inout [String]) throws(APIError)
+    -> Service?
+  {
+    try Masks(state: state, stored: state.services[name]?.specification.template).restore(in: &specification)
+    var translation = ServiceTranslation(view: self, name: name)
+    let service = try translation.read(specification)
+    warnings += translation.warnings
+    specification["TaskTemplate"]?["Networks"]?.updateItems { attachment in
+      let target = attachment["Target"]?.text ?? ""
+      attachment["Target"] = .string(id(.networks, network(target) ?? target))
+    }
+    return service
+  }
+
+  private func name(ofNew specification: JSON) throws(APIError) -> ServiceName {
+    let text = specification["Name"]?.text ?? ""
     var name = ServiceName(stack: ServiceName.standaloneStack, service: text)
-    if let stack = try fields.dictionary("Labels")[Self.stackLabel] {
+    if let stack = specification["Labels"]?[Self.stackLabel]?.text {
       guard isValidName(stack), stack != ServiceName.standaloneStack else {
-        throw fields.error("Labels", "`\(stack.prefix(100))` is not a valid stack name")
+        throw APIError(at: "Labels", "`\(stack.prefix(100))` is not a valid stack name")
       }
       guard text.hasPrefix(stack + "_") else {
-        throw fields.error("Name", "the name of a service of this stack begins with `\(stack)_`")
+        throw APIError(at: "Name", "the name of a service of this stack begins with `\(stack)_`")
       }
       name = ServiceName(stack: stack, service: String(text.dropFirst(stack.count + 1)))
     }
     guard isValidName(name.service) else {
-      throw fields.error("Name", "use 1 to 63 letters, digits, `-`, `_` or `.`, the first a letter or digit")
+      throw APIError(at: "Name", "use 1 to 63 letters, digits, `-`, `_` or `.`, the first a letter or digit")
     }
     return name
   }
 
   /// The login in the header `X-Registry-Auth`; nil if it has none.
-  private static func login(_ request: APIRequest, for service: Service) throws(APIError) -> RegistryLogin? {
+  static func login(_ request: APIRequest, for service: Service) throws(APIError) -> RegistryLogin? {
     guard let header = request.registryAuthentication, !header.isEmpty else { return nil }
     guard let bytes = Data(anyBase64: header), let json = JSON(parsing: ByteBuffer(bytes: bytes)) else {
-      throw APIError(.badRequest, "X-Registry-Auth: expected JSON in Base64")
+      throw APIError(at: "X-Registry-Auth", "expected JSON in Base64")
     }
-    let fields = try Fields(
-      json, at: "X-Registry-Auth", known: "username password auth email serveraddress identitytoken")
+    guard json != .null else { return nil }
+    let fields = try Schema.login.read(json, at: "X-Registry-Auth").dictionary
     let registry = ImageName(service.template.image).registry
-    if let token = try fields.text("identitytoken") {
+    if let token = fields["identitytoken"] {
       return RegistryLogin(registry: registry, username: "", secret: token)
     }
-    if let user = try fields.text("username"), let password = try fields.text("password") {
+    if let user = fields["username"], let password = fields["password"] {
       return RegistryLogin(registry: registry, username: user, secret: password)
     }
-    guard let pair = Data(anyBase64: try fields.text("auth") ?? "") else { return nil }
+    guard let pair = Data(anyBase64: fields["auth"] ?? "") else { return nil }
     let parts = String(decoding: pair, as: UTF8.self).split(separator: ":", maxSplits: 1).map { String($0) }
     return parts.count == 2 ? RegistryLogin(registry: registry, username: parts[0], secret: parts[1]) : nil
   }

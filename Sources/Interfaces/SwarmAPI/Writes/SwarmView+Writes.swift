@@ -7,6 +7,10 @@ internal import StackFile
 struct Write: Equatable {
   /// Nil if there is nothing to submit.
   var edit: Edit?
+  /// Submitted after the edit.
+  var followUp: Intent?
+  /// The write is made again with this image's digest, if its registry answers.
+  var imageToResolve: ImageRequest?
   var status = HTTPResponseStatus.ok
   var reply: JSON?
   /// For the daemon's log: Docker's client drops some of those in a reply.
@@ -16,10 +20,14 @@ struct Write: Equatable {
 extension SwarmView {
   func write(_ route: Route, _ request: APIRequest, body: JSON?) throws(APIError) -> Write {
     if request.method == "POST", body == nil { throw APIError(.badRequest, "the body is not valid JSON") }
+    let body = body ?? .null
     switch route {
     case .create(.services): return try createService(request, body)
     case .update(.services, let text): return try update(service(text), request, body)
-    case .remove(.services, let text): return Write(edit: Edit(.removeService(try service(text).name)))
+    case .remove(.services, let text):
+      let name = try service(text).name
+      _ = try overtakesWriter(of: .service(name), in: name.stack)
+      return Write(edit: Edit(.removeService(name)))
     case .create(.secrets): return try put(.secret, over: nil, request, body)
     case .create(.configs): return try put(.config, over: nil, request, body)
     case .update(.secrets, let text): return try put(.secret, over: secret(text, .secret), request, body)
@@ -29,17 +37,16 @@ extension SwarmView {
     case .remove(.configs, let text):
       return Write(edit: Edit(.removeSecret(try secret(text, .config).id)), status: .noContent)
     case .create(.networks): return try createNetwork(body)
-    case .remove(.networks, let text):
-      return Write(edit: Edit(.removeNetwork(network(text) ?? text)), status: .noContent)
+    case .remove(.networks, let text): return try removeNetwork(text)
     case .update(.nodes, let text): return try update(node(text), request, body)
     case .remove(.nodes, _): throw .unsupported("use `tercet node remove` or `tercet forget`")
     default: throw .unsupported("it has no such request")
     }
   }
 
-  /// The version that the request names. It must be the one in this view, because the edit is derived from the
-  /// view. The log checks it again.
-  func version(in request: APIRequest, of object: String, current: UInt64?) throws(APIError) -> UInt64 {
+  /// The request must name the version in this view, because the edit is derived from the view. The log checks it
+  /// again.
+  func checkVersion(in request: APIRequest, of object: String, current: UInt64?) throws(APIError) {
     guard let version = UInt64(request.query["version"] ?? "") else {
       throw APIError(.badRequest, "invalid version: send `version` as it was read from the \(object)")
     }
@@ -47,104 +54,95 @@ extension SwarmView {
       throw APIError(
         .conflict, "\(Edit.outOfSequence): the \(object) has changed since it was read; try again")
     }
-    return version
   }
 
-  private static func settings(_ labels: [String: String]) -> [Setting] {
-    labels.map { Setting($0.key, $0.value) }.sorted()
+  /// Nil while the cluster has managers that cannot store it.
+  func stored(_ document: WrittenDocument) -> String? {
+    state.featureLevel >= .recordsObjects ? document.text : nil
   }
 
   // MARK: Secrets and configs
 
-  private func put(_ kind: SecretID.Kind, over stored: StoredSecret?, _ request: APIRequest, _ body: JSON?)
+  private func put(_ kind: SecretID.Kind, over stored: StoredSecret?, _ request: APIRequest, _ body: JSON)
     throws(APIError) -> Write
   {
-    let fields = try Fields(body, known: "Name Labels Data")
-    let id = SecretID(kind, try fields.text("Name") ?? "")
-    if let problem = id.error { throw fields.error("Name", problem) }
-    var labels = try fields.dictionary("Labels")
+    let fields = try Schema.secret.read(body)
+    let id = SecretID(kind, fields["Name"]?.text ?? "")
+    if let problem = id.error { throw APIError(at: "Name", problem) }
+    guard stored?.id ?? id == id else { throw APIError(at: "Name", "a \(kind.rawValue) cannot be renamed") }
+    var labels = fields["Labels"]?.dictionary ?? [:]
     let stack = labels.removeValue(forKey: Self.stackLabel)
-    var definition = SecretDefinition(id, version: stored?.current ?? "", content: nil)
-    if let text = try fields.text("Data") {
-      guard let bytes = Data(anyBase64: text) else { throw fields.error("Data", "expected Base64") }
-      let content = SecretContent(Array(bytes))
-      if let problem = content.error { throw fields.error("Data", problem) }
-      definition = SecretDefinition(id, content: content)
-    } else if stored == nil {
-      throw fields.error("Data", "the content is empty")
+    let definition = try Self.definition(of: id, fields, over: stored)
+    let run = deployment(of: stack)
+    var version = stored == nil ? nil : state.version(ofSecret: id)
+    if try overtakesWriter(of: .secret(id), in: stack) {
+      version = state.version(ofSecret: id)
+    } else if let stored, run == nil || stored.current != definition.version {
+      // Stacks that declare the same secret write it back at each deployment, which is no conflict.
+      try checkVersion(in: request, of: kind.rawValue, current: version)
+      let shown = self.labels(of: stored)[Self.stackLabel]
+      guard stored.current != definition.version || stack == stored.stack || stack == shown else {
+        throw APIError(
+          at: "Labels", "\(Self.stackLabel) cannot change; a \(kind.rawValue) stays in its stack")
+      }
     }
-    let change = Edit.Change.secret(definition, stack: stack, labels: Self.settings(labels))
-    guard let stored else { return Write(edit: Edit(change), status: .created, reply: ["ID": self.id(id)]) }
-    guard stored.id == id else { throw fields.error("Name", "a \(kind.rawValue) cannot be renamed") }
-    let read = try version(in: request, of: kind.rawValue, current: state.version(ofSecret: id))
-    return Write(edit: Edit(change, version: read))
+    let edit = Edit(
+      .secret(definition, stack: stack, labels: labels.settings), version: version,
+      document: run.flatMap { self.stored(WrittenDocument(deployment: $0)) })
+    return stored == nil ? Write(edit: edit, status: .created, reply: ["ID": self.id(id)]) : Write(edit: edit)
   }
 
-  // MARK: Networks
-
-  private func createNetwork(_ body: JSON?) throws(APIError) -> Write {
-    let fields = try Fields(
-      body,
-      known: "Name CheckDuplicate Driver Scope Attachable Labels Internal IPAM Options EnableIPv4 EnableIPv6")
-    let name = try fields.text("Name") ?? ""
-    let labels = try fields.dictionary("Labels")
-    guard (try fields.text("Driver") ?? "overlay") == "overlay" else {
-      throw fields.error("Driver", "a network of the cluster has the driver `overlay`")
+  private static func definition(of id: SecretID, _ fields: JSON, over stored: StoredSecret?) throws(APIError)
+    -> SecretDefinition
+  {
+    let driver = fields["Templating"]?["Name"]?.text
+    guard driver ?? "golang" == "golang" else {
+      throw APIError(at: "Templating.Name", "the only driver is `golang`")
     }
-    let isOfStack = labels[Self.stackLabel] != nil
-    guard isOfStack || state.labels(ofNetwork: name) == nil else {
-      throw APIError(.conflict, "network with name \(name) already exists")
+    guard let text = fields["Data"]?.text else {
+      guard let stored, let version = stored.current else {
+        throw APIError(at: "Data", "the content is empty")
+      }
+      guard driver == nil || stored.isTemplate else {
+        throw APIError(at: "Templating", "it changes only with the content; send `Data` too")
+      }
+      return SecretDefinition(id, version: version, content: nil)
     }
-    var ignored: [String] = []
-    if fields.given("Internal") != nil { ignored.append("Internal: containers always reach the outside") }
-    if fields.given("EnableIPv6") != nil || fields["EnableIPv4"] == .bool(false) {
-      ignored.append("EnableIPv6, EnableIPv4: containers have IPv4 addresses")
+    guard let bytes = Data(anyBase64: text) else { throw APIError(at: "Data", "expected Base64") }
+    let content = SecretContent(Array(bytes))
+    if let problem = content.error ?? (driver == nil ? nil : content.templateError) {
+      throw APIError(at: "Data", problem)
     }
-    let addresses = try fields.object("IPAM", known: "Driver Config Options")
-    let driver = try addresses.text("Driver") ?? "default"
-    if driver != "default" || addresses.given("Config") != nil || addresses.given("Options") != nil {
-      ignored.append("IPAM: addresses come from the cluster network's range")
-    }
-    for option in try fields.dictionary("Options").keys.sorted() {
-      guard option != "encrypted" || state.network?.encryption != .on else { continue }
-      ignored.append(
-        "Options.\(option.prefix(100)): all networks share the cluster network; "
-          + "`tercet network encrypt` encrypts it")
-    }
-    // A stack's network gets warnings, as from `tercet deploy`.
-    if !isOfStack, let first = ignored.first {
-      throw APIError(.badRequest, "Tercet does not support \(first)")
-    }
-    let warnings = ignored.map { "network \(name.prefix(127)): no effect of \($0)" }
-    return Write(
-      edit: Edit(.network(name, labels: Self.settings(labels))), status: .created,
-      reply: ["Id": id(.networks, name), "Warning": warnings.joined(separator: "\n")], warnings: warnings)
+    return SecretDefinition(id, content: content, isTemplate: driver != nil)
   }
 
   // MARK: Nodes
 
-  private func update(_ node: Node, _ request: APIRequest, _ body: JSON?) throws(APIError) -> Write {
-    let read = try version(in: request, of: "node", current: state.version(ofNode: node.name))
-    let fields = try Fields(body, known: "Name Labels Role Availability")
-    guard (try fields.text("Name") ?? node.name) == node.name else {
-      throw fields.error("Name", "a node cannot be renamed")
+  private func update(_ node: Node, _ request: APIRequest, _ body: JSON) throws(APIError) -> Write {
+    let version = state.version(ofNode: node.name)
+    try checkVersion(in: request, of: "node", current: version)
+    let fields = try Schema.node.read(body)
+    guard fields["Name"]?.text ?? node.name == node.name else {
+      throw APIError(at: "Name", "a node cannot be renamed")
     }
-    guard (try fields.text("Role") ?? node.role) == node.role else {
-      throw fields.error("Role", "a node keeps its role; see `tercet manager` and `tercet join`")
+    guard fields["Role"]?.text ?? node.role == node.role else {
+      throw APIError(at: "Role", "a node keeps its role; see `tercet manager` and `tercet join`")
     }
+    let (old, new) = (node.labels.dictionary, fields["Labels"]?.dictionary ?? [:])
     var availability: Node.Availability?
-    switch try fields.text("Availability") ?? node.swarmAvailability {
+    switch fields["Availability"]?.text ?? node.swarmAvailability {
+    // The drain for a shutdown would end with the next boot.
+    case "drain" where node.isDrainedForShutdown == true && old == new: availability = .drained
     case node.swarmAvailability: break
     case "drain": availability = .drained
     case "active" where node.description.runsContainers: availability = .active
-    case "active": throw fields.error("Availability", "node \(node.name) has no Docker engine")
-    default: throw fields.error("Availability", "a node is `active` or `drain`")
+    case "active": throw APIError(at: "Availability", "node \(node.name) has no Docker engine")
+    default: throw APIError(at: "Availability", "a node is `active` or `drain`")
     }
-    let (old, new) = (node.labels.dictionary, try fields.dictionary("Labels"))
     let labels = LabelChange(
-      node: node.name, set: Self.settings(new.filter { old[$0.key] != $0.value }),
+      node: node.name, set: new.filter { old[$0.key] != $0.value }.settings,
       remove: old.keys.filter { new[$0] == nil }.sorted())
-    return Write(edit: Edit(.node(labels, availability), version: read))
+    return Write(edit: Edit(.node(labels, availability), version: version))
   }
 }
 

@@ -1,0 +1,60 @@
+internal import Cluster
+internal import DequeModule
+internal import Foundation
+internal import Manager
+internal import Raft
+internal import Synchronization
+
+/// Finds events by comparing a manager's views, keeps the latest, and passes them to `GET /events`.
+final class EventLog: Sendable {
+  /// As many as Docker keeps.
+  private static let capacity = 256
+  /// A client that falls further behind loses the oldest.
+  private static let backlog = 4_096
+
+  private struct Guarded {
+    var last: (index: Index, subjects: EventSubjects)?
+    var recent = Deque<SwarmEvent>()
+    var subscribers: [Int: AsyncStream<SwarmEvent>.Continuation] = [:]
+    var nextSubscriber = 0
+  }
+
+  /// Guards the order of events, which the watching task and each client's writes add to.
+  private let guarded = Mutex(Guarded())
+
+  /// Milliseconds since 1970.
+  static var now: Int64 { Int64(Date().timeIntervalSince1970 * 1_000) }
+
+  var hasSubscribers: Bool { guarded.withLock { !$0.subscribers.isEmpty } }
+
+  /// Changes between two calls are merged. As in Swarm, a worker has no events.
+  func observe(_ view: ClusterView) {
+    guard view.isCurrent, !view.isWorker else { return }
+    let (index, subjects) = (view.state.appliedIndex, EventSubjects(SwarmView(view)))
+    guarded.withLock { log in
+      guard index >= log.last?.index ?? 0 else { return }
+      let events = log.last.map { subjects.events(since: $0.subjects, at: Self.now) } ?? []
+      log.last = (index, subjects)
+      for event in events {
+        log.recent.append(event)
+        if log.recent.count > Self.capacity { log.recent.removeFirst() }
+        for subscriber in log.subscribers.values { subscriber.yield(event) }
+      }
+    }
+  }
+
+  /// Calls `body` with the events that are kept, and a stream of those that follow.
+  func subscribe(_ body: ([SwarmEvent], AsyncStream<SwarmEvent>) async throws -> Void)
+    async rethrows
+  {
+    let (stream, continuation) = AsyncStream<SwarmEvent>.makeStream(
+      bufferingPolicy: .bufferingNewest(Self.backlog))
+    let (number, recent) = guarded.withLock { log in
+      log.nextSubscriber += 1
+      log.subscribers[log.nextSubscriber] = continuation
+      return (log.nextSubscriber, Array(log.recent))
+    }
+    defer { guarded.withLock { $0.subscribers[number] = nil } }
+    try await body(recent, stream)
+  }
+}

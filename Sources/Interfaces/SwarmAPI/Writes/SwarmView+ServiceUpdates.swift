@@ -1,0 +1,159 @@
+internal import Cluster
+internal import NIOHTTP1
+
+// An update has the effect that it has in Swarm, also where Tercet's model would not change.
+
+extension SwarmView {
+  func replace(_ known: NamedService, by specification: JSON, _ request: APIRequest, in write: inout Write)
+    throws(APIError)
+  {
+    let (name, old) = (known.name, self.specification(of: known))
+    var new = specification
+    guard new["Name"] ?? old["Name"] == old["Name"] else {
+      throw APIError(at: "Name", "a service cannot be renamed")
+    }
+    new["Name"] = old["Name"]
+    guard new["Labels"]?[Self.stackLabel] == old["Labels"]?[Self.stackLabel] else {
+      throw APIError(at: "Labels", "\(Self.stackLabel) cannot change or go; a service stays in its stack")
+    }
+    write.warnings += keepDroppedFields(of: old, in: &new, request)
+    guard let translated = try translate(&new, as: name, warnings: &write.warnings) else {
+      throw APIError(.badRequest, "swarm-cronjob is not deployed: Tercet runs the jobs; remove the service")
+    }
+    // A service from an earlier release may not pass today's checks. The request then replaces it.
+    var reference = ServiceTranslation(view: self, name: name)
+    let shown = try? reference.read(old)
+    var service =
+      shown.flatMap { try? known.state.specification.merging(translated, shown: $0) } ?? translated
+    let login = try Self.login(request, for: service.with(imageOf: translated))
+    chooseImage(for: &service, from: translated, known, UpdateRequest(old: old, new: new), login, in: &write)
+    try submit(service, over: known, UpdateRequest(old: old, new: new), login: login, in: &write)
+  }
+
+  /// Restores `PreviousSpec` as a whole, where `tercet rollback` restores the template.
+  func rollBack(_ known: NamedService, in write: inout Write) throws(APIError) {
+    let name = known.name
+    guard let (previous, document) = previousVersion(of: known) else {
+      throw APIError(.badRequest, "service \(name.swarmName) does not have a previous spec")
+    }
+    guard state.featureLevel >= .recordsObjects else {
+      write.edit = Edit(.rollBack(name), version: state.version(ofService: name))
+      return
+    }
+    var service = previous
+    // The content of a secret is kept only for the revisions that `tercet rollback` needs.
+    for (place, mount) in (previous.template.secrets ?? []).enumerated()
+    where state.secrets[mount.id]?.content(of: mount.version) == nil {
+      service.template.secrets?[place].version = nil
+    }
+    let update = UpdateRequest(
+      old: specification(of: known), new: specification(of: previous, in: name.stack, document),
+      isRollback: true)
+    try submit(service, over: known, update, login: nil, in: &write)
+  }
+
+  /// A service's `Spec` before and after.
+  private struct UpdateRequest {
+    let old: JSON
+    let new: JSON
+    var isRollback = false
+
+    var isForced: Bool { old["TaskTemplate"]?["ForceUpdate"] != new["TaskTemplate"]?["ForceUpdate"] }
+
+    /// Nil if they stay.
+    var replicas: Int64? { old["Mode"] == new["Mode"] ? nil : new["Mode"]?["Replicated"]?["Replicas"]?.whole }
+  }
+
+  private func submit(
+    _ service: Service, over known: NamedService, _ update: UpdateRequest, login: RegistryLogin?,
+    in write: inout Write
+  ) throws(APIError) {
+    let (name, run) = (known.name, deployment(of: known.name.stack))
+    var restarts = update.isForced
+    if let job = service.job, job.runsOnDeploy {
+      // Every update is an iteration, and ends the one before it.
+      restarts = restarts || state.featureLevel >= .recordsObjects
+      if service.mode == .replicated(0), state.isJob(name) { write.followUp = .job(name, .stop) }
+    } else if service.job != nil, known.state.specification.job != nil, run == nil, !update.isRollback,
+      let replicas = update.replicas
+    {
+      // Under swarm-cronjob a scale starts or stops the job's tasks.
+      guard replicas == 0 || service.mode == .replicated(Int(replicas)) else {
+        throw APIError(
+          at: "Mode.Replicated.Replicas",
+          "the label `swarm.cronjob.replicas` sets the tasks of a run; scale to that")
+      }
+      if replicas == 0 { write.followUp = .job(name, .stop) }
+      restarts = replicas > 0
+      write.warnings.removeAll { $0.hasPrefix("Mode.Replicated.Replicas") }
+    }
+    let document = WrittenDocument(specification: update.new, deployment: run, isRollback: update.isRollback)
+    write.edit = Edit(
+      .service(service, stack: name.stack, login: login, restarts: restarts),
+      version: state.version(ofService: name), document: stored(document))
+    write.edit?.isRollback = update.isRollback
+  }
+
+  /// Swarm's nodes pull a tag whenever they start a task, and Tercet's keep a pin. So the tag is resolved again if the
+  /// client removes the digest or forces an update, unless it is `docker stack deploy`, which has tried that itself.
+  private func chooseImage(
+    for service: inout Service, from written: Service, _ known: NamedService, _ update: UpdateRequest,
+    _ login: RegistryLogin?, in write: inout Write
+  ) {
+    let (stored, image) = (known.state.specification.template, ImageName(written.template.image))
+    guard image.canonical == ImageName(stored.image).canonical else {
+      service = service.with(imageOf: written)
+      return
+    }
+    service.template.imagePin = written.template.imagePin ?? stored.imagePin
+    let hadDigest = ImageName(update.old.container?["Image"]?.text ?? "").digest != nil
+    guard written.template.imagePin == nil, !image.isImmutable, update.isForced || hadDigest,
+      deployment(of: known.name.stack) == nil
+    else { return }
+    if let pin = stored.imagePin, pin.digest == nil, !pin.isPushed {
+      // Each node takes the build that it has under the name now.
+      service.template.imagePin = nil
+    } else if let digest = resolvedDigest {
+      service.template.imagePin = ImagePin(digest: digest)
+    } else {
+      if stored.imagePin?.isPushed != true {
+        let login = login ?? state.login(forImage: stored.image, ofStack: known.name.stack)
+        write.imageToResolve = ImageRequest(stored.image, pin: stored.imagePin, login: login)
+      }
+      guard let pin = stored.imagePin else { return }
+      write.warnings.append(
+        "the tasks keep the pinned build \(pin.summary), because no registry names another; "
+          + "use `tercet deploy`, or give the new build its own tag")
+    }
+  }
+
+  /// A client that reads and writes a service loses the fields that its API version lacks. `docker stack deploy` also
+  /// drops `security_opt` from the file.
+  ///
+  /// - Returns: warnings.
+  private func keepDroppedFields(of old: JSON, in new: inout JSON, _ request: APIRequest) -> [String] {
+    var warnings: [String] = []
+    if let score = old.container?["OomScoreAdj"], new.container?["OomScoreAdj"] == nil,
+      request.precedes([1, 46])
+    {
+      new.container?["OomScoreAdj"] = score
+      warnings.append("OomScoreAdj stays: only a client with API 1.46 or later can remove it")
+    }
+    let (was, given) = (old.container?["Privileges"], new.container?["Privileges"]?["NoNewPrivileges"])
+    if was?["NoNewPrivileges"] == .bool(true), given != .bool(true),
+      old["Labels"]?[Self.stackLabel] != nil || given == nil && request.precedes([1, 44])
+    {
+      new.container?["Privileges"] = was
+      warnings.append("NoNewPrivileges stays, because clients drop it; remove it with `tercet deploy`")
+    }
+    return warnings
+  }
+}
+
+extension Service {
+  fileprivate func with(imageOf other: Service) -> Service {
+    var service = self
+    (service.template.image, service.template.imagePin) = (other.template.image, other.template.imagePin)
+    return service
+  }
+}
