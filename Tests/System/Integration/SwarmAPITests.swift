@@ -46,7 +46,7 @@ extension ThreeZones {
       for (command, expected) in [
         ("service ls", "swarm_plain replicated 1/1"),
         ("service ps swarm_plain", "swarm_plain.1 example/host:1 b Running Running"),
-        ("service inspect --pretty swarm_plain", "Env: PAGE=***"),
+        ("service inspect --pretty swarm_plain", "Env: PAGE=page of {{.Service.Name}}"),
         ("node ls", "a * a Ready Active"),
         ("stack ls", "swarm 6"),
         ("stack ps swarm", "swarm_traefik3.a"),

@@ -31,8 +31,8 @@ wait_for(service, b"one hunter22", 2)
 assert len({task["NodeID"] for task in service.tasks()}) == 2
 
 shown = service.attrs["Spec"]["TaskTemplate"]["ContainerSpec"]["Env"]
-assert shown == ["PASSWORD=***", "WORD=***"], shown
-service.update(env=[shown[0], "WORD=two"])
+assert shown == ["WORD=one", "PASSWORD=hunter22"], shown
+service.update(env=["PASSWORD=***", "WORD=two"])
 wait_for(service, b"two hunter22", 2)
 try:
     service.update(env=["WORD=lost"])

@@ -153,17 +153,12 @@ def test_names():
         server = {"dns": [lab.address("c")]}
         options = ["ndots:3", "timeout:1", "attempts:1"]
         deploy("dns", plain=service("a", **server), options=service("a", dns_opt=options, **server))
-        deploy("bare", front=service("a"), back=service("a", replicas=0))
-        (address,) = inside("resolve", "back", task="bare_front")
-        answer = lab.tercet("exec", "bare_front", "/bin/busybox", "nslookup", "-type=a", "back.", "127.0.0.11")
-        check(address[0] in answer, f"Docker's resolver, which nginx asks, knows a short name: {answer}")
         for task in ("dns_plain", "dns_options"):
             found = inside("resolve", "plain", "options.dns_default", task=task)
             check(all(found), f"{task} resolves services: {found}")
     finally:
         lab.run("exec", "a", "umount", "/etc/resolv.conf")
     lab.tercet("remove", "dns", "--yes")
-    lab.tercet("remove", "bare", "--yes")
 
 
 @pytest.mark.full

@@ -149,7 +149,7 @@ def test_service_commands():
     new("service", "update", "--env-add", "MORE=1", "--config-add", "notes", "solo")
     docker_clients.wait_until_converged("docker-services")
     seen = lab.tercet("exec", "docker-services_solo", "sh", "-c", "echo $PASSWORD $MORE $(cat /notes)")
-    check(seen.split() == ["hunter22", "1", "hunter22"], "an update keeps the masked value")
+    check(seen.split() == ["hunter22", "1", "hunter22"], "an update keeps the other values")
 
     def senders(docker):
         return sorted(re.findall(r"solo\.\d\.\w+@(\w) +\| hello", docker("service", "logs", "--timestamps", "solo")))
@@ -195,7 +195,7 @@ def test_containers_only_read():
     """Root in a container may not write until its service has the label."""
     docker = Client("29")
     mounts = [f"--mount=type=bind,src={path},dst={path},ro" for path in ("/usr", "/run/docker.sock")]
-    create(docker, "panel", "--constraint", "node.hostname==a", *mounts)
+    create(docker, "panel", "--constraint", "node.hostname==a", "--env", "PASSWORD=hunter22", *mounts)
 
     def curl(socket, method, path):
         options = ["--silent", "--output", "/dev/null", "--write-out", "%{http_code}", "--unix-socket", socket]
@@ -205,11 +205,20 @@ def test_containers_only_read():
     def from_task(method, path):
         return lab.tercet("exec", "docker-services/panel", *curl("/run/docker.sock", method, path))
 
+    def documents():
+        read = ["/usr/bin/curl", "--silent", "--fail", "--unix-socket", "/run/docker.sock"]
+        urls = [f"http://docker/{path}" for path in ("services", "services/panel?insertDefaults=1", "tasks")]
+        return lab.tercet("exec", "docker-services/panel", *read, *urls)
+
+    docker("service", "update", "--detach", "--label-add", "team=web", "panel")
+    masked = documents()
+    check("PreviousSpec" in masked and "PASSWORD=***" in masked and "hunter22" not in masked, "a reader gets masks")
     answers = [from_task("GET", "/services"), from_task("POST", "/networks/create")]
     answers.append(from_task("GET", "/services/panel/logs?stdout=1"))
     check(answers == ["200", "403", "403"], f"a task reads services, and neither writes nor reads logs: {answers}")
     docker("service", "update", "--detach", "--label-add", "tercet.swarm-api=write", "panel")
     check(from_task("POST", "/networks/create") == "201", "with the label it writes")
+    check("PASSWORD=hunter22" in documents(), "and sees the values")
     check("docker/a/panel" in lab.tercet("log"), "the history names the service")
     options = ["--rm", "--pid=host", "--network=none", "-v=/usr:/usr:ro", f"-v={SOCKET.removeprefix('unix://')}:/s"]
     answer = lab.docker("a", "run", *options, "pipeline/web", *curl("/s", "DELETE", "/networks/from-panel"))
