@@ -1,5 +1,3 @@
-internal import NIOHTTP1
-
 /// The type of a value in a request. Reading a request by it gives the value as Swarm would return it: with Docker's
 /// spelling of the keys, without empty values, and with the defaults that Swarm always shows.
 ///
