@@ -114,8 +114,8 @@ import Testing
   @Test("the tasks that no node can take are pending, with the reason")
   mutating func pending() throws {
     scene.apply(.scale(Scene.web, replicas: 4))
-    scene.view.reports[0].report.problems = ["shop/web", "ops/agent"].map {
-      Problem(.taskUnplaceable, "no node for a task of \($0): a lacks memory", subject: $0)
+    scene.view.reports[0].report.problems = ["shop/web", "ops/agent"].map { (name: String) in
+      Problem(.taskUnplaceable, "no node for a task of \(name): a lacks memory", subject: name)
     }
     let tasks = try scene.get(#"/tasks?filters={"service":["shop_web"]}"#)
     #expect(tasks.values("Status/State") == ["running", "starting", "pending", "pending"])
