@@ -138,6 +138,18 @@ extension FeatureLevel {
   public static let recordsBackupOrigins = FeatureLevel(rawValue: 9)
   /// An entry that changes a service twice gives it one revision. Before, tasks got only the first change.
   public static let mergesRevisions = FeatureLevel(rawValue: 9)
+  /// A new service needs a free Swarm name, and a new network a valid one: `State.nameRefusal`.
+  public static let checksSwarmNames = FeatureLevel(rawValue: 9)
+  /// A secret that an admin has withheld stays so after its use ends: `StoredSecret.isWithheld`.
+  public static let remembersWithheldSecrets = FeatureLevel(rawValue: 9)
+  /// A plain deployer cannot aim an uptime check at a manager itself: `StackEffect.localRequest`.
+  public static let restrictsUptimeTargets = FeatureLevel(rawValue: 9)
+  /// Objects have rising versions, and keep what Docker's clients wrote: `ObjectRecord`, `Edit.document`.
+  public static let recordsObjects = FeatureLevel(rawValue: 9)
+  /// Nodes report their tasks' container IDs: `TaskReport.container`.
+  public static let reportsContainers = FeatureLevel(rawValue: 9)
+  /// A secret or config may be a template: `SecretDefinition.isTemplate`.
+  public static let rendersSecrets = FeatureLevel(rawValue: 9)
   /// Certificates with the same issuer and contact get the same account.
   public static let sharesACMEAccounts = FeatureLevel(rawValue: 9)
   /// An issuer's answers decide the time and the domains of the next order: `CertificateChange.reject`, `.advise`.

@@ -76,6 +76,7 @@ public struct Policy {
     if case .refused(let reason) = after.perform(trial, at: before.appliedIndex + 1) {
       return .invalid(reason: reason)
     }
+    if let reason = refusal(ofNewServicesIn: after, ownership) { return forbid(reason) }
     for changed in [stack] + otherStacks(changedIn: after, besides: stack) {
       let reason = refusal(
         ofChanging: changed, to: after, isDeployed: isDeploy && changed == stack, ownership)
@@ -102,6 +103,17 @@ public struct Policy {
       return dropped.map { "volume \($0.name): removing its backup needs a privileged deployer" }
     default: return nil
     }
+  }
+
+  /// A service that took another stack's name first would keep that stack from being deployed.
+  private func refusal(ofNewServicesIn after: State, _ ownership: Ownership) -> String? {
+    guard before.featureLevel >= .checksSwarmNames, !grant.isPrivileged else { return nil }
+    let known = Set(before.serviceNames)
+    for name in after.serviceNames where !known.contains(name) {
+      guard let owner = ownership.stack(claiming: name) else { continue }
+      return "service \(name.service) would be called \(name.swarmName), which is a name of stack \(owner)"
+    }
+    return nil
   }
 
   /// New content of a secret reaches every stack that uses it.
@@ -165,8 +177,9 @@ public struct Policy {
     switch effect {
     case .definesSecret(let id):
       return ownership.owns(id, as: stack) ? nil : "\(id) is not the stack's own; an admin has to create it"
-    case .readsSecret(let id) where ownership.isWithheld(id):
-      return "\(id) is only for a backup or a heartbeat; an admin has to deploy any other use"
+    case .readsSecret(let id) where ownership.isWithheld(id) && ownership.owns(id, as: stack):
+      return
+        "\(id) is only for a backup, a certificate, a heartbeat or another stack; an admin has to deploy any other use"
     case .readsSecret(let id), .usesSecret(let id):
       return firstUse(of: id.description, isOwn: ownership.owns(id, as: stack))
     case .volume(let volume, let isWritable):
@@ -197,6 +210,10 @@ public struct Policy {
     case .writesSwarmAPI:
       return "write access to the Swarm API is an admin's, so only an admin deploys this stack"
     case .ingress: return privilege("a new or changed ingress")
+    case .localRequest:
+      return privilege(
+        "an uptime check of a loopback or link-local address",
+        unless: before.featureLevel < .restrictsUptimeTargets)
     case .unknownLabel(let label): return privilege("the unknown label \(label.name)")
     }
   }
