@@ -66,15 +66,6 @@ extension JobChange {
   }
 }
 
-extension Edit {
-  var requiredLevel: FeatureLevel {
-    guard case .service(let service, _, _, _) = change, service.updateCommands != nil else {
-      return .editsObjects
-    }
-    return .runsUpdateCommands
-  }
-}
-
 extension DatabaseChange {
   var requiredLevel: FeatureLevel {
     switch self {

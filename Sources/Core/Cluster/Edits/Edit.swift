@@ -56,6 +56,9 @@ public struct Edit: Hashable, Sendable {
 
   var requiredLevel: FeatureLevel {
     if case .secret(let secret, _, _) = change, secret.isTemplate { return .rendersSecrets }
+    if case .service(let service, _, _, _) = change, service.updateCommands != nil {
+      return .runsUpdateCommands
+    }
     return document != nil || isRollback ? .recordsObjects : .editsObjects
   }
 
