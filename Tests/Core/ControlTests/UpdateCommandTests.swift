@@ -144,6 +144,29 @@ struct UpdateCommandTests {
     #expect(phases(Self.after) == [.succeeded, .skipped])
   }
 
+  @Test("Docker's rollback starts no command, unless it returns to a version that has not had its own")
+  mutating func dockerRollback() throws {
+    func rollBack(to image: String) throws {
+      guard case .deploy(let stack) = Self.deploy(image) else { preconditionFailure() }
+      let change = Edit.Change.service(
+        try #require(stack.services.first), stack: "shop", login: nil, restarts: false)
+      var edit = Edit(change, version: scene.state.version(ofService: .web), document: "{}")
+      edit.isRollback = true
+      scene.accept(.edit(edit))
+      pass()
+    }
+    release("web:1")
+    scene.accept(Self.deploy("web:2"))
+    pass()
+    end(Self.before, succeeded: false)
+    try rollBack(to: "web:1")
+    #expect(scene.rollout == .completed && running(Self.before).isEmpty && running(Self.after).isEmpty)
+    try rollBack(to: "web:2")
+    #expect(images == ["web:1", "web:1"] && running(Self.before).map(image) == ["web:2"])
+    end(Self.before)
+    #expect(images == ["web:2", "web:2"] && running(Self.after).map(image) == ["web:2"])
+  }
+
   @Test("a command waits for the service's other one, and for a lost node")
   mutating func neverTwo() throws {
     scene.accept(Self.deploy("web:1"))
@@ -167,6 +190,61 @@ struct UpdateCommandTests {
     scene.accept(Self.deploy("web:1") { $0.labels = [Setting(Service.backupFirstLabel, "db")] })
     pass()
     #expect(scene.state.latestRun(.before, of: .web)?.reason.contains("backup of db") == true)
+  }
+
+  /// One replica, whose volume is backed up first.
+  private static func deployWithVolume(_ image: String, isImported: Bool = false) throws -> Intent {
+    let intent = deploy(image) {
+      ($0.mode, $0.labels) = (.replicated(1), [Setting(Service.backupFirstLabel, "shop/data")])
+      $0.template.mounts = [Mount(kind: .volume(driverOptions: []), source: "shop_data", target: "/data")]
+    }
+    guard case .deploy(var stack) = intent else { preconditionFailure() }
+    let settings = BackupSettings(repository: "/backups", schedule: try Schedule("@yearly"))
+    stack.volumes = [VolumeSpecification(name: "data", source: "shop_data", backup: settings)]
+    if isImported { stack.volumes?[0].awaitsRestore = true }
+    return .deploy(stack)
+  }
+
+  private var volumeRun: BackupRun? { scene.state.volumes["shop/data"]?.backups.run }
+
+  private mutating func endVolumeStep(_ outcome: BackupOutcome = BackupOutcome(.succeeded, "done")) throws {
+    scene.accept(.volume(.endStep(try #require(volumeRun).stepID, outcome)))
+  }
+
+  @Test("a volume is backed up first, unless it has had no writer yet")
+  mutating func volumeBackupFirst() throws {
+    for succeeds in [false, true] {
+      scene.accept(try Self.deployWithVolume("web:1"))
+      pass()
+      #expect(running(Self.before).count == 1 && volumeRun == nil)
+      end(Self.before, succeeded: succeeds)
+    }
+    #expect(images == ["web:1"] && running(Self.after).isEmpty)
+    try endVolumeStep()
+    pass()
+    end(Self.after)
+    scene.accept(try Self.deployWithVolume("web:2"))
+    pass()
+    #expect(running(Self.before).isEmpty)
+    try endVolumeStep()
+    pass()
+    #expect(running(Self.before).map(image) == ["web:2"])
+  }
+
+  @Test("in a recovered stack both commands wait for the data, and then need no backup")
+  mutating func recovery() throws {
+    scene.accept(.volume(.hold(stack: "shop", true)), try Self.deployWithVolume("web:1", isImported: true))
+    pass()
+    scene.accept(.volume(.backup("shop/data", .begin(BackupRequest(.restore)))))
+    var restored = BackupOutcome(.succeeded, "restored")
+    restored.origin = RestoreOrigin(cluster: "former", stanza: "data-1", label: "1")
+    for _ in 1...3 { try endVolumeStep(restored) }
+    pass()
+    #expect(volumeRun == nil && phases(Self.before) == [.waiting] && phases(Self.after) == [.waiting])
+    scene.accept(.volume(.hold(stack: "shop", false)))
+    pass()
+    end(Self.before)
+    #expect(images == ["web:1"] && running(Self.after).count == 1)
   }
 
   @Test("the command and a single replica share the node of their volume")

@@ -116,7 +116,8 @@ extension State {
     services.update(name) {
       // A new revision also runs a job again, after the run that is active.
       if restarts, $0.revision == known.revision { $0.begin($0.specification.template, at: index) }
-      if edit.isRollback, $0.revision == index {
+      // A version that is deployed anew may never have had its `tercet.before-update`, so it is an update then.
+      if edit.isRollback, $0.revision == index, $0.gate == .open {
         $0.rollout?.phase = .rollingBack(reason: Rollout.operatorReason)
       }
     }

@@ -16,6 +16,7 @@ extension Controllers {
       backups = database.backups
       (kind, begin, isReady) = ("database", .backup(name, request), readyPrimary(of: database, input) != nil)
     } else if let volume = input.state.volumes[name], volume.specification.backup != nil {
+      if plan.precedesData(of: volume) { return nil }
       backups = volume.backups
       (kind, begin, isReady) = (
         "volume", .volume(.backup(name, request)), readyHolder(of: volume, input) != nil
@@ -29,7 +30,7 @@ extension Controllers {
     func isFresh(_ result: BackupResult) -> Bool {
       run.index > 0 ? result.id > run.index : result.startedMilliseconds / 1_000 >= run.due
     }
-    if backups.lastGoodBackup.map(isFresh) == true { return nil }
+    if backups.lastGoodBackup.map(isFresh) == true || plan.followsRecovery(run, of: backups) { return nil }
     let failure = backups.lastBackup.flatMap { isFresh($0) || backups.isSuspended ? $0.outcome.message : nil }
     if backups.run == nil, !backups.isSuspended,
       failure == nil || backups.mayRetry(at: input.wallClockMilliseconds),

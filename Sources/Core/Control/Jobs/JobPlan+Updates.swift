@@ -35,6 +35,22 @@ extension JobPlan {
     return unready.map { "it waits for database \($0.specification.name)" }
   }
 
+  /// Whether this is an update command before a new volume's first writer. Docker may not even have created it.
+  func precedesData(of volume: VolumeState) -> Bool {
+    let state = input.state
+    let writers = state.users(of: [volume.specification.source], writing: true).filter { !state.isJob($0) }
+    return volume.backups.lastGoodBackup == nil
+      && state.updatedService(of: name).map(writers.contains) == true
+      && writers.allSatisfy { state.services[$0, \.gate] == .beforeFirstVersion }
+  }
+
+  /// Whether this is an update command that has waited for a restore from another cluster's backups. Those still hold
+  /// the data, and this cluster makes none until an operator asks, while the service cannot start.
+  func followsRecovery(_ run: JobRun, of backups: Backups) -> Bool {
+    input.state.updatedService(of: name) != nil && run.trigger == .deploy && backups.isGuest
+      && backups.stoppedAt > run.index
+  }
+
   /// Whether the new version serves, and no container of an earlier one runs.
   private func isRolledOut(_ owner: ServiceName) -> Bool {
     guard let service = input.state.services[owner], service.gate == .open else { return false }
