@@ -63,6 +63,9 @@ struct CopyTests {
       Self.copy(CopySource(database: "staging"), into: "shop", at: 1_000),
     ]
     for intent in intents { #expect(replica.apply(intent).isRefused) }
+    // Its database may still be empty.
+    replica.accept(.volume(.hold(stack: "shop", true)))
+    #expect(replica.apply(Self.copy(CopySource(database: "shop"))).isRefused)
   }
 
   @Test("a deployer needs both stacks, and only an admin names another cluster's repository")

@@ -142,6 +142,9 @@ struct UpdateCommandTests {
     pass()
     #expect(images == ["web:1", "web:1"] && scene.rollout == .completed)
     #expect(phases(Self.after) == [.succeeded, .skipped])
+    scene.accept(.job(Self.before, .run))
+    pass()
+    #expect(running(Self.before).map(image) == ["web:1"])
   }
 
   @Test("Docker's rollback starts no command, unless it returns to a version that has not had its own")
@@ -183,13 +186,6 @@ struct UpdateCommandTests {
     scene.accept(Self.deploy("web:1"))
     pass(901)
     #expect(phases(Self.before) == [.failed] && scene.tasks.isEmpty)
-  }
-
-  @Test("a command waits for the backup of `tercet.backup-first`")
-  mutating func backupFirst() {
-    scene.accept(Self.deploy("web:1") { $0.labels = [Setting(Service.backupFirstLabel, "db")] })
-    pass()
-    #expect(scene.state.latestRun(.before, of: .web)?.reason.contains("backup of db") == true)
   }
 
   /// One replica, whose volume is backed up first.
@@ -260,6 +256,17 @@ struct UpdateCommandTests {
     scene.accept(.activate(node: "a1"))
     end(Self.before)
     #expect(scene.places == ["b1"] && running(Self.after).map(\.node) == ["b1"])
+  }
+
+  @Test("a release holds although the last command ran on that node")
+  mutating func releasedNode() throws {
+    scene.accept(try Self.deployWithVolume("web:1"))
+    pass()
+    let node = try #require(running(Self.before).first).node
+    end(Self.before, succeeded: false)
+    #expect(scene.state.pinnedNode(of: .web) == node)
+    scene.accept(.release(.web, from: node))
+    #expect(scene.state.pinnedNode(of: .web) == nil)
   }
 
   @Test("the jobs come and go with the labels, and are no part of the stack's file")

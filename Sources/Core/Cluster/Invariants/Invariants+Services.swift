@@ -90,6 +90,10 @@ extension State {
   func checkJobs(_ check: InvariantCheck) {
     let declared = services.keys.filter { services[$0, { $0.specification.job != nil }] == true }
     check(jobs.keys == declared, "exactly the services that are jobs have a job's state")
+    for name in services.keys where services[name, \.gate] != .open {
+      let run = latestRun(.before, of: name)
+      check(run?.phase.isActive == true || run?.hasFailed == true, "a closed gate has a command to wait for")
+    }
     for job in jobs.values {
       check(
         job.runs.lazy.map(\.number).ascends(through: job.lastNumber), "a job's runs are numbered in order")

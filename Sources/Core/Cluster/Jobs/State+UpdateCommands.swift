@@ -114,14 +114,14 @@ extension State {
         let now = proposal.wallClockMilliseconds / 1_000
         jobs.update(job) { ($0.runs[$0.runs.count - 1].due, $0.runs[$0.runs.count - 1].lastDue) = (now, now) }
       }
-      if case .rollingBack? = services[name, \.rollout?.phase] ?? nil, run.trigger == .deploy {
-        jobs.update(job) { $0.skipWaitingRuns(because: "the update was rolled back") }
+      if case .rollingBack? = services[name, \.rollout?.phase] ?? nil, services[name, \.gate] == .open {
+        followRollback(of: name, in: job, skipping: run.trigger == .deploy)
       }
       guard job == UpdateCommands.Stage.before.job(of: name), services[name, \.gate] != .open else {
         continue
       }
       // The service's first task must find the data that the command writes.
-      if let node = run.tasks.first?.node {
+      if run.phase == .running, let node = run.tasks.first?.node, releasedNode(of: name) != node {
         volumeRecords.update(name) { if $0.slots.isEmpty { $0.slots[1] = node } }
       }
       services.update(name) { service in
@@ -130,6 +130,16 @@ extension State {
         service.rollout?.phase = run.hasFailed ? .paused(reason: reason) : .updating
         if run.phase == .succeeded { service.openGate() }
       }
+    }
+  }
+
+  /// `tercet job run` must not start the version that was taken back.
+  private mutating func followRollback(of name: ServiceName, in job: ServiceName, skipping: Bool) {
+    if skipping { jobs.update(job) { $0.skipWaitingRuns(because: "the update was rolled back") } }
+    for stage in UpdateCommands.Stage.allCases where stage.job(of: name) == job {
+      guard let own = services[name]?.specification.job(for: stage), own != services[job, \.specification]
+      else { continue }
+      deploy(own, as: job, at: appliedIndex)
     }
   }
 }
