@@ -9,6 +9,8 @@ package final class Connection {
   private let handle: OpaquePointer
   private let runsSQL: Bool
   private var progress = PGRES_POLLING_WRITING
+  /// Called ten times a second while a call waits. Its error ends the call, but not the server's work.
+  var whileWaiting: (() throws -> Void)?
 
   /// Connects as the superuser through the server's socket.
   package convenience init(
@@ -137,6 +139,7 @@ package final class Connection {
   private func wait(for events: Int32, before deadline: ContinuousClock.Instant, doing what: String) throws {
     while true {
       try Task.checkCancellation()
+      try whileWaiting?()
       let left = deadline - .now
       guard left > .zero else { throw PostgresError.timeout("the database server did not answer to \(what)") }
       let socket = PQsocket(handle)

@@ -93,10 +93,19 @@ actor Steps {
       try ServerProcess.kill(allIn: directory.path + "/" + part)
     }
     guard Directory.exists(directory.path) else { return }
-    let target = configuration.dataDirectory + "/.removed-\(database)-\(timestamp())"
+    let (parent, prefix) = (configuration.dataDirectory, ".removed-\(database)-")
+    let name = prefix + timestamp()
+    let target = parent + "/" + name
     try Directory.move(directory.path, to: target)
     (settingsRecord.password, rejected, unsavedEpoch) = (nil, nil, 0)
     logger.notice("database \(database): removed; its data is in \(target)")
+    for old in CopyMark.superseded(by: name, prefix: prefix, of: database, in: parent) {
+      do {
+        try Directory.remove(old)
+      } catch {
+        logger.notice("database \(database): the data of an earlier copy is not deleted: \(error)")
+      }
+    }
   }
 
   /// Only the end of this process ends a rewind early.

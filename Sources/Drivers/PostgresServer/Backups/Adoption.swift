@@ -4,12 +4,15 @@ internal import Cluster
 struct Adoption {
   private let source: DatabaseSpecification
   private let script: String
-  private let session: BackupSession
+  private let token: String
+  private let scratch: ScratchServer
   private let server: ServerProcess
+
+  private var session: BackupSession { scratch.session }
 
   init(_ work: BackupWork, _ scratch: ScratchServer, _ server: ServerProcess) {
     (source, script) = (work.specification, work.request.source?.script ?? "")
-    (session, self.server) = (scratch.session, server)
+    (token, self.scratch, self.server) = (work.token, scratch, server)
   }
 
   /// Clients find a database under its name in the cluster. A copy's subscriptions would consume the changes that the
@@ -38,8 +41,11 @@ struct Adoption {
   func prepare(for target: DatabaseSpecification, progress: (String) -> Void) throws -> [String] {
     progress("adapting the data to \(target.name)")
     try rollBackPreparedTransactions()
-    let notes = try rename(to: target.name)
+    var notes = try dropOtherDatabases()
+    notes += try rename(to: target.name)
+    notes += try dropUserMappings(of: target.name)
     try handOver(to: target)
+    try CopyMark(database: target.name, token: token).write(in: scratch.data, owner: scratch.owner)
     guard !script.isEmpty else { return notes }
     progress("running the SQL file")
     try runScript(as: target)
@@ -56,20 +62,58 @@ struct Adoption {
     }
   }
 
+  /// The target's owner could read them, and the SQL file cannot reach them.
+  private func dropOtherDatabases() throws -> [String] {
+    let connection = try session.connect(to: server)
+    let others = try connection.query(
+      """
+      UPDATE pg_database SET datistemplate = false
+      WHERE datname NOT IN ($1, 'postgres', 'template0', 'template1') RETURNING quote_ident(datname)
+      """, [source.name], within: .seconds(30)
+    ).compactMap { $0[0] }
+    // A database with a subscription cannot be dropped.
+    _ = try connection.query(
+      "DELETE FROM pg_subscription WHERE subdbid <> (SELECT oid FROM pg_database WHERE datname = $1)",
+      [source.name],
+      within: .seconds(30))
+    for name in others { try run("DROP DATABASE \(name)", connection) }
+    return others.isEmpty ? [] : ["the server's other databases are left out"]
+  }
+
+  /// They hold passwords with which the copy would write to the systems that the source uses.
+  private func dropUserMappings(of database: String) throws -> [String] {
+    let connection = try session.connect(to: server, database: database)
+    let mappings = try connection.query(
+      """
+      SELECT CASE umuser WHEN 0 THEN 'PUBLIC' ELSE quote_ident(usename) END, quote_ident(srvname) FROM pg_user_mappings
+      """, within: .seconds(30))
+    for row in mappings {
+      guard let user = row[0], let foreign = row[1] else { continue }
+      try run("DROP USER MAPPING FOR \(user) SERVER \(foreign)", connection)
+    }
+    return mappings.isEmpty ? [] : ["its user mappings for foreign servers are dropped"]
+  }
+
   private func handOver(to target: DatabaseSpecification) throws {
     let connection = try session.connect(to: server, database: target.name)
-    let row = try connection.query(
-      """
-      SELECT nullif(quote_ident(pg_get_userbyid(datdba)), 'postgres'), EXISTS (SELECT FROM pg_roles WHERE rolname = $1)
-      FROM pg_database WHERE datname = current_database()
-      """, [target.owner], within: .seconds(30)
-    ).first
-    let (former, owner) = (row?[0], try connection.quoted(identifier: target.owner))
-    switch (former, row?[1] == "t") {
-    case (let former?, true): try run("REASSIGN OWNED BY \(former) TO \(owner)", connection)
-    case (let former?, false): try run("ALTER ROLE \(former) RENAME TO \(owner)", connection)
-    case (nil, false): try run("CREATE ROLE \(owner)", connection)
-    case (nil, true): break
+    let owner = try connection.quoted(identifier: target.owner)
+    func value(_ query: String, _ name: String) throws -> String? {
+      try connection.query(query, [name], within: .seconds(30)).first?[0]
+    }
+    func identifier(ofRole name: String) throws -> String? {
+      try value("SELECT oid FROM pg_roles WHERE rolname = $1 AND rolname <> 'postgres'", name)
+    }
+    let holder = try value("SELECT pg_get_userbyid(datdba) FROM pg_database WHERE datname = $1", target.name)
+    let former = try [holder, source.owner].compactMap(\.self).first { try identifier(ofRole: $0) != nil }
+    if former != target.owner {
+      // A deployer chooses the owner's name, and must not gain the rights of another role that has it.
+      if let number = try identifier(ofRole: target.owner) {
+        try run("ALTER ROLE \(owner) RENAME TO role_\(number)", connection)
+      }
+      let renaming = try former.map {
+        "ALTER ROLE \(try connection.quoted(identifier: $0)) RENAME TO \(owner)"
+      }
+      try run(renaming ?? "CREATE ROLE \(owner)", connection)
     }
     let verifier =
       target.password.isEmpty
@@ -92,14 +136,17 @@ struct Adoption {
         [
           ("host", server.socketDirectory), ("port", server.port), ("user", target.owner),
           ("dbname", target.name),
-          ("application_name", "tercetd"), ("client_encoding", "UTF8"), ("options", "-c statement_timeout=0"),
+          ("application_name", "tercetd"), ("client_encoding", "UTF8"),
+          // A policy that hides rows from the owner would keep them from being anonymised. Now it is an error.
+          ("options", "-c statement_timeout=0 -c row_security=off"),
         ], within: .seconds(30))
       try run(script, connection)
       // A transaction that the script has left open would be rolled back without an error.
       try run("COMMIT", connection)
-    } catch PostgresError.queryFailed(_, let message) {
-      // The details quote rows, and every operator can read the result.
-      let brief = message.split(separator: " DETAIL:  ", maxSplits: 1).first ?? ""
+    } catch PostgresError.queryFailed(let code, let message) {
+      // Every operator can read the result. The details quote rows, and so does the message of a data exception.
+      var brief = message.split(separator: " DETAIL:  ", maxSplits: 1).first ?? ""
+      if code.hasPrefix("22") { brief = brief.prefix { $0 != "\"" } + " (SQLSTATE \(code))" }
       throw BackupError("the SQL file failed, and \(target.name) keeps its data: \(brief)")
     }
     // The planner's statistics quote the former values, and the owner can read them.
@@ -109,6 +156,8 @@ struct Adoption {
   }
 
   private func run(_ text: String, _ connection: Connection) throws {
+    // The live servers share the disk.
+    connection.whileWaiting = scratch.watchRoom
     _ = try connection.query(text, within: BackupJob.longestQuery)
   }
 }

@@ -13,7 +13,7 @@ struct ScratchServer: Sendable {
   private let node: String
   private let dataDirectory: String
   private let socketDirectory: String
-  private let owner: Owner?
+  let owner: Owner?
 
   init(token: String, configuration: PostgresServer.Configuration, files: BackupFiles, owner: Owner?) {
     self.token = token

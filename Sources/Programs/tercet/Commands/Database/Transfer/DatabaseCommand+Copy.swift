@@ -75,14 +75,22 @@ extension DatabaseCommand {
         byTyping: target, given: confirm)
       var change = Change(database: target, client: client, cluster: cluster, waiting: waiting.options)
       change.patience = .seconds(600)
-      try await change.make(
+      let report = try await change.make(
         .backup(order),
-        interrupted: "it continues; see `tercet status`, or run `tercet backup cancel \(target)`"
+        interrupted:
+          "it continues; see `tercet status`, or have an admin run `tercet backup cancel \(target)`"
       ) { reply in
         let services = status.services.map(\.name).filter { $0.hasPrefix(stack + "/") }
         return CopyAndStartGoal(
           copy: CopyGoal(index: reply.index, database: target),
           services: ServicesGoal(index: reply.index, names: services))
+      }
+      guard report != nil, !cluster.json else { return }
+      Terminal.standardOutput.line(
+        "The old data is kept in .removed-\(target)-TIME in each node's postgres data directory. If an earlier copy "
+          + "made it, the next one deletes it.")
+      for job in status.jobs ?? [] where job.kind == .update && job.name.hasPrefix(stack + "/") {
+        Terminal.standardOutput.line("If the source runs an older version, run `tercet job run \(job.name)`.")
       }
     }
 
