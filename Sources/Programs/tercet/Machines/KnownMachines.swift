@@ -35,10 +35,27 @@ struct KnownMachines: Codable, Equatable {
     }
   }
 
-  /// A node that was not added from here is reached at its address.
+  /// A node that was not added from here is reached at its address. A private one may lead to another machine.
   ///
   /// - Parameter options: they take precedence over the recorded ones.
-  func connect(to node: ClusterStatus.Node, user: String, options: [String]) async throws -> MachineShell {
+  /// - Throws: `CommandFailure`, also if the machine is not that node.
+  func connect(to node: ClusterStatus.Node, of cluster: String, user: String, options: [String]) async throws
+    -> (shell: MachineShell, survey: MachineSurvey)
+  {
+    let shell = try await shell(to: node, user: user, options: options)
+    let survey = try await MachineSurvey.take(on: shell, toward: nil)
+    guard survey.facts["cluster"] == cluster, survey.facts["node"] == node.name else {
+      throw CommandFailure(
+        .error,
+        "\(shell.name) is not node \(node.name) of this cluster; correct machines.json in the operator's directory"
+      )
+    }
+    return (shell, survey)
+  }
+
+  private func shell(to node: ClusterStatus.Node, user: String, options: [String]) async throws
+    -> MachineShell
+  {
     if geteuid() == 0, LocalAddress.isOwn(node.address), !node.address.hasPrefix("127.") { return .local }
     let login = nodes[node.name] ?? Login(destination: "\(user)@\(node.address)", options: [])
     return try await .connect(to: login.destination, options: options + login.options)

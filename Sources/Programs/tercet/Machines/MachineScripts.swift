@@ -47,7 +47,11 @@ enum MachineScripts {
       echo "clock=$(date +%s)"
       """#
 
-  static let version = packageFunctions + #"echo "version=$(version_of tercetd)""#
+  static let version =
+    packageFunctions + #"""
+      echo "version=$(version_of tercetd)"
+      echo "architecture=$(dpkg --print-architecture)"
+      """#
 
   /// The argument is the limit in seconds. It prints the process that still holds a lock.
   static let awaitApt =
@@ -161,12 +165,23 @@ enum MachineScripts {
 
       """#
 
-  /// Makes a repository a source of apt, and prints its versions. The arguments are its URL and the extension of its
-  /// key's file, which is empty without one. The key is the standard input.
-  static let addRepository =
+  /// Runs one of apt's programs with Tercet's repository as its only source.
+  private static let repositoryFunctions =
     aptFunctions + #"""
-      work=$(mktemp -d)
-      trap 'rm -rf "$work"' EXIT
+      work=/var/cache/tercet/apt
+      from_repository() {
+        "$@" -o "Dir::Etc::SourceList=$work/tercet.sources" -o Dir::Etc::SourceParts=- \
+          -o "Dir::State::Lists=$work/lists" -o "Dir::Cache=$work"
+      }
+
+      """#
+
+  /// Reads a repository, and prints its versions. The arguments are its URL and the extension of its key's file, which
+  /// is empty without one. The key is the standard input.
+  static let addRepository =
+    repositoryFunctions + #"""
+      rm -rf "$work"
+      mkdir -p "$work/lists/partial"
       trust='Trusted: yes'
       if [ -n "$2" ]; then
         cat >"$work/key"
@@ -179,12 +194,20 @@ enum MachineScripts {
         logged apt-get update
         install_packages ca-certificates
       fi
-      # Only a source that works is put in place: a broken one would fail every later update.
       printf 'Types: deb\nURIs: %s\nSuites: ./\n%s\n' "$1" "$trust" >"$work/tercet.sources"
-      set -- -o "Dir::Etc::SourceList=$work/tercet.sources" -o Dir::Etc::SourceParts=- -o APT::Get::List-Cleanup=0
-      logged apt-get update --error-on=any "$@"
-      cp "$work/tercet.sources" /etc/apt/sources.list.d/
-      apt-cache "$@" madison tercetd | sed -n 's/^[^|]*| *\([^ ]*\) *|.*/version=\1/p'
+      logged from_repository apt-get update --error-on=any
+      # A broken source would fail every later update, and an unsigned one could supply any package from then on.
+      [ -z "$2" ] || cp "$work/tercet.sources" /etc/apt/sources.list.d/
+      from_repository apt-cache madison tercetd | sed -n 's/^[^|]*| *\([^ ]*\) *|.*/version=\1/p'
+      """#
+
+  /// Stores a package of the repository that `addRepository` has read. The arguments are its name and version.
+  static let download =
+    repositoryFunctions + #"""
+      cd "$work"
+      rm -f ./*.deb
+      logged from_repository apt-get download "$1=$2"
+      mv "$1"_*.deb "/var/cache/tercet/$1.deb"
       """#
 
   /// The arguments are packages that are installed if they are missing, `--`, and Tercet's own for apt.

@@ -64,13 +64,8 @@ struct MachineUpgrade {
     var targets: [Target] = []
     for node in status.upgradeOrder(witnesses: witnesses) {
       options.cluster.say("\(node.name): checking the machine")
-      let shell = try await known.connect(to: node, user: options.user, options: options.common.sshOption)
-      let survey = try await MachineSurvey.take(on: shell, toward: nil)
-      guard survey.facts["cluster"] == status.cluster, survey.facts["node"] == node.name else {
-        throw CommandFailure(
-          .error, "\(shell.name) is not node \(node.name) of this cluster; correct \(home.path)/machines.json"
-        )
-      }
+      let (shell, survey) = try await known.connect(
+        to: node, of: status.cluster, user: options.user, options: options.common.sshOption)
       try await survey.awaitApt(on: shell, within: options.common.timeout) {
         options.cluster.say("\(node.name): \($0)")
       }

@@ -8,14 +8,17 @@ enum PackageSource {
   /// The same on a web server. The key is nil if it is not signed.
   case repository(url: String, key: [UInt8]?)
   /// The packages that are installed on a machine.
-  case installed(on: MachineShell, version: String)
+  case installed(on: MachineShell, version: String, architecture: String)
 
   private static let names = ["tercet", "tercetd"]
 
   /// Nil if the machine has no package `tercetd`.
   static func installed(on shell: MachineShell) async -> PackageSource? {
     let output = try? await shell.run(MachineScripts.version, "reading the version", asRoot: false)
-    return Facts(output ?? [])["version"].map { .installed(on: shell, version: $0) }
+    let facts = Facts(output ?? [])
+    return facts["version"].map {
+      .installed(on: shell, version: $0, architecture: facts["architecture"] ?? "?")
+    }
   }
 
   /// - Throws: `CommandFailure` unless it has one version of both packages.
@@ -33,7 +36,7 @@ enum PackageSource {
   /// Nil for a repository, which may have several.
   var version: String? {
     switch self {
-    case .directory(_, let version, _), .installed(_, let version): version
+    case .directory(_, let version, _), .installed(_, let version, _): version
     case .repository: nil
     }
   }
@@ -41,18 +44,21 @@ enum PackageSource {
   /// A package's version without its build, as programs report it.
   static func release(of version: String) -> String { String(version.prefix { $0 != "+" }) }
 
-  /// The versions that a machine can get, the newest first. A repository becomes one of its sources.
+  /// The versions that a machine can get, the newest first. A signed repository becomes one of its sources.
   func versions(for machine: MachineShell, _ survey: MachineSurvey) async throws -> [String] {
+    func check(_ architecture: String, of packages: String) throws {
+      guard survey.facts["architecture"] != architecture else { return }
+      throw CommandFailure(
+        .error,
+        "\(machine.name) is \(survey.facts["architecture"] ?? "?"), and \(packages) are for \(architecture); name others with --packages"
+      )
+    }
     switch self {
-    case .installed(_, let version):
+    case .installed(let shell, let version, let architecture):
+      try check(architecture, of: "the packages on \(shell.name)")
       return [version]
     case .directory(let path, let version, let architecture):
-      guard survey.facts["architecture"] == architecture else {
-        throw CommandFailure(
-          .error,
-          "\(machine.name) is \(survey.facts["architecture"] ?? "?"), and the packages in \(path) are for \(architecture)"
-        )
-      }
+      try check(architecture, of: "the packages in \(path)")
       return [version]
     case .repository(let url, let key):
       let format = key.map { $0.starts(with: "-----BEGIN".utf8) ? "asc" : "gpg" } ?? ""
@@ -68,16 +74,14 @@ enum PackageSource {
 
   /// Makes a version available on a machine, and returns apt's arguments for it.
   func deliver(_ version: String, to machine: MachineShell) async throws -> [String] {
-    var arguments: [String] = []
     for name in Self.names {
-      guard let bytes = try await file(of: name) else {
-        arguments.append("\(name)=\(version)")
-        continue
+      if let bytes = try await file(of: name) {
+        try await machine.change(MachineScripts.receive, "copying the package \(name)", [name], input: bytes)
+      } else {
+        try await machine.change(MachineScripts.download, "fetching the package \(name)", [name, version])
       }
-      try await machine.change(MachineScripts.receive, "copying the package \(name)", [name], input: bytes)
-      arguments.append("/var/cache/tercet/\(name).deb")
     }
-    return arguments
+    return Self.names.map { "/var/cache/tercet/\($0).deb" }
   }
 
   /// Nil if apt fetches it.
@@ -91,7 +95,7 @@ enum PackageSource {
         throw CommandFailure(.error, "\(file) cannot be read")
       }
       return Array(data)
-    case .installed(let shell, _):
+    case .installed(let shell, _, _):
       let output = try await shell.run(MachineScripts.repack, "packing \(name)", [name], asRoot: false)
       // A login script may have printed something before the archive.
       return Array(output[(output.prefix(1 << 16).firstRange(of: "!<arch>\n".utf8)?.lowerBound ?? 0)...])
