@@ -48,12 +48,7 @@ struct ClusterImport {
   /// Call it after `check`.
   func run(progress: (String) -> Void) async throws {
     try await setLabels()
-    if let settings = export.network, try await client.status(isCurrent: true).network?.active != true {
-      progress("enabling the cluster network")
-      _ = try await client.submit(.enableNetwork(settings))
-      _ = try await NetworkCommand.Enable.waitUntilActive(
-        client, limit: .tenMinutes, detach: false, isSilent: true)
-    }
+    if let settings = export.network { try await enableNetwork(settings, progress: progress) }
     if export.encrypted == true {
       progress("encrypting the cluster network")
       _ = try await NetworkCommand.Encrypt.change(to: true, client, timeout: .tenMinutes)
@@ -65,6 +60,23 @@ struct ClusterImport {
       _ = try await client.submit(.deploy(try await StackSecrets(of: stack, client).upload(client)))
       for name in stack.backedUpNames { try await nameHistories(of: name) }
     }
+  }
+
+  /// The export's settings replace those that `tercet init` chose, unless a stack may be using these.
+  private func enableNetwork(_ settings: NetworkSettings, progress: (String) -> Void) async throws {
+    let status = try await client.status(isCurrent: true)
+    if let own = status.network, own.active {
+      if (own.range, own.port, own.mtu) == (settings.range, settings.port, settings.mtu) { return }
+      guard status.stacks.isEmpty else {
+        return StandardError.line(
+          "tercet: warning: the cluster network keeps its settings; the export has the range \(settings.range), "
+            + "port \(settings.port) and MTU \(settings.mtu)")
+      }
+    }
+    progress("enabling the cluster network")
+    _ = try await client.submit(.enableNetwork(settings))
+    _ = try await NetworkCommand.Enable.waitUntilActive(
+      client, limit: .tenMinutes, detach: false, isSilent: true)
   }
 
   /// Tells a database or a volume which of its repository's histories are its own. Without that, a restore may only
