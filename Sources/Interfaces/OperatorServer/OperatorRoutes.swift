@@ -67,7 +67,9 @@ struct OperatorRoutes {
     if isDeployer, let answer = state.requests[request.requestID] {
       return Applied(index: answer.index, outcome: answer.outcome, isRepeated: true)
     }
-    if case .deploy(let stack) = intent, let reason = PlaceholderCheck.sizeRefusal(of: stack) {
+    if case .deploy(let stack) = intent,
+      let reason = PlaceholderCheck.sizeRefusal(of: stack) ?? stack.unreadCommand
+    {
       return Applied(index: state.appliedIndex, outcome: .refused(reason: reason))
     }
     // Until entries are checked when they are applied, one whose result is unknown must not reach the log.
@@ -207,5 +209,20 @@ extension Request {
 
   func flag(_ name: String) -> Bool {
     ["1", "true"].contains(parameter(name))
+  }
+}
+
+extension Stack {
+  /// An earlier client sends the label of an update command without the command. The new version would start without
+  /// its migration.
+  fileprivate var unreadCommand: String? {
+    for service in services where service.updateCommands == nil {
+      for stage in UpdateCommands.Stage.allCases
+      where service.labels[stage.label]?.allSatisfy(\.isWhitespace) == false {
+        return
+          "service \(service.name.prefix(63)): this client does not know `\(stage.label)`; upgrade `tercet`"
+      }
+    }
+    return nil
   }
 }

@@ -197,6 +197,17 @@ struct OperatorServerTests {
     }
   }
 
+  @Test("an earlier client cannot deploy a service without its update command")
+  func unreadUpdateCommand() async throws {
+    var stack = FakeManager.webStack()
+    stack.services[0].labels = [Setting(UpdateCommands.Stage.before.label, "migrate")]
+    let body = #"{"requestID": "\#(Self.id)", "intent": {"deploy": \#(JSON.text(stack))}}"#
+    try await Self.withOperator(FakeManager()) { client async throws in
+      let answer = try await client.ask("/v1/intents", post: body)
+      #expect(answer.status == 409 && answer.text.contains("upgrade `tercet`"))
+    }
+  }
+
   @Test("a refused intent is 409 with the reason")
   func refused() async throws {
     try await Self.withOperator(FakeManager()) { client async throws in
