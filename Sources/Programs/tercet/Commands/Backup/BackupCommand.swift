@@ -208,9 +208,10 @@ struct BackupCommand: ParsableCommand {
     @OptionGroup var cluster: ClusterOptions
 
     func run(with client: OperatorClient) async throws {
-      if try await client.operableDatabase(named: database).database.runningCopy == nil {
-        _ = try await BackupCommand.status(of: database, client)
-      }
+      let isCopying =
+        database.namesVolume
+        ? false : try await client.operableDatabase(named: database).database.runningCopy != nil
+      if !isCopying { _ = try await BackupCommand.status(of: database, client) }
       try await Change(database: database, client: client, cluster: cluster, waiting: waiting).make(
         .backup(BackupOrder(database: database, action: .cancel)), interrupted: "it is cancelled"
       ) { AppliedGoal(index: $0.index) }
