@@ -1,5 +1,6 @@
 internal import Foundation
 internal import Subprocess
+internal import Support
 internal import Synchronization
 internal import SystemPackage
 
@@ -7,6 +8,8 @@ internal import SystemPackage
 struct Program: Sendable {
   var command: [String]
   var environment: [String: String]
+  /// Gets, once a second, the bytes that the program has read and written so far, on disks and networks alike.
+  var traffic: (@Sendable (_ read: UInt64, _ written: UInt64) -> Void)?
 
   struct Ending {
     /// 128 and the signal's number if it was killed.
@@ -79,6 +82,12 @@ struct Program: Sendable {
           for try await buffer in standardError { try errors.take(buffer.withUnsafeBytes { Array($0) }) }
           return true
         }
+        if let traffic {
+          group.addTask { [process = execution.processIdentifier.value] in
+            while await pause(for: .seconds(1)) { Self.reportTraffic(of: process, to: traffic) }
+            return false
+          }
+        }
         defer { group.cancelAll() }
         var open = 2
         do {
@@ -105,6 +114,15 @@ struct Program: Sendable {
     let ending = try await run(output: { collected.append($0) })
     guard ending.code == 0 else { throw VolumeError("cannot \(what): \(ending.message)") }
     return collected.bytes
+  }
+
+  private static func reportTraffic(of process: pid_t, to traffic: (UInt64, UInt64) -> Void) {
+    guard let data = try? FileHandle(forReadingAtPath: "/proc/\(process)/io")?.read(upToCount: 4_096) else {
+      return
+    }
+    // It begins with `rchar` and `wchar`.
+    let counts = String(decoding: data, as: UTF8.self).split { !$0.isNumber }.compactMap { UInt64($0) }
+    if counts.count >= 2 { traffic(counts[0], counts[1]) }
   }
 
   /// restic removes its lock on SIGINT.

@@ -8,18 +8,19 @@ struct Restic: Sendable {
   let settings: BackupSettings
   private let template: Program
   private let root: String
+  private let stallLimit: Duration
 
   /// restic encrypts every repository, so one without a `passphrase` gets this.
   static let defaultPassphrase = "tercet"
-  private static let longestSilence = Duration.seconds(1_800)
 
   /// - Parameter root: the driver's directory.
-  init(_ volume: VolumeSpecification, stack: String, root: String) throws {
+  init(_ volume: VolumeSpecification, stack: String, root: String, stallLimit: Duration) throws {
     guard let settings = volume.backup, isValidName(stack), isValidName(volume.name),
       !settings.secretSettings.contains(where: { settings[keyPath: $0.value].isEmpty })
     else { throw VolumeError("the volume has no valid backup settings") }
     self.settings = settings
     self.root = root
+    self.stallLimit = stallLimit
     var program = Program(
       [try Program.find("restic"), "--cache-dir", root + "/cache", "--cleanup-cache"], owner: root)
     // No database can have this name.
@@ -46,6 +47,32 @@ struct Restic: Sendable {
     var program = template
     program.command += arguments
     return program
+  }
+
+  private var stall: VolumeError {
+    VolumeError(
+      "restic has made no progress for \(stallLimit.components.seconds) s; check \(settings.location)")
+  }
+
+  /// Runs a command that reports no progress of its own, and ends it when it moves under 1 MB within the stall limit.
+  /// Retries and status lines stay below that.
+  private func run(
+    _ arguments: [String], written: @escaping @Sendable (UInt64) -> Void = { _ in },
+    errorLine: @escaping @Sendable (String) throws -> Void = { _ in }
+  ) async throws -> Program.Ending {
+    let watch = Watch()
+    var program = program(arguments)
+    program.traffic = { bytesRead, bytesWritten in
+      written(bytesWritten)
+      let megabytes = (bytesRead &+ bytesWritten) >> 20
+      watch.seen.withLock { seen in
+        if megabytes != seen.done { watch.pulse.beat() }
+        seen.done = megabytes
+      }
+    }
+    return try await withDeadline(stallLimit, after: watch.pulse, throwing: stall) { [program] in
+      try await program.run(errorLine: errorLine)
+    }
   }
 
   // MARK: Reading
@@ -79,8 +106,11 @@ struct Restic: Sendable {
     return String(decoding: help, as: UTF8.self).contains("--sparse")
   }
 
-  func restore(_ snapshot: String, to target: String, options: [String]) async throws {
-    let ending = try await program(["restore", snapshot, "--no-lock", "--target", target] + options).run(
+  func restore(
+    _ snapshot: String, to target: String, options: [String], written: @escaping @Sendable (UInt64) -> Void
+  ) async throws {
+    let ending = try await run(
+      ["restore", snapshot, "--no-lock", "--target", target] + options, written: written,
       errorLine: {
         if $0.contains("no space left on device") { throw VolumeError("the disk of \(target) is full") }
       })
@@ -99,14 +129,14 @@ struct Restic: Sendable {
 
   /// Runs a command that changes the repository. After a lock it removes those that restic finds stale, and tries again.
   func change(_ arguments: [String]) async throws {
-    let ending = try await unlocking { try await program(arguments).run(errorLine: checkRoom) }
+    let ending = try await unlocking { try await run(arguments, errorLine: checkRoom) }
     guard ending.code == 0 else { throw failure("write to", ending) }
   }
 
   private func unlocking(_ attempt: () async throws -> Program.Ending) async throws -> Program.Ending {
     let ending = try await attempt()
     guard ending.code != 0, ending.message.contains("already locked") else { return ending }
-    _ = try await program(["unlock"]).run()
+    _ = try await run(["unlock"])
     return try await attempt()
   }
 
@@ -172,8 +202,7 @@ struct Restic: Sendable {
       watch.seen.withLock { $0.unreadable = $0.unreadable ?? item }
     }
     let backup = program(["backup", "--json", "--host", "tercet"] + arguments).reading(directory)
-    let silence = VolumeError("restic has made no progress for 30 minutes; check \(settings.location)")
-    let ending = try await withDeadline(Self.longestSilence, after: watch.pulse, throwing: silence) {
+    let ending = try await withDeadline(stallLimit, after: watch.pulse, throwing: stall) {
       try await unlocking { try await backup.run(errorLine: errorLine, output: { try lines.take($0) }) }
     }
     let seen = watch.seen.withLock { $0 }

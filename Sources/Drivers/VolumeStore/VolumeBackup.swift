@@ -43,7 +43,8 @@ struct VolumeBackup: Sendable {
       throw VolumeError("the run has no history")
     }
     (self.job, self.storage, self.workspace, self.history) = (job, storage, workspace, history)
-    restic = try Restic(job.run.specification, stack: job.stack, root: workspace.root)
+    restic = try Restic(
+      job.run.specification, stack: job.stack, root: workspace.root, stallLimit: workspace.stallLimit)
   }
 
   func perform(_ pass: VolumeStep.BackupPass) async throws -> BackupOutcome {

@@ -18,6 +18,7 @@ public actor VolumeDriver {
 
   private let directory: String
   private let host: any VolumeHost
+  private let stallLimit: Swift.Duration
   private let logger: Logger
   private var connector: VolumeConnector?
   private var plan: VolumePlan?
@@ -32,8 +33,13 @@ public actor VolumeDriver {
   private var tidying: _Concurrency.Task<Void, Never>?
   private var observer: (@Sendable (Observation) -> Void)?
 
-  /// - Parameter directory: for restic's cache and the notes of running work.
-  public init(directory: String, host: any VolumeHost, logger: Logger) {
+  /// - Parameters:
+  ///   - directory: for restic's cache and the notes of running work.
+  ///   - stallLimit: a restic that makes no progress for this long is ended.
+  public init(
+    directory: String, host: any VolumeHost, stallLimit: Swift.Duration = .seconds(1_800), logger: Logger
+  ) {
+    self.stallLimit = stallLimit
     self.directory = directory
     self.host = host
     self.logger = logger
@@ -104,7 +110,7 @@ public actor VolumeDriver {
   }
 
   private func workspace(for step: VolumeStep, _ serial: Int) -> Workspace {
-    Workspace(root: directory, token: step.token, host: host) { text in
+    Workspace(root: directory, token: step.token, host: host, stallLimit: stallLimit) { text in
       _Concurrency.Task { await self.note(step.id, serial, progress: text) }
     }
   }
@@ -178,7 +184,7 @@ public actor VolumeDriver {
     }
     for token in names ?? [] where plan?.tokens.contains(token) == false {
       do {
-        try await Workspace(root: directory, token: token, host: host).delete()
+        try await Workspace(root: directory, token: token, host: host, stallLimit: stallLimit).delete()
       } catch {
         logger.warning("cannot clean up after the run or move \(token): \(error)")
       }
@@ -230,6 +236,7 @@ public actor VolumeDriver {
     -> [VolumeCatalog.Backup]
   {
     // The client waits 8 s.
-    try await Restic(volume, stack: stack, root: directory).catalog(within: .seconds(7))?.backups ?? []
+    try await Restic(volume, stack: stack, root: directory, stallLimit: stallLimit).catalog(
+      within: .seconds(7))?.backups ?? []
   }
 }

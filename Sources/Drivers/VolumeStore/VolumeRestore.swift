@@ -11,7 +11,8 @@ struct VolumeRestore: Sendable {
 
   init(_ job: VolumeJob, _ storage: Mount, _ workspace: Workspace) throws {
     (self.job, self.storage, self.workspace) = (job, storage, workspace)
-    restic = try Restic(job.run.specification, stack: job.stack, root: workspace.root)
+    restic = try Restic(
+      job.run.specification, stack: job.stack, root: workspace.root, stallLimit: workspace.stallLimit)
   }
 
   /// The message begins with `backup LABEL`, which `RunWork.provenLabel` is read from.
@@ -80,13 +81,16 @@ struct VolumeRestore: Sendable {
       }
       try require(mkdir(directory.incoming, 0o700), "create \(directory.incoming)")
     }
-    workspace.progress("restoring backup \(backup.label) of \(sizeText(backup.bytes))")
+    let activity = "restoring backup \(backup.label) of \(sizeText(backup.bytes))"
+    workspace.progress(activity)
     for part in parts {
       guard let snapshot = catalog.snapshot(part, of: backup) else {
         throw VolumeError("backup \(backup.label) lacks its snapshot of the \(part)", .damaged)
       }
       try await workspace.watchingRoom(of: directory) {
-        try await restic.restore(snapshot.id, to: directory.incoming, options: isSparse ? ["--sparse"] : [])
+        try await restic.restore(snapshot.id, to: directory.incoming, options: isSparse ? ["--sparse"] : []) {
+          workspace.progress("\(activity): \(sizeText($0)) of the \(part) written")
+        }
       }
     }
     try await blocking {

@@ -9,6 +9,7 @@ struct Workspace: Sendable {
   let root: String
   let token: String
   let host: any VolumeHost
+  let stallLimit: Swift.Duration
   var progress: @Sendable (String) -> Void = { _ in }
 
   var path: String { "\(root)/work/\(token)" }

@@ -115,6 +115,25 @@ struct BackupTests {
     }
   }
 
+  @Test("a restore from a repository that hangs ends, and leaves the volume alone")
+  func stalledRestore() async throws {
+    try await Node.with { source in
+      try source.shell("echo 1 > file")
+      _ = try await source.backUp()
+      // Opening a named pipe waits for a writer.
+      try source.shell(
+        "for pack in \(source.repository)/_volumes/shop/data/data/*/*; do rm $pack; mkfifo $pack; done")
+      try await Node.with(stallLimit: .seconds(3)) { node in
+        try node.shell("echo 2 > file")
+        let job = try node.job(.restore) { $0.specification.backup?.repository = source.repository }
+        let outcome = try await node.perform(.restore(job), token: job.run.token)
+        #expect(
+          outcome.verdict == .failed && outcome.message.hasPrefix("restic has made no progress for 3 s"))
+        #expect(try node.shell("cat file") == "2")
+      }
+    }
+  }
+
   @Test("`after` runs although `before` has failed, and no backup is made")
   func commands() async throws {
     try await Node.with { node in

@@ -48,15 +48,17 @@ final class Node: Sendable {
   var data: String { root + "/volumes/shop_data/_data" }
   var repository: String { root + "/repository" }
 
-  private init() {
+  private init(stallLimit: Swift.Duration) {
     host = DirectoryHost(root: root)
     var logger = Logger(label: "volumes")
     logger.logLevel = .critical
-    driver = VolumeDriver(directory: root + "/driver", host: host, logger: logger)
+    driver = VolumeDriver(directory: root + "/driver", host: host, stallLimit: stallLimit, logger: logger)
   }
 
-  static func with(_ body: (Node) async throws -> Void) async throws {
-    let node = Node()
+  static func with(stallLimit: Swift.Duration = .seconds(1_800), _ body: (Node) async throws -> Void)
+    async throws
+  {
+    let node = Node(stallLimit: stallLimit)
     defer { try? FileManager.default.removeItem(atPath: node.root) }
     for path in [node.data, node.repository] {
       try FileManager.default.createDirectory(atPath: path, withIntermediateDirectories: true)
