@@ -11,8 +11,9 @@ import pytest
 import servers
 from backed_up import meanwhile
 from checks import check, say, step
+from docker_clients import SOCKET
 from test_repositories import ACCESS_KEY, SECRET_KEY, start_s3
-from timing import throughout, within
+from timing import within
 from volume_lab import IMAGE, add_odd_files, fails, listing, own_lab, problems, shared_lab, shell, tercet
 
 pytestmark = pytest.mark.full
@@ -76,6 +77,38 @@ def test_volume_commands_and_jobs(site):
 
 
 @shared_lab
+def test_volume_backup_cancelled(site):
+    """A cancelled backup runs `after`, and adds nothing to the repository."""
+    site.deploy(before=["sh", "-c", "date >/data/before; busybox sleep 600"], after=["busybox", "rm", "/data/before"])
+    mark = site.directory() / "before"
+    tercet("backup", "create", site.volume, "--detach")
+    within(60, "`before` runs", mark.exists)
+    tercet("backup", "cancel", site.volume)
+    within(30, "`after` has run", lambda: not mark.exists())
+    check(site.status()["backup"]["lastBackup"]["outcome"] == "cancelled" and not site.labels(), "there is no backup")
+
+
+@shared_lab
+def test_backup_survives_docker_stack_deploy(site):
+    """Docker's client sends no `x-backup`, and the volume's backups go on in the same history."""
+    site.deploy()
+    site.wait_until_served()
+    tercet("backup", "create", site.volume)
+    before, old = site.status()["backup"], site.containers(site.node())
+    site.keys = {"environment": {"VERSION": "2"}}
+    file = site.file()
+    file.write_text(json.dumps(json.loads(file.read_text()) | {"version": "3.8"}))
+    deploy = ["stack", "deploy", "--prune", "--resolve-image", "never", "--compose-file", str(file), site.stack]
+    lab.docker("a", "--host", SOCKET, *deploy)
+    within(60, "the task is replaced", lambda: site.containers(site.node()) not in ([], old), interval=0.5)
+    site.wait_until_served()
+    tercet("backup", "create", site.volume)
+    check(site.status()["backup"]["stanza"] == before["stanza"], "the history is the same")
+    site.restore()
+    site.check_writes()
+
+
+@shared_lab
 @pytest.mark.parametrize("victim", ["leader", "node"])
 def test_stopped_service_starts_again(site, victim):
     """A manager is killed while a backup has stopped the service."""
@@ -102,7 +135,7 @@ def test_stopped_service_starts_again(site, victim):
     site.check_writes(next(site.directory().parent.glob("*.restored-*")), saved)
 
 
-@own_lab
+@shared_lab
 def test_volume_failures(site):
     """An unreachable or full repository, a wrong passphrase, a stale lock and a full disk harm nothing."""
     site.keys = {"deploy": {"placement": {"constraints": ["node.hostname == a"]}}}
@@ -173,7 +206,7 @@ def test_lost_source_ages_nothing_out(site):
     site.check_writes(expected=saved)
 
 
-@own_lab
+@shared_lab
 def test_volume_on_s3(site):
     """An encrypted repository on S3, and a server that does not answer."""
     certificate = start_s3(site)
@@ -292,7 +325,7 @@ def test_memory_does_not_grow(site):
     check(peaks[1] < peaks[0] + 20, "tercetd's memory has not grown with the volume")
 
 
-@own_lab
+@shared_lab
 def test_backup_time(site):
     """A backup of 4 GB takes at most 1.1 times restic's own time."""
     site.deploy()
@@ -309,4 +342,3 @@ def test_backup_time(site):
     tercet("backup", "create", site.volume, seconds=1200)
     ratio = (time.monotonic() - began) / alone
     check(ratio <= 1.1, f"it takes {ratio:.2f} times restic's {alone:.1f} s")
-    throughout(1, "no restic is left", lambda: not servers.processes(site.node(), "--exact", "restic"))

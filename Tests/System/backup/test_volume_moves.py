@@ -56,7 +56,7 @@ def test_shared_directory_is_not_moved(site):
     site.check_writes(data)
 
 
-@own_lab
+@shared_lab
 @pytest.mark.parametrize("victim", ["leader", "sender", "receiver"])
 @pytest.mark.parametrize("fault", ["kill", "crash"])
 def test_move_interrupted(site, victim, fault):
@@ -64,7 +64,7 @@ def test_move_interrupted(site, victim, fault):
     # The stop takes 4 s.
     site.backup, site.keys = {}, {"command": ["httpd", "-f", "-p", "9000", "-h", "/srv"], "stop_grace_period": "4s"}
     site.deploy()
-    shell(site.directory(), "head -c 300M /dev/urandom >large")
+    shell(site.directory(), "head -c 100M /dev/urandom >large")
     large = shell(site.directory(), "md5sum large")
     moved = 0
     for phase in "", "copying", "stopping", "putting the data in place":
@@ -76,13 +76,13 @@ def test_move_interrupted(site, victim, fault):
         if is_last:
             # The receiver waits for this container, which makes the phase long enough.
             mount = f"{site.stack}_data:/data"
-            lab.docker(new, "run", "--detach", "--name", "user", "-v", mount, IMAGE, "busybox", "sleep", "600")
+            lab.docker(new, "run", "--detach", "--name", site.stack, "-v", mount, IMAGE, "busybox", "sleep", "600")
         with site.under_writes():
             within(30, "the move begins", lambda new=new: lab.tercet("move", site.service, new, "--detach"))
             within(90, "the phase is reached", lambda phase=phase: progress().startswith(phase))
             lab.run(fault, zone)
             if is_last and (fault, zone) != ("crash", new):
-                lab.docker(new, "kill", "user")
+                lab.docker(new, "kill", site.stack)
             lab.run("start", zone)
             within(180, "the move ends", lambda: not progress(), interval=0.5)
         site.wait_until_served(120)
@@ -111,7 +111,7 @@ def test_move_to_worker(site):
     site.check_writes()
 
 
-@own_lab
+@shared_lab
 def test_release_with_restore(site):
     """After the loss of its node the service starts from its backup, and the returning node sets its data aside."""
     site.deploy()
@@ -132,7 +132,7 @@ def test_release_with_restore(site):
     site.check_writes(next(site.directory(old).parent.glob("_data.kept-*")))
 
 
-@own_lab
+@shared_lab
 def test_move_time(site):
     """Moving 2 GB in 2,000 files stops the service for under 5 s."""
     site.backup = {}

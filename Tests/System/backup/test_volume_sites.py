@@ -147,7 +147,8 @@ def running_containers():
 @plone_lab
 def test_zeo_plone_recovered(site):
     """A ZEO Plone is backed up under edits and uploads, and one command brings it back on a new cluster."""
-    fsrefs = [PYTHON, "-m", "ZODB.scripts.fsrefs", "/data/filestorage/Data.fs"]
+    script = f'found=$$({PYTHON} -m ZODB.scripts.fsrefs /data/filestorage/Data.fs); echo "$$found"; test -z "$$found"'
+    fsrefs = ["sh", "-ec", script]
     backup = {"repository": str(site), "passphrase": "some words", "profile": "zodb", "check": fsrefs}
     deploy({"zeo": zeo(), "backend": backend("/site/zope.conf")}, volume={"x-backup": backup})
     content, done = Content(), threading.Event()
