@@ -43,8 +43,13 @@ struct Program: Sendable {
   /// Runs it in a directory that containers write to. In its own mount namespace the directory is read-only and no
   /// link there is followed: a container that swapped a directory for a link could otherwise have the host's files
   /// copied.
-  func reading(_ directory: String) -> Program {
-    let script = #"mount --bind -o ro,nosymfollow "$1" "$1" && cd "$1" && shift && exec "$@""#
+  func reading(_ directory: String) -> Program { mounting(directory, "ro,nosymfollow") }
+
+  /// Runs it in a directory that it fills with a container's files, whose links and devices it must not write through.
+  func filling(_ directory: String) -> Program { mounting(directory, "rw,nosymfollow,nodev") }
+
+  private func mounting(_ directory: String, _ options: String) -> Program {
+    let script = #"mount --bind -o \#(options) "$1" "$1" && cd "$1" && shift && exec "$@""#
     var program = self
     program.command =
       ["unshare", "--mount", "--propagation", "slave", "sh", "-c", script, "sh", directory] + command

@@ -57,11 +57,11 @@ struct Restic: Sendable {
   /// Runs a command that reports no progress of its own, and ends it when it moves under 1 MB within the stall limit.
   /// Retries and status lines stay below that.
   private func run(
-    _ arguments: [String], written: @escaping @Sendable (UInt64) -> Void = { _ in },
+    _ command: Program, written: @escaping @Sendable (UInt64) -> Void = { _ in },
     errorLine: @escaping @Sendable (String) throws -> Void = { _ in }
   ) async throws -> Program.Ending {
     let watch = Watch()
-    var program = program(arguments)
+    var program = command
     program.traffic = { bytesRead, bytesWritten in
       written(bytesWritten)
       let megabytes = (bytesRead &+ bytesWritten) >> 20
@@ -110,7 +110,8 @@ struct Restic: Sendable {
     _ snapshot: String, to target: String, options: [String], written: @escaping @Sendable (UInt64) -> Void
   ) async throws {
     let ending = try await run(
-      ["restore", snapshot, "--no-lock", "--target", target] + options, written: written,
+      program(["restore", snapshot, "--no-lock", "--target", target] + options).filling(target),
+      written: written,
       errorLine: {
         if $0.contains("no space left on device") { throw VolumeError("the disk of \(target) is full") }
       })
@@ -129,14 +130,14 @@ struct Restic: Sendable {
 
   /// Runs a command that changes the repository. After a lock it removes those that restic finds stale, and tries again.
   func change(_ arguments: [String]) async throws {
-    let ending = try await unlocking { try await run(arguments, errorLine: checkRoom) }
+    let ending = try await unlocking { try await run(program(arguments), errorLine: checkRoom) }
     guard ending.code == 0 else { throw failure("write to", ending) }
   }
 
   private func unlocking(_ attempt: () async throws -> Program.Ending) async throws -> Program.Ending {
     let ending = try await attempt()
     guard ending.code != 0, ending.message.contains("already locked") else { return ending }
-    _ = try await run(["unlock"])
+    _ = try await run(program(["unlock"]))
     return try await attempt()
   }
 

@@ -92,11 +92,20 @@ struct VolumeRestore: Sendable {
           workspace.progress("\(activity): \(sizeText($0)) of the \(part) written")
         }
       }
+      if part == "filestorage" { try await requirePlainFiles(in: directory.incoming, of: backup) }
     }
     try await blocking {
       if !isSparse { try directory.punchHolesInIncoming() }
       try DataDirectory.own(directory.incoming, user: user, group: group, mode: mode)
       try DataDirectory.mark(directory.incoming, as: "restored from \(backup.history)")
+    }
+  }
+
+  /// The next part is restored over these files, and a container may have swapped one while it was copied.
+  private func requirePlainFiles(in path: String, of backup: VolumeCatalog.Backup) async throws {
+    let odd = workspace.program("find", path, "!", "-type", "d", "!", "-type", "f", "-print", "-quit")
+    guard try await odd.output(toDo: "read \(path)").isEmpty else {
+      throw VolumeError("a FileStorage in backup \(backup.label) is not a regular file", .damaged)
     }
   }
 

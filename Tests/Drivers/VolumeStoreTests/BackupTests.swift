@@ -134,6 +134,27 @@ struct BackupTests {
     }
   }
 
+  @Test("a backup whose FileStorage is a link is not restored through it")
+  func linkedFileStorage() async throws {
+    try await Node.with { node in
+      try node.shell("echo outside > ../outside; echo inside > Data.fs")
+      _ = try await node.backUp { $0.specification.procedure.profile = .zodb }
+      // The snapshot that a swap during the first pass would leave.
+      try node.shell(
+        """
+        export RESTIC_PASSWORD='the passphrase' RESTIC_REPOSITORY=\(node.repository)/_volumes/shop/data
+        first=$(restic --no-cache snapshots --json --tag part=filestorage)
+        restic --no-cache forget $(echo "$first" | grep -o '"id":"[0-9a-f]*' | cut -c7-)
+        ln -sf \(node.data)/../outside Data.fs
+        restic --no-cache backup --tag part=filestorage,$(echo "$first" | grep -o 'copy=[0-9a-z]*') Data.fs
+        """)
+      let job = try node.job(.drill)
+      #expect(
+        try await node.perform(.restore(job), token: job.run.token).message.hasSuffix("not a regular file"))
+      #expect(try node.shell("cat ../outside") == "outside")
+    }
+  }
+
   @Test("`after` runs although `before` has failed, and no backup is made")
   func commands() async throws {
     try await Node.with { node in
