@@ -72,14 +72,19 @@ struct DataDirectory: Sendable {
       return "\(path) is a directory of the system, which Tercet does not replace"
     }
     if Self.exists(path), !Self.isDirectory(path) { return "\(path) is a file; only directories are moved" }
+    return mountPoints.isEmpty
+      ? nil : "a file system is mounted at or in \(path); use a directory inside a file system"
+  }
+
+  /// Those at the directory or in it.
+  var mountPoints: [String] {
     let mounts =
       FileHandle(forReadingAtPath: "/proc/self/mountinfo").flatMap { try? $0.readToEnd() } ?? Data()
-    let escaped = path.replacingOccurrences(of: " ", with: "\\040")
-    let isMountPoint = String(decoding: mounts, as: UTF8.self).split(separator: "\n").contains { line in
-      line.split(separator: " ").dropFirst(4).first.map { ($0 + "/").hasPrefix(escaped + "/") } ?? false
-    }
-    return isMountPoint
-      ? "a file system is mounted at or in \(path); use a directory inside a file system" : nil
+    return String(decoding: mounts, as: UTF8.self).split(separator: "\n")
+      .compactMap {
+        $0.split(separator: " ").dropFirst(4).first?.replacingOccurrences(of: "\\040", with: " ")
+      }
+      .filter { ($0 + "/").hasPrefix(path + "/") }
   }
 
   var freeBytes: UInt64 {
@@ -92,7 +97,8 @@ struct DataDirectory: Sendable {
   enum Mark: Equatable {
     /// The directory was created after the last backup or restore.
     case missing
-    case history(String)
+    /// With the start of the newest pass that has read this data, in milliseconds; 0 before the first.
+    case history(String, copied: Int64)
     /// The file system keeps no attributes.
     case unknown
   }
@@ -101,13 +107,25 @@ struct DataDirectory: Sendable {
     var value = [CChar](repeating: 0, count: 256)
     let length = tercet_get_attribute(path, Self.markName, &value, 255)
     guard length >= 0 else { return errno == ENODATA ? .missing : .unknown }
-    return .history(
-      String(decoding: value.prefix(Int(length)).map { UInt8(truncatingIfNeeded: $0) }, as: UTF8.self))
+    let text = String(
+      decoding: value.prefix(Int(length)).map { UInt8(truncatingIfNeeded: $0) }, as: UTF8.self)
+    let history = text.prefix { $0 != "/" }
+    return .history(String(history), copied: Int64(text.dropFirst(history.count + 1)) ?? 0)
   }
 
-  static func mark(_ directory: String, as history: String) throws {
-    guard tercet_set_attribute(directory, markName, history) != 0, errno != ENOTSUP else { return }
-    try require(-1, "mark \(directory)")
+  /// Durable when it returns.
+  static func mark(_ directory: String, as history: String, copied: Int64 = 0) throws {
+    let result = tercet_set_attribute(directory, markName, "\(history)/\(copied)")
+    guard result == 0 || errno != ENOTSUP else { return }
+    try require(result, "mark \(directory)")
+    try synchronize(directory)
+  }
+
+  /// Records a pass. The time never goes back, although the clocks of the volume's nodes may differ.
+  func mark(as history: String, copied: Int64) throws {
+    var latest = copied
+    if case .history(history, let earlier) = mark { latest = max(latest, earlier) }
+    try Self.mark(path, as: history, copied: latest)
   }
 
   // MARK: Changing roles
@@ -158,9 +176,13 @@ struct DataDirectory: Sendable {
   /// Durable when it returns.
   func move(_ old: String, to new: String) throws {
     try require(rename(old, new), "rename \(old) to \(new)")
-    let directory = open(parent, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
+    try Self.synchronize(parent)
+  }
+
+  private static func synchronize(_ path: String) throws {
+    let directory = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
     defer { close(directory) }
-    try require(fsync(directory), "synchronize \(parent)")
+    try require(fsync(directory), "synchronize \(path)")
   }
 
   func punchHolesInIncoming() throws {

@@ -56,7 +56,11 @@ struct VolumeBackup: Sendable {
       return try await finish(copy, catalog)
     }
     let directory = try await workspace.directory(of: storage, creating: false)
-    try await blocking { try directory.requireData() }
+    try await blocking {
+      try directory.requireData()
+      guard let inner = directory.mountPoints.first(where: { $0 != directory.path }) else { return }
+      throw VolumeError("a backup would lack the file system at \(inner); make that a volume of its own")
+    }
     if pass == .last {
       try await workspace.waitUntilUnused(storage, directory, writing: true)
       let first = Copy(note: try await workspace.read("first"))
@@ -99,18 +103,22 @@ struct VolumeBackup: Sendable {
           + Backups.choices(for: job.name),
         .foreignRepository)
     }
-    let mark = try await blocking { directory.mark }
-    if mark == .missing
-      ? own.contains(where: \.hasFiles) : hasBegun && ![.unknown, .history(history)].contains(mark)
-    {
+    let newest = own.last { $0.history == history }
+    let isOtherData =
+      switch try await blocking({ directory.mark }) {
+      case .missing: own.contains(where: \.hasFiles)
+      case .history(let name, let copied):
+        newest.map { name != history || copied < $0.startedMilliseconds } ?? false
+      case .unknown: false
+      }
+    if isOtherData {
       throw VolumeError(
-        "the volume on this node is not the one that was backed up: it was created anew or replaced. "
-          + Backups.choices(for: job.name), .foreignRepository)
+        "the volume on this node is not the one that was backed up: it was created anew, replaced, or reverted to a "
+          + "snapshot. " + Backups.choices(for: job.name), .foreignRepository)
     }
     if found == nil { try await restic.change(["init"]) }
     // Otherwise restic would not store again what it believes that it has.
     if found != nil, job.run.request.isFull { try await restic.change(["rebuild-index"]) }
-    try await blocking { try DataDirectory.mark(directory.path, as: history) }
     return catalog
   }
 
@@ -159,6 +167,9 @@ struct VolumeBackup: Sendable {
     guard let root = try await blocking({ DataDirectory.status(of: path) }) else {
       throw VolumeError("\(path) is gone")
     }
+    try await blocking { [copied = copy.startedMilliseconds] in
+      try directory.mark(as: history, copied: copied)
+    }
     var tags = [
       "history=\(history)", "cluster=\(job.run.owners.first?.cluster ?? "")", "copy=\(copy.id)",
       "started=\(copy.startedMilliseconds)",
@@ -186,6 +197,11 @@ struct VolumeBackup: Sendable {
       return copy
     }
     let storages = try await fileStorages(in: path)
+    if storages.isEmpty, hasFiles, procedure.profile == .zodb {
+      throw VolumeError(
+        "`profile: zodb` finds no file named *.fs in the volume's first four levels; remove the profile if there is none"
+      )
+    }
     if !storages.isEmpty {
       let snapshot = try await save(
         "filestorage", of: path, after: parent?.fileStorages, ["--"] + storages.map(\.name))
@@ -263,7 +279,9 @@ struct VolumeBackup: Sendable {
       // A volume without files ages no backup out.
       let expiry =
         copy.hasFiles ? job.run.expiry(among: catalog.histories, now: Int64(time(nil))) : BackupExpiry()
-      try await expire(expiry, in: catalog)
+      let lastLarge = lastBeforeShrinking(in: catalog)
+      notes += lastLarge.map { "\($0.label) is kept, because the volume shrank to under a tenth after it" }
+      try await expire(expiry, keeping: lastLarge, in: catalog)
       notes += [expiry.note].compactMap(\.self)
       hasExpiredFormer = job.run.removesFormerStanzas(by: expiry, among: catalog.histories.map(\.stanza))
     } catch let error as VolumeError {
@@ -275,10 +293,21 @@ struct VolumeBackup: Sendable {
     return outcome
   }
 
+  /// An application that finds its volume emptied fills it again, as ZEO and Postgres do, and only the size shows the
+  /// loss. So a backup stays while the next has under a tenth of its size; at most three do.
+  private func lastBeforeShrinking(in catalog: VolumeCatalog) -> [VolumeCatalog.Backup] {
+    let own = written(in: catalog)
+    return zip(own, own.dropFirst()).filter { $1.bytes < $0.bytes / 10 }.suffix(3).map(\.0)
+  }
+
   /// It also deletes the passes that did not become backups.
-  private func expire(_ expiry: BackupExpiry, in catalog: VolumeCatalog) async throws {
+  private func expire(
+    _ expiry: BackupExpiry, keeping exempt: [VolumeCatalog.Backup], in catalog: VolumeCatalog
+  ) async throws {
     let kept = catalog.backups.filter {
-      !expiry.stanzas.contains($0.history) && !($0.history == history && expiry.labels.contains($0.label))
+      exempt.map(\.copy).contains($0.copy)
+        || !expiry.stanzas.contains($0.history)
+          && !($0.history == history && expiry.labels.contains($0.label))
     }
     let gone = catalog.snapshots.filter { snapshot in
       job.run.writtenStanzas.contains(snapshot["history"] ?? "")

@@ -155,6 +155,49 @@ struct BackupTests {
     }
   }
 
+  @Test("data from a snapshot is not backed up over later backups")
+  func reverted() async throws {
+    try await Node.with { node in
+      try node.shell("echo 1 > file")
+      _ = try await node.backUp()
+      try node.shell("cp -a . ../snapshot; echo 2 > file")
+      #expect(try await node.backUp().verdict == .succeeded)
+      try node.shell("cd ..; rm -r _data; mv snapshot _data")
+      #expect(try await node.backUp().verdict == .foreignRepository)
+      #expect(try await node.labels().count == 2)
+    }
+  }
+
+  @Test("a volume that was emptied and initialised again does not age its last large backup out")
+  func shrunk() async throws {
+    try await Node.with { node in
+      var first: [String] = []
+      for script in ["seq 10000 > file", "rm file; echo new > fresh", "echo newer > fresh"] {
+        try node.shell(script)
+        let outcome = try await node.backUp {
+          $0.specification.backup?.retention = 1
+          $0.specification.backup?.isRetentionInDays = false
+        }
+        #expect(outcome.verdict == .succeeded && outcome.message.contains("shrank") == !first.isEmpty)
+        if first.isEmpty { first = try await node.labels() }
+      }
+      let labels = try await node.labels()
+      #expect(labels.count == 2 && labels.first == first.first)
+    }
+  }
+
+  @Test("a backup that would lack a mounted file system or the profile's FileStorage fails")
+  func incomplete() async throws {
+    try await Node.with { node in
+      try node.shell("echo 1 > file; mkdir blobs; mount -t tmpfs tmpfs blobs")
+      let mounted = try? await node.backUp()
+      try node.shell("umount blobs")
+      #expect(mounted?.message.hasPrefix("a backup would lack the file system") == true)
+      let plain = try await node.backUp { $0.specification.procedure.profile = .zodb }
+      #expect(plain.message.contains("finds no file named *.fs"))
+    }
+  }
+
   @Test("`after` runs although `before` has failed, and no backup is made")
   func commands() async throws {
     try await Node.with { node in

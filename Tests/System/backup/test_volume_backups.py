@@ -65,6 +65,7 @@ def test_volume_commands_and_jobs(site):
     before, after = ["sh", "-c", "echo dump >/data/dump"], ["busybox", "rm", "/data/dump"]
     site.deploy(profile="zodb", before=before, after=after, check=["busybox", "false"])
     data = site.directory()
+    (data / "Data.fs").touch()
     tercet("job", "run", f"{site.stack}/pack", "--detach")
     within(30, "the job packs", (data / "state").exists)
     tercet("backup", "create", site.volume)
