@@ -30,6 +30,12 @@ struct DataDirectory: Sendable {
 
   init(_ path: String, token: String) {
     self.token = token
+    // Between the two renames of `install`, a link to the directory leads nowhere.
+    var path = "/" + path.split(separator: "/").joined(separator: "/")
+    for _ in 0..<8 {
+      guard let target = try? FileManager.default.destinationOfSymbolicLink(atPath: path) else { break }
+      path = target.hasPrefix("/") ? target : "\((path as NSString).deletingLastPathComponent)/\(target)"
+    }
     let resolved = realpath(path, nil)
     defer { free(resolved) }
     self.path =
@@ -60,17 +66,24 @@ struct DataDirectory: Sendable {
     throw VolumeError("the directory \(parent) does not exist on this node; create it, or mount its disk")
   }
 
+  /// Such a directory holds more than one service's data.
+  private var isOfSystem: Bool {
+    let parts = path.split(separator: "/")
+    let withAllBelow = [
+      "/bin", "/boot", "/dev", "/etc", "/lib", "/proc", "/run", "/sbin", "/sys", "/usr", "/var/log",
+      "/var/lib/tercet",
+      "/var/lib/tercet-postgres", "/var/lib/containerd", "/var/backups",
+    ]
+    let alone = [
+      "/var/lib", "/var/cache", "/var/tmp", "/var/spool", "/var/lib/docker", "/var/lib/docker/volumes",
+    ]
+    return parts.count < 2 || parts.count == 2 && parts[0] == "home" || alone.contains(path)
+      || withAllBelow.contains { (path + "/").hasPrefix($0 + "/") }
+  }
+
   /// Why the directory cannot be renamed; nil if it can.
   var obstacleToReplacing: String? {
-    let parts = path.split(separator: "/")
-    let system = [
-      "/bin", "/boot", "/dev", "/etc", "/lib", "/proc", "/run", "/sbin", "/sys", "/usr", "/var/log",
-    ]
-    if parts.count < 2 || ["/var/lib", "/var/cache", "/var/tmp", "/var/spool"].contains(path)
-      || system.contains(where: { (path + "/").hasPrefix($0 + "/") })
-    {
-      return "\(path) is a directory of the system, which Tercet does not replace"
-    }
+    if isOfSystem { return "\(path) is a directory of the system, which Tercet does not replace" }
     if Self.exists(path), !Self.isDirectory(path) { return "\(path) is a file; only directories are moved" }
     return mountPoints.isEmpty
       ? nil : "a file system is mounted at or in \(path); use a directory inside a file system"
@@ -154,12 +167,21 @@ struct DataDirectory: Sendable {
     }
   }
 
+  /// Whether the volume is certain to have the data that it had before `install`.
+  var isUntouched: Bool { Self.exists(path) && !Self.exists(kept) }
+
   /// Leaves an empty directory, as a volume needs one. It can be repeated. A directory that other nodes may see is left
-  /// alone: it may hold the present data.
+  /// alone, because it may hold the present data, and so are single files and the system's directories.
   func setAside() throws {
     if !Self.exists(kept) {
-      guard Self.exists(path), obstacleToReplacing == nil, tercet_is_network_filesystem(path) == 0 else {
-        return
+      // The data would return with its disk.
+      try requireParent()
+      guard Self.isDirectory(path), !isOfSystem, tercet_is_network_filesystem(path) == 0 else { return }
+      guard mountPoints.isEmpty else {
+        guard
+          try FileManager.default.contentsOfDirectory(atPath: path).contains(where: { $0 != "lost+found" })
+        else { return }
+        throw VolumeError("a file system is mounted at or in \(path); move its files away yourself")
       }
       try move(path, to: kept)
     }

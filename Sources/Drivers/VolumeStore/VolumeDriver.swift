@@ -133,6 +133,11 @@ public actor VolumeDriver {
           "\(step.subject): step \(step.id) \(hasSucceeded ? "done" : "failed")",
           metadata: outcome.message.isEmpty ? nil : ["result": "\(outcome.message)"])
       }
+      if !hasSucceeded, step.work == .install, await workspace(for: step, serial).isInstalling {
+        // A failure would start the services on a volume that is missing or replaced.
+        note(step.id, serial, progress: "trying again, because \(outcome.message)")
+        continue
+      }
       note(step.id, serial, outcome: outcome)
       // The leader ends any other step that has failed.
       guard !hasSucceeded, step.work == .setAside else { return }
@@ -164,7 +169,7 @@ public actor VolumeDriver {
       for storage in step.storage {
         let directory = try await workspace.directory(of: storage, creating: true)
         try await workspace.waitUntilUnused(storage, directory, writing: false)
-        try await blocking { try directory.install() }
+        try await workspace.install(directory)
         kept.append(directory.kept)
       }
       return BackupOutcome(.succeeded, "what it replaced is kept in \(kept.joined(separator: ", "))")

@@ -72,6 +72,21 @@ struct Workspace: Sendable {
     throw VolumeError("cannot delete \(directory)")
   }
 
+  /// Whether `install` may have changed a volume, in this process or an earlier one.
+  var isInstalling: Bool {
+    get async { (try? await read("installing")) != nil }
+  }
+
+  func install(_ directory: DataDirectory) async throws {
+    try await write([], to: "installing")
+    do {
+      try await blocking { try directory.install() }
+    } catch {
+      if try await blocking({ directory.isUntouched }) { try await write(nil, to: "installing") }
+      throw error
+    }
+  }
+
   func synchronize(_ directory: String) async throws {
     try await program("sync", "--file-system", "--", directory).output(toDo: "write \(directory) to its disk")
   }

@@ -198,6 +198,20 @@ struct BackupTests {
     }
   }
 
+  @Test("a restore that was killed between its two renames is completed, also behind a link")
+  func interruptedInstall() async throws {
+    try await Node.with { node in
+      try node.shell("echo 1 > file; cd ..; mv _data real; ln -s real _data")
+      _ = try await node.backUp()
+      let job = try node.job(.restore)
+      _ = try await node.perform(.restore(job), token: job.run.token)
+      let storage = Mount(kind: .bind, source: node.data, target: "")
+      try node.shell("echo 2 > file; cd ..; mv real real.kept-\(job.run.token)")
+      #expect(try await node.perform(.install, on: storage, token: job.run.token).verdict == .succeeded)
+      #expect(try node.shell("cat file ../real.kept-*/file") == "1\n2")
+    }
+  }
+
   @Test("`after` runs although `before` has failed, and no backup is made")
   func commands() async throws {
     try await Node.with { node in

@@ -47,6 +47,20 @@ struct MoveTests {
     }
   }
 
+  @Test("old data on a disk that is not mounted, or at a mount point, does not count as set aside")
+  func notSetAside() async throws {
+    try await Node.with { node in
+      let unmounted = Mount(kind: .bind, source: node.root + "/disk/data", target: "")
+      #expect(
+        try await node.perform(.setAside, on: unmounted, token: "move").message.hasSuffix("mount its disk"))
+      try node.shell("mkdir disk; mount -t tmpfs tmpfs disk; echo old > disk/file")
+      let mounted = Mount(kind: .bind, source: node.data + "/disk", target: "")
+      let outcome = try? await node.perform(.setAside, on: mounted, token: "move")
+      try node.shell("umount disk")
+      #expect(outcome?.message.hasSuffix("move its files away yourself") == true)
+    }
+  }
+
   @Test("a copy without its last pass is not installed")
   func incomplete() async throws {
     try await withNodes { from, to in

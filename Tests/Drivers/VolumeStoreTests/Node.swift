@@ -96,10 +96,12 @@ final class Node: Sendable {
     )
   }
 
-  func perform(_ work: VolumeStep.Work, token: String, id: String? = nil) async throws -> BackupOutcome {
+  func perform(_ work: VolumeStep.Work, on storage: Mount = Node.storage, token: String, id: String? = nil)
+    async throws -> BackupOutcome
+  {
     let id = id ?? "\(token)/\(runs.add(1, ordering: .relaxed).newValue)"
     var plan = VolumePlan()
-    plan.steps = [VolumeStep(id: id, token: token, subject: "test", storage: [Self.storage], work: work)]
+    plan.steps = [VolumeStep(id: id, token: token, subject: "test", storage: [storage], work: work)]
     plan.tokens = [token]
     await driver.apply(plan)
     func outcome() -> BackupOutcome? { reports.withLock { $0.first { $0.id == id }?.outcome } }

@@ -72,7 +72,8 @@ extension ViewReader {
     switch run.phase {
     case .waiting: "waiting for job \(state.runningExcludedJob(of: volume)?.description ?? "")"
     case .stopping: "stopping its services"
-    case .opening: "putting the restored data in place"
+    case .opening:
+      "putting the restored data in place: \(progress(ofStep: run.stepID, on: run.node, using: []))"
     case .working, .lastPass, .finishing:
       progress(ofStep: run.stepID, on: run.node, using: [volume.specification.source])
     }
