@@ -53,7 +53,9 @@ struct VolumeRestore: Sendable {
 
   private func choose(from catalog: VolumeCatalog) throws -> (VolumeCatalog.Backup, RestoreOrigin) {
     let histories = catalog.histories
-    let choice = job.run.choose(among: histories)
+    var choice = job.run.choose(among: histories)
+    // The present data is given up with its node, so it can get no backup of its own.
+    if case .onlyEarlier(let name) = choice, job.run.request.node != nil { choice = .history(name) }
     guard case .history(let name) = choice, let history = histories.first(where: { $0.stanza == name }),
       let backup = catalog.backups.last(where: {
         $0.history == name && job.run.request.fits(label: $0.label, ended: $0.endedMilliseconds / 1_000)

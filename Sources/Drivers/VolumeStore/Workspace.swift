@@ -151,7 +151,12 @@ struct Workspace: Sendable {
       let seconds = Int(note[1])
     else { return }
     do {
-      try await exec(Array(note.dropFirst(2)), named: "after", in: service, within: .seconds(seconds))
+      // The engine's errors mean that it has not run, as when the container is only starting after a reboot.
+      try await retry(every: .seconds(2), within: .seconds(60)) {
+        try await exec(Array(note.dropFirst(2)), named: "after", in: service, within: .seconds(seconds))
+      } while: {
+        !($0 is VolumeError)
+      }
     } catch {
       if !_Concurrency.Task.isCancelled { try await write(nil, to: "after") }
       throw error

@@ -212,6 +212,22 @@ struct BackupTests {
     }
   }
 
+  @Test("only a restore on another node falls back to the previous history")
+  func previousHistory() async throws {
+    try await Node.with { node in
+      try node.shell("echo 1 > file")
+      _ = try await node.backUp()
+      for target in [nil, "b"] {
+        let job = try node.job(.restore) {
+          ($0.request.node, $0.formerStanzas) = (target, ["data-1"])
+          $0.specification.backup?.stanza = nil
+        }
+        let outcome = try await node.perform(.restore(job), token: job.run.token)
+        #expect((outcome.verdict == .succeeded) == (target != nil), "\(outcome.message)")
+      }
+    }
+  }
+
   @Test("`after` runs although `before` has failed, and no backup is made")
   func commands() async throws {
     try await Node.with { node in

@@ -126,6 +126,7 @@ def test_release_with_restore(site):
     output = tercet("release", site.service, "--restore", "--yes")
     check(re.search(r"backup \d+-\d+, made \d+ s ago", output), "the command states the backup's age")
     site.check_writes(expected=saved)
+    fails("which is not lost", "release", site.service, "--restore", "--yes")
     lab.run("heal")
     wait_until_set_aside(site, old)
     check(not site.containers(old), "the old container has stopped")

@@ -56,7 +56,8 @@ struct ReleaseCommand: ClusterCommand {
     let volumes = Set(services.filter { names.contains($0.name) }.flatMap { $0.pin?.volumes ?? [] })
     if restore {
       let known = try whole.supportedVolumes().filter { volumes.contains($0.source) }
-      return try await restore(known, of: names, from: pin.node, client)
+      let isLost = whole.nodes.first { $0.name == pin.node }?.health != .ready
+      return try await restore(known, of: names, from: pin.node, isLost: isLost, client)
     }
     if !isConfirmed {
       try Question.confirm(
@@ -70,7 +71,7 @@ struct ReleaseCommand: ClusterCommand {
 
   /// The first restore moves the pin, and the other volumes then await theirs. So a repeated command goes on with those.
   private func restore(
-    _ volumes: [VolumeStatus], of names: [String], from node: String, _ client: OperatorClient
+    _ volumes: [VolumeStatus], of names: [String], from node: String, isLost: Bool, _ client: OperatorClient
   )
     async throws
   {
@@ -78,6 +79,17 @@ struct ReleaseCommand: ClusterCommand {
     let restored = volumes.filter { $0.backup != nil && (!isResumed || $0.awaitsRestore) }
     guard let first = restored.first else {
       throw CommandFailure(.error, "nothing was changed: no volume of \(names[0]) has `x-backup`")
+    }
+    if let busy = volumes.first(where: {
+      $0.backup?.running?.kind == .restore && $0.backup?.running?.node != node
+    }) {
+      throw CommandFailure(.unfinished, "volume \(busy.name) is being restored already; see `tercet status`")
+    }
+    guard isLost || isResumed else {
+      throw CommandFailure(
+        .error,
+        "nothing was changed: \(names[0]) has its data on node \(node), which is not lost. `tercet move \(names[0])` "
+          + "takes that along, and `tercet backup restore \(first.name) --in-place` replaces it")
     }
     guard let target = isResumed ? node : on ?? first.spareNode else {
       throw CommandFailure(.error, "nothing was changed: no other node can take \(names[0])")
@@ -96,13 +108,18 @@ struct ReleaseCommand: ClusterCommand {
         "Start \(names.joined(separator: ", ")) on node \(target) and give up the data on node \(node)? "
           + facts.joined(separator: "; ") + ".")
     }
-    Interrupt.announce("the restore continues; see `tercet status`")
+    Interrupt.announce(
+      "the restore continues; see `tercet status`, and repeat the command if a volume still waits")
     let restoration = Restoration(client: client, cluster: cluster, timeout: waiting.timeout)
     for volume in restored {
       var order = BackupOrder(database: volume.name, action: .restoreInPlace)
       order.node = target
       try await restoration.restore(order)
-      let backup = try await restoration.restoredBackup(of: volume.name)
+      guard let backup = try? await restoration.restoredBackup(of: volume.name) else {
+        StandardError.line(
+          "tercet: volume \(volume.name) is restored; `tercet backup ls \(volume.name)` has the backup's age")
+        continue
+      }
       let rest = volume.database.map { "; database \($0) may refer to newer files" } ?? ""
       StandardError.line(
         "tercet: volume \(volume.name) has the state of backup \(backup.label), made \(age(backup.startedMilliseconds))\(rest)"

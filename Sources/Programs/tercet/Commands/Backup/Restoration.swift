@@ -60,6 +60,14 @@ struct Restoration {
     let wasHeld = try await hold(stack, true).outcome == .unchanged
     Interrupt.announce(
       "stack \(stack) stays stopped; repeat the command, or run `tercet cluster resume \(stack)`")
+    var order = order
+    // The earlier attempt may have restored the volume, whose new history has no backup yet.
+    if wasHeld, order.history == nil,
+      case let backup = try await BackupCommand.status(of: order.database, client).backup,
+      backup.stanza == nil
+    {
+      order.history = backup.restoredFrom.map { String($0.prefix { $0 != "/" }) }
+    }
     do {
       try await restore(order)
     } catch {
