@@ -107,6 +107,8 @@ def test_backup_survives_docker_stack_deploy(site):
     check(site.status()["backup"]["stanza"] == before["stanza"], "the history is the same")
     site.restore()
     site.check_writes()
+    site.backup = {}
+    check("pass --prune" in site.deploy(exit_code=1), "Tercet's own deploy ends backups only on request")
 
 
 @shared_lab

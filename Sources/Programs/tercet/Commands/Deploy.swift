@@ -22,7 +22,10 @@ struct Deploy: ClusterCommand {
       """)
 
   @OptionGroup var file: StackArgument
-  @Flag(help: "Remove the services that are no longer in the file, with their anonymous volumes.")
+  @Flag(
+    help:
+      "Remove the services that are no longer in the file, with their anonymous volumes, and any such `x-backup`."
+  )
   var prune = false
 
   @OptionGroup var images: ImageOptions
@@ -32,7 +35,7 @@ struct Deploy: ClusterCommand {
   func run(with client: OperatorClient) async throws {
     let stack = try await file.read().fitted(toNetworkOf: client)
     try await checkFormat(stack, client)
-    if !prune { try await checkNoServiceIsRemoved(stack, client) }
+    if !prune { try await checkNothingIsRemoved(stack, client) }
     try await checkNetwork(stack, client)
     // An older manager would run a job as an ordinary service.
     if stack.hasJobs { _ = try await client.status(isCurrent: true).supportedJobs() }
@@ -117,8 +120,8 @@ struct Deploy: ClusterCommand {
       "tercet: warning: services find each other by name on the same node only; run `tercet network enable`")
   }
 
-  /// Refuses to remove services without `--prune`: the file may be the wrong one, or incomplete.
-  private func checkNoServiceIsRemoved(_ stack: Stack, _ client: OperatorClient) async throws {
+  /// Refuses to remove services or volumes' backups without `--prune`: the file may be the wrong one, or incomplete.
+  private func checkNothingIsRemoved(_ stack: Stack, _ client: OperatorClient) async throws {
     var deployed = try await client.stack(named: stack.name)
     deployed?.services.removeAll(where: \.isSwarmCronjob)
     let removed = Plan(from: deployed, to: stack).changes
@@ -129,6 +132,13 @@ struct Deploy: ClusterCommand {
         .error,
         "nothing was changed: \(removed.joined(separator: ", ")) of stack \(stack.name) would be removed, because the file does "
           + "not have it; to remove it, pass --prune")
+    }
+    let kept = (stack.volumes ?? []).filter { $0.backup != nil }.map(\.name)
+    if let dropped = deployed?.volumes?.first(where: { $0.backup != nil && !kept.contains($0.name) }) {
+      throw CommandFailure(
+        .error,
+        "nothing was changed: the backups of volume \(stack.name)/\(dropped.name) would end, because the file has no "
+          + "`x-backup` for it; to end them, pass --prune")
     }
   }
 }
