@@ -25,6 +25,9 @@ extension ClusterSimulation {
         return false
       }
       if state.predatesRestore(container.task, ofStack: ExampleStack.web.stack) { return false }
+      // A volume's restore in place stops the whole stack too.
+      let stoppedAt = volumeData.restores.isEmpty ? nil : state.services[ExampleStack.web, \.stoppedAt]
+      if container.task.placedAt < stoppedAt ?? 0 { return false }
       return switch action {
       case .balance(let desired): !machine.balancer.isFailing && !desired.has(container.task)
       case .removeTask(let task, _, _): task == container.task
