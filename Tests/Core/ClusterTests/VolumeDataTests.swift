@@ -194,6 +194,62 @@ struct VolumeDataTests {
     #expect(replica.apply(.deploy(stack)) == .unchanged && start(zeo, on: "a") == .accepted)
   }
 
+  @Test("a service with an update command moves")
+  mutating func updateCommand() {
+    stack.services[0].labels = [Setting("tercet.after-update", "true")]
+    replica.accept(.deploy(stack))
+    #expect(state.users(of: ["shop_data"], writing: true).count == 2)
+    replica.accept(.volume(.move(zeo, to: "b")))
+    end("", "", "", "")
+    #expect(state.pinnedNode(of: zeo) == "b")
+  }
+
+  @Test("a move is refused if a reader could not follow, and a tmpfs with the volume's name is no user")
+  mutating func otherUsers() throws {
+    var reader = Service(name: "reader", template: template())
+    reader.placement.constraints = [try Constraint("node.hostname == a")]
+    reader.template.mounts = [stack.services[0].template.mounts[0]]
+    reader.template.mounts[0].isReadOnly = true
+    replica.accept(.deploy(Stack(name: "other", services: [reader])))
+    #expect(replica.apply(.volume(.move(zeo, to: "b"))).isRefused)
+    reader.template.mounts = [Mount(kind: .temporary, source: "shop_data", target: "/data")]
+    replica.accept(.deploy(Stack(name: "third", services: [reader])), .remove(stack: "other"))
+    #expect(state.users(of: ["shop_data"]) == [zeo])
+    replica.accept(.volume(.move(zeo, to: "b")))
+  }
+
+  @Test("on a drained node a restore stops nothing, and a move that is undone says why its service waits")
+  mutating func drainedHolder() {
+    replica.accept(.drain(node: "a"))
+    #expect(begin(.restore).isRefused)
+    replica.accept(.volume(.move(zeo, to: "b")))
+    end("", "")
+    replica.accept(.volume(.cancelMove(zeo)))
+    #expect(state.volumeMoves[zeo]?.outcome?.message.contains("cannot start there again") == true)
+  }
+
+  @Test("a recovery spreads the volumes, and its import can be repeated during a restore")
+  mutating func recovery() {
+    replica = Replica()
+    stack.services[0].template.mounts.removeLast()
+    var other = Service(name: "files", template: template())
+    other.template.mounts = [Mount(kind: .volume(driverOptions: []), source: "shop_blobs", target: "/blobs")]
+    stack.services.append(other)
+    for place in 0..<2 { stack.volumes?[place].awaitsRestore = true }
+    replica.accept(
+      .raise(.current), .register(described("a")), .register(described("b")),
+      .volume(.hold(stack: "shop", true)),
+      .deploy(stack))
+    for name in ["shop/data", "shop/blobs"] {
+      begin(.restore, of: name)
+      end("restored")
+      #expect(!replica.apply(.deploy(stack)).isRefused)
+      end("", "")
+    }
+    #expect(state.pinnedNode(of: zeo) == "a")
+    #expect(state.pinnedNode(of: ServiceName(stack: "shop", service: "files")) == "b")
+  }
+
   @Test("a stack that is held before its deploy starts nothing until it is resumed")
   mutating func held() {
     replica = Replica()

@@ -187,7 +187,8 @@ public struct Policy {
       return firstUse(of: object, isOwn: isPrivileged || ownership.owns(volume, as: stack))
     case .network(let network):
       return firstUse(of: network, isOwn: isPrivileged || ownership.owns(network: network, as: stack))
-    case .startsBackup(let name) where name.utf8.contains(UInt8(ascii: "/")):
+    case .startsBackup(let name)
+    where before.featureLevel >= .managesVolumeData && name.utf8.contains(UInt8(ascii: "/")):
       let isOwn = after.volumes[name].map {
         ownership.owns(VolumeName($0.specification.source), as: $0.stack)
       }

@@ -55,7 +55,8 @@ extension State {
     var outcome = Outcome.accepted
     switch change {
     case .begin(let request):
-      let request = volume.backups.completed(request, of: proposal)
+      // Only an explicit --start-over starts a service without its data.
+      let request = volume.awaitsRestore ? request : volume.backups.completed(request, of: proposal)
       if let reason = begin(request, of: volume, time: time, at: index) { outcome = .refused(reason: reason) }
     case .inherit(let owners): volumes.update(name) { outcome = $0.backups.inherit(owners) }
     case .cancel where volume.backups.run == nil: return .unchanged
@@ -104,7 +105,7 @@ extension State {
       return nodes.has(node) ? "node \(node) is lost\(remedy ?? "")" : "there is no node \(node)"
     }
     guard nodes[node, \.description.runsContainers] == true else { return "node \(node) runs no containers" }
-    if request.isInPlace, node != holder, let reason = misfit(of: node, for: group) { return reason }
+    if request.isInPlace, let reason = misfit(of: node, for: group) { return reason }
     if request.kind == .backup, let reason = obstacle(toStoppingWritersOf: volume, on: node) { return reason }
     let suffix = runSuffix(at: index, time: time)
     var run = BackupRun(

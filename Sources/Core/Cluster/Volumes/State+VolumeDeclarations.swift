@@ -63,8 +63,12 @@ extension State {
   }
 
   func refusal(ofReplacingVolumesOf stack: String, by declared: [VolumeSpecification]) -> String? {
-    volumes.values.first { $0.stack == stack && $0.isBeingReplaced && !declared.contains($0.specification) }
-      .map { "volume \($0.name) is being restored; wait until that has ended" }
+    var declared = declared
+    for place in declared.indices { declared[place].awaitsRestore = nil }
+    return volumes.values.first {
+      $0.stack == stack && $0.isBeingReplaced && !declared.contains($0.specification)
+    }
+    .map { "volume \($0.name) is being restored; wait until that has ended" }
   }
 
   /// Call it before the stack's services are recorded. Returns whether anything changed.

@@ -18,7 +18,7 @@ extension State {
       return .refused(reason: "no other node can take \(name)")
     }
     let storage = storage(of: group)
-    if let reason = misfit(of: to, for: group) ?? obstacle(toMoving: storage, of: group, from: from) {
+    if let reason = misfit(of: to, for: group) ?? obstacle(toMoving: storage, of: group, from: from, to: to) {
       return .refused(reason: "\(name) cannot move: \(reason)")
     }
     for volume in volumes.values where storage.contains(where: { $0.source == volume.specification.source }) {
@@ -33,7 +33,9 @@ extension State {
     return .accepted
   }
 
-  private func obstacle(toMoving storage: [Mount], of group: [ServiceName], from node: String) -> String? {
+  private func obstacle(
+    toMoving storage: [Mount], of group: [ServiceName], from node: String, to target: String
+  ) -> String? {
     guard nodes[node, \.health] == .ready else {
       return "node \(node), which has its data, is lost; bring it back, or see `tercet release --help`"
     }
@@ -44,14 +46,27 @@ extension State {
         + "and use `tercet release`"
     }
     let names = storage.map(\.source)
-    if let other = users(of: names, writing: true).first(where: { !group.contains($0) }) {
+    if let other = otherWriter(of: names, besides: group) {
       return "\(other) writes to the same storage and is not pinned with it"
+    }
+    for reader in users(of: names) where !group.contains(reader) {
+      let constraints = services[reader, \.specification.placement.constraints] ?? []
+      guard nodes[node]?.satisfies(constraints) == true, nodes[target]?.satisfies(constraints) != true else {
+        continue
+      }
+      return
+        "\(reader) reads the same storage and does not fit node \(target); deploy another constraint first"
     }
     let restored = volumes.values.first {
       names.contains($0.specification.source)
         && ($0.awaitsRestore || $0.backups.run?.request.kind == .restore)
     }
     return restored.map { "volume \($0.name) is being restored, or awaits that" }
+  }
+
+  /// The job of an update command runs where its service is pinned, so it follows a move.
+  private func otherWriter(of names: [String], besides group: [ServiceName]) -> ServiceName? {
+    users(of: names, writing: true).first { !group.contains(updatedService(of: $0) ?? $0) }
   }
 
   mutating func advance(
@@ -77,6 +92,10 @@ extension State {
   /// The data stays where it was.
   mutating func endMove(of name: ServiceName, _ outcome: BackupOutcome) {
     guard let move = volumeMoves[name] else { return }
+    var outcome = outcome
+    if move.stopsServices, let reason = misfit(of: move.from, for: move.services) {
+      outcome.message += "; its services cannot start there again: \(reason)"
+    }
     if move.phase == .installing {
       addStaleCopy(of: move.storage, on: move.to, token: "\(move.token)-undone")
     }
@@ -90,7 +109,7 @@ extension State {
       let isIntact =
         pinnedNode(of: name) == move.from && pinGroup(of: name) == move.services && nodes.has(move.to)
         && storage(of: move.services).map(\.source) == names
-        && users(of: names, writing: true).allSatisfy(move.services.contains)
+        && otherWriter(of: names, besides: move.services) == nil
       guard isRecovery || !isIntact else { continue }
       let reason = isRecovery ? "the cluster was recovered" : "its services, volumes or nodes changed"
       endMove(of: name, BackupOutcome(.failed, "\(reason) meanwhile"))

@@ -51,7 +51,10 @@ extension State {
   /// The best node for the data of these services, besides the one that has it now; nil if none fits them all.
   public func newNode(for group: [ServiceName], besides old: String?) -> String? {
     let fitting = nodes.values.filter { $0.name != old && misfit(of: $0.name, for: group) == nil }
-    return fitting.map { (tasks(on: $0.name).count, $0.name) }.min { $0 < $1 }?.1
+    // During a recovery no service has a task yet.
+    let waiting = services.keys.filter { tasks(of: $0).isEmpty }.compactMap { pinnedNode(of: $0) }
+    func load(_ node: String) -> Int { tasks(on: node).count + waiting.count { $0 == node } }
+    return fitting.map { (load($0.name), $0.name) }.min { $0 < $1 }?.1
   }
 
   /// The services that have to be on the volume's node.
@@ -85,7 +88,7 @@ extension State {
     let templates = group.compactMap { services[$0] }.flatMap {
       [$0.specification.template] + $0.revisions.reversed().map(\.template)
     }
-    let mounts = templates.flatMap(\.mounts)
+    let mounts = templates.flatMap(\.mounts).filter { $0.kind != .temporary }
     return Set(group.flatMap { volumeRecords[$0]?.volumes ?? [] }).sorted().map { name in
       mounts.first { $0.storageName == name }?.storage
         ?? Mount(kind: name.hasPrefix("/") ? .bind : .volume(driverOptions: []), source: name, target: "")
@@ -97,7 +100,7 @@ extension State {
     let mounts = users(of: [source], writing: true).flatMap {
       services[$0, \.specification.template.mounts] ?? []
     }
-    return mounts.first { $0.source == source }?.storage
+    return mounts.first { $0.kind != .temporary && $0.source == source }?.storage
       ?? Mount(kind: .volume(driverOptions: []), source: source, target: "")
   }
 
