@@ -114,11 +114,11 @@ groups:
         annotations:
           summary: "Database {{ $labels.database }} has a finding of the kind {{ $labels.kind }}; see tercet status."
       - alert: TercetBackupRepositoryNotShared
-        expr: max by (database) (tercet_backup_repository_not_shared) > 0
+        expr: max by (database, volume) (tercet_backup_repository_not_shared) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "The nodes of {{ $labels.database }} do not share its backup repository."
+          summary: "The nodes of {{ $labels.database }}{{ $labels.volume }} do not share its backup repository."
       - alert: TercetBackupFailed
         expr: |
           max by (database) (tercet_backup_failed + tercet_backup_drill_failed + 1 - tercet_backup_archiving) > 0

@@ -23,8 +23,7 @@ struct Restic: Sendable {
     self.stallLimit = stallLimit
     var program = Program(
       [try Program.find("restic"), "--cache-dir", root + "/cache", "--cleanup-cache"], owner: root)
-    // No database can have this name.
-    let place = "/_volumes/\(stack)/\(volume.name)"
+    let place = Self.place(ofVolume: "\(stack)/\(volume.name)")
     program.environment["RESTIC_REPOSITORY"] = "local:" + settings.repository + place
     program.environment["RESTIC_PASSWORD"] =
       settings.passphrase.isEmpty ? Self.defaultPassphrase : settings.passphrase
@@ -42,6 +41,9 @@ struct Restic: Sendable {
     }
     template = program
   }
+
+  /// Its path beneath the `repository`. No database can have this name.
+  static func place(ofVolume name: String) -> String { "/_volumes/\(name)" }
 
   private func program(_ arguments: [String]) -> Program {
     var program = template

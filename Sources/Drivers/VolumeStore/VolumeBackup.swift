@@ -95,6 +95,13 @@ struct VolumeBackup: Sendable {
     workspace.progress("reading the repository")
     let found = try await restic.catalog()
     let catalog = found ?? VolumeCatalog()
+    if let last = job.lastLabel, !job.run.request.startsOver,
+      !catalog.backups.contains(where: { $0.label >= last })
+    {
+      throw VolumeError(
+        "\(restic.settings.location) lacks backup \(last), as if it were not mounted, or were another directory on this "
+          + "node. If the backups are gone for good, run `tercet backup create \(job.name) --start-over`")
+    }
     let own = written(in: catalog)
     let hasBegun = own.contains { $0.history == history }
     if !job.run.ownsRepository, !hasBegun, !catalog.backups.isEmpty {

@@ -140,7 +140,7 @@ public actor VolumeDriver {
       }
       note(step.id, serial, outcome: outcome)
       // The leader ends any other step that has failed.
-      guard !hasSucceeded, step.work == .setAside else { return }
+      guard !hasSucceeded, step.work == .setAside || step.storage.isEmpty else { return }
     } while await pause(for: .seconds(10))
   }
 
@@ -148,16 +148,23 @@ public actor VolumeDriver {
     async throws -> BackupOutcome
   {
     try _Concurrency.Task.checkCancellation()
-    guard !step.token.contains("/"), let first = step.storage.first else {
-      throw VolumeError("the step is invalid")
-    }
+    guard !step.token.contains("/") else { throw VolumeError("the step is invalid") }
     guard geteuid() == 0 else { throw VolumeError("tercetd must run as root to read and write volumes") }
-    if step.work != .setAside { try await workspace.create() }
+    if step.work != .setAside, !step.storage.isEmpty { try await workspace.create() }
+    func onlyStorage() throws -> Mount {
+      guard let first = step.storage.first else { throw VolumeError("the step is invalid") }
+      return first
+    }
     switch step.work {
+    case .findRepository(let directory, let volume):
+      let path = directory + Restic.place(ofVolume: volume)
+      guard try await workspace.program("test", "-e", path + "/config").run().code == 0 else {
+        throw VolumeError("has no repository in \(path)")
+      }
     case .backUp(let job, let pass):
-      return try await VolumeBackup(job, first, workspace).perform(pass)
+      return try await VolumeBackup(job, onlyStorage(), workspace).perform(pass)
     case .restore(let job):
-      return try await VolumeRestore(job, first, workspace).perform()
+      return try await VolumeRestore(job, onlyStorage(), workspace).perform()
     case .receive(_, let images):
       try await VolumeReceiver(workspace: workspace).prepare(step.storage, images: images)
     case .send(let node, let isLast):

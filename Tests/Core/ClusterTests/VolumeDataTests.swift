@@ -196,7 +196,7 @@ struct VolumeDataTests {
 
   @Test("a service with an update command moves")
   mutating func updateCommand() {
-    stack.services[0].labels = [Setting("tercet.after-update", "true")]
+    stack.services[0].updateCommands = UpdateCommands(after: ["true"])
     replica.accept(.deploy(stack))
     #expect(state.users(of: ["shop_data"], writing: true).count == 2)
     replica.accept(.volume(.move(zeo, to: "b")))
@@ -205,9 +205,9 @@ struct VolumeDataTests {
   }
 
   @Test("a move is refused if a reader could not follow, and a tmpfs with the volume's name is no user")
-  mutating func otherUsers() throws {
+  mutating func otherUsers() {
     var reader = Service(name: "reader", template: template())
-    reader.placement.constraints = [try Constraint("node.hostname == a")]
+    reader.placement.constraints = [Constraint(attribute: .hostname, isEqual: true, value: "a")]
     reader.template.mounts = [stack.services[0].template.mounts[0]]
     reader.template.mounts[0].isReadOnly = true
     replica.accept(.deploy(Stack(name: "other", services: [reader])))
@@ -248,6 +248,25 @@ struct VolumeDataTests {
     }
     #expect(state.pinnedNode(of: zeo) == "a")
     #expect(state.pinnedNode(of: ServiceName(stack: "shop", service: "files")) == "b")
+  }
+
+  @Test("after a backup, the next one must find it, and the other nodes look for the directory")
+  mutating func repository() throws {
+    #expect(state.repositorySteps(on: "b").isEmpty)
+    begin(.backup)
+    end("backup 20260105-020000 of 1 MB")
+    #expect(state.repositorySteps(on: "a").isEmpty)
+    #expect(
+      state.repositorySteps(on: "b").map(\.work) == [
+        .findRepository(directory: "/backups", volume: "shop/data")
+      ])
+    begin(.backup)
+    let work = try #require(state.volumePlan(on: "a").steps.first).work
+    guard case .backUp(let job, _) = work else {
+      Issue.record("the step is \(work)")
+      return
+    }
+    #expect(job.lastLabel == "20260105-020000")
   }
 
   @Test("a stack that is held before its deploy starts nothing until it is resumed")

@@ -49,6 +49,7 @@ def test_volume_restored(site, is_bound):
     site.check_writes(data)
     metrics = cluster.ask("c", "/metrics")[1].decode()
     check(f'tercet_backup_drill_age_seconds{{volume="{site.volume}"}}' in metrics, "the drill has its metric")
+    check("backup_repository_not_shared" not in problems(), "the other node sees the repository")
 
 
 @shared_lab
@@ -159,11 +160,14 @@ def test_volume_failures(site):
     def check_unharmed():
         check(site.labels()[: len(good)] == good and in_zone("md5sum disk/data/file") == content, "nothing is harmed")
 
+    within(30, "b says that it lacks the repository", lambda: "backup_repository_not_shared" in problems())
     step("The repository is not mounted")
     in_zone("mv repository/backups repository/away")
     fails("does not exist on this node", "backup", "create", site.volume)
     check("backup_failed" in problems(), "the status has the problem")
-    in_zone("test ! -e repository/backups; mv repository/away repository/backups")
+    in_zone("mkdir repository/backups")
+    fails("as if it were not mounted", "backup", "create", site.volume)
+    in_zone("rmdir repository/backups; mv repository/away repository/backups")
     check_unharmed()
     step("The repository is full")
     in_zone("head -c 60M /dev/urandom >disk/data/large")

@@ -131,14 +131,18 @@ extension Backups {
     // The primary's manager may be of a release that makes none.
     work.awaitsTestCommit = run.request.kind == .drill && state.featureLevel >= .drillsTestCommit
     work.reportsOrigin = state.featureLevel >= .recordsBackupOrigins
-    // In every release, the message begins with `backup LABEL`.
-    work.provenLabel = lastGoodDrill?.outcome.message.split(separator: " ").dropFirst().first.map(String.init)
+    work.provenLabel = lastGoodDrill?.label
     if let verdict = lastDrill?.outcome.verdict, verdict != .succeeded {
       // Another failure may have replaced the record of damage. But without a schedule, no drill may ever follow it.
       work.hasFailedDrill = verdict == .damaged || specification.backup?.drill != nil
     }
     return work
   }
+}
+
+extension BackupResult {
+  /// Of a drill or a volume's backup that has succeeded. In every release, its message begins with `backup LABEL`.
+  var label: String? { outcome.message.split(separator: " ").dropFirst().first.map(String.init) }
 }
 
 /// A node's observation of a database's archiving and of its own run.

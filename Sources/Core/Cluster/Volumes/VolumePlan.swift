@@ -23,6 +23,8 @@ public struct VolumeStep: Hashable, Sendable {
     case install
     /// Keeps the storage's data under another name, and leaves it empty.
     case setAside
+    /// Looks whether the node sees the repository that another has written in this directory. It has no storage.
+    case findRepository(directory: String, volume: String)
   }
 
   public enum BackupPass: Hashable, Sendable {
@@ -62,6 +64,8 @@ public struct VolumeJob: Hashable, Sendable {
   public var service: ServiceName?
   /// A container of that service for `check`, with only the volume's mounts and without a network.
   public var check: TaskLaunch?
+  /// The last good backup. A repository with neither this nor a later one is not the one that was written to.
+  public var lastLabel: String?
 
   public init(stack: String, run: RunWork<VolumeSpecification>) {
     self.stack = stack
@@ -95,6 +99,14 @@ extension VolumeMove {
   public var receiverStepID: String { "\(token)/\(Phase.preparing)" }
   /// The node that works in this phase.
   public var actor: String { phase == .copying || phase == .stopping ? from : to }
+}
+
+extension VolumeState {
+  /// The step by which the other nodes look for the last backup's repository; nil if that is not a directory.
+  public var repositoryStepID: String? {
+    guard let settings = specification.backup, settings.bucket == nil else { return nil }
+    return backups.lastGoodBackup.map { "\($0.id)/repository" }
+  }
 }
 
 extension StaleCopy {
@@ -137,6 +149,18 @@ extension State {
     return plan
   }
 
+  /// A directory that only the volume's node has is lost with it, and no backup or drill there would show that.
+  public func repositorySteps(on node: String) -> [VolumeStep] {
+    volumes.values.compactMap { volume in
+      guard let id = volume.repositoryStepID, let settings = volume.specification.backup,
+        volume.backups.lastGoodBackup?.node != node
+      else { return nil }
+      return VolumeStep(
+        id: id, token: "", subject: "volume \(volume.name)", storage: [],
+        work: .findRepository(directory: settings.repository, volume: volume.name))
+    }
+  }
+
   private func step(of run: BackupRun, _ volume: VolumeState) -> VolumeStep? {
     let work: VolumeStep.Work
     switch (run.request.kind, run.phase) {
@@ -162,6 +186,7 @@ extension State {
       stack: volume.stack,
       run: volume.backups.work(for: run, of: effectiveSpecification(of: volume), in: self))
     job.service = commandService(of: volume)
+    job.lastLabel = volume.backups.lastGoodBackup?.label
     guard run.request.kind == .drill, let name = job.service, let revision = services[name, \.revision]
     else { return job }
     // The entry that began the run placed no task, so the ID is free.

@@ -24,6 +24,7 @@ struct VolumeReconciler: ResourceReconciler {
     }
     var plan = state.volumePlan(on: node)
     plan.steps.removeAll { !hasEnded($0.awaitedServices, state, pass.facts) }
+    plan.steps += state.repositorySteps(on: node)
     if plan != applied { desired.append(.volumes(plan)) }
   }
 

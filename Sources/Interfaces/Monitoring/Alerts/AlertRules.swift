@@ -153,10 +153,11 @@ package struct AlertRules {
   private var volumeBackups: [Finding] {
     (status.volumes ?? []).compactMap { volume in
       guard !volume.awaitsRestore, let problem = volume.problems.last else { return nil }
-      // An update may have tasks on two nodes for a moment.
+      // An update may have tasks on two nodes for a moment, and NFS shows new files late.
+      let isPassing = volume.obstacle != nil || problem.code == .backupRepositoryNotShared
       return Finding(
         "backup:\(volume.name)", "backup_failed", problem.message,
-        holdMilliseconds: volume.obstacle == nil ? 0 : 60_000)
+        holdMilliseconds: isPassing ? 60_000 : 0)
     }
   }
 

@@ -24,15 +24,15 @@ extension ClusterMetrics {
       (
         "tercet_backup_drill_failed", "1 if the last restore drill did not succeed.", { failed($0.lastDrill) }
       ),
+      (
+        "tercet_backup_repository_not_shared", "1 if the nodes fail to prove that they share the repository.",
+        { $0.sharingFailure != nil ? 1 : 0 }
+      ),
     ]
     let ofDatabases: [Family] = [
       (
         "tercet_backup_archiving", "1 if the primary archives its WAL without a failure or a gap.",
         { $0.stanza != nil && $0.archiveFailure == nil && !$0.hasGap ? 1 : 0 }
-      ),
-      (
-        "tercet_backup_repository_not_shared", "1 if the nodes fail to prove that they share the repository.",
-        { $0.sharingFailure != nil ? 1 : 0 }
       ),
       (
         "tercet_backup_bad_pages", "1 if the newest backup found pages with wrong checksums.",

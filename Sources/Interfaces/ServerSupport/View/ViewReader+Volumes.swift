@@ -55,6 +55,7 @@ extension ViewReader {
       return status
     }
     status.backup = BackupStatus(volume.backups, in: settings) { progress(of: $0, volume) }
+    status.backup?.sharingFailure = sharingFailure(of: volume)
     (status.obstacle, status.awaitsRestore) = (state.backupObstacle(of: volume), volume.awaitsRestore)
     status.database = volume.specification.procedure.database
     status.spareNode = state.newNode(for: state.group(of: volume), besides: state.holder(of: volume))
@@ -64,8 +65,20 @@ extension ViewReader {
   /// The backups of the volumes that have `x-backup`, by name.
   var volumeBackups: [(name: String, backup: BackupStatus)] {
     state.volumes.values.compactMap { volume in
-      volume.specification.backup.map { (volume.name, BackupStatus(volume.backups, in: $0) { _ in "" }) }
+      guard let settings = volume.specification.backup else { return nil }
+      var backup = BackupStatus(volume.backups, in: settings) { _ in "" }
+      backup.sharingFailure = sharingFailure(of: volume)
+      return (volume.name, backup)
     }
+  }
+
+  private func sharingFailure(of volume: VolumeState) -> String? {
+    guard let id = volume.repositoryStepID else { return nil }
+    for node in state.nodes.keys {
+      let outcome = freshReport(of: node)?.volumeSteps.first { $0.id == id }?.outcome
+      if let outcome, outcome.verdict != .succeeded { return "node \(node) \(outcome.message)" }
+    }
+    return nil
   }
 
   private func progress(of run: BackupRun, _ volume: VolumeState) -> String {

@@ -196,7 +196,7 @@ extension ClusterSimulation {
     let version = volumeData.content[index] ?? 0
     if hasWriter(index) { write(on: index) }
     switch step.work {
-    case .receive, .backUp(_, .first): break
+    case .receive, .backUp(_, .first), .findRepository: break
     case .backUp(_, .last): volumeData.staged[index, default: [:]][step.token] = version
     case .backUp:
       volumeData.backup = volumeData.staged[index]?[step.token] ?? version
