@@ -32,7 +32,7 @@ private struct Game {
   init(seed: UInt64, hasBackups: Bool) {
     self.hasBackups = hasBackups
     generator = SplitMix64(seed: seed)
-    if hasBackups { replica.accept(.register(described("a")), .register(described("b"))) }
+    if hasBackups { _ = replica.apply(.register(described("b"))) }
     for stack in Self.stacks {
       replica.accept(.access(.grant(operator: "ci-\(stack)", Grant(.deployer, stacks: [stack]), key: nil)))
     }

@@ -98,7 +98,7 @@ extension VolumeMove {
   /// The receiver keeps this step until the data is complete, and reports its later failures there.
   public var receiverStepID: String { "\(token)/\(Phase.preparing)" }
   /// The node that works in this phase.
-  public var actor: String { phase == .copying || phase == .stopping ? from : to }
+  public var activeNode: String { phase == .copying || phase == .stopping ? from : to }
 }
 
 extension VolumeState {

@@ -113,7 +113,7 @@ extension Controllers {
   private mutating func end(of move: VolumeMove, _ input: ControllerInput, _ pass: inout ControllerPass)
     -> BackupOutcome?
   {
-    if let loss = loss(of: move.to, input) ?? loss(of: move.actor, input) { return loss }
+    if let loss = loss(of: move.to, input) ?? loss(of: move.activeNode, input) { return loss }
     if move.phase == .stopping || move.phase == .installing,
       timers.hasHeld(.volumeStopped(run: move.id), for: Self.moveStopsAtMost, &pass)
     {
@@ -122,9 +122,9 @@ extension Controllers {
     if let failure = outcome(of: move.receiverStepID, on: move.to, input), failure.verdict != .succeeded {
       return BackupOutcome(.failed, "on node \(move.to): \(failure.message)")
     }
-    guard let outcome = outcome(of: move.stepID, on: move.actor, input) else { return nil }
+    guard let outcome = outcome(of: move.stepID, on: move.activeNode, input) else { return nil }
     guard outcome.verdict == .succeeded else {
-      return BackupOutcome(.failed, "on node \(move.actor): \(outcome.message)")
+      return BackupOutcome(.failed, "on node \(move.activeNode): \(outcome.message)")
     }
     guard move.phase == .preparing || move.phase == .copying else { return outcome }
     if let reason = lackOfRoom(for: move, input) {

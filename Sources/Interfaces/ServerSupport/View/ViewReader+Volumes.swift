@@ -103,7 +103,7 @@ extension ViewReader {
 
   var moves: [MoveStatus] {
     state.volumeMoves.values.map { move in
-      let step = progress(ofStep: move.stepID, on: move.actor, using: move.storage.map(\.source))
+      let step = progress(ofStep: move.stepID, on: move.activeNode, using: move.storage.map(\.source))
       let message =
         switch move.phase {
         case .preparing: "preparing node \(move.to): \(step)"
