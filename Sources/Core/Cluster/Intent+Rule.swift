@@ -188,6 +188,7 @@ extension SecretChange {
     switch self {
     case .create(let secret, _), .stage(let secret): secret.isTemplate ? .rendersSecrets : .storesSecrets
     case .remove: .storesSecrets
+    case .withhold: .remembersWithheldSecrets
     }
   }
 

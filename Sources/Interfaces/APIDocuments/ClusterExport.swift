@@ -14,6 +14,8 @@ public struct ClusterExport: Hashable, Codable, Sendable {
   public var secrets: [SecretDefinition]
   /// Earlier versions that services still mount, after a rollback.
   public var earlierSecrets: [SecretDefinition]
+  /// Those of `secrets` that are withheld from deployers. Missing if there are none.
+  public var withheldSecrets: [SecretID]?
   /// The labels from `tercet node label`.
   public var labels: [LabelChange] = []
   /// The images that were pushed to the nodes or built on them. In a registry such a name may belong to

@@ -41,6 +41,7 @@ internal import Raft
 ///     {"createSecret": {"id": {"kind": "secret", "name": "token"}, "version": "1", "content": "BASE64"}}
 ///     {"replaceSecret": {…as in createSecret…}}
 ///     {"stageSecret": {…as in createSecret; for a deploy that names this version without its content…}}
+///     {"withholdSecret": {…as in createSecret; its name will give no deployer a right to it…}}
 ///     {"removeSecret": {"kind": "config", "name": "site_vcl"}}
 ///     {"renewCertificate": {"name": "shop/site"}}
 ///     {"encryptNetwork": {"enabled": true}}
@@ -86,6 +87,7 @@ public enum OperatorIntent: Hashable, Sendable {
   case disableNetwork
   case createSecret(SecretDefinition, replaces: Bool)
   case stageSecret(SecretDefinition)
+  case withholdSecret(SecretDefinition)
   case removeSecret(SecretID)
   case renewCertificate(String)
   case encryptNetwork(Bool)
@@ -147,6 +149,7 @@ public enum OperatorIntent: Hashable, Sendable {
     case .disableNetwork: .network(.disable)
     case .createSecret(let secret, let replaces): .secret(.create(secret, replaces: replaces))
     case .stageSecret(let secret): .secret(.stage(secret))
+    case .withholdSecret(let secret): .secret(.withhold(secret))
     case .removeSecret(let id): .secret(.remove(id))
     case .renewCertificate(let name): .certificate(name, .renew)
     case .release(let service, let node): .release(service, from: node)
@@ -167,7 +170,7 @@ extension OperatorIntent: Codable {
     case moveIngress
     case rollBack, restart, label
     case enableNetwork, joinNetwork, disableNetwork
-    case createSecret, replaceSecret, stageSecret, removeSecret
+    case createSecret, replaceSecret, stageSecret, withholdSecret, removeSecret
     case renewCertificate
     case upgradeDatabase, cancelReinit
     case restartDatabase, reinitDatabase, pauseDatabase, resumeDatabase, removeDatabase
@@ -274,6 +277,7 @@ extension OperatorIntent: Codable {
       self = .createSecret(
         try container.decode(SecretDefinition.self, forKey: kind), replaces: kind == .replaceSecret)
     case .stageSecret: self = .stageSecret(try container.decode(SecretDefinition.self, forKey: kind))
+    case .withholdSecret: self = .withholdSecret(try container.decode(SecretDefinition.self, forKey: kind))
     case .renewCertificate: self = .renewCertificate(try container.decode(Named.self, forKey: kind).name)
     case .removeSecret: self = .removeSecret(try container.decode(SecretID.self, forKey: kind))
     case .release:
@@ -357,6 +361,7 @@ extension OperatorIntent: Codable {
     case .createSecret(let secret, let replaces):
       try container.encode(secret, forKey: replaces ? .replaceSecret : .createSecret)
     case .stageSecret(let secret): try container.encode(secret, forKey: .stageSecret)
+    case .withholdSecret(let secret): try container.encode(secret, forKey: .withholdSecret)
     case .renewCertificate(let name): try container.encode(Named(name: name), forKey: .renewCertificate)
     case .removeSecret(let id): try container.encode(id, forKey: .removeSecret)
     case .release(let service, let node):

@@ -26,9 +26,10 @@ extension RandomValues {
   }
 
   mutating func secretChange() -> SecretChange {
-    switch below(3) {
+    switch below(4) {
     case 0: .create(secretDefinition(), replaces: bool())
     case 1: .stage(secretDefinition())
+    case 2: .withhold(secretDefinition())
     default: .remove(secretID())
     }
   }

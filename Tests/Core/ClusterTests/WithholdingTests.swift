@@ -46,6 +46,19 @@ struct WithholdingTests {
     #expect(mount.isRefused)
   }
 
+  @Test("an import withholds a secret before it exists, and may be repeated")
+  func imported() {
+    let withhold = Intent.secret(
+      .withhold(SecretDefinition(Self.id, version: "1", content: SecretContent([120]))))
+    var replica = Replica(withRolesAt: .current)
+    let byDeployer = replica.apply(withhold, by: "ci")
+    replica.accept(withhold, Self.create)
+    let again = replica.apply(withhold)
+    let mount = replica.apply(.deploy(Self.deploy(mounts: true)), by: "ci")
+    #expect(byDeployer.isRefused && again == .unchanged)
+    #expect("\(mount)".contains("an admin has to deploy any other use"))
+  }
+
   @Test("an admin hands it over by mounting it, or by creating it anew")
   func handOver() {
     var replica = Replica(withRolesAt: .current)

@@ -36,6 +36,7 @@ extension SecretChange: WireRecord {
       }
       $0.add(3, Self.stage) { if case .stage(let secret) = $0 { secret } else { nil } }
       $0.add(4, Self.remove) { if case .remove(let id) = $0 { id } else { nil } }
+      $0.add(5, Self.withhold) { if case .withhold(let secret) = $0 { secret } else { nil } }
     }
   }
 }

@@ -35,7 +35,7 @@ public struct StoredSecret: Hashable, Sendable {
   public var versions: [Version] = []
   /// An operator created it, and it has been in use while no stack with its prefix could read it. From then on the
   /// prefix gives no right to its content.
-  var isWithheld = false
+  package internal(set) var isWithheld = false
 
   package init(_ id: SecretID) { self.id = id }
 
@@ -51,12 +51,15 @@ public enum SecretChange: Hashable, Sendable {
   /// Uploads a version for a deploy that follows, whose own log entry would be too large with it.
   case stage(SecretDefinition)
   case remove(SecretID)
+  /// Sets `StoredSecret.isWithheld`, as an import does before it creates the secret. A missing one is staged.
+  case withhold(SecretDefinition)
 
   var summary: String {
     switch self {
     case .create(let secret, let replaces): "\(replaces ? "set" : "create") \(secret.id)"
     case .stage(let secret): "upload \(secret.id)"
     case .remove(let id): "remove \(id)"
+    case .withhold(let secret): "withhold \(secret.id) from deployers"
     }
   }
 }

@@ -146,6 +146,9 @@ extension State {
       case .create(let secret, let replaces): try create(secret, replaces: replaces, at: index, time: time)
       case .stage(let secret): try store(secret, stagedAt: time)
       case .remove(let id): try removeSecret(id)
+      case .withhold(let secret):
+        if secrets[secret.id]?.current == nil { try store(secret, stagedAt: time) }
+        secrets.update(secret.id) { $0.isWithheld = true }
       }
     } catch {
       secrets = before.secrets

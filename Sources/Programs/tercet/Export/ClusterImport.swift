@@ -47,6 +47,10 @@ struct ClusterImport {
 
   /// Call it after `check`.
   func run(progress: (String) -> Void) async throws {
+    // Before they exist, so that no deployer can mount one meanwhile.
+    for secret in export.secrets where export.withheldSecrets?.contains(secret.id) == true {
+      _ = try await client.submit(.withholdSecret(secret))
+    }
     try await setLabels()
     if let settings = export.network { try await enableNetwork(settings, progress: progress) }
     if export.encrypted == true {
