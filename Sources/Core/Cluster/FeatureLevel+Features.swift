@@ -146,6 +146,8 @@ extension FeatureLevel {
   public static let restrictsUptimeTargets = FeatureLevel(rawValue: 9)
   /// Objects have rising versions, and keep what Docker's clients wrote: `ObjectRecord`, `Edit.document`.
   public static let recordsObjects = FeatureLevel(rawValue: 9)
+  /// A container on internal networks alone has no way out: `ClusterNetwork.internalNetworks`.
+  public static let isolatesNetworks = FeatureLevel(rawValue: 9)
   /// Nodes report their tasks' container IDs: `TaskReport.container`.
   public static let reportsContainers = FeatureLevel(rawValue: 9)
   /// A secret or config may be a template: `SecretDefinition.isTemplate`.

@@ -38,6 +38,7 @@ extension Stack {
     let jobs = services.compactMap(\.job)
     let features: [(level: FeatureLevel, isUsed: Bool)] = [
       (.clusterNetwork, hasNetworkFields),
+      (.isolatesNetworks, hasInternalNetworks),
       (.backsUpDatabases, databases.contains { $0.backup != nil }),
       (.pinsImages, hasImageFields),
       (.maintainsDatabases, hasMaintenance),

@@ -83,7 +83,8 @@ struct PacketFilter {
 
   private var input: [String] {
     let (port, peerPorts) = (topology.settings.port, ClusterNetwork.peerPorts)
-    return [
+    // Only the resolver and the service addresses are translated to the node.
+    return isolation(of: "ct status & dnat == 0") + [
       "udp dport \(port) iifname != \(bridge) \(underlay) saddr \(nodes) \(underlay) daddr \(topology.local.address) accept",
       "udp dport \(port) drop",
       "iifname { \(bridge), \(tunnel), \"docker0\" } udp dport \(IngressPlan.guardPort) drop",
@@ -95,8 +96,14 @@ struct PacketFilter {
     ]
   }
 
+  /// Rejects the connections that isolated containers begin, open ones included, if they meet the condition.
+  private func isolation(of condition: String) -> [String] {
+    guard !plan.isolatedClients.isEmpty else { return [] }
+    return ["ip saddr \(list(plan.isolatedClients)) ct direction original \(condition) reject"]
+  }
+
   private var forward: [String] {
-    [
+    isolation(of: "ct original ip daddr != \(topology.range)") + [
       // Containers keep the MTU that Docker's bridge was made with.
       "iifname \(bridge) \(clamp(to: "\(topology.settings.mtu - 40)"))",
       "oifname \(bridge) \(clamp(to: "\(topology.settings.mtu - 40)"))",

@@ -56,7 +56,9 @@ struct ResolverConfiguration: Equatable {
     plan.views.enumerated().flatMap { number, view in
       view.clients.flatMap { client in
         // After a refusal Docker's resolver asks the container's next server.
-        let access = plan.clientsWithNameServers.contains(client) ? "refuse_non_local" : "allow"
+        let isLocalOnly =
+          plan.clientsWithNameServers.contains(client) || plan.isolatedClients.contains(client)
+        let access = isLocalOnly ? "refuse_non_local" : "allow"
         return [
           "  access-control: \(client)/32 \(access)", "  access-control-view: \(client)/32 view\(number)",
         ]

@@ -1,13 +1,17 @@
 internal import Cluster
 
-/// How a service is reached: network aliases, `endpoint_mode` and `app_protocol`.
+/// How a service is reached: network aliases, internal networks, `endpoint_mode` and `app_protocol`.
 struct EndpointReader {
   let service: String
   let networks: NetworkDefinitions
 
   /// Nil if everything has its default.
-  func read(_ record: Record) -> ServiceEndpoint? {
+  ///
+  /// - Parameter joined: the full names of the service's networks.
+  func read(_ record: Record, joined: [String]) -> ServiceEndpoint? {
     var endpoint = ServiceEndpoint()
+    let internalNames = networks.internalNames.intersection(joined)
+    if !internalNames.isEmpty { endpoint.internalNetworks = internalNames.sorted() }
     if let element = record["networks"], element.isMapping {
       endpoint.aliases = (element.fields() ?? []).filter { !$0.value.isNull }.flatMap(aliases)
     }

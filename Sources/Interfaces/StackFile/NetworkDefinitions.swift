@@ -4,6 +4,8 @@ struct NetworkDefinitions {
   private let fullNames: [String: String]
   /// The network of services that name none.
   let defaultName: String
+  /// The full names of those with `internal: true`.
+  let internalNames: Set<String>
 
   private static let keys = Keys(
     known: ["name", "driver", "external", "attachable", "internal"],
@@ -17,18 +19,21 @@ struct NetworkDefinitions {
 
   init(_ element: Element?, stackName: String) {
     var fullNames = ["default": "\(stackName)_default"]
+    var internalNames: Set<String> = []
     for field in element?.fields() ?? [] where !field.key.hasPrefix("x-") || field.value.isNull {
-      fullNames[field.key] = Self.fullName(of: field, stackName: stackName)
+      let (name, isInternal) = Self.read(field, stackName: stackName)
+      fullNames[field.key] = name
+      if isInternal { internalNames.insert(name) }
     }
-    self.fullNames = fullNames
+    (self.fullNames, self.internalNames) = (fullNames, internalNames)
     defaultName = fullNames["default"] ?? "\(stackName)_default"
   }
 
   func fullName(_ name: String) -> String? { fullNames[name] }
 
-  private static func fullName(of field: Field, stackName: String) -> String {
+  private static func read(_ field: Field, stackName: String) -> (fullName: String, isInternal: Bool) {
     let standard = "\(stackName)_\(field.key)"
-    guard !field.value.isNull, let record = Record(field.value, keys) else { return standard }
+    guard !field.value.isNull, let record = Record(field.value, keys) else { return (standard, false) }
     let name = record["name"]?.optionalText()
     if let external = External(record["external"]), external.isExternal {
       let name = external.name ?? name ?? field.key
@@ -36,14 +41,14 @@ struct NetworkDefinitions {
         field.keyElement.error(
           "Docker's network `\(name)` is not supported", remedy: "publish ports with `mode: host` instead")
       }
-      return name
+      if record["internal"]?.bool() == true {
+        record.keyElement("internal")?.warning(
+          "the key has no effect on an external network", remedy: "set it where the network is defined")
+      }
+      return (name, false)
     }
     checkDriver(record)
-    if record["internal"]?.bool() == true {
-      record.keyElement("internal")?.warning(
-        "the key has no effect: containers on this network reach the outside, and published ports reach them")
-    }
-    return name ?? standard
+    return (name ?? standard, record["internal"]?.bool() == true)
   }
 
   private static func checkDriver(_ record: Record) {

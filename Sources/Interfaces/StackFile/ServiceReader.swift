@@ -24,7 +24,8 @@ struct ServiceReader {
     var service = Service(name: name, template: template)
     if let restart = record["restart"] { readRestart(restart, into: &service.restart) }
     if let deploy = record["deploy"] { DeployReader.read(deploy, into: &service) }
-    service.endpoint = EndpointReader(service: name, networks: definitions.networks).read(record)
+    service.endpoint = EndpointReader(service: name, networks: definitions.networks).read(
+      record, joined: template.networks)
     guard element.expands(by: Self.expandedBytes(of: service)) else { return nil }
     checkPlaceholders(record, service)
     return service

@@ -18,7 +18,7 @@ extension RandomValues {
       change = .node(labelChange(), availability)
     }
     var edit = Edit(change, version: optional { $0.uint() }, document: optional { $0.text() })
-    edit.isRollback = bool()
+    (edit.isRollback, edit.isInternal) = (bool(), bool())
     return edit
   }
 }

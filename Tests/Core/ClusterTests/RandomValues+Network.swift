@@ -47,6 +47,7 @@ extension RandomValues {
     endpoint.resolvesToTasks = bool()
     endpoint.httpPorts = list { $0.int() }
     endpoint.tcpPorts = list { $0.int() }
+    endpoint.internalNetworks = optional { [$0.text()] + $0.texts() }
     return endpoint
   }
 

@@ -46,6 +46,36 @@ struct FilterTests {
     }
   }
 
+  @Test("a container on internal networks alone reaches their services, and neither its node nor the outside")
+  func internalNetwork() async throws {
+    try await Machine.run {
+      var site = try Site()
+      var store = service("store") { $0.networks = ["back"] }
+      store.endpoint = ServiceEndpoint()
+      store.endpoint?.internalNetworks = ["back"]
+      try site.deploy("shop", [store, service("web") { $0.networks = ["back", "front"] }])
+      try await site.apply()
+      try await Neighbour.start()
+      try await servePage(at: "80", prefix: Neighbour.enter)
+      let (inner, web) = (try await site.start("shop", "store"), try await site.start("shop", "web"))
+      for each in [inner, web] { try await servePage(at: "80", prefix: each.enter) }
+      for port in [81, ClusterNetwork.proxyPort] { try await servePage(at: "0.0.0.0:\(port)") }
+      let (gateway, node) = (
+        try site.plan.topology.local.subnet.gateway, try #require(IPAddress(ipv4: Machine.address))
+      )
+      for (host, port) in [(Neighbour.address, 80), (node, 81), (gateway, 81)] {
+        #expect(try await web.fetches(from: host, port: port), "\(host)")
+        #expect(try await !inner.fetches(from: host, port: port, seconds: 1), "\(host)")
+      }
+      let address = try site.address(of: "shop", "web")
+      #expect(try await inner.fetches(from: address, port: 80))
+      #expect(try await inner.fetches(from: web.address, port: 80))
+      #expect(try await web.fetches(from: inner.address, port: 80))
+      #expect(try await inner.lookUp("web") == "\(address)")
+      #expect(try await inner.lookUp("www.example.test") == "REFUSED")
+    }
+  }
+
   @Test("a container reaches another machine under the node's address")
   func masquerading() async throws {
     try await Machine.run {

@@ -67,7 +67,8 @@ struct WholeFileTests {
       db.template.mounts == [
         Mount(kind: .volume(driverOptions: options), source: "shop_data", target: "/data")
       ])
-    #expect(diagnostics.map { "\($0.line) \($0.path)" } == ["33 networks.back.internal"])
+    #expect(
+      diagnostics.isEmpty && stack.services.map(\.internalNetworks) == [["shop_back"], ["shop_back"], []])
     #expect(diagnostics.allSatisfy { $0.severity == .warning })
   }
 }

@@ -173,7 +173,7 @@ struct DockerFields: Sendable, CustomStringConvertible {
       0 CheckDuplicate true
       - Driver "macvlan"
       - Scope "local"
-      0 Internal true
+      + Internal true
       0 Attachable true
       - Ingress true
       - ConfigOnly true

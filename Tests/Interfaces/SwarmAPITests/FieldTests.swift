@@ -51,15 +51,20 @@ struct FieldTests {
   }
 
   /// What the cluster is told to do, without the document.
-  private func change(_ fields: DockerFields, _ body: JSON, updates: Bool = false) throws -> Edit.Change? {
+  private func change(_ fields: DockerFields, _ body: JSON, updates: Bool = false) throws -> Edit? {
+    func stripped(_ write: Write) -> Edit? {
+      var edit = write.edit
+      edit?.document = nil
+      return edit
+    }
     var (scene, collection) = (self.scene, fields.description)
     guard updates || collection == "nodes" else {
-      return try scene.write("POST", "/\(collection)/create", body.source).edit?.change
+      return stripped(try scene.write("POST", "/\(collection)/create", body.source))
     }
     if updates { try scene.send("POST", "/services/create", fields.example) }
     collection += updates ? "/svc" : "/a"
     let version = try scene.read("/\(collection)").values("Version/Index")[0]
-    return try scene.write("POST", "/\(collection)/update?version=\(version)", body.source).edit?.change
+    return stripped(try scene.write("POST", "/\(collection)/update?version=\(version)", body.source))
   }
 
   @Test("as the table says", arguments: DockerFields.all)

@@ -156,7 +156,7 @@ struct ReadBackTests {
       "IPAM":{"Config":[{"Subnet":"10.9.0.0/24"}]}}
       """
     let write = try scene.write("POST", "/networks/create", network)
-    #expect(write.warnings.count == 3)
+    #expect(write.warnings.count == 2)
     try scene.send("POST", "/networks/create", network)
     let read = try scene.read("/networks/back")
     #expect(read["Internal"] == .bool(true) && read["Attachable"] == .bool(false))

@@ -207,6 +207,35 @@ def test_prune():
     docker("network", "rm", "used")
 
 
+@pytest.mark.parametrize("way", ["tercet", "docker"])
+def test_internal_network(way):
+    """A container on an internal network alone reaches its neighbour on another node, and nothing else."""
+
+    def service(node, *networks):
+        page = "mkdir /www; echo served >/www/index.html; exec httpd -f -p 80 -h /www"
+        placed = {"deploy": {"placement": {"constraints": [f"node.hostname=={node}"]}}}
+        return {"image": IMAGE, "command": ["sh", "-c", page], "stop_signal": "SIGKILL", "networks": networks} | placed
+
+    def fetch(name, url):
+        return inside(f"{way}_{name}", f"busybox timeout 3 busybox wget -qO- {url} 2>&1 || true")
+
+    parts = {"store": service("a", "back"), "web": service("b", "back", "default") | {"ports": ["8095:80"]}}
+    file = stack_file(json.dumps({"version": "3.8", "services": parts, "networks": {"back": {"internal": True}}}))
+    if way == "tercet":
+        lab.tercet("deploy", "--stack", way, file)
+    else:
+        docker("stack", "deploy", "--detach=false", "-c", file, way)
+    for one, other in ("store", "web"), ("web", "store"):
+        for host in other, f"tasks.{other}":
+            wait_until(f"{one} reaches {host}", lambda one=one, host=host: fetch(one, f"http://{host}") == "served", 20)
+    for node in "ab":
+        url = f"http://{lab.address(node)}:8095"
+        wait_until(f"web reaches node {node}", lambda url=url: fetch("web", url) == "served", 20)
+        check("refused" in fetch("store", url), "store is refused")
+    check(docker("network", "inspect", "-f", "{{.Internal}}", f"{way}_back") == "true", "the network reads as internal")
+    docker("stack", "rm", way)
+
+
 @pytest.mark.lab(Engines(), reusable=False)
 def test_portainer_agent():
     """The look-ups of the agent's docker.go: its container's address on an overlay, and its node's role."""

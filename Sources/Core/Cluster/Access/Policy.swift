@@ -187,6 +187,10 @@ public struct Policy {
       return firstUse(of: object, isOwn: isPrivileged || ownership.owns(volume, as: stack))
     case .network(let network):
       return firstUse(of: network, isOwn: isPrivileged || ownership.owns(network: network, as: stack))
+    case .isolatesNetwork(let network):
+      return firstUse(
+        of: "\(network), as an internal network,",
+        isOwn: isPrivileged || ownership.owns(network: network, as: stack))
     case .startsBackup(let name)
     where before.featureLevel >= .managesVolumeData && name.utf8.contains(UInt8(ascii: "/")):
       let isOwn = after.volumes[name].map {

@@ -23,6 +23,8 @@ public struct Edit: Hashable, Sendable {
   public var document: String?
   /// The change restores a service's previous version, under its rollback policy.
   public var isRollback = false
+  /// The network that it creates is internal, whatever its services declare.
+  public var isInternal = false
 
   public init(_ change: Change, version: UInt64? = nil, document: String? = nil) {
     self.change = change
@@ -44,7 +46,7 @@ public struct Edit: Hashable, Sendable {
     case .removeService(let name): return "remove \(name)"
     case .secret(let secret, _, _): return "\(verb) \(secret.id)"
     case .removeSecret(let id): return "remove \(id)"
-    case .network(let name, _): return "create network \(name)"
+    case .network(let name, _): return "create \(isInternal ? "internal " : "")network \(name)"
     case .removeNetwork(let name): return "remove network \(name)"
     case .node(let labels, let availability):
       let action = availability.map { "\($0 == .drained ? "drain" : "activate") \(labels.node)" }
@@ -59,6 +61,10 @@ public struct Edit: Hashable, Sendable {
     if case .service(let service, _, _, _) = change, service.updateCommands != nil {
       return .runsUpdateCommands
     }
+    if case .service(let service, _, _, _) = change, !service.internalNetworks.isEmpty {
+      return .isolatesNetworks
+    }
+    if isInternal { return .isolatesNetworks }
     return document != nil || isRollback ? .recordsObjects : .editsObjects
   }
 
@@ -86,6 +92,8 @@ public struct Edit: Hashable, Sendable {
 /// The labels of a network, secret or config. Only Docker's clients read them.
 struct ObjectLabels: Hashable, Sendable {
   var labels: [Setting]
+  /// See `Edit.isInternal`.
+  var isInternal = false
 }
 
 // MARK: Encoding
@@ -97,6 +105,7 @@ extension Edit: WireRecord {
     coder.field(2, &version)
     coder.field(28, &document)
     coder.field(29, &isRollback)
+    coder.field(30, &isInternal)
     change.describe(to: &coder)
   }
 }
@@ -135,5 +144,6 @@ extension ObjectLabels: WireRecord {
 
   mutating func describe(to coder: inout WireCoder) {
     coder.field(1, &labels)
+    coder.field(2, &isInternal)
   }
 }

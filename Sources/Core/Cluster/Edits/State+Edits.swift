@@ -15,6 +15,10 @@ extension State {
       .map { String($0.dropFirst(Self.networkPrefix.count)) }
   }
 
+  package var createdInternalNetworks: [String] {
+    objectLabels.filter { $0.1.isInternal }.map { String($0.0.dropFirst(Self.networkPrefix.count)) }
+  }
+
   /// Nil unless the network was created by name.
   public func labels(ofNetwork name: String) -> [Setting]? {
     objectLabels[Self.networkPrefix + name]?.labels
@@ -83,12 +87,14 @@ extension State {
       if let stack { updateMembership(ofStack: stack) }
       return outcome
     case .network(let name, let labels):
-      return create(network: name, labels: labels)
+      return create(network: name, ObjectLabels(labels: labels, isInternal: edit.isInternal))
     case .removeNetwork(let name):
-      let users = services.filter { $0.1.specification.template.networks(inStack: $0.0.stack).contains(name) }
-      if let user = users.first { return .refused(reason: "network \(name) is in use by service \(user.0)") }
+      if let user = services(onNetwork: name).first {
+        return .refused(reason: "network \(name) is in use by service \(user)")
+      }
       guard labels(ofNetwork: name) != nil else { return .unchanged }
       objectLabels[Self.networkPrefix + name] = nil
+      if featureLevel >= .isolatesNetworks { allocateAddresses() }
       return .accepted
     case .node(let labels, let availability):
       if let refusal = conflict("node \(labels.node)", version(ofNode: labels.node)) { return refusal }
@@ -198,16 +204,17 @@ extension State {
     return outcome
   }
 
-  private mutating func create(network name: String, labels new: [Setting]) -> Outcome {
+  private mutating func create(network name: String, _ new: ObjectLabels) -> Outcome {
     if let reason = Self.refusal(ofNetworkName: name) { return .refused(reason: reason) }
-    if let known = labels(ofNetwork: name) {
+    if let known = objectLabels[Self.networkPrefix + name] {
       return known == new ? .unchanged : .refused(reason: "network with name \(name) already exists")
     }
-    if let reason = Self.refusal(ofLabels: new) { return .refused(reason: reason) }
+    if let reason = Self.refusal(ofLabels: new.labels) { return .refused(reason: reason) }
     guard createdNetworks.count < Self.maximumCreatedNetworks else {
       return .refused(reason: "there are \(Self.maximumCreatedNetworks) networks; remove unused ones")
     }
-    objectLabels[Self.networkPrefix + name] = ObjectLabels(labels: new)
+    objectLabels[Self.networkPrefix + name] = new
+    if featureLevel >= .isolatesNetworks { allocateAddresses() }
     return .accepted
   }
 

@@ -106,6 +106,7 @@ extension ClusterNetwork: WireRecord {
     coder.field(6, entries: &attachments)
     coder.field(7, &encryption)
     coder.field(8, entries: &publicKeys)
+    coder.field(9, &internalNetworks)
   }
 }
 

@@ -67,6 +67,8 @@ public struct ClusterNetwork: Hashable, Sendable {
   /// Invariant: each address is from the subnet of the task's node, and given out once. A task that is placed
   /// on an active network has one, and keeps it.
   public internal(set) var attachments = SortedMap<TaskID, NetworkAttachment>()
+  /// `State.internalNetworks`, and those that were internal when their last service left and still have containers.
+  public internal(set) var internalNetworks: [String] = []
 
   /// Nil if the settings are invalid.
   init?(_ settings: NetworkSettings) {

@@ -70,6 +70,8 @@ public struct NetworkPlan: Hashable, Sendable {
   public var views: [NameView]
   /// Containers with name servers of their own (`dns:`), which answer all other names.
   public var clientsWithNameServers: [IPAddress]
+  /// Containers without a way out: they reach their networks' members, and resolve only their names.
+  public var isolatedClients: [IPAddress]
 
   public var isEncrypted: Bool { topology.encryption == .on }
 }

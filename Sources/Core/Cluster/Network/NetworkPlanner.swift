@@ -72,7 +72,18 @@ package struct NetworkPlanner: Equatable, Sendable {
       datagramPorts: targets.flatMap(datagramPorts),
       views: views(of: clients, targets),
       clientsWithNameServers: local.filter { id, _ in template(of: id)?.nameServers.isEmpty == false }
-        .map(\.1.address))
+        .map(\.1.address),
+      isolatedClients: local.filter { isIsolated($0, $1) }.map(\.1.address))
+  }
+
+  /// As in Swarm, where a published port puts the task on `ingress`, which is not internal.
+  private func isIsolated(_ id: TaskID, _ attachment: NetworkAttachment) -> Bool {
+    guard attachment.networks.allSatisfy(network.internalNetworks.contains), !attachment.networks.isEmpty
+    else {
+      return false
+    }
+    let ports = template(of: id)?.ports ?? state.services[attachment.service, \.specification.template.ports]
+    return ports?.contains { $0.mode == .balanced } != true
   }
 
   private var targets: [Target] {

@@ -20,9 +20,12 @@ extension Stack {
 }
 
 extension Intent {
-  /// Older programs accept `app_protocol` and `endpoint_mode` and ignore them, and so does a cluster that still has one.
+  /// Older programs accept `app_protocol`, `endpoint_mode` and `internal` and ignore them, and so does a cluster that
+  /// still has one.
   public func adapted(to level: FeatureLevel) -> Intent {
-    guard level < .balancesUDP, case .deploy(var stack) = self else { return self }
+    guard level < .isolatesNetworks, case .deploy(var stack) = self else { return self }
+    stack = stack.withoutInternalNetworks
+    guard level < .balancesUDP else { return .deploy(stack) }
     // Older nodes would open a balanced UDP port for TCP.
     stack = stack.withUDPOnHosts
     guard level < .clusterNetwork, stack.refusalWithoutNetwork == nil else { return .deploy(stack) }

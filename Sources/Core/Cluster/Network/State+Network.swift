@@ -113,7 +113,7 @@ extension State {
     }
   }
 
-  /// Gives new nodes a subnet and new services an address, and frees those of removed ones.
+  /// Gives new nodes a subnet and new services an address, frees those of removed ones, and notes the internal networks.
   mutating func allocateAddresses() {
     guard var network else { return }
     network.nodes.removeAll { name, _ in !nodes.has(name) }
@@ -128,6 +128,7 @@ extension State {
     for name in names where !network.serviceAddresses.has(name) {
       network.serviceAddresses[name] = network.servicePool.next(besides: network.serviceAddresses.values)
     }
+    network.internalNetworks = Set(internalNetworks + network.internalNetworks.filter(isDraining)).sorted()
     self.network = network
   }
 

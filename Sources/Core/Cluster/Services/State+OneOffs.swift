@@ -77,10 +77,7 @@ extension State {
 
   /// The stack that the network is named after, or else the only one that uses it.
   private func owner(ofNetwork network: String) -> String? {
-    let users = services.filter {
-      $0.1.specification.template.networks(inStack: $0.0.stack).contains(network)
-    }
-    let names = Set(users.map(\.0.stack)).sorted()
+    let names = Set(services(onNetwork: network).map(\.stack)).sorted()
     return names.last { network.hasPrefix($0 + "_") } ?? (names.count == 1 ? names[0] : nil)
   }
 }

@@ -36,6 +36,7 @@ extension Service {
     _ = Service.init(name:template:mode:placement:restart:update:rollback:labels:endpoint:job:updateCommands:)
     return labels.compactMap { ServiceLabel.effect(of: $0, onService: name) }
       + (endpoint?.aliases ?? []).map { .network($0.network) }
+      + internalNetworks.map { StackEffect.isolatesNetwork($0) }
   }
 }
 

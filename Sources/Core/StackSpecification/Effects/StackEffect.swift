@@ -2,6 +2,8 @@
 package enum StackEffect: Hashable, Sendable {
   case volume(VolumeName, isWritable: Bool)
   case network(String)
+  /// The network is `internal`, for the containers of all stacks.
+  case isolatesNetwork(String)
   /// The stack's containers or its deployer get the content.
   case readsSecret(SecretID)
   /// Tercet uses the content on the stack's behalf, and does not give it out.

@@ -10,6 +10,7 @@ extension ServiceEndpoint: WireRecord {
       Int.init(truncatingIfNeeded:))
     tcpPorts = coder.value(4, tcpPorts.map(UInt64.init(truncatingIfNeeded:))).map(
       Int.init(truncatingIfNeeded:))
+    coder.field(5, nonEmpty: &internalNetworks)
   }
 }
 

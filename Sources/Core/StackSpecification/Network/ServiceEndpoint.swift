@@ -7,6 +7,8 @@ public struct ServiceEndpoint: Hashable, Codable, Sendable {
   public var httpPorts: [Int] = []
   /// Container ports with any other `app_protocol`.
   public var tcpPorts: [Int] = []
+  /// Those of the service's networks that it declares `internal`, sorted; nil if there are none.
+  public var internalNetworks: [String]?
 
   public init() {}
 }
@@ -75,6 +77,8 @@ extension Service {
     let ports = words.compactMap { Int($0) }.filter { (1...65_535).contains($0) }
     return ports.count == words.count ? ports : nil
   }
+
+  public var internalNetworks: [String] { endpoint?.internalNetworks ?? [] }
 
   /// Container ports that expect a PROXY protocol header on connections from a published port.
   public var proxyProtocolPorts: [Int] { ports(labelled: Self.proxyProtocolLabel) }

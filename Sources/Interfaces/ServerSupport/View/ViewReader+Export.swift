@@ -52,9 +52,17 @@ extension ViewReader {
       + state.databases.values.filter { $0.specification.backup == nil }.map {
         "database \($0.specification.name) has no backup"
       } + backedUp.filter { $0.1.lastGoodBackup == nil }.map { "\($0.0) has had no successful backup yet" }
-      + omittedFiles
+      + omittedFiles + omittedNetworks
     if !histories.isEmpty { export.histories = Dictionary(uniqueKeysWithValues: histories) }
     return export
+  }
+
+  /// An export has no networks, only its services' declarations.
+  private var omittedNetworks: [String] {
+    let declared = state.services.values.flatMap(\.specification.internalNetworks)
+    return state.createdInternalNetworks.filter { !declared.contains($0) }.map {
+      "network \($0) is internal only by `docker network create --internal`"
+    }
   }
 
   private var omittedFiles: [String] {

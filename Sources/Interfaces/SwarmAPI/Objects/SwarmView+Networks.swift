@@ -42,18 +42,26 @@ extension SwarmView {
     return excludesLocal ? .document(.array(documents)) : .engine(adding: .array(documents))
   }
 
-  /// With the options that it was created with, although they have no effect.
+  /// A stack's network is internal from its creation until its first service declares that.
+  func isInternal(network name: String) -> Bool {
+    if state.internalNetworks.contains(name) { return true }
+    let written = WrittenDocument(state.record(of: .network(name))?.document)?.specification
+    return written?["Internal"] == .bool(true) && state.services(onNetwork: name).isEmpty
+  }
+
+  /// With the options that it was created with, although most have no effect.
   func document(network name: String) -> JSON {
     let record = state.record(of: .network(name))
     var written = WrittenDocument(record?.document)?.specification ?? [:]
     let subnets = state.network.map { [JSON(["Subnet": $0.range.description])] }
     let addresses: JSON = ["Driver": "default", "Options": JSON.null, "Config": subnets]
     written["IPAM"] = addresses.merging(written["IPAM"] ?? [:])
+    written["Internal"] = .bool(isInternal(network: name))
     let isIngress = self.isIngress(name)
     let standard: JSON = [
       "Name": name, "Id": id(.networks, name), "Scope": "swarm", "Driver": "overlay",
       "Created": record.map { Self.timestamp(milliseconds: $0.createdMilliseconds) } ?? timestamp(0),
-      "Labels": labels(ofNetwork: name), "EnableIPv4": true, "EnableIPv6": false, "Internal": false,
+      "Labels": labels(ofNetwork: name), "EnableIPv4": true, "EnableIPv6": false,
       "Attachable": !isIngress, "Ingress": isIngress, "ConfigFrom": JSON(["Network": ""]),
       "ConfigOnly": false,
       "Options": JSON([:]), "Containers": JSON([:]),
@@ -94,6 +102,8 @@ extension SwarmView {
 
   func labels(ofNetwork name: String) -> [String: String] {
     if let created = state.labels(ofNetwork: name) { return created.dictionary }
+    // `docker stack deploy` must create a network anew that only ending containers are on.
+    guard !state.services(onNetwork: name).isEmpty else { return [:] }
     let stack = state.stacks.filter { name.hasPrefix($0 + "_") }.max { $0.count < $1.count }
     return stack.map { [Self.stackLabel: $0] } ?? [:]
   }

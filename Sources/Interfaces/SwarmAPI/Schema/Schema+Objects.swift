@@ -13,7 +13,7 @@ extension Schema {
     Member("Name", .text), Member("Driver", .text).or("overlay"), Member("Scope", .text),
     Member("Labels", .map),
     Member("CheckDuplicate", .flag).withoutEffect(), Member("Attachable", .flag).or(false).withoutEffect(),
-    Member("Internal", .flag).or(false).withoutEffect("containers always reach the outside"),
+    Member("Internal", .flag).or(false),
     Member("EnableIPv4", .flag).pointer.or(true).withoutEffect("containers have IPv4 addresses"),
     Member("EnableIPv6", .flag).or(false).withoutEffect("containers have IPv4 addresses"),
     Member("Options", .map).withoutEffect(

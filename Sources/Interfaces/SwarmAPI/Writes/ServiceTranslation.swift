@@ -177,7 +177,11 @@ struct ServiceTranslation {
         throw APIError(.notFound, "network \(target) not found")
       }
       let network = known ?? target
-      let key = define(Self.external(network, at: field), in: "networks", as: network)
+      let definition =
+        view.state.featureLevel >= .isolatesNetworks && view.isInternal(network: network)
+        ? field.mapping(["name": field.scalar(network), "internal": field.scalar("true")])
+        : Self.external(network, at: field)
+      let key = define(definition, in: "networks", as: network)
       networks[key] = attachment.mapping(["aliases": attachment["Aliases"].value])
     }
     return Value(.mapping(networks), at: attachments.path)

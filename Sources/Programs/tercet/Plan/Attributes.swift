@@ -157,6 +157,7 @@ extension DatabaseSpecification {
 extension ServiceEndpoint {
   var attributes: [Attribute] {
     aliases.attributes + Attribute.optional("endpoint_mode", resolvesToTasks ? "dnsrr" : nil)
+      + Attribute.list("networks.internal", internalNetworks ?? [])
       + Attribute.list("app_protocol", httpPorts.map { "\($0) http" } + tcpPorts.map { "\($0) tcp" })
   }
 }

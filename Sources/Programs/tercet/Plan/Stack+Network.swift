@@ -6,6 +6,23 @@ import StandardStreams
 extension Stack {
   /// The stack as this cluster's network can run it. Warnings go to standard error.
   func fitted(toNetworkOf client: OperatorClient) async throws -> Stack {
+    try await fittingInternalNetworks(client).fittingPortsAndNameServers(client)
+  }
+
+  private func fittingInternalNetworks(_ client: OperatorClient) async throws -> Stack {
+    guard hasInternalNetworks else { return self }
+    let warning = "warning: containers on `internal` networks reach the outside; "
+    guard try await client.nodes()?.featureLevel ?? 0 >= FeatureLevel.isolatesNetworks.rawValue else {
+      StandardError.line(warning + "upgrade the managers and deploy again")
+      return withoutInternalNetworks
+    }
+    if try await client.status(isCurrent: true).network?.active != true {
+      StandardError.line(warning + "run `tercet network enable`, then `tercet network join`")
+    }
+    return self
+  }
+
+  private func fittingPortsAndNameServers(_ client: OperatorClient) async throws -> Stack {
     let onHosts = withUDPOnHosts
     guard onHosts != self || services.contains(where: { !$0.template.nameServers.isEmpty }) else {
       return self
