@@ -84,6 +84,20 @@ import Testing
     #expect(error?.status == .serviceUnavailable)
   }
 
+  @Test("answers keep the empty fields that a release had")
+  func releasedKeys() throws {
+    let service = try scene.get("/services/ops_agent")
+    let container = service["Spec"]?.container
+    let lists = [
+      service["Endpoint"]?["Ports"], service["Endpoint"]?["VirtualIPs"],
+      service["Spec"]?["EndpointSpec"]?["Ports"],
+      container?["Env"], container?["Mounts"], service["Spec"]?["TaskTemplate"]?["Placement"]?["Constraints"],
+      try scene.get("/tasks").items.first?["Status"]?["PortStatus"]?["Ports"],
+    ]
+    #expect(lists.allSatisfy { $0 == .array([]) } && container?["ReadOnly"] == .bool(false))
+    #expect(service.values("Spec/TaskTemplate/Runtime") == ["container"])
+  }
+
   @Test("a worker does not pass for a manager")
   mutating func worker() throws {
     scene.view.isWorker = true

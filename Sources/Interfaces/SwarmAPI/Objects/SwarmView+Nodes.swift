@@ -65,13 +65,12 @@ extension SwarmView {
     let managers = view.managers.map {
       JSON(["NodeID": $0.name, "Addr": state.nodes[$0.name, \.description.address]])
     }
-    let own: JSON = [
+    return [
       "NodeID": view.node, "NodeAddr": state.nodes[view.node, \.description.address],
       "LocalNodeState": "active",
       "ControlAvailable": !view.isWorker, "Error": "", "RemoteManagers": managers,
+      "Managers": managers.count, "Nodes": state.nodes.count, "Cluster": cluster,
     ]
-    guard !view.isWorker else { return own }
-    return own.merging(["Managers": managers.count, "Nodes": state.nodes.count, "Cluster": cluster])
   }
 }
 

@@ -25,7 +25,7 @@ extension SwarmView {
     return allServices.filter { name, service in
       filters.accepts("id", prefixOf: id(name)) && filters.accepts("name", prefixOf: name.swarmName)
         && filters.accepts("label", labels: labels(of: name)) && filters.accepts("runtime", "container")
-        && filters.accepts("mode", service.specification.swarmMode)
+        && filters.accepts("mode", where: service.specification.swarmModes.contains)
     }.map { document($0, request) }
   }
 
@@ -49,10 +49,9 @@ extension SwarmView {
     }
     if request.flag("insertDefaults") { current = Self.insertingDefaults(into: current) }
     let ports = service.state.specification.template.ports.map(\.swarmDocument)
-    let addresses = virtualAddresses(of: service)
     let endpoint: JSON = [
-      "Spec": current["EndpointSpec"] ?? JSON([:]), "Ports": ports.isEmpty ? nil : ports,
-      "VirtualIPs": addresses.isEmpty ? nil : addresses,
+      "Spec": current["EndpointSpec"] ?? JSON([:]), "Ports": ports,
+      "VirtualIPs": virtualAddresses(of: service),
     ]
     let revisions = service.state.revisions.map(\.number)
     let common = metadata(

@@ -3,7 +3,7 @@ internal import Manager
 internal import Raft
 
 // A service's `Spec` is the document that a client wrote, with whatever has changed in the model since. Without a
-// document it is rendered from the model.
+// document it is rendered from the model, with its empty fields too, which scripts have read since the first release.
 
 extension SwarmView {
   /// With all values: see `Masks`.
@@ -14,10 +14,11 @@ extension SwarmView {
   }
 
   func specification(of service: Service, in stack: String, _ document: ObjectRecord.Document?) -> JSON {
-    var result = WrittenDocument(document)?.specification ?? rendered(service, in: stack)
+    var result = WrittenDocument(document)?.specification ?? completed(rendered(service, in: stack))
     if let basis = document?.service {
-      let current = rendered(service, in: stack)
-      result = JSON.merge(result, from: rendered(basis, in: stack), to: current) ?? current
+      let old = Schema.service.normalized(rendered(basis, in: stack))
+      let current = Schema.service.normalized(rendered(service, in: stack))
+      result = JSON.merge(result, from: old, to: current) ?? current
       // A cron job's replicas are rendered as 0, whatever was written.
       if (basis.job == nil) != (service.job == nil) { result["Mode"] = current["Mode"] }
     }
@@ -56,22 +57,27 @@ extension SwarmView {
       "Mode": service.endpoint?.resolvesToTasks == true ? "dnsrr" : "vip",
       "Ports": service.template.ports.map(\.swarmDocument),
     ]
-    return Schema.service.normalized([
+    return [
       "Name": ServiceName(stack: stack, service: service.name).swarmName,
       "Labels": Self.labels(of: service, in: stack), "Mode": service.swarmModeDocument,
       "TaskTemplate": taskSpecification(service.template, of: service, stack: stack),
       "UpdateConfig": service.update.swarmDocument, "RollbackConfig": service.rollback.swarmDocument,
       "EndpointSpec": endpoint,
-    ])
+    ]
+  }
+
+  private func completed(_ rendering: JSON) -> JSON {
+    Self.filled(rendering, Schema.service.normalized(rendering))
+  }
+
+  private static func filled(_ value: JSON?, _ defaults: JSON) -> JSON {
+    guard var value else { return defaults }
+    for (key, standard) in defaults.members { value[key] = filled(value[key], standard) }
+    return value
   }
 
   /// With the values of swarmkit's `api/defaults` where it has none, for `insertDefaults`.
   static func insertingDefaults(into specification: JSON) -> JSON {
-    func filled(_ value: JSON?, _ defaults: JSON) -> JSON {
-      guard var value else { return defaults }
-      for (key, standard) in defaults.members { value[key] = filled(value[key], standard) }
-      return value
-    }
     let second = 1_000_000_000
     let policy: JSON = [
       "Parallelism": 1, "FailureAction": "pause", "Monitor": 5 * second, "MaxFailureRatio": 0,
@@ -95,9 +101,10 @@ extension Schema {
 }
 
 extension Service {
-  /// As in the `mode` filter.
-  var swarmMode: String {
-    (mode == .global ? "global" : "replicated") + (job?.runsOnDeploy == true ? "-job" : "")
+  /// The values of the `mode` filter that find it. A cron job is both a service and a job.
+  var swarmModes: [String] {
+    let name = mode == .global ? "global" : "replicated"
+    return (job?.runsOnDeploy == true ? [] : [name]) + (job == nil ? [] : [name + "-job"])
   }
 
   /// A job with a schedule or events has the mode of its stack file, as under swarm-cronjob.

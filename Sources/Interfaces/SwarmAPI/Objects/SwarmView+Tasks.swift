@@ -93,7 +93,7 @@ extension SwarmView {
     let details: JSON = [
       "Timestamp": run.map(Self.startTime) ?? timestamp(task.id.placedAt), "State": status.state.rawValue,
       "Message": status.state.rawValue, "Err": status.error, "ContainerStatus": container,
-      "PortStatus": JSON(["Ports": ports.isEmpty ? nil : ports]),
+      "PortStatus": JSON(["Ports": ports]),
     ]
     return metadata(id: task.id.description, created: task.id.placedAt).merging([
       "ServiceID": id(task.service), "NodeID": task.node, "Labels": JSON([:]),

@@ -7,7 +7,7 @@ extension SwarmView {
   func replace(_ known: NamedService, by specification: JSON, _ request: APIRequest, in write: inout Write)
     throws(APIError)
   {
-    let (name, old) = (known.name, self.specification(of: known))
+    let (name, old) = (known.name, Schema.service.normalized(self.specification(of: known)))
     var new = specification
     guard new["Name"] ?? old["Name"] == old["Name"] else {
       throw APIError(at: "Name", "a service cannot be renamed")
