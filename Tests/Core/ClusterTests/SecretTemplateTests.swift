@@ -47,6 +47,29 @@ struct SecretTemplateTests {
       outcome.contains("config page: cannot evaluate the action in line 2") && !outcome.contains("hunter2"))
   }
 
+  @Test("a deployer cannot make a template of a config that another stack mounts")
+  mutating func shared() {
+    func shop(_ text: String, version: String) -> Intent {
+      var stack = Stack(name: "shop", services: [Service(name: "web", template: template())])
+      stack.secrets = [
+        SecretDefinition(
+          SecretID(.config, "shop_page"), version: version, content: SecretContent(Array(text.utf8)))
+      ]
+      return .deploy(stack)
+    }
+    var blog = template()
+    blog.secrets = [SecretMount(SecretID(.config, "shop_page"), target: "/page")]
+    replica.accept(
+      shop("plain", version: "1"),
+      .deploy(Stack(name: "blog", services: [Service(name: "web", template: blog)])))
+    for text in [#"{{ env "PASSWORD" }}"#, #"{{ secret "missing" }}"#] {
+      let outcome = replica.apply(shop(text, version: "2" + SecretDefinition.templateSuffix), by: "ci")
+      #expect("\(outcome)".contains("an admin has to deploy it as a template"))
+    }
+    let plain = replica.apply(shop("new", version: "3"), by: "ci")
+    #expect(plain == .accepted)
+  }
+
   @Test("new content that a mounted template cannot use is refused")
   mutating func rotation() {
     let first = deploy(page: #"{{ secret "/run/secrets/pw" }}"#)

@@ -59,6 +59,18 @@ struct WithholdingTests {
     #expect("\(mount)".contains("an admin has to deploy any other use"))
   }
 
+  @Test("a certificate's credential is not a template")
+  func notTemplate() {
+    let version = "2" + SecretDefinition.templateSuffix
+    let change = Intent.secret(
+      .create(SecretDefinition(Self.id, version: version, content: SecretContent([121])), replaces: true))
+    var (before, after) = (Replica(withRolesAt: .current), Replica(withRolesAt: .current))
+    before.accept(change)
+    after.accept(Self.create, .deploy(Self.uses[0]))
+    let outcomes = [before.apply(.deploy(Self.uses[0])), after.apply(change)]
+    #expect(outcomes.allSatisfy { "\($0)".contains("cannot be a template") })
+  }
+
   @Test("an admin hands it over by mounting it, or by creating it anew")
   func handOver() {
     var replica = Replica(withRolesAt: .current)

@@ -66,6 +66,7 @@ public struct Policy {
     var isDeploy = false
     if case .deploy(let request) = intent {
       isDeploy = true
+      if let reason = templateRefusal(of: request) { return forbid(reason) }
       let held = Set(Reach(of: stack, in: before).desired.map(\.effect))
       for effect in request.secretEffects where !held.contains(effect) {
         if let reason = refusal(of: effect, in: stack, ownership, after: before) { return forbid(reason) }
@@ -103,6 +104,15 @@ public struct Policy {
       return dropped.map { "volume \($0.name): removing its backup needs a privileged deployer" }
     default: return nil
     }
+  }
+
+  /// A template reads the secrets and the environment of each service that mounts it, already in the trial.
+  private func templateRefusal(of request: Stack) -> String? {
+    let changed = (request.secrets ?? []).filter {
+      $0.isTemplate && before.secrets[$0.id]?.current != $0.version
+    }
+    let shared = changed.first { before.services(using: $0.id).contains { !grant.stacks.contains($0.stack) } }
+    return shared.map { "another stack mounts \($0.id), so an admin has to deploy it as a template" }
   }
 
   /// A service that took another stack's name first would keep that stack from being deployed.
@@ -177,6 +187,10 @@ public struct Policy {
     switch effect {
     case .definesSecret(let id):
       return ownership.owns(id, as: stack) ? nil : "\(id) is not the stack's own; an admin has to create it"
+    // The history stores the reason, which must be the same on managers of an earlier release.
+    case .readsSecret(let id)
+    where ownership.isWithheld(id) && before.featureLevel < .remembersWithheldSecrets:
+      return "\(id) is only for a backup or a heartbeat; an admin has to deploy any other use"
     case .readsSecret(let id) where ownership.isWithheld(id) && ownership.owns(id, as: stack):
       return
         "\(id) is only for a backup, a certificate, a heartbeat or another stack; an admin has to deploy any other use"

@@ -76,6 +76,12 @@ extension State {
 
   /// The same for the services that are about to get a secret's new version.
   func checkTemplates(using secret: SecretDefinition, besides stack: String?) throws(SecretRefusal) {
+    let isForTercet =
+      volumes(using: secret.id).contains { volumes[$0]?.stack != stack }
+      || certificates.values.contains {
+        $0.stack != stack && $0.specification.usedSecrets.contains(secret.id)
+      }
+    if secret.isTemplate, isForTercet { throw .template(secret.id) }
     for name in services(using: secret.id) where name.stack != stack {
       guard var service = services[name, \.specification] else { continue }
       service.template.setVersion(secret.version, of: secret.id)

@@ -100,6 +100,10 @@ extension State {
     }
     for place in stack.databases.indices { stack.databases[place] = try resolved(stack.databases[place]) }
     for volume in stack.volumes ?? [] { try checkSecrets(of: volume) }
+    for id in (stack.volumes ?? []).flatMap(\.usedSecrets) + (stack.certificates ?? []).flatMap(\.usedSecrets)
+    where secrets[id]?.current?.hasSuffix(SecretDefinition.templateSuffix) == true {
+      throw .template(id)
+    }
     return stack
   }
 
@@ -208,7 +212,7 @@ extension State {
     guard let secret = secrets[id], secret.current != nil else { throw SecretRefusal("there is no \(id)") }
     let users = users(of: id)
     guard users.isEmpty else { throw SecretRefusal("\(id) is used by \(users.joined(separator: ", "))") }
-    secrets.update(id) { ($0.current, $0.stack) = (nil, nil) }
+    secrets.update(id) { ($0.current, $0.stack, $0.isWithheld) = (nil, nil, false) }
   }
 
   // MARK: Versions
@@ -286,6 +290,10 @@ struct SecretRefusal: Error {
   let reason: String
 
   init(_ reason: String) { self.reason = reason }
+
+  static func template(_ id: SecretID) -> SecretRefusal {
+    SecretRefusal("\(id) cannot be a template, because a backup or a certificate uses it")
+  }
 
   static func missing(_ id: SecretID) -> SecretRefusal {
     SecretRefusal("\(id) does not exist; create it with `tercet \(id.kind.rawValue) create \(id.name) FILE`")
