@@ -61,6 +61,38 @@ struct EffectTests {
     #expect(try scene.read("/services/shop_web").values("UpdateStatus/State") == ["rollback_completed"])
   }
 
+  @Test("a rollback undoes a stack's deploy as a whole, with its configs")
+  mutating func rollbackOfDeploy() throws {
+    let file = """
+      services: {web: {image: "web:1", configs: [one, two]}}
+      configs: {one: {content: "s\\n"}, two: {content: "s\\n"}}
+      """
+    try scene.deploy(file: file, as: "t")
+    let original = try scene.service("t/web")
+    scene.deployment = StackDeployment(stack: "t", start: 1)
+    for name in ["one", "two"] {
+      try scene.update("/configs/t_\(name)") { $0.replacing("cwo=", with: "dAo=") }
+    }
+    try scene.update("/services/t_web") { $0.replacing("web:1", with: "web:2") }
+    #expect(try scene.service("t/web").template.secrets != original.template.secrets)
+    scene.deployment = nil
+    try scene.update("/services/t_web", query: "&rollback=previous")
+    #expect(try scene.service("t/web") == original)
+  }
+
+  @Test("a rollback that is deployed anew runs the command before its update")
+  mutating func rollbackBehindGate() throws {
+    let file = "services: {web: {image: 'web:1', deploy: {labels: [tercet.before-update=migrate]}}}"
+    try scene.deploy(file: file, as: "t")
+    for step in 1...2 {
+      try scene.update("/services/t_web") { $0.replacing("web:\(step)", with: "web:\(step + 1)") }
+    }
+    try scene.update("/services/t_web", query: "&rollback=previous")
+    let name = ServiceName(stack: "t", service: "web")
+    #expect(try scene.service("t/web").template.image == "web:2")
+    #expect(scene.view.state.latestRun(.before, of: name)?.phase == .waiting)
+  }
+
   @Test("every update of a job runs it again, also while it runs", arguments: ["once", "everywhere"])
   func jobUpdate(name: String) throws {
     var tests = self

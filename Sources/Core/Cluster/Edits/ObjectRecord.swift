@@ -36,6 +36,9 @@ public struct ObjectRecord: Hashable, Sendable {
   /// A service before its last change. Nil after an automatic rollback, as in Swarm.
   public var previous: Service?
   public var previousDocument: Document?
+  /// `docker stack deploy` has changed the service's secrets and is about to write the service. As in Swarm, that is
+  /// one change, so `previous` stays.
+  var awaitsWrite = false
 }
 
 extension ObjectRecord: WireRecord {
@@ -48,6 +51,7 @@ extension ObjectRecord: WireRecord {
     coder.field(4, &document)
     coder.field(5, &previous)
     coder.field(6, &previousDocument)
+    coder.field(7, &awaitsWrite)
   }
 }
 

@@ -75,6 +75,9 @@ extension State {
     }
     let written = edit?.object
     let document = edit?.document.map { ObjectRecord.Document(text: $0) }
+    var deployingStack: String?
+    // Only `docker stack deploy` gives a secret a document.
+    if case .secret(_, let stack, _)? = edit?.change, document != nil { deployingStack = stack }
     let time = proposal.wallClockMilliseconds
     if edit != nil || services != old.services {
       for name in old.services.keys where !services.has(name) { forget(.service(name)) }
@@ -84,11 +87,16 @@ extension State {
           continue
         }
         touch(.service(name), isNew: known == nil, at: time) {
+          let (earlier, isOfDeploy) = ($0, deployingStack == name.stack)
           if isWritten {
             ($0.previous, $0.previousDocument, $0.document) = (known?.specification, $0.document, document)
           } else if let known, known.specification != new.specification {
             $0.follow(from: known.specification, to: new)
           }
+          if earlier.awaitsWrite, isOfDeploy || isWritten && edit?.isRollback == false {
+            ($0.previous, $0.previousDocument) = (earlier.previous, earlier.previousDocument)
+          }
+          $0.awaitsWrite = isOfDeploy
         }
       }
     }
