@@ -61,7 +61,7 @@ enum BackupReader {
         remedy: "put it in the `deploy.labels` of a job, or of a service with an update command")
     } else if let database = stack.databases.first(where: { $0.name == name }) {
       if database.backup == nil { field.keyElement.error("\(label) names a database without `backup`") }
-    } else if name.hasPrefix(stack.name + "/") {
+    } else if name.hasPrefix(stack.name + "/"), field.value.reading.surroundings.isWholeStack {
       guard stack.volumes?.contains(where: { "\(stack.name)/\($0.name)" == name && $0.backup != nil }) != true
       else {
         return

@@ -131,12 +131,37 @@ struct ReadBackTests {
     #expect(deployed.values("Mode/Replicated/Replicas") == ["1"])
   }
 
-  @Test("a reader does not find a password in the command from before it moved into the environment")
+  @Test("a reader does not find a password that an update has hidden")
   mutating func movedPassword() throws {
-    let body = #"{"Name":"svc","TaskTemplate":{"ContainerSpec":{"Image":"web","Args":["-p","opensesame"]}}}"#
+    let body = """
+      {"Name":"svc","Labels":{"url":"opensesame"},
+      "TaskTemplate":{"ContainerSpec":{"Image":"web","Args":["serve","-p","opensesame"]}}}
+      """
     try scene.send("POST", "/services/create", body)
-    try scene.update("/services/svc") { $0.replacing(#""Image""#, with: #""Env":["PW=opensesame"],"Image""#) }
-    #expect(try !scene.get("/services/svc").source.contains("opensesame"))
+    try scene.update("/services/svc") {
+      $0.replacing(#""-p""#, with: #""--password""#).replacing(#""url":"opensesame""#, with: "")
+    }
+    let shown = try scene.get("/services/svc")
+    #expect(!shown.source.contains("opensesame"))
+    #expect(shown["PreviousSpec"]?.container?["Args"]?.texts == ["serve", "***", "***"])
+  }
+
+  @Test("an update command is masked like the service's own, and a mask that comes back keeps it")
+  mutating func commandLabel() throws {
+    let file = """
+      services:
+        web:
+          image: web
+          deploy: {labels: ["tercet.before-update=migrate --password=opensesame", tercet.backup-first=shop]}
+      """
+    try scene.deploy(file: file, as: "t")
+    let original = try scene.service("t/web")
+    #expect(try !scene.get("/services").source.contains("opensesame"))
+    try scene.update("/services/t_web", masked: true)
+    #expect(try scene.service("t/web") == original)
+    // A request has no `x-backup` to check this against.
+    try scene.update("/services/t_web") { $0.replacing(#"first":"shop""#, with: #"first":"t/uploads""#) }
+    #expect(try scene.service("t/web").labels[Service.backupFirstLabel] == "t/uploads")
   }
 
   @Test("Traefik gets its label and an endpoint, and a writer does not")

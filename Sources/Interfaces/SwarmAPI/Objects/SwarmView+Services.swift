@@ -39,9 +39,8 @@ extension SwarmView {
     var current = specification(of: service)
     var previous = previousVersion(of: service).map { specification(of: $0.0, in: name.stack, $0.1) }
     if !mayWrite {
-      // A password that has moved from the command into the environment is still in the earlier command.
-      previous?["TaskTemplate"]?.mask(alsoHiding: service.state.specification.template.environment)
-      current["TaskTemplate"]?.mask()
+      current.maskService()
+      previous?.maskService(preceding: current)
     }
     // A client that writes reads only what it wrote.
     if !mayWrite || request.userAgent?.hasPrefix("Traefik") == true {

@@ -6,7 +6,7 @@ internal import NIOHTTP1
 extension JSON {
   /// Hides the values of a `TaskSpec` that may be credentials: those of the environment and of drivers' options, and
   /// likely secrets in commands.
-  mutating func mask(alsoHiding others: [Setting] = []) {
+  mutating func mask() {
     func hide(_ options: inout JSON?) {
       options = options.map { .object($0.members.mapValues { _ in .string(Masks.mask) }) }
     }
@@ -17,7 +17,7 @@ extension JSON {
     let environment = container["Env"]?.texts.compactMap { Setting(assignment: $0) }
     container["Env"] = environment?.map { "\($0.name)=\(Masks.mask)" }.json
     // Stack files often interpolate one password into both the environment and a command.
-    let redaction = Redaction((environment ?? []) + others)
+    let redaction = Redaction(environment ?? [])
     func redact(_ command: inout JSON?) {
       command = command.map { redaction.apply(toCommand: $0.texts).json }
     }
@@ -26,6 +26,36 @@ extension JSON {
     redact(&container["Healthcheck", "Test"])
     container["Mounts"]?.updateItems { hide(&$0["VolumeOptions", "DriverConfig", "Options"]) }
     self["ContainerSpec"] = container
+  }
+
+  /// The same for a `ServiceSpec`, whose labels may hold commands.
+  mutating func maskService() {
+    let redaction = Redaction(container?["Env"]?.texts.compactMap { Setting(assignment: $0) } ?? [])
+    for label in Masks.commandLabels {
+      guard let command = self["Labels", label]?.text else { continue }
+      self["Labels", label] = .string(redaction.apply(toCommand: [command])[0])
+    }
+    self["TaskTemplate"]?.mask()
+  }
+
+  /// Masks a `PreviousSpec`. An update may have hidden a password, so it also loses the arguments and labels that the
+  /// masked `Spec` lacks.
+  mutating func maskService(preceding shown: JSON) {
+    func hide(_ labels: inout JSON?, besides known: JSON?) {
+      for (name, value) in labels?.members ?? [:] where known?[name] != value {
+        labels?[name] = .string(Masks.mask)
+      }
+    }
+    func hide(words: inout JSON?, besides known: JSON?) {
+      words?.updateItems { if known?.items.contains($0) != true { $0 = .string(Masks.mask) } }
+    }
+    maskService()
+    hide(&self["Labels"], besides: shown["Labels"])
+    guard var own = container else { return }
+    hide(&own["Labels"], besides: shown.container?["Labels"])
+    for key in ["Command", "Args"] { hide(words: &own[key], besides: shown.container?[key]) }
+    hide(words: &own["Healthcheck", "Test"], besides: shown.container?["Healthcheck", "Test"])
+    container = own
   }
 
   /// A member of a member. Setting it adds no object on the way.
@@ -44,12 +74,21 @@ extension JSON {
 /// without a stored value is an error.
 struct Masks {
   static let mask = "***"
+  static let commandLabels = UpdateCommands.Stage.allCases.map(\.label)
 
   let state: State
-  /// The template of the service that is updated.
-  let stored: TaskTemplate?
+  /// The service that is updated.
+  let service: Service?
+  private var stored: TaskTemplate? { service?.template }
 
   func restore(in specification: inout JSON) throws(APIError) {
+    for label in Self.commandLabels {
+      guard let given = specification["Labels", label]?.text, given != service?.labels[label] else {
+        continue
+      }
+      let restored = try restore([given], from: service?.labels[label].map { [$0] }, in: "Labels: \(label)")
+      specification["Labels", label] = .string(restored[0])
+    }
     guard var task = specification["TaskTemplate"], var container = task["ContainerSpec"] else { return }
     try restore(&task["LogDriver", "Options"], from: stored?.logging?.options, in: "LogDriver.Options")
     try container["Env"]?.updateItems { entry throws(APIError) in

@@ -23,8 +23,13 @@ extension SwarmView {
     // A service from an earlier release may not pass today's checks. The request then replaces it.
     var reference = ServiceTranslation(view: self, name: name)
     let shown = try? reference.read(old)
-    var service =
-      shown.flatMap { try? known.state.specification.merging(translated, shown: $0) } ?? translated
+    let merged = shown.flatMap { try? known.state.specification.merging(translated, shown: $0) }
+    if merged == nil {
+      write.warnings.append(
+        "the service is replaced as a whole; restore settings that Swarm lacks, such as `shm_size`, with `tercet deploy`"
+      )
+    }
+    var service = merged ?? translated
     let login = try Self.login(request, for: service.with(imageOf: translated))
     chooseImage(for: &service, from: translated, known, UpdateRequest(old: old, new: new), login, in: &write)
     try submit(service, over: known, UpdateRequest(old: old, new: new), login: login, in: &write)

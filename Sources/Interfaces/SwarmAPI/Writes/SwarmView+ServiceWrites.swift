@@ -81,7 +81,7 @@ extension SwarmView {
   func translate(_ specification: inout JSON, as name: ServiceName, warnings: inout [String]) throws(APIError)
     -> Service?
   {
-    try Masks(state: state, stored: state.services[name]?.specification.template).restore(in: &specification)
+    try Masks(state: state, service: state.services[name]?.specification).restore(in: &specification)
     var translation = ServiceTranslation(view: self, name: name)
     let service = try translation.read(specification)
     warnings += translation.warnings

@@ -81,7 +81,9 @@ extension SwarmView {
       // Stacks that declare the same secret write it back at each deployment, which is no conflict.
       try checkVersion(in: request, of: kind.rawValue, current: version)
       let shown = self.labels(of: stored)[Self.stackLabel]
-      guard stored.current != definition.version || stack == stored.stack || stack == shown else {
+      let isDeclared = stack != nil && fields["Data"] != nil
+      guard isDeclared || stored.current != definition.version || stack == stored.stack || stack == shown
+      else {
         throw APIError(
           at: "Labels", "\(Self.stackLabel) cannot change; a \(kind.rawValue) stays in its stack")
       }
