@@ -137,7 +137,8 @@ def test_shepherd():
 
     def is_updated():
         tag = docker("service", "inspect", "tended", "-f", "{{.Spec.TaskTemplate.ContainerSpec.Image}}").split("@")[0]
-        docker("service", "update", "tended", "--detach=false", f"--image={tag}")
+        # Docker 29's client does not resolve the tag of an update, on Swarm either (docker/cli#7302).
+        docker("service", "update", "tended", "--detach=false", f"--image={tag}", client="debian")
         fields = [f"{{{{.{part}.TaskTemplate.ContainerSpec.Image}}}}" for part in ("PreviousSpec", "Spec")]
         before, after = docker("service", "inspect", "tended", "-f", " ".join(fields)).split()
         return before != after
