@@ -337,7 +337,8 @@ let package = Package(
     tests("Manager", ["ManagerSubject", "Control", "Cluster", "Raft", "WireFormat"]),
     tests("Simulation", ["Manager", "Control", "Cluster", "Raft"]),
     tests("StackFile", ["Mutation", "WireFormat", "Cluster", "Raft"]),
-    tests("Monitoring", ["MonitoringLabels", "APIDocuments", "Cluster", nio, nioHTTP1]),
+    tests(
+      "Monitoring", ["MonitoringLabels", "APIDocuments", "Cluster", httpClient, nio, nioHTTP1, nioPosix]),
     tests("LogStore", ["StoreSimulation", "Raft", "CSQLite"]),
     tests("StoreSimulation", ["LogStore", "Raft", "CSQLite"]),
     tests("ClusterAuthority", [x509, asn1, subprocess, system]),

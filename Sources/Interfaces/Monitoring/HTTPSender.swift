@@ -11,7 +11,7 @@ import Support
 struct HTTPSender: Sendable {
   private let client: HTTPClient
   /// Sends nothing to an address that `LocalTargetRule` refuses, even if a name changes after it was checked.
-  private let restrictedClient: HTTPClient
+  let restrictedClient: HTTPClient
 
   init(authorityFile: String?) {
     var tls = TLSConfiguration.makeClientConfiguration()

@@ -1,10 +1,11 @@
+import AsyncHTTPClient
 import Cluster
 import NIOCore
+import NIOPosix
 import Testing
 
 @testable import Monitoring
 
-/// Nothing here opens a connection.
 @Suite("Uptime checks of local addresses")
 struct LocalTargetTests {
   @Test("the rule covers the stacks of plain deployers, except for a local address in a label")
@@ -34,6 +35,19 @@ struct LocalTargetTests {
     await #expect(throws: LocalTargetRule.Refusal.self) {
       try await LocalTargetRule.check(host: host, withinSeconds: 60)
     }
+  }
+
+  @Test("the address of the connection is checked too, in case a name has changed since its look-up")
+  func connected() async throws {
+    let listener = try await ServerBootstrap(group: MultiThreadedEventLoopGroup.singleton)
+      .bind(host: "127.0.0.1", port: 0).get()
+    defer { listener.close(promise: nil) }
+    let request = HTTPClientRequest(url: "http://127.0.0.1:\(try #require(listener.localAddress?.port))/")
+    let sender = HTTPSender(authorityFile: nil)
+    await #expect(throws: LocalTargetRule.Refusal.self) {
+      _ = try await sender.restrictedClient.execute(request, timeout: .seconds(60))
+    }
+    await sender.shutdown()
   }
 
   @Test("other addresses pass")

@@ -168,7 +168,7 @@ def swarm_names(deployer):
 
 
 def withheld_credential(deployer):
-    """The issuer and the DNS provider are a closed port of zone c."""
+    """The issuer and the DNS provider are a closed port of zone c. Returns a stack that mounts the credential."""
     lab.tercet("secret", "create", "cert_dns", str(text_file("dns-credential")))
     nowhere = f"{lab.address('c')}:9"
     dns = {"provider": "pdns", "environment": {"PDNS_API_URL": f"http://{nowhere}"}, "secrets": {"PDNS_API_KEY": "dns"}}
@@ -178,6 +178,7 @@ def withheld_credential(deployer):
     deploy("cert", stack(), home=deployer)
     mount = stack("secrets: [dns]", secret)
     refused("an admin has to deploy any other use", "deploy", "--stack", "cert", mount, home=deployer)
+    return mount
 
 
 def uptime_targets(deployer):
@@ -228,6 +229,18 @@ def mutual_revocation(_):
             list(pool.map(revoke, connections, [{"name": name} for name in reversed(names)], [start, start]))
         operators = json.loads(ask(connect(ADMIN), "/v1/access")[1])["operators"]
         check(sum(each["revoked"] for each in operators if each["name"] in names) == 1, "one of two admins remains")
+
+
+def test_withheld_after_import():
+    """An admin's credential whose use has ended is still withheld when an import has created it anew."""
+    deployer = add_operator("policy-ci", "deployer", "--stack", "cert")
+    mount = withheld_credential(deployer)
+    export = str(new_path("export"))
+    lab.tercet("cluster", "export", export)
+    lab.tercet("secret", "rm", "cert_dns")
+    for _ in range(2):
+        lab.tercet("cluster", "import", export, "--authority", str(lab.DIRECTORY / "cluster/authority"))
+    refused("an admin has to deploy any other use", "deploy", "--stack", "cert", mount, home=deployer)
 
 
 def test_roles_hold():
