@@ -94,7 +94,7 @@ extension State {
       }
       guard labels(ofNetwork: name) != nil else { return .unchanged }
       objectLabels[Self.networkPrefix + name] = nil
-      if featureLevel >= .isolatesNetworks { allocateAddresses() }
+      updateInternalNetworks()
       return .accepted
     case .node(let labels, let availability):
       if let refusal = conflict("node \(labels.node)", version(ofNode: labels.node)) { return refusal }
@@ -214,7 +214,7 @@ extension State {
       return .refused(reason: "there are \(Self.maximumCreatedNetworks) networks; remove unused ones")
     }
     objectLabels[Self.networkPrefix + name] = new
-    if featureLevel >= .isolatesNetworks { allocateAddresses() }
+    updateInternalNetworks()
     return .accepted
   }
 

@@ -11,8 +11,13 @@ extension State {
     services.filter { $0.1.specification.template.networks(inStack: $0.0.stack).contains(name) }.map(\.0)
   }
 
+  mutating func updateInternalNetworks() {
+    let names = Set(internalNetworks + (network?.internalNetworks ?? []).filter(isDraining)).sorted()
+    network?.internalNetworks = names
+  }
+
   /// Whether the network has containers, but no service.
-  func isDraining(network name: String) -> Bool {
+  private func isDraining(network name: String) -> Bool {
     network?.attachments.values.contains { $0.networks.contains(name) } == true
       && services(onNetwork: name).isEmpty
   }

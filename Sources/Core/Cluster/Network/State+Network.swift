@@ -33,6 +33,7 @@ extension State {
       network?.encryption = .on
     case .release(let released):
       for task in released where !tasks.has(task) && !oneOffs.has(task) { network?.attachments[task] = nil }
+      if network?.internalNetworks.isEmpty == false { updateInternalNetworks() }
     }
     return .accepted
   }
@@ -128,8 +129,8 @@ extension State {
     for name in names where !network.serviceAddresses.has(name) {
       network.serviceAddresses[name] = network.servicePool.next(besides: network.serviceAddresses.values)
     }
-    network.internalNetworks = Set(internalNetworks + network.internalNetworks.filter(isDraining)).sorted()
     self.network = network
+    updateInternalNetworks()
   }
 
   /// Why a node cannot address so many more tasks, to follow its name; nil if it can.
