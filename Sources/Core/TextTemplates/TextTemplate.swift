@@ -56,18 +56,22 @@ public struct TextTemplate {
   /// - Parameter budget: reduced by the bytes of each action's result and of its functions' arguments. An action that
   ///   makes it negative fails, and so do all later ones.
   public func render(_ fields: any TemplateFields, budget: inout Int) -> String {
-    evaluate(fields, budget: &budget, buildsText: true).text
+    evaluate(fields, budget: &budget, buildsText: true, inAllArms: true).text
   }
 
   /// The actions that fail, found without building the result. The budget is that of `render`.
-  public func failures(_ fields: any TemplateFields, budget: inout Int) -> [String] {
-    evaluate(fields, budget: &budget, buildsText: false).failures
+  ///
+  /// - Parameter inAllArms: false leaves out those in arms that are not chosen.
+  public func failures(_ fields: any TemplateFields, budget: inout Int, inAllArms: Bool = true) -> [String] {
+    evaluate(fields, budget: &budget, buildsText: false, inAllArms: inAllArms).failures
   }
 
   /// Arms that are not chosen are evaluated too, because another task may choose them.
-  private func evaluate(_ fields: any TemplateFields, budget: inout Int, buildsText: Bool) -> (
-    text: String, failures: [String]
-  ) {
+  private func evaluate(_ fields: any TemplateFields, budget: inout Int, buildsText: Bool, inAllArms: Bool)
+    -> (
+      text: String, failures: [String]
+    )
+  {
     var (text, failures) = ("", [String]())
     var branches: [Branch] = []
     var inactive = 0
@@ -97,7 +101,7 @@ public struct TextTemplate {
           var result = value(tokens[...])
           budget -= result?.byteCount ?? 0
           if budget < 0 { result = nil }
-          if result == nil { failures.append(source) }
+          if result == nil, inAllArms || inactive == 0 || budget < 0 { failures.append(source) }
           if buildsText, inactive == 0 { text += result?.text ?? source }
         }
       }

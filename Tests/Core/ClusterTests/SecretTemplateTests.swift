@@ -47,6 +47,14 @@ struct SecretTemplateTests {
       outcome.contains("config page: cannot evaluate the action in line 2") && !outcome.contains("hunter2"))
   }
 
+  @Test("an arm that is not chosen may name a secret that the service lacks")
+  mutating func optionalSecret() {
+    let outcome = deploy(page: #"{{ if eq (env "MAIL") "1" }}{{ secret "mail" }}{{ end }}"#)
+    let chosen = Array(#"{{ if env "WHERE" }}{{ secret "mail" }}{{ end }}"#.utf8)
+    let refusal = replica.apply(Self.create(Self.page, chosen, isTemplate: true))
+    #expect(outcome == .accepted && refusal.isRefused)
+  }
+
   @Test("a deployer cannot make a template of a config that another stack mounts")
   mutating func shared() {
     func shop(_ text: String, version: String) -> Intent {

@@ -22,7 +22,9 @@ struct SecretTemplate {
       return "a template must be UTF-8 text"
     }
     var budget = Self.maximumBytes
-    guard let action = TextTemplate(text).failures(self, budget: &budget).first else { return nil }
+    // A template may name an optional secret in an arm that the service's environment does not choose.
+    let failures = TextTemplate(text).failures(self, budget: &budget, inAllArms: files == nil)
+    guard let action = failures.first else { return nil }
     guard budget >= 0 else { return "the template expands to more than \(Self.maximumBytes >> 20) MiB" }
     let start = content.bytes.firstRange(of: Array(action.utf8))?.lowerBound ?? 0
     let line = content.bytes[..<start].count { $0 == UInt8(ascii: "\n") } + 1
