@@ -19,6 +19,7 @@ extension RandomValues {
     secret.current = optional { $0.text() }
     secret.stack = optional { $0.text() }
     secret.updatedMilliseconds = int64()
+    secret.isWithheld = bool()
     secret.versions = list {
       .init(version: $0.text(), content: $0.secretContent(), stagedMilliseconds: $0.optional { $0.int64() })
     }

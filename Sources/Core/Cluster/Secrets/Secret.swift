@@ -35,7 +35,7 @@ public struct StoredSecret: Hashable, Sendable {
   public var versions: [Version] = []
   /// An operator created it, and it has been in use while no stack with its prefix could read it. From then on the
   /// prefix gives no right to its content.
-  package internal(set) var isWithheld = false
+  package var isWithheld = false
 
   package init(_ id: SecretID) { self.id = id }
 
