@@ -15,6 +15,7 @@ struct UpdateCommandTests {
 
   private static func deploy(_ image: String, _ change: (inout Service) -> Void = { _ in }) -> Intent {
     .deploy(image: image, update: UpdatePolicy(monitor: .seconds(1), order: .startFirst)) {
+      $0.rollback = $0.update
       $0.template.ports = [Port(target: 80, published: 80)]
       $0.template.environment = [Setting("NAME", "{{.Service.Name}}")]
       $0.updateCommands = UpdateCommands(before: ["migrate"], after: ["upgrade"], timeLimit: .seconds(900))
