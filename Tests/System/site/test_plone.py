@@ -22,6 +22,13 @@ pytestmark = pytest.mark.lab(Plone())
 
 OUTAGE_LIMIT_SECONDS = 5
 UPLOAD_SECONDS = 12
+ADD_ON = "plone.restapi:default"
+
+REWIND_ADD_ON = f"""
+import transaction
+app.Plone.portal_setup.setLastVersionForProfile("{ADD_ON}", "0006")
+transaction.commit()
+"""
 
 HOLD_WRITE_LOCK = """
 import os, psycopg2, time
@@ -70,6 +77,17 @@ def test_pack():
     walkthrough.wait_until_served()
     details = lab.docker("a", "inspect", *stack.containers("a", "backend"))
     check(os.environ["PLONE_DB_PASSWORD"] not in details, "the backend's settings do not contain the password")
+
+
+@pytest.mark.full
+def test_upgrade_steps():
+    """The backend's command after an update runs an add-on's pending step."""
+    script = 'echo "$1" >/tmp/script.py; /opt/tercet-site/bin/zconsole run /app/zope.conf /tmp/script.py'
+    lab.docker("a", "exec", *stack.containers("a", "backend"), "sh", "-ec", script, "sh", REWIND_ADD_ON)
+    lab.show("exec", "c", "tercet", "job", "run", "plone/backend-after-update")
+    check(f"upgrading {ADD_ON}" in lab.tercet("job", "logs", "plone/backend-after-update"), "the job names the add-on")
+    upgrade = json.loads(Editor().get("/++api++/@addons/plone.restapi").text)["upgrade_info"]
+    check(not upgrade["available"], f"the backends find it up to date: {upgrade}")
 
 
 def cut_during_commit(zone):

@@ -92,6 +92,8 @@ def correct(site: Any, uids: list[str]) -> list[str]:
     indexed = in_solr("{!terms f=UID v=$uids}", uids=",".join(uids))
     refresh(site)
     solr, corrected = SolrIndexProcessor(), []
+    # `getData` needs this call too.
+    connection = solr.getConnection()
     try:
         for uid in uids:
             entry, found = in_catalog(site, uid), summary(indexed.get(uid))
@@ -103,7 +105,7 @@ def correct(site: Any, uids: list[str]) -> list[str]:
             if data.get("UID") == uid and found != summary(data):
                 solr.index(item)
             elif data.get("UID") != uid and found:
-                solr.getConnection().delete(id=uid)
+                connection.delete(id=uid)
             else:
                 continue
             corrected.append(uid)
