@@ -34,27 +34,12 @@ def test_update_commands_recovered(site):
     tercet("network", "enable", "--range", RANGE)
     deploy(site, 1)
     deploy(site, 2)
-    check(
-        notes(site) == ["before-1-0", "after-1-1", "before-2-2", "after-2-3"],
-        "each command has run once",
-    )
+    check(notes(site) == ["before-1-0", "after-1-1", "before-2-2", "after-2-3"], "each command has run once")
     tercet("cluster", "export", site.repository / "export")
     shutil.copytree(lab.DIRECTORY / "cluster/authority", site.repository / "authority")
     lab.run("down")
     start_zones()
-    tercet(
-        "cluster",
-        "recover",
-        site.repository / "export",
-        "--authority",
-        site.repository / "authority",
-    )
+    tercet("cluster", "recover", site.repository / "export", "--authority", site.repository / "authority")
     within(30, "both commands have run", lambda: len(notes(site)) == 4)
-    check(
-        notes(site) == ["before-1-0", "after-1-1", "before-2-2", "after-2-3"],
-        "they found the last backup's data",
-    )
-    check(
-        lab.status()["network"]["range"] == RANGE,
-        "the export's network has replaced the new cluster's",
-    )
+    check(notes(site) == ["before-1-0", "after-1-1", "before-2-2", "after-2-3"], "they found the last backup's data")
+    check(lab.status()["network"]["range"] == RANGE, "the export's network has replaced the new cluster's")

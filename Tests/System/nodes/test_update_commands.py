@@ -8,15 +8,7 @@ import docker_clients
 import lab
 import pytest
 from checks import check, wait_until
-from shop_cluster import (
-    Shop,
-    fetch,
-    remove,
-    repeating,
-    stack_file,
-    tercet,
-    wait_until_healthy,
-)
+from shop_cluster import Shop, fetch, remove, repeating, stack_file, tercet, wait_until_healthy
 
 pytestmark = [pytest.mark.full, pytest.mark.lab(Shop())]
 
@@ -57,11 +49,7 @@ class Site:
                 },
             },
         }
-        stack = {
-            "version": "3.8",
-            "services": {"web": web},
-            "configs": {"script": {"file": stack_file(SCRIPT)}},
-        }
+        stack = {"version": "3.8", "services": {"web": web}, "configs": {"script": {"file": stack_file(SCRIPT)}}}
         return stack_file(json.dumps(stack))
 
     def deploy(self, *arguments, **options):
@@ -69,9 +57,7 @@ class Site:
 
     def notes(self):
         query = f"SELECT text FROM {self.table} ORDER BY id"
-        return lab.tercet(
-            "db", "psql", "shop", "--", "--no-psqlrc", "-Atc", query
-        ).splitlines()
+        return lab.tercet("db", "psql", "shop", "--", "--no-psqlrc", "-Atc", query).splitlines()
 
 
 @pytest.fixture
@@ -97,47 +83,22 @@ def check_version(version):
 
 def test_update_commands(site):
     """Both run once for each version. After a failure the old version serves, and deploy shows the output."""
-    check(
-        site.deploy(1)[0] == 0 and site.deploy(1)[0] == 0,
-        "the first deploy succeeds, and so does its repetition",
-    )
-    check(
-        site.notes() == ["before 1", "done 1", "after 1", "done 1"],
-        "each command has run once",
-    )
+    check(site.deploy(1)[0] == 0 and site.deploy(1)[0] == 0, "the first deploy succeeds, and so does its repetition")
+    check(site.notes() == ["before 1", "done 1", "after 1", "done 1"], "each command has run once")
     with repeating(lambda: check_version(1), 0.1):
         code, output = site.deploy(2, before="1 1")
-        check(
-            code == 1 and "the output of before" in output,
-            f"a failure ends with 1, and shows the output:\n{output}",
-        )
+        check(code == 1 and "the output of before" in output, f"a failure ends with 1, and shows the output:\n{output}")
         code, output = site.deploy(2, before="600 0", **{"job.time-limit": "3s"})
-        check(
-            code == 1 and "time limit" in output,
-            "so does a command that exceeds its time limit",
-        )
+        check(code == 1 and "time limit" in output, "so does a command that exceeds its time limit")
     code, output = site.deploy(2, after="0 1", **{"backup-first": "shop"})
-    check(
-        code == 1 and "is updated, but" in output,
-        "a failure after the update is reported as that",
-    )
+    check(code == 1 and "is updated, but" in output, "a failure after the update is reported as that")
     check_version(2)
     backup = lab.status()["databases"][0]["backup"]["lastGoodBackup"]
     run = runs("before")[-1]
-    check(
-        backup["id"] > run["index"]
-        and backup["endedMilliseconds"] <= run["startedMilliseconds"],
-        "backup first",
-    )
-    check(
-        site.deploy(2)[0] == 0 and site.notes()[-2:] == ["after 2", "done 2"],
-        "the next deploy repeats only that",
-    )
+    check(backup["id"] > run["index"] and backup["endedMilliseconds"] <= run["startedMilliseconds"], "backup first")
+    check(site.deploy(2)[0] == 0 and site.notes()[-2:] == ["after 2", "done 2"], "the next deploy repeats only that")
     states = [each["state"] for each in runs("before")]
-    check(
-        states == ["succeeded", "failed", "failed", "succeeded"],
-        f"the history has every run: {states}",
-    )
+    check(states == ["succeeded", "failed", "failed", "succeeded"], f"the history has every run: {states}")
 
 
 def test_leader_dies(site):
@@ -146,23 +107,14 @@ def test_leader_dies(site):
     with ThreadPoolExecutor(1) as pool:
         deploy = pool.submit(site.deploy, 2, before="10 0", after="10 0")
         for stage in "before", "after":
-            wait_until(
-                f"the command {stage} the update runs",
-                lambda stage=stage: f"{stage} 2" in site.notes(),
-            )
+            wait_until(f"the command {stage} the update runs", lambda stage=stage: f"{stage} 2" in site.notes())
             killed = leader()
             lab.run("kill", killed)
-            wait_until(
-                "another manager leads",
-                lambda killed=killed: leader() not in (killed, None),
-            )
+            wait_until("another manager leads", lambda killed=killed: leader() not in (killed, None))
             lab.run("start", killed)
         code, output = deploy.result()
     check(code == 0, f"the deploy succeeds:\n{output}")
-    check(
-        site.notes()[4:] == ["before 2", "done 2", "after 2", "done 2"],
-        "each command has run once",
-    )
+    check(site.notes()[4:] == ["before 2", "done 2", "after 2", "done 2"], "each command has run once")
     wait_until_healthy()
 
 
@@ -171,57 +123,24 @@ def test_through_docker(site):
     """`docker stack deploy` runs both commands, and fails with the first."""
     docker_clients.start_sshd()
     docker = docker_clients.Client("29")
-    options = [
-        "stack",
-        "deploy",
-        "--prune",
-        "--detach=false",
-        "--resolve-image",
-        "never",
-        "--compose-file",
-    ]
+    options = ["stack", "deploy", "--prune", "--detach=false", "--resolve-image", "never", "--compose-file"]
     docker(*options, site.file(1), "hooks")
-    wait_until(
-        "both commands have run",
-        lambda: site.notes() == ["before 1", "done 1", "after 1", "done 1"],
-    )
+    wait_until("both commands have run", lambda: site.notes() == ["before 1", "done 1", "after 1", "done 1"])
     result = docker.attempt(*options, site.file(2, before="0 1"), "hooks")
-    check(
-        result.returncode != 0
-        and "tercet.before-update" in result.stdout + result.stderr,
-        "the client fails",
-    )
+    check(result.returncode != 0 and "tercet.before-update" in result.stdout + result.stderr, "the client fails")
     check_version(1)
     # The previous version is then one whose command has failed, so the rollback has to run that command.
     docker.attempt(*options, site.file(2, before="1 1"), "hooks")
     count = len(runs("before"))
     docker.attempt("service", "rollback", "hooks_web")
-    wait_until(
-        "the command has failed again",
-        lambda: [each["state"] for each in runs("before")[count:]] == ["failed"],
-    )
+    wait_until("the command has failed again", lambda: [each["state"] for each in runs("before")[count:]] == ["failed"])
     check_version(1)
     docker(*options, site.file(2), "hooks")
-    wait_until(
-        "the corrected file is rolled out",
-        lambda: site.notes()[-2:] == ["after 2", "done 2"],
-    )
+    wait_until("the corrected file is rolled out", lambda: site.notes()[-2:] == ["after 2", "done 2"])
     check_version(2)
-    docker(
-        "service",
-        "update",
-        "--no-resolve-image",
-        "--image",
-        "example/shop:1",
-        "hooks_web",
-    )
-    wait_until(
-        "an update runs both",
-        lambda: site.notes()[-4:] == ["before 1", "done 1", "after 1", "done 1"],
-    )
-    wait_until(
-        "the last run has ended", lambda: runs("after")[-1]["state"] == "succeeded"
-    )
+    docker("service", "update", "--no-resolve-image", "--image", "example/shop:1", "hooks_web")
+    wait_until("an update runs both", lambda: site.notes()[-4:] == ["before 1", "done 1", "after 1", "done 1"])
+    wait_until("the last run has ended", lambda: runs("after")[-1]["state"] == "succeeded")
     notes = site.notes()
     docker("service", "rollback", "hooks_web")
     check_version(2)

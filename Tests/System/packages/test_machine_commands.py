@@ -1,6 +1,7 @@
 """`tercet machine add` and `tercet machine upgrade`, from a workstation to machines with only sshd."""
 
 import os
+import socket
 import subprocess
 import threading
 from contextlib import contextmanager, suppress
@@ -22,7 +23,7 @@ DATABASE = "x-databases:\n  shop: {zones: [a, b], password: secret}\n"
 @contextmanager
 def closed_port(machine, protocol, port):
     """The machine's answers vanish, as behind a firewall."""
-    rule = ["ipproto", protocol, "sport", port, "blackhole"]
+    rule = ["ipproto", socket.getprotobyname(protocol), "sport", port, "blackhole"]
     machine.run("ip", "rule", "add", *rule)
     yield
     machine.run("ip", "rule", "del", *rule)
