@@ -109,7 +109,7 @@ def test_interruptions(empty):
         # The token is used, and its key is lost before a file is written.
         c.shell("apt-get update")
         c.run("mkdir", "/root/packages")
-        empty.command("scp packages/*.deb root@c.example.org:packages")
+        empty.command("scp -o StrictHostKeyChecking=accept-new packages/*.deb root@c.example.org:packages")
         c.shell("apt-get install -y --no-install-recommends /root/packages/*.deb")
         token = empty.command("tercet token create manager | grep -o 'tercet1[_][^ ]*' | head -n 1")
         c.run("tercet", "join", "-", "--zone", "c", "--witness", "--no-start", "--directory", "/root/lost", text=token)
