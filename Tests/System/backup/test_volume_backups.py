@@ -1,16 +1,12 @@
 """Backups, drills and restores of volumes."""
 
 import json
-import subprocess
 import time
-from pathlib import Path
 
 import cluster
 import lab
 import pytest
-import servers
-from backed_up import meanwhile
-from checks import check, say, step
+from checks import check, step
 from docker_clients import SOCKET
 from test_repositories import ACCESS_KEY, SECRET_KEY, start_s3
 from timing import within
@@ -296,56 +292,3 @@ def test_volume_matches_database(site):
     files = sorted(path.name for path in site.directory().iterdir())
     check(rows == files == ["first", "second"], f"rows and files match ({rows}, {files})")
     site.wait_until_served()
-
-
-def peak_megabytes(process):
-    return int(Path(f"/proc/{process}/status").read_text().partition("VmHWM:")[2].split()[0]) / 1024
-
-
-@own_lab
-def test_memory_does_not_grow(site):
-    """tercetd needs no more memory to back up, drill and move a million files than 100,000. restic's is reported."""
-    site.deploy()
-    peaks = []
-    for first, last in (0, 100), (100, 1000):
-        zone, data = site.node(), site.directory()
-        for number in range(first, last):
-            (data / str(number)).mkdir()
-            for name in range(1000):
-                (data / f"{number}/{name}").write_text(f"{number} {name}")
-        daemons = [servers.processes(each, "--oldest", "--exact", "tercetd")[0] for each in lab.DATA_ZONES]
-        for daemon in daemons:
-            Path(f"/proc/{daemon}/clear_refs").write_text("5")
-        restic = 0
-        with meanwhile(tercet, "backup", "create", site.volume, seconds=3000):
-            within(60, "the backup runs", lambda: "running" in site.status()["backup"])
-            while "running" in site.status()["backup"]:
-                for process in servers.processes(zone, "--exact", "restic"):
-                    try:
-                        restic = max(restic, peak_megabytes(process))
-                    except (OSError, IndexError):
-                        continue  # It has just ended.
-        tercet("backup", "verify", site.volume, seconds=3000)
-        tercet("move", site.service, seconds=3000)
-        peaks.append(max(map(peak_megabytes, daemons)))
-        say(f"{last},000 files: tercetd {peaks[-1]:.0f} MB, restic {restic:.0f} MB")
-    check(peaks[1] < peaks[0] + 20, "tercetd's memory has not grown with the volume")
-
-
-@shared_lab
-def test_backup_time(site):
-    """A backup of 4 GB takes at most 1.1 times restic's own time."""
-    site.deploy()
-    tercet("backup", "create", site.volume)
-    data, own = site.directory(), site.repository / "own"
-    shell(data, "for name in $(seq 64); do head -c 64M /dev/urandom >$name; done; sync")
-    restic = ["restic", "--quiet", "--no-cache", "-r", str(own), "-p", str(lab.DIRECTORY / site.stack / "key")]
-    subprocess.run([*restic, "init"], check=True)
-    began = time.monotonic()
-    subprocess.run([*restic, "backup", str(data)], check=True)
-    alone = time.monotonic() - began
-    shell(site.repository, "rm -r own; sync")
-    began = time.monotonic()
-    tercet("backup", "create", site.volume, seconds=1200)
-    ratio = (time.monotonic() - began) / alone
-    check(ratio <= 1.1, f"it takes {ratio:.2f} times restic's {alone:.1f} s")

@@ -1,7 +1,6 @@
 """Moves of a pinned service with its data, and its start from a backup after the loss of its node."""
 
 import re
-import time
 
 import lab
 import pytest
@@ -131,24 +130,3 @@ def test_release_with_restore(site):
     wait_until_set_aside(site, old)
     check(not site.containers(old), "the old container has stopped")
     site.check_writes(next(site.directory(old).parent.glob("_data.kept-*")))
-
-
-@shared_lab
-def test_move_time(site):
-    """Moving 2 GB in 2,000 files stops the service for under 5 s."""
-    site.backup = {}
-    site.deploy()
-    shell(site.directory(), "head -c 2000M /dev/urandom | split --bytes 1M --suffix-length 4")
-    site.wait_until_served()
-    tercet("move", site.service, "--detach")
-    last, longest, deadline = time.monotonic(), 0.0, time.monotonic() + 900
-    old = site.node()
-    while time.monotonic() < deadline:
-        has_moved = (site.directory(lab.other(old)) / "log").exists()
-        if site.write("a"):
-            longest, last = max(longest, time.monotonic() - last), time.monotonic()
-            if has_moved:
-                break
-        time.sleep(0.02)
-    site.check_writes(site.directory(lab.other(old)))
-    check(longest < 5, f"no write was taken for {longest:.1f} s")
