@@ -100,7 +100,8 @@ struct VolumeSender: Sendable {
     // rsync's own output goes to standard error, and the helper joins its connection to standard input and output.
     var program = workspace.program(
       "sh", "-c", #"exec "$@" 3<&0 4>&1 </dev/null >&2"#, "sh", try Program.find("rsync"))
-    program.environment["RSYNC_CONNECT_PROG"] = "cat <&3 4>&- 2>/dev/null & exec cat >&4"
+    // The end of the input ends both directions: rsync's keep-alives would put its own timeout off for ever.
+    program.environment["RSYNC_CONNECT_PROG"] = "(exec 4>&- 2>/dev/null; cat <&3; kill $$) & exec cat >&4"
     program.command += [
       "--archive", "--acls", "--xattrs", "--sparse", "--numeric-ids", "--inplace", "--no-whole-file",
     ]

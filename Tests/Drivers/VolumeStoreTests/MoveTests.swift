@@ -1,12 +1,27 @@
 import Cluster
 import Repository
+import Synchronization
 import Testing
 import VolumeStore
+
+private final class Meter: Sendable {
+  private let total = Atomic(0)
+
+  func add(_ count: Int) -> Range<Int> {
+    let (old, new) = total.add(count, ordering: .relaxed)
+    return old..<new
+  }
+}
 
 @Suite("Moves of volumes with rsync", .tags(.long), .serialized)
 struct MoveTests {
   /// Two nodes whose sessions run through memory.
-  private func withNodes(_ body: (_ from: Node, _ to: Node) async throws -> Void) async throws {
+  ///
+  /// - Parameter cut: the session that carries this byte is broken off.
+  private func withNodes(cutAt cut: Int? = nil, _ body: (_ from: Node, _ to: Node) async throws -> Void)
+    async throws
+  {
+    let sent = Meter()
     try await Node.with { from in
       try await Node.with { to in
         await from.driver.connect { _, transfer, send in
@@ -17,7 +32,13 @@ struct MoveTests {
             let link = ByteLink(read: { await there.first { _ in true } }, write: { answering.yield($0) })
             try await to.driver.receive(transfer, from: "a", over: link)
           }()
-          try await send(ByteLink(read: { await back.first { _ in true } }, write: { sending.yield($0) }))
+          try await send(
+            ByteLink(
+              read: { await back.first { _ in true } },
+              write: { bytes in
+                sending.yield(bytes)
+                if let cut, sent.add(bytes.count).contains(cut) { sending.finish() }
+              }))
           sending.finish()
           try await receiving
         }
@@ -58,6 +79,16 @@ struct MoveTests {
       let outcome = try? await node.perform(.setAside, on: mounted, token: "move")
       try node.shell("umount disk")
       #expect(outcome?.message.hasSuffix("move its files away yourself") == true)
+    }
+  }
+
+  @Test("a session whose receiver ends midway is repeated")
+  func brokenSession() async throws {
+    try await withNodes(cutAt: 100_000) { from, to in
+      try from.shell("head -c 2M /dev/urandom > file")
+      #expect(try await from.perform(.send(to: "b", isLast: true), token: "move").verdict == .succeeded)
+      #expect(try await to.perform(.install, token: "move").verdict == .succeeded)
+      #expect(try to.listing() == from.listing())
     }
   }
 
