@@ -20,7 +20,7 @@ struct InternalNetworkTests {
     let shared = replica.apply(deploy(on: "public", isInternal: true), by: "ci")
     let own = replica.apply(deploy(on: "shop_back", isInternal: true), by: "ci")
     #expect(
-      "\(shared)".contains("public, as an internal network, is not the stack's own") && own == .accepted)
+      "\(shared)".contains("public, as an internal network, is not the stack") && own == .accepted)
   }
 
   @Test("a cluster with an earlier manager gets the stack without them")

@@ -1,6 +1,7 @@
 import Cluster
 import Manager
 import Raft
+import Repository
 import Testing
 
 @testable import SwarmAPI
@@ -55,9 +56,12 @@ private struct Client {
 struct DeploymentTests {
   private static let names = ["a", "b", "c", "d"]
 
+  @Test("in more orders", .tags(.long), arguments: 9...30 as ClosedRange<UInt64>, [false, true])
+  func moreOrders(seed: UInt64, exists: Bool) throws { try interleaved(seed: seed, exists: exists) }
+
   @Test(
     "in any order of their requests, one succeeds and the stack ends as its file has it",
-    arguments: 1...30 as ClosedRange<UInt64>, [false, true])
+    arguments: 1...8 as ClosedRange<UInt64>, [false, true])
   func interleaved(seed: UInt64, exists: Bool) throws {
     var (scene, generator) = (Scene.writable, SplitMix64(seed: seed))
     var first = Client(tag: "AAAA", services: exists ? Self.names : [])

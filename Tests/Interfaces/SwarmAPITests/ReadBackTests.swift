@@ -1,5 +1,6 @@
 import Cluster
 import Manager
+import Repository
 import Testing
 
 @testable import SwarmAPI
@@ -22,7 +23,7 @@ struct ReadBackTests {
 
   @Test(
     "random specifications read back equal, then as `PreviousSpec`, and a reader sees no secret of them",
-    arguments: 1...40 as ClosedRange<UInt64>)
+    arguments: 1...10 as ClosedRange<UInt64>)
   func random(seed: UInt64) throws {
     var scene = self.scene
     var random = RandomSpecification(seed: seed, ids: ids)
@@ -61,7 +62,7 @@ struct ReadBackTests {
 
   @Test(
     "after any updates, a service runs as if its last specification had created it",
-    arguments: 1...40 as ClosedRange<UInt64>)
+    arguments: 1...10 as ClosedRange<UInt64>)
   func history(seed: UInt64) throws {
     var (updated, created) = (scene, scene)
     var random = RandomSpecification(seed: seed, ids: ids)
@@ -83,6 +84,12 @@ struct ReadBackTests {
       return service
     }
     #expect(try comparable(updated) == comparable(created))
+  }
+
+  @Test("both hold for more seeds", .tags(.long), arguments: 11...40 as ClosedRange<UInt64>)
+  func moreSeeds(seed: UInt64) throws {
+    try random(seed: seed)
+    try history(seed: seed)
   }
 
   @Test("a request gets Docker's spelling and the values that Swarm adds, and nothing else")

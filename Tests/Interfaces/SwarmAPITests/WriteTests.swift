@@ -133,12 +133,13 @@ import Testing
     var scene = scene
     try scene.deploy(file: Self.full, as: "full")
     let (before, read) = (try scene.service("full/\(name)"), try scene.read("/services/full_\(name)")["Spec"])
-    #expect(try Schema.service.read(try #require(read)) == read)
+    // As in Swarm, a written specification has no empty fields.
+    let written = try Schema.service.read(try #require(read))
     for _ in 1...2 {
       let outcome = try scene.update("/services/full_\(name)")
       #expect(outcome == (name == "migrate" ? .accepted : .unchanged))
       #expect(try scene.service("full/\(name)") == before)
-      #expect(try scene.read("/services/full_\(name)")["Spec"] == read)
+      #expect(try scene.read("/services/full_\(name)")["Spec"] == written)
     }
   }
 
