@@ -33,7 +33,7 @@ extension SwarmView {
       guard isOfStack else {
         throw APIError(at: "Internal", "containers would reach the outside; \(obstacle)")
       }
-      warnings.append("Internal has no effect yet: containers reach the outside; \(obstacle)")
+      warnings.append("Internal has no effect: containers reach the outside; \(obstacle)")
     }
     for key in ["Name", "Labels", "Scope", "CheckDuplicate"] { network[key] = nil }
     warnings = warnings.map { "network \(name.prefix(127)): \($0)" }
