@@ -194,6 +194,12 @@ private struct Game {
     let own = author.hasPrefix("ci-") ? String(author.dropFirst(3)) : nil
     let target = chance(oneIn: 10) ? pick(Self.stacks) : own ?? pick(Self.stacks)
     let (intent, before) = (intent(on: target, isAdmin: own == nil), replica.state)
+    // An intent that starts no update is not to blame for the rollback of one that runs.
+    var failedAnyway = replica
+    switch intent {
+    case .volume, .scale: Self.advance(target, .rollBack(reason: "it failed"), in: &failedAnyway)
+    default: break
+    }
     let outcome = replica.apply(intent, by: author)
     var violations: [String] = []
     if own != nil { deployerOutcomes.append(outcome) }
@@ -203,7 +209,7 @@ private struct Game {
     if own != nil, !outcome.isRefused {
       var failed = replica
       Self.advance(target, .rollBack(reason: "it failed"), in: &failed)
-      for state in [replica.state, failed.state] {
+      for (state, before) in [(replica.state, before), (failed.state, failedAnyway.state)] {
         for stack in Self.stacks {
           let name = ServiceName(stack: stack, service: "web")
           guard state.services[name]?.specification != before.services[name]?.specification else { continue }

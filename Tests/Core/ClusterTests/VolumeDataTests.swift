@@ -196,7 +196,7 @@ struct VolumeDataTests {
 
   @Test("a service with an update command moves")
   mutating func updateCommand() {
-    stack.services[0].updateCommands = UpdateCommands(after: ["true"])
+    stack.services[2].updateCommands = UpdateCommands(after: ["true"])
     replica.accept(.deploy(stack))
     #expect(state.users(of: ["shop_data"], writing: true).count == 2)
     replica.accept(.volume(.move(zeo, to: "b")))
@@ -208,7 +208,7 @@ struct VolumeDataTests {
   mutating func otherUsers() {
     var reader = Service(name: "reader", template: template())
     reader.placement.constraints = [Constraint(attribute: .hostname, isEqual: true, value: "a")]
-    reader.template.mounts = [stack.services[0].template.mounts[0]]
+    reader.template.mounts = [stack.services[2].template.mounts[0]]
     reader.template.mounts[0].isReadOnly = true
     replica.accept(.deploy(Stack(name: "other", services: [reader])))
     #expect(replica.apply(.volume(.move(zeo, to: "b"))).isRefused)
@@ -231,7 +231,7 @@ struct VolumeDataTests {
   @Test("a recovery spreads the volumes, and its import can be repeated during a restore")
   mutating func recovery() {
     replica = Replica()
-    stack.services[0].template.mounts.removeLast()
+    stack.services[2].template.mounts.removeLast()
     var other = Service(name: "files", template: template())
     other.template.mounts = [Mount(kind: .volume(driverOptions: []), source: "shop_blobs", target: "/blobs")]
     stack.services.append(other)
