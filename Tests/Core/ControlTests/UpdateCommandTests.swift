@@ -210,6 +210,8 @@ struct UpdateCommandTests {
 
   @Test("a volume is backed up first, unless it has had no writer yet")
   mutating func volumeBackupFirst() throws {
+    // Otherwise a scheduled backup is always due.
+    scene.stampsProposals = true
     for succeeds in [false, true] {
       scene.accept(try Self.deployWithVolume("web:1"))
       pass()
