@@ -1,4 +1,6 @@
 import Cluster
+import Eventually
+import Foundation
 import Repository
 import Synchronization
 import Testing
@@ -49,7 +51,8 @@ struct BackupTests {
         "mkdir -p filestorage blobstorage/0x00; cd filestorage; for f in '' .lock .index; do echo x > Data.fs$f; done"
       )
       try node.shell("echo blob > blobstorage/0x00/1.blob")
-      #expect(try await node.backUp { $0.specification.procedure.profile = .zodb }.verdict == .succeeded)
+      let made = try await node.backUp { $0.specification.procedure.profile = .zodb }
+      #expect(made.verdict == .succeeded)
       let list =
         "RESTIC_PASSWORD='the passphrase' restic --no-cache -r \(node.repository)/_volumes/shop/data snapshots --json"
       #expect(try node.shell(list + " | grep -o 'part=[a-z]*'") == "part=filestorage\npart=files")
@@ -225,6 +228,23 @@ struct BackupTests {
         let outcome = try await node.perform(.restore(job), token: job.run.token)
         #expect((outcome.verdict == .succeeded) == (target != nil), "\(outcome.message)")
       }
+    }
+  }
+
+  @Test("a FileStorage that is replaced between the two passes, as by a pack, fails the backup")
+  func packed() async throws {
+    try await Node.with { node in
+      try node.shell("echo 1 > file; echo 1 > Data.fs")
+      async let outcome = node.backUp { $0.specification.procedure.profile = .zodb }
+      // The second restic takes about a second to derive its key.
+      let snapshots = node.repository + "/_volumes/shop/data/snapshots"
+      try await eventually("the FileStorage is copied", within: .seconds(120)) {
+        (try? FileManager.default.contentsOfDirectory(atPath: snapshots))?.isEmpty == false
+      }
+      try node.shell("echo 2 > Data.fs.pack; mv Data.fs Data.fs.old; mv Data.fs.pack Data.fs")
+      let message = try await outcome.message
+      #expect(message.hasPrefix("the FileStorage was packed or replaced"))
+      #expect(try await node.labels() == [])
     }
   }
 

@@ -70,7 +70,7 @@ final class Node: Sendable {
     try await body(node)
     await node.driver.apply(VolumePlan())
     try await eventually("the workspaces are gone") {
-      try node.shell("ls ../../../driver/work 2>&-; true").isEmpty
+      try node.shell("ls ../../../driver/work 2>&- || true").isEmpty
     }
   }
 
