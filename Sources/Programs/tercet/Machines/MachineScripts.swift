@@ -258,7 +258,8 @@ enum MachineScripts {
       is_current || systemctl restart tercetd || true
       is_current || {
         echo 'tercetd does not start:' >&2
-        journalctl --no-pager --lines 8 --output cat --unit tercetd >&2
+        # The unit's own log ends with a line for each server that has outlived the daemon.
+        journalctl --no-pager --lines 8 --output cat --identifier tercetd >&2
         exit 1
       }
       """#
