@@ -117,7 +117,9 @@ private func defaults(in value: Any, at path: String = "") -> [String] {
     return []
   }
   // Only drivers are told the stanza; it is never encoded.
-  if isDefault { return [".backup.some.stanza", ".repository.some.stanza"].contains(where: path.hasSuffix) ? [] : [path] }
+  if isDefault {
+    return [".backup.some.stanza", ".repository.some.stanza"].contains(where: path.hasSuffix) ? [] : [path]
+  }
   // A schedule is encoded as text and parsed again; `ScheduleTests` covers its parts.
   if value is String || value is Schedule { return [] }
   return mirror.children.flatMap { defaults(in: $0.value, at: "\(path).\($0.label ?? "_")") }
