@@ -54,6 +54,7 @@ def test_synchronous_commit_override(drill):
         check(servers.setting(zone, "synchronous_commit") == "on", f"synchronous_commit is on in {zone}")
 
 
+@pytest.mark.full
 @altered
 def test_raised_limit(drill):
     """The secondary follows a limit that ALTER SYSTEM raises on the primary, and can be promoted."""

@@ -37,6 +37,7 @@ def test_manager_killed_then_cut(drill):
     drill.check_no_writes("a", cut)
 
 
+@pytest.mark.full
 @case(shared=True)
 def test_manager_restarted(drill):
     """Stopping and starting the primary's manager causes no failover."""
@@ -93,6 +94,7 @@ def test_status_after_heal(drill):
     )
 
 
+@pytest.mark.full
 @case(shared=True)
 def test_options_root(drill):
     """OPTIONS / answers as /primary does."""

@@ -102,6 +102,7 @@ def test_worker():
     wait_until_healthy()
 
 
+@pytest.mark.full
 @pytest.mark.lab(Shop(), reusable=False)
 def test_replacement():
     """A token replaces a manager at a new address, and the client learns it."""
