@@ -1,5 +1,6 @@
 """`tercet machine add` and `tercet machine upgrade`, from a workstation to machines with only sshd."""
 
+import json
 import os
 import socket
 import subprocess
@@ -111,7 +112,7 @@ def test_interruptions(empty):
         c.run("mkdir", "/root/packages")
         empty.command("scp -o StrictHostKeyChecking=accept-new packages/*.deb root@c.example.org:packages")
         c.shell("apt-get install -y --no-install-recommends /root/packages/*.deb")
-        token = empty.command("tercet token create manager | grep -o 'tercet1[_][^ ]*' | head -n 1")
+        token = json.loads(empty.tercet("token", "create", "manager", "--json"))["token"]
         c.run("tercet", "join", "-", "--zone", "c", "--witness", "--no-start", "--directory", "/root/lost", text=token)
         empty.add("root@c.example.org", "--zone", "c", "--witness")
     empty.wait_until_healthy()
