@@ -36,6 +36,8 @@ def start_s3(site):
     directory.chmod(0o755)
     openssl = (
         "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 1"
+        # restic reads only the address, and Debian 12's pgBackRest only the name.
+        f" -addext subjectAltName=IP:{address},DNS:{address}"
         f" -subj /CN={address} -out {directory}/s3.pem -keyout {directory}/s3.key"
     )
     subprocess.run(shlex.split(openssl), capture_output=True, check=True)
