@@ -38,12 +38,28 @@ extension DockerEngine {
   package func containers(using storage: Mount, at directory: String, writing: Bool) async throws -> [String]
   {
     let request = EngineRequest(.get, "/containers/json", what: "list containers")
-    return try await client.send(request).decode([VolumeUser].self).filter { container in
-      (container.mounts ?? []).contains { mount in
-        let isSame = mount.name == storage.source || ((mount.source ?? "") + "/").hasPrefix(directory + "/")
-        return isSame && (!writing || mount.isWritable != false)
+    var users: [String] = []
+    for container in try await client.send(request).decode([VolumeUser].self) {
+      for mount in container.mounts ?? [] where !writing || mount.isWritable != false {
+        if mount.name != storage.source {
+          guard try await (path(of: mount) + "/").hasPrefix(directory + "/") else { continue }
+        }
+        users.append(String(container.names?.first?.dropFirst() ?? "without a name"))
+        break
       }
-    }.map { String($0.names?.first?.dropFirst() ?? "without a name") }
+    }
+    return users
+  }
+
+  /// Docker names a bound volume's own directory as the source, and not the device that is mounted there.
+  private func path(of mount: VolumeUser.MountPoint) async throws -> String {
+    let source = mount.source ?? ""
+    guard let name = mount.name, !name.isEmpty else { return source }
+    let answer = try await client.send(
+      EngineRequest(.get, "/volumes/\(percentEncoded(name))", what: "inspect the volume \(name)"))
+    guard answer.status != 404 else { return source }
+    let options = try answer.decode(VolumeDetails.self).options ?? [:]
+    return Mount.boundDirectory(in: options.map { Setting($0.key, $0.value) }) ?? source
   }
 
   /// Runs a command in a running container of the service.

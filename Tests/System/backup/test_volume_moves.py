@@ -56,6 +56,24 @@ def test_shared_directory_is_not_moved(site):
 
 
 @shared_lab
+def test_foreign_writer_stops_a_move(site):
+    """Another container reaches the files through a volume of its own, and would go on writing to the old copy."""
+    site.backup = {}
+    site.deploy()
+    site.wait_until_served()
+    node, name = site.node(), f"{site.stack}-foreign"
+    device = lab.docker(node, "volume", "inspect", "--format", "{{.Mountpoint}}", f"{site.stack}_data").strip()
+    lab.docker(node, "volume", "create", "-o", "type=none", "-o", "o=bind", "-o", f"device={device}", name)
+    lab.docker(node, "run", "--detach", "--name", name, "-v", f"{name}:/data", IMAGE, "busybox", "sleep", "600")
+    try:
+        fails(f"{name} still uses", "move", site.service)
+    finally:
+        lab.docker(node, "rm", "--force", name)
+    site.wait_until_served()
+    site.check_writes(site.directory(node))
+
+
+@shared_lab
 @pytest.mark.parametrize("victim", ["leader", "sender", "receiver"])
 @pytest.mark.parametrize("fault", ["kill", "crash"])
 def test_move_interrupted(site, victim, fault):
