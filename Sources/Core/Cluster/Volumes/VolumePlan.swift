@@ -97,7 +97,7 @@ extension VolumeMove {
   public var stepID: String { "\(token)/\(phase)" }
   /// The receiver keeps this step until the data is complete, and reports its later failures there.
   public var receiverStepID: String { "\(token)/\(Phase.preparing)" }
-  /// The node that works in this phase.
+  /// The node that runs the step of this phase.
   public var activeNode: String { phase == .copying || phase == .stopping ? from : to }
 }
 

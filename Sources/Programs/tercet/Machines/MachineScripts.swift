@@ -185,7 +185,7 @@ enum MachineScripts {
       trust='Trusted: yes'
       if [ -n "$2" ]; then
         cat >"$work/key"
-        # A wrong key must not replace one that works.
+        # A wrong key must not replace a valid one.
         key=/etc/apt/keyrings/tercet-$(sha256sum <"$work/key" | cut -c 1-8).$2
         install -D -m 644 "$work/key" "$key"
         trust="Signed-By: $key"
