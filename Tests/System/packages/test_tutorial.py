@@ -100,6 +100,6 @@ def test_tutorial(empty):
     empty.command(f"echo '{empty.b.address} www.example.org' >>/etc/hosts; echo 'multi on' >/etc/host.conf")
     empty.a.cut_power()
     follow(commands("Pull a plug"))
-    check(empty.status()["databases"][0]["primary"] == "b", "the primary has moved")
+    wait_until("the primary has moved", lambda: empty.status()["databases"][0]["primary"] == "b", 30)
     empty.a.boot()
     empty.wait_until_healthy()
