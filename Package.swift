@@ -74,13 +74,14 @@ func library(_ name: String, pkgConfig: String? = nil, debian: String? = nil) ->
 
 /// Links the standard libraries statically. That takes less memory than shared libraries with their symbol
 /// tables, and the target machine needs no Swift. The linker and the libraries come with every toolchain.
+/// `deploy/build` names an object that replaces ICU's data for all languages: see `deploy/locale-data`.
 let selfContained: [LinkerSetting] = [
   .unsafeFlags(
     [
       "-static-stdlib", "-use-ld=lld", "-Xlinker", "-z", "-Xlinker", "pack-relative-relocs",
       "-l_FoundationICU", "-l_FoundationCShims", "-l_FoundationCollections", "-lCoreFoundation",
-      "-lswiftSynchronization",
-    ], .when(configuration: .release))
+      "-lswiftSynchronization", "-Xlinker", "--no-export-dynamic",
+    ] + (Context.environment["TERCET_LOCALE_DATA"].map { [$0] } ?? []), .when(configuration: .release))
 ]
 
 func program(
