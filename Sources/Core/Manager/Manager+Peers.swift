@@ -124,12 +124,17 @@ extension Manager {
   }
 
   /// See `Report.unheard`. After a start or a pause of this process, the silence may be its own.
+  @inline(never)  // See `anchor`.
   private func unheardManagers(at now: Instant) -> [String]? {
     let control = configuration.control
     guard state.featureLevel >= .skipsUnknownFields, now - contact.listeningSince >= control.nodeLostAfter
     else { return nil }
-    let silent = others.filter { now - (contact.heard[$0.name] ?? .origin) >= control.nodeHeardWithin }
-    return Set(silent.map(\.name)).subtracting([configuration.node.name]).sorted()
+    // A lazy filter's closure would capture a copy of the manager.
+    var silent: [String] = []
+    for peer in others where peer.name != configuration.node.name && !silent.contains(peer.name) {
+      if now - (contact.heard[peer.name] ?? .origin) >= control.nodeHeardWithin { silent.append(peer.name) }
+    }
+    return silent.sorted()
   }
 
   /// Drops the last report of a forgotten node, unless the node is still heard.

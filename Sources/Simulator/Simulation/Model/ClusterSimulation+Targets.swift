@@ -24,7 +24,10 @@ extension ClusterSimulation {
 
   /// The newest state that any running manager has.
   public var newestState: State? {
-    machines.compactMap { $0.process?.manager.state }.max { $0.appliedIndex < $1.appliedIndex }
+    // By the cached status, so that only one state is copied.
+    let running = machines.indices.filter { machines[$0].process != nil }
+    let newest = running.max { machines[$0].status.appliedIndex < machines[$1].status.appliedIndex }
+    return newest.flatMap { machines[$0].process?.manager.state }
   }
 
   private var databaseMembers: [Int] {

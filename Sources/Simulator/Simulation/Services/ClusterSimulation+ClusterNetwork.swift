@@ -34,9 +34,10 @@ extension ClusterSimulation {
 
   /// Pools rotate, so an early release would hardly ever show as a collision.
   private mutating func checkRelease(of task: TaskID, on node: String) {
-    guard let machine = machines.first(where: { $0.name == node }), !orphanedStarts.contains(task),
-      !wasForgotten(node),
-      let container = machine.containers.running.first(where: { $0.task == task && $0.condition == .running })
+    guard let index = machines.indices.first(where: { machines[$0].name == node }),
+      let container = machines[index].containers.running.first(where: {
+        $0.task == task && $0.condition == .running
+      }), !orphanedStarts.contains(task), !wasForgotten(node)
     else { return }
     violate(.addressHeldWhileUsed, "the address of \(container.name) is released while it runs on \(node)")
   }

@@ -67,18 +67,19 @@ extension ClusterSimulation {
 
   /// Runs after each step of a manager.
   mutating func noteKnowledge(of index: Int) {
-    guard let manager = machines[index].manager, manager.state.databases.has(ExampleStack.database) else {
-      return
-    }
+    guard machines[index].process?.manager.hasExampleDatabase() == true else { return }
     var row = losses.known[index]?.last?.row ?? 0
     for (source, rows) in losses.observed {
-      let position = manager.reporting.reports[machines[source].name]?.databases.first?.primary?.position
+      let name = machines[source].name
+      let position = machines[index].process?.manager.reportedPosition(of: name)
       row = max(row, position.flatMap { rows[$0] } ?? 0)
     }
     if row > losses.known[index]?.last?.row ?? 0 { losses.known[index, default: []].append((row, now)) }
     guard index == leader else { return }
     noteRecorded(by: index)
-    if !losses.reverted.isEmpty { noteUndetectable(seenBy: index, manager) }
+    if !losses.reverted.isEmpty, let manager = machines[index].manager {
+      noteUndetectable(seenBy: index, manager)
+    }
   }
 
   private mutating func noteRecorded(by leader: Int) {
@@ -190,5 +191,15 @@ extension ClusterSimulation {
     violate(
       .acknowledgedDataIsKept,
       "\(machines[index].name) discarded data with acknowledged rows that its primary lacks")
+  }
+}
+
+extension Manager {
+  /// Mutating only to avoid a copy of the manager, like `Manager.live`.
+  fileprivate mutating func hasExampleDatabase() -> Bool { state.databases.has(ExampleStack.database) }
+
+  /// Mutating for the same reason.
+  fileprivate mutating func reportedPosition(of node: String) -> LSN? {
+    reporting.reports[node, \.databases]?.first?.primary?.position
   }
 }
