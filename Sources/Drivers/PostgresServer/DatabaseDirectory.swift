@@ -90,7 +90,7 @@ package struct DatabaseDirectory: Hashable, Sendable {
   // MARK: The data directory
 
   /// Nothing was ever put there.
-  var isEmpty: Bool { Directory.names(in: data).isEmpty }
+  var isEmpty: Bool { access(data + "/PG_VERSION", F_OK) != 0 && Directory.names(in: data).isEmpty }
 
   var isMarkedAsStandby: Bool { Self.isMarkedAsStandby(data) }
 

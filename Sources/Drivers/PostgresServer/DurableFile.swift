@@ -56,7 +56,8 @@ package enum DurableFile {
 
   private static func read(_ file: Int32, at path: String) throws -> [UInt8] {
     var content: [UInt8] = []
-    var chunk = [UInt8](repeating: 0, count: 65_536)
+    // Most files have a few lines, and some are read many times a second.
+    var chunk = [UInt8](repeating: 0, count: 4_096)
     while content.count < 16 << 20 {
       let count = Glibc.read(file, &chunk, chunk.count)
       if count < 0, errno == EINTR { continue }

@@ -1,6 +1,7 @@
 internal import Cluster
 internal import Dispatch
 internal import Glibc
+internal import Guards
 internal import Raft
 internal import Synchronization
 
@@ -40,6 +41,8 @@ actor Observer {
   private var limitsReadAt: ContinuousClock.Instant?
   /// The server's upstream at the last observation.
   nonisolated let upstream = Mutex<DatabaseAction.Upstream?>(nil)
+  /// Whether a guard ran at the last observation.
+  nonisolated let hasGuard = Atomic(false)
   private nonisolated let bell = DispatchSemaphore(value: 0)
 
   nonisolated var unownedExecutor: UnownedSerialExecutor { executor.asUnownedSerialExecutor() }
@@ -49,8 +52,9 @@ actor Observer {
     self.database = database
     self.configuration = configuration
     directory = DatabaseDirectory(dataDirectory: configuration.dataDirectory, database: database)
-    stored = StoredData(directory: directory, configuration: configuration)
-    executor = QueueExecutor(label: "postgres.observer.\(database)")
+    let executor = QueueExecutor(label: "postgres.observer.\(database)")
+    self.executor = executor
+    stored = StoredData(directory: directory, configuration: configuration, executor: executor)
   }
 
   /// Waits until a server has started or stopped since the last observation, `wake` is called, or the limit
@@ -102,7 +106,9 @@ actor Observer {
   /// The database's current state, and a number that orders it among concurrent observations. Throws if it cannot be
   /// determined, as with a damaged data directory.
   func observe() async throws -> (seen: DatabaseObservation, number: UInt64) {
-    let installed = await configuration.installations().keys.sorted()
+    hasGuard.store(GuardProcess.running(in: directory.path) != nil, ordering: .relaxed)
+    var installed = configuration.knownMajorVersions ?? []
+    if installed.isEmpty { installed = await configuration.installations().keys.sorted() }
     let mayLowerLimits = await mayLowerLimits()
     count += 1
     let number = count

@@ -258,7 +258,9 @@ public final class PostgresServer: Sendable {
     let observer = watched(database).observer
     while !Task.isCancelled {
       await observeOnce(database)
-      if watched(database).seen?.primary != nil { watched(database).steps.guardLink.keepRunning() }
+      if watched(database).seen?.primary != nil, !observer.hasGuard.load(ordering: .relaxed) {
+        watched(database).steps.guardLink.keepRunning()
+      }
       if isHurried(database) {
         await pause(for: .milliseconds(20))
       } else {

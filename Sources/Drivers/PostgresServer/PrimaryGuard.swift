@@ -23,6 +23,8 @@ public struct PrimaryGuard {
   private let directory: DatabaseDirectory
   private var data: String { directory.data }
   private var fence: PrimaryFence
+  /// Until then the lease is less than half over, so the fence neither closes nor asks the server.
+  private var quietUntil = Instant.origin
   private var connection: Connection?
   /// The server that has shown the closed fence to hold, and how often one has shown the opposite since.
   private var proof: (server: ServerProcess.Identity?, leaks: Int) = (nil, 0)
@@ -47,7 +49,15 @@ public struct PrimaryGuard {
   /// Returns whether there is anything to guard.
   private mutating func step() -> Bool {
     let isRenewed = GuardProcess.takeRenewal()
-    if isRenewed { fence.renew(at: Self.now) }
+    if isRenewed {
+      let now = Self.now
+      fence.renew(at: now)
+      quietUntil = now + PrimaryFence.renewalInterval * 2
+    }
+    if Self.now < quietUntil, !FenceFile.isClosed(in: data) {
+      (connection, proof) = (nil, (nil, 0))
+      return true
+    }
     // An older release writes rules without the fence, and renews no lease.
     guard let server = ServerProcess.running(in: data), server.status != "converting",
       !DatabaseDirectory.isMarkedAsStandby(data),

@@ -16,8 +16,13 @@ actor StoredData {
   private var scan: (run: WALScan, isFinal: Bool)?
   /// The result of the last scan, and the control file that it belongs to.
   private var end: (position: WALPosition, inode: UInt64)?
+  private nonisolated let executor: QueueExecutor
 
-  init(directory: DatabaseDirectory, configuration: PostgresServer.Configuration) {
+  nonisolated var unownedExecutor: UnownedSerialExecutor { executor.asUnownedSerialExecutor() }
+
+  /// - Parameter executor: the observer's, so that an observation stays on one thread.
+  init(directory: DatabaseDirectory, configuration: PostgresServer.Configuration, executor: QueueExecutor) {
+    self.executor = executor
     self.directory = directory
     self.configuration = configuration
   }

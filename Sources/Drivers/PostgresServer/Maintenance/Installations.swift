@@ -15,6 +15,17 @@ extension PostgresServer.Configuration {
     return found
   }
 
+  /// The keys of `installations`, sorted; nil if a program has to be asked first. It does not leave the caller's thread.
+  var knownMajorVersions: [Int]? {
+    var found: Set<Int> = []
+    for directory in [binaries] + otherBinaries.flatMap(Self.directories) {
+      guard let file = FileState(directory + "/postgres") else { continue }
+      guard let known = Self.knownVersions.withLock({ $0[directory] }), known.file == file else { return nil }
+      if let version = known.version { found.insert(version) }
+    }
+    return found.sorted()
+  }
+
   /// The programs of a major version; those of `binaries` for nil.
   func tools(version: Int?) async throws -> Tools {
     let owner = try Tools.owner(user: user)

@@ -12,8 +12,20 @@ final class EventLog: Sendable {
   /// A client that falls further behind loses the oldest.
   private static let backlog = 4_096
 
+  /// Everything that `EventSubjects` reads of a view.
+  private struct Source: Equatable {
+    let index: Index
+    let leader: NodeID?
+    let reachable: [NodeID]
+
+    init(_ view: ClusterView) {
+      (index, leader) = (view.state.appliedIndex, view.leadership.leader)
+      reachable = view.managers.filter(\.isReachable).map(\.id)
+    }
+  }
+
   private struct Guarded {
-    var last: (index: Index, subjects: EventSubjects)?
+    var last: (source: Source, subjects: EventSubjects)?
     var recent = Deque<SwarmEvent>()
     var subscribers: [Int: AsyncStream<SwarmEvent>.Continuation] = [:]
     var nextSubscriber = 0
@@ -29,12 +41,13 @@ final class EventLog: Sendable {
 
   /// Changes between two calls are merged. As in Swarm, a worker has no events.
   func observe(_ view: ClusterView) {
-    guard view.isCurrent, !view.isWorker else { return }
-    let (index, subjects) = (view.state.appliedIndex, EventSubjects(SwarmView(view)))
+    let source = Source(view)
+    guard view.isCurrent, !view.isWorker, guarded.withLock({ $0.last?.source != source }) else { return }
+    let subjects = EventSubjects(SwarmView(view))
     guarded.withLock { log in
-      guard index >= log.last?.index ?? 0 else { return }
+      guard source.index >= log.last?.source.index ?? 0 else { return }
       let events = log.last.map { subjects.events(since: $0.subjects, at: Self.now) } ?? []
-      log.last = (index, subjects)
+      log.last = (source, subjects)
       for event in events {
         log.recent.append(event)
         if log.recent.count > Self.capacity { log.recent.removeFirst() }
