@@ -124,7 +124,7 @@ public actor NodeNetwork {
       // The kernel does not announce a change of WireGuard's peers.
       if wasSettled, !isSettled { revision += 1 }
       wasSettled = isSettled
-      await pause(for: .milliseconds(isSettled ? 1_500 : 500))
+      await nextTick(of: .milliseconds(isSettled ? 1_500 : 500))
     }
   }
 

@@ -292,7 +292,7 @@ public final class PostgresServer: Sendable {
         }
       }
       var last = (health.responsiveness, health.findings)
-      while await pause(for: HealthProbe.tickInterval) {
+      while await nextTick(of: HealthProbe.tickInterval) {
         health.tick()
         let latest = (health.responsiveness, health.findings)
         if latest != last { publish(nil, of: database) }

@@ -45,7 +45,7 @@ actor UpstreamProbe {
         }
       }
       if hasFailed.exchange(isFailure, ordering: .relaxed) != isFailure { changed() }
-      await pause(for: target == nil ? .milliseconds(500) : patience / 2)
+      if target == nil { await nextTick(of: .milliseconds(500)) } else { await pause(for: patience / 2) }
     }
   }
 }

@@ -172,7 +172,7 @@ public final class VarnishCaches: Sendable {
       guard report(seen == last ? nil : seen) else { return }
       last = seen
       // An unreachable cache is asked more often: pages are stale until it has caught up.
-      await pause(for: .milliseconds(seen.isReachable ? 1_000 : 200))
+      await nextTick(of: .milliseconds(seen.isReachable ? 1_000 : 200))
     }
   }
 }

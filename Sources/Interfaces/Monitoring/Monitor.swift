@@ -147,8 +147,8 @@ package final class Monitor: MonitoringGateway {
           }
         }
       }
-      await pause(
-        for: .milliseconds(
+      await nextTick(
+        of: .milliseconds(
           receivers.hasAlertReceiver || receivers.collector != nil || hasChecks ? 500 : 1_000))
     }
   }

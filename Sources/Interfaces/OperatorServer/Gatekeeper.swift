@@ -135,7 +135,7 @@ final class Gatekeeper: Sendable {
         }
       }
       remember(view.state.access.withoutSecrets, notice)
-    } while await pause(for: .milliseconds(500))
+    } while await nextTick(of: .milliseconds(500))
   }
 
   private func remember(_ access: Access, _ notice: RareNotice) {

@@ -83,7 +83,7 @@ public final class SwarmServer: Service {
         await attempt("set the permissions of the Swarm API socket") {
           try file.copyAccess(from: engineSocket)
         }
-      } while await pause(for: checkInterval) && file.isIntact && listener.channel.isActive
+      } while await nextTick(of: checkInterval) && file.isIntact && listener.channel.isActive
       group.cancelAll()
     }
   }
@@ -115,7 +115,7 @@ public final class SwarmServer: Service {
     guard gateway != nil else { return }
     repeat {
       events.observe(await view())
-    } while await pause(for: events.hasSubscribers ? checkInterval / 10 : checkInterval)
+    } while await nextTick(of: events.hasSubscribers ? checkInterval / 10 : checkInterval)
   }
 
   private func provideToContainers() async {

@@ -21,7 +21,7 @@ struct CertificateAdvice: Sendable {
   func run() async {
     // By serial number. A new leader asks again at once.
     var schedule: [String: (next: ContinuousClock.Instant, failures: Int)] = [:]
-    while await pause(for: .seconds(5)) {
+    while await nextTick(of: .seconds(5)) {
       let view = await runtime.view()
       let state = view.state
       guard view.isCurrent, view.leadership.isLeader, state.featureLevel >= .followsIssuers else { continue }

@@ -43,7 +43,7 @@ struct CertificateOrdering: ServiceLifecycle.Service {
         for certificate in state.certificates.values where view.leadership.isLeader {
           if state.needsKeys(certificate) { await prepare(certificate) }
         }
-      } while await pause(for: .milliseconds(500))
+      } while await nextTick(of: .milliseconds(500))
       for task in running.values + [asking] { task.cancel() }
       for task in running.values + [asking] { await task.value }
     }

@@ -51,7 +51,7 @@ struct CertificateRenewal: ServiceLifecycle.Service {
           logger.warning("cannot renew the node's certificate", metadata: ["reason": "\(error)"])
           notBefore = .now + min(pause, .seconds(hasMoved ? 5 : 60))
         }
-      } while await pause(for: .seconds(1))
+      } while await nextTick(of: .seconds(1))
     }
   }
 

@@ -54,7 +54,7 @@ struct LinkUpkeep: ServiceLifecycle.Service {
       let latest = runtime.links.compactMap(Self.problem) + dropped.problems.withLock { $0 }
       if latest != faults { runtime.report(linkFaults: latest) }
       faults = latest
-    } while await pause(for: .seconds(1))
+    } while await nextTick(of: .seconds(1))
   }
 
   /// A manager that has moved still reaches the others, so its reports tell its address even without a quorum.

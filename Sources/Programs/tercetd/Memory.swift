@@ -21,6 +21,6 @@ enum Memory {
 
   /// Periodically returns free pages inside the heaps too, until cancelled.
   static func trimRegularly() async {
-    while await pause(for: interval) { malloc_trim(0) }
+    while await nextTick(of: interval) { malloc_trim(0) }
   }
 }

@@ -30,7 +30,7 @@ public struct EngineUpkeep: ServiceLifecycle.Service {
     var retained: [ImageRequest] = []
     var nextRepair = ContinuousClock.now
     var lastFailure: String?
-    while await pause(for: Self.interval) {
+    while await nextTick(of: Self.interval) {
       let view = await runtime.view()
       // After a start the state may lack services until it has caught up.
       guard view.isCurrent else { continue }

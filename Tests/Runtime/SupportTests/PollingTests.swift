@@ -16,6 +16,22 @@ struct PollingTests {
     #expect(value == 3 && attempts == 3)
   }
 
+  @Test(
+    "a tick is never late, at most half a period early, and soon shared",
+    arguments: [50, 250, 500, 1_500, 10_000])
+  func ticks(periodMilliseconds: Int) {
+    let (period, work) = (Duration.milliseconds(periodMilliseconds), Duration.milliseconds(3))
+    for start in stride(from: 0, to: 1_000, by: 7) {
+      var times = [Duration.milliseconds(start)]
+      for _ in 1...4 { times.append(Ticks.next(after: times[times.count - 1] + work, period: period)) }
+      for (earlier, later) in zip(times, times.dropFirst()) {
+        #expect(later - earlier - work <= period && later - earlier - work >= period / 2)
+      }
+      #expect(times[4] - times[3] == period)
+      #expect(Int(times[4] / .microseconds(1)).isMultiple(of: 1_000 * min(periodMilliseconds, 500)))
+    }
+  }
+
   @Test("a wait ends without a result when its limit has passed")
   func timesOut() async throws {
     var began = ContinuousClock.now

@@ -53,7 +53,7 @@ public struct HostWatch: Sendable {
       latest = .now + (faults.isEmpty && changes.isComplete ? Self.sweep : Self.shortSweep)
       if !faults.isEmpty || faults != last { report(.network(.host(faults))) }
       last = faults
-    } while await pause(for: Self.interval)
+    } while await nextTick(of: Self.interval)
   }
 
   /// Nil while a driver changes the host.

@@ -216,7 +216,7 @@ public actor IngressDriver {
       }
       if seen != last { report(.ingress(seen)) }
       last = seen
-      await pause(for: .milliseconds(record.claims.isEmpty ? 500 : 50))
+      await nextTick(of: .milliseconds(record.claims.isEmpty ? 500 : 50))
     }
   }
 

@@ -86,7 +86,7 @@ actor ArchiveAudit {
   func run() async {
     repeat {
       if last.map({ $0.trigger != trigger || $0.repeatAt <= .now }) ?? true { await check() }
-    } while await pause(for: .seconds(5))
+    } while await nextTick(of: .seconds(5))
   }
 
   /// Forgets the findings, which a new backup has outdated, and checks from that backup on.

@@ -67,7 +67,7 @@ actor RepositoryProof {
         marks, .now + (failure == nil ? Self.checkInterval : Self.retries.delay(afterFailures: failures))
       )
       publish(Finding(mark: own?.mark, failure: failures > Self.toleratedFailures ? failure : nil))
-    } while await pause(for: .seconds(2))
+    } while await nextTick(of: .seconds(2))
   }
 
   /// Returns why a mark of the other node is missing; nil if all are there.

@@ -51,7 +51,7 @@ actor SpoolArchiver {
         guard .now - progressedAt > Self.longestWait, !Task.isCancelled else { continue }
         publish(Finding(waiting: finding.waiting, failure: "\(error)"))
       }
-    } while await pause(for: .seconds(2))
+    } while await nextTick(of: .seconds(2))
   }
 
   private var waiting: [ArchiveSpool.Segment] {

@@ -86,7 +86,7 @@ actor Alerter {
     while !_Concurrency.Task.isCancelled {
       guard let notice = next(for: receiver) else {
         failures = 0
-        await pause(for: .milliseconds(250))
+        await nextTick(of: .milliseconds(250))
         continue
       }
       if !isLeader, await !isStillWithoutQuorum(reaching: receiver) {

@@ -26,7 +26,7 @@ final class DiskWatch: Sendable {
           isReading.value.store(false, ordering: .releasing)
         }
       }
-      await pause(for: .seconds(3))
+      await nextTick(of: .seconds(3))
     }
   }
 

@@ -26,7 +26,7 @@ package struct LeaderWatch {
         changes.add()
         last = leader
       }
-      await pause(for: Self.interval)
+      await nextTick(of: Self.interval)
     }
   }
 }
