@@ -17,6 +17,8 @@ public final class PostgresServer: Sendable {
 
   private struct Shared {
     var databases: [String: Watched] = [:]
+    /// As last passed to `watch`.
+    var desired: [String] = []
     var report: (@Sendable (Observation) -> Void)?
     /// Signalled when a database is added.
     var additions: AsyncStream<Void>.Continuation?
@@ -40,6 +42,10 @@ public final class PostgresServer: Sendable {
     var last: (epoch: UInt64, task: Task<ActionResult, Never>)?
     var running = 0
     var actedAt: ContinuousClock.Instant?
+    /// When an action last asked for it.
+    var neededAt = ContinuousClock.now
+    /// Whether `run` has started its loops.
+    var hasLoops = false
   }
 
   /// Creates the data directory if its parent exists.
@@ -57,10 +63,11 @@ public final class PostgresServer: Sendable {
   }
 
   /// The observed databases, sorted.
-  var databaseNames: [String] { shared.withLock { $0.databases.keys.sorted() } }
+  package var databaseNames: [String] { shared.withLock { $0.databases.keys.sorted() } }
 
-  /// Observes these databases too, in addition to those that have a directory or were acted on.
+  /// Observes these databases, in addition to those that have data or are acted on.
   public func watch(_ databases: [String]) {
+    shared.withLock { $0.desired = databases }
     for database in databases { _ = watched(database) }
   }
 
@@ -86,16 +93,17 @@ public final class PostgresServer: Sendable {
     // Start observing the databases that are already known.
     added.yield()
     await withDiscardingTaskGroup { group in
-      var observed: Set<String> = []
       for await _ in additions {
-        let databases = shared.withLock { $0.databases.keys.sorted() }
-        for database in databases where observed.insert(database).inserted {
-          group.addTask { await self.observe(database) }
-          group.addTask { await self.probe(database) }
+        let new = shared.withLock { shared -> [String] in
+          let names = shared.databases.filter { !$0.value.hasLoops }.keys.sorted()
+          for name in names { shared.databases[name]?.hasLoops = true }
+          return names
         }
+        for database in new { group.addTask { await self.follow(database) } }
       }
     }
     shared.withLock { shared in
+      for name in shared.databases.keys { shared.databases[name]?.hasLoops = false }
       shared.report = nil
       shared.additions = nil
     }
@@ -108,7 +116,7 @@ public final class PostgresServer: Sendable {
       return .failed("“\(action.specification.name)” is not a valid name for a database")
     }
     if let step = action.step.background {
-      let result = await Housekeeper.perform(step, action, watched(action.specification.name).steps)
+      let result = await Housekeeper.perform(step, action, steps(of: action.specification.name))
       switch step {
       case .discard, .checkpoint, .endBlockingReaders:
         note(action.specification.name) { $0.actedAt = .now }
@@ -131,7 +139,7 @@ public final class PostgresServer: Sendable {
       return .failed("“\(specification.name)” is not a valid name for a database")
     }
     do {
-      let trial = watched(specification.name).steps.trial
+      let trial = steps(of: specification.name).trial
       let rejection = try await trial.rejection(of: specification.parameters, reusing: false)
       return rejection.map { .refused($0.message) } ?? .done
     } catch {
@@ -178,7 +186,7 @@ public final class PostgresServer: Sendable {
 
   private func enqueue(_ action: DatabaseAction) -> Task<ActionResult, Never> {
     let name = action.specification.name
-    let steps = watched(name).steps
+    let steps = self.steps(of: name)
     return shared.withLock { shared in
       let previous = shared.databases[name]?.last
       if let previous, previous.epoch < action.epoch { previous.task.cancel() }
@@ -219,6 +227,12 @@ public final class PostgresServer: Sendable {
     return result
   }
 
+  /// Keeps the database from being forgotten before the action has begun.
+  private func steps(of database: String) -> Steps {
+    shared.withLock { $0.databases[database]?.neededAt = .now }
+    return watched(database).steps
+  }
+
   private func note(_ database: String, _ change: (inout Watched) -> Void) {
     let observer = shared.withLock { shared -> Observer? in
       guard var watched = shared.databases[database] else { return nil }
@@ -253,10 +267,31 @@ public final class PostgresServer: Sendable {
     return isValidName(name) && (Directory.exists(directory.data) || Directory.exists(directory.run))
   }
 
+  /// Observes and probes a database until it is forgotten.
+  private func follow(_ database: String) async {
+    await withDiscardingTaskGroup { group in
+      group.addTask { await self.probe(database) }
+      await observe(database)
+      group.cancelAll()
+    }
+  }
+
+  /// Forgets a removed database whose data is gone. Each would otherwise keep a thread and its loops for good.
+  private func forgetIfGone(_ database: String) -> Bool {
+    shared.withLock { shared in
+      guard !shared.desired.contains(database), shared.trouble[database] == nil,
+        let watched = shared.databases[database], watched.seen?.data == .absent, watched.seen?.epoch == 0,
+        watched.running == 0, .now - max(watched.neededAt, watched.actedAt ?? watched.neededAt) > .seconds(3)
+      else { return false }
+      shared.databases[database] = nil
+      return true
+    }
+  }
+
   /// Observes once a second when idle, and at once when a server starts or stops.
   private func observe(_ database: String) async {
     let observer = watched(database).observer
-    while !Task.isCancelled {
+    while !Task.isCancelled, !forgetIfGone(database) {
       await observeOnce(database)
       if watched(database).seen?.primary != nil, !observer.hasGuard.load(ordering: .relaxed) {
         watched(database).steps.guardLink.keepRunning()

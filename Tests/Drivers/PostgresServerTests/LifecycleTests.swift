@@ -3,6 +3,7 @@ import Eventually
 import Foundation
 import Glibc
 import PostgresServer
+import Repository
 import Testing
 
 /// All tests with real servers, one after another: each has the machine for itself.
@@ -10,6 +11,24 @@ import Testing
 
 extension RealServers {
   @Suite struct Lifecycle {
+    @Test(
+      "a removed database is observed until its data is set aside, and again when it returns", .tags(.long))
+    func forgotten() async throws {
+      try await Lab.run { lab in
+        try await lab.a.succeed(.initialize, epoch: 1)
+        for node in [lab.a, lab.b] { node.driver.watch([]) }
+        try await eventually { lab.b.driver.databaseNames.isEmpty }
+        try await lab.a.succeed(.stop, epoch: 1)
+        _ = try await lab.a.observation { $0.server == .stopped && $0.data != .absent }
+        try await lab.a.succeed(.retire, epoch: 2)
+        try await eventually { lab.a.driver.databaseNames.isEmpty }
+        let earlier = lab.a.observations
+        #expect(earlier.last?.data == .absent)
+        lab.a.driver.watch([lab.a.specification.name])
+        try await eventually { lab.a.observations.count > earlier.count }
+      }
+    }
+
     @Test("a new database is served to its owner, by password, over TCP")
     func initialize() async throws {
       try await Lab.run { lab in
