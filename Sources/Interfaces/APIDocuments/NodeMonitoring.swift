@@ -66,7 +66,7 @@ public struct Alert: Hashable, Codable, Sendable {
   public var id: String
   /// The subject, such as `node:a` or `backup:shop`. It has one open alert at a time.
   public var key: String
-  /// Such as `node_lost` or `failover`; deploy/docs/alerts.md lists them.
+  /// Such as `node_lost` or `failover`; deploy/docs/monitoring.md lists them.
   public var kind: String
   public var summary: String
   public var startedMilliseconds: Int64

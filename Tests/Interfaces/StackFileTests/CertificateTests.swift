@@ -111,7 +111,7 @@ struct CertificateTests {
   @Test("the manual's override file converts a Traefik stack like cookieplone's")
   func overrideFile() throws {
     let manual = try String(
-      contentsOf: Repository.root.appending(path: "deploy/docs/certificates.md"), encoding: .utf8)
+      contentsOf: Repository.root.appending(path: "deploy/docs/guide/migrating.md"), encoding: .utf8)
     let blocks = manual.components(separatedBy: "```").filter { $0.hasPrefix("yaml\n# certificates.yml") }
     let converting = String(try #require(blocks.first).dropFirst("yaml\n".count))
     let base = """

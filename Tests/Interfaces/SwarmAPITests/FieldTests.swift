@@ -69,7 +69,7 @@ struct FieldTests {
 
   @Test("as the table says", arguments: DockerFields.all)
   func treatment(fields: DockerFields) throws {
-    let manual = try String(contentsOf: Repository.url("deploy/docs/swarm-fields.md"), encoding: .utf8)
+    let manual = try String(contentsOf: Repository.url("deploy/docs/swarm-api.md"), encoding: .utf8)
     let listed = manual.components(separatedBy: "\n## ").first { $0.hasPrefix("Fields without effect") } ?? ""
     for row in rows(of: fields) {
       let steps = row.path.split(separator: ".")[...]

@@ -1,26 +1,11 @@
 import APIDocuments
-import Cluster
 import Foundation
-import Repository
 import Testing
 
 @testable import tercet
 
-@Suite("Problems in the status and in the manual")
+@Suite("Problems in the status")
 struct ProblemTests {
-  @Test("every problem code has one complete entry in the manual, and every entry a code")
-  func manual() throws {
-    let text = try String(contentsOf: Repository.url("deploy/docs/troubleshooting.md"), encoding: .utf8)
-    let rows = text.split(separator: "\n").filter {
-      $0.hasPrefix("|") && !$0.hasPrefix("| Code |") && !$0.hasPrefix("|---")
-    }
-    let cells = rows.map { $0.split(separator: "|").map { $0.trimmingCharacters(in: .whitespaces) } }
-    for row in cells { #expect(row.count == 4 && !row.contains(""), "\(row)") }
-    let (entries, codes) = (cells.compactMap(\.first), ProblemCode.names.map { "`\($0.value)`" })
-    #expect(Set(entries).symmetricDifference(codes) == [])
-    #expect(entries.count == codes.count)
-  }
-
   private static func lines(_ keys: String) throws -> [String] {
     let json = """
       {"cluster": "x", "answeredBy": "a", "isCurrent": true, "unconfirmedMilliseconds": 0, "term": 1,

@@ -12,7 +12,7 @@ struct QuotedCommandTests {
 
   /// Files that must quote at least one command.
   private static let filesWithCommands = [
-    "README.md", "deploy/docs/maintenance.md", "deploy/examples/shop/README.md",
+    "README.md", "deploy/docs/guide/maintenance.md", "deploy/examples/shop/README.md",
     "deploy/examples/shop/stack.yml",
   ]
 

@@ -120,7 +120,7 @@ def test_point_in_time():
 
 @pytest.mark.lab(PloneWithOutsideRepository(), reusable=False)
 def test_all_zones_wiped(running_lab):
-    """Plone: all three zones are wiped, and the steps of disaster-recovery.md bring the site back."""
+    """Plone: all three zones are wiped, and the steps of guide/disaster-recovery.md bring the site back."""
     kept, safe = running_lab
     content = Content()
     content.add("a")

@@ -243,7 +243,7 @@ def check_survives_a_zone(content):
 
 @plone_lab
 def test_zeo_into_database(site):
-    """The recipe of volume-migration.md for a ZEO site."""
+    """The recipe of guide/migrating.md for a ZEO site."""
     deploy({"zeo": zeo(), "backend": backend("/site/zope.conf")})
     content = Content()
     for _ in range(3):
@@ -257,7 +257,7 @@ def test_zeo_into_database(site):
 
 @plone_lab
 def test_postgres_container_into_database(site):
-    """The recipe of volume-migration.md for cookieplone's Postgres 14 container."""
+    """The recipe of guide/migrating.md for cookieplone's Postgres 14 container."""
     check(Path(POSTGRES).exists(), "Postgres 14 is installed (deploy/install postgres14)")
     start = (
         f"export PATH={POSTGRES}/bin:$$PATH PGDATA=/data/pg; initdb -U plone -E UTF8 -A trust &&"

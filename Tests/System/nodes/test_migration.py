@@ -1,4 +1,4 @@
-"""The steps of deploy/docs/migrating.md, on machines where a real Swarm runs a stack."""
+"""The steps of deploy/docs/guide/migrating.md, on machines where a real Swarm runs a stack."""
 
 import os
 from pathlib import Path

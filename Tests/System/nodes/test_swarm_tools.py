@@ -121,7 +121,7 @@ def test_beside_swarm():
     engine = f"unix://{lab.DIRECTORY}/a/docker/docker.sock"
     output = lab.run("exec", "a", "/usr/bin/python3", "-B", str(HERE / "swarm_comparison.py"), SOCKET, engine, IMAGE)
     result = json.loads(output)
-    manual = (lab.ROOT / "deploy/docs/swarm-fields.md").read_text().partition("## Answers that differ")[2]
+    manual = (lab.ROOT / "deploy/docs/swarm-api.md").read_text().partition("## Answers that differ")[2]
     listed = [path for row in re.findall(r"(?m)^\| (`.*?) \|", manual) for path in re.findall("`(.+?)`", row)]
     unlisted = {}
     for path, values in result["differences"].items():

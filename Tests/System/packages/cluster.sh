@@ -1,6 +1,6 @@
 # shellcheck shell=bash disable=SC2154 # work and root come from run-case
 #
-# The case `cluster`: deploy/docs/install.md on the data machines a and b and the witness c.
+# The case `cluster`: deploy/docs/guide/machines.md on the data machines a and b and the witness c.
 
 declare -A addresses=([a]=10.202.0.11 [b]=10.202.0.12 [c]=10.202.0.13)
 
@@ -75,7 +75,8 @@ install_packages() {
   done
   quietly on c ls /usr/share/man/man8/tercetd.8.gz /usr/share/bash-completion/completions/tercet \
     /usr/share/tercet/varnish/tercet.vcl /usr/share/tercet/prometheus/alerts.yml \
-    /usr/share/tercet/varnish/README.md /usr/share/doc/tercetd/docs/patching.md
+    /usr/share/tercet/varnish/README.md /usr/share/doc/tercet/docs/guide/maintenance.md \
+    /usr/share/doc/tercet/{examples/shop/stack.yml,prometheus/alerts.yml,varnish/README.md}
   quietly on a systemd-analyze verify --man=no tercetd.service
   holds "the packages are installed, and have started nothing"
 }

@@ -84,7 +84,7 @@ def test_firewall_reload(machines):
 def test_firewall_of_the_manual(machines):
     """A configuration that replaces only its own table can be reloaded and stopped without any repair."""
     b = machines.b
-    page = (lab.ROOT / "deploy/docs/hosts.md").read_text()
+    page = (lab.ROOT / "deploy/docs/nodes.md").read_text()
     rules, override = (page.split(f"```{language}\n")[1].split("```")[0] for language in ("nft", "ini"))
     original = b.run("cat", "/etc/nftables.conf")
     b.write("/etc/nftables.conf", rules.replace("10.0.0.0/16", "10.202.0.0/24").replace("5432", "5433"))

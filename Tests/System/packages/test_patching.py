@@ -1,4 +1,4 @@
-"""Package upgrades beside a running cluster, as deploy/docs/patching.md describes them."""
+"""Package upgrades beside a running cluster, as deploy/docs/guide/maintenance.md describes them."""
 
 import json
 import shlex

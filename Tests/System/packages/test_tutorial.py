@@ -1,4 +1,4 @@
-"""deploy/docs/tutorial.md, with its commands as they stand."""
+"""deploy/docs/guide/tutorial.md, with its commands as they stand."""
 
 import json
 import re
@@ -11,7 +11,7 @@ from checks import check, say, wait_until
 
 pytestmark = pytest.mark.full
 
-PAGE = (lab.ROOT / "deploy/docs/tutorial.md").read_text()
+PAGE = (lab.ROOT / "deploy/docs/guide/tutorial.md").read_text()
 FENCED = re.compile(r"^```(\w+)\n(.*?)^```\n", re.MULTILINE | re.DOTALL)
 # It never repeats a request. The certificate is self-signed at first.
 POLL = """

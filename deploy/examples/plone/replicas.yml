@@ -1,4 +1,4 @@
-# Two backends that move to the other zone, for scenario files that scale them. See deploy/docs/chaos.md.
+# Two backends that move to the other zone, for scenario files that scale them. See simulations/real-zones.md.
 
 services:
   backend:

@@ -67,7 +67,7 @@ struct MachineSurvey {
     guard runsTasks, facts["haproxy"] != nil else { return nil }
     return
       "its HAProxy has listeners, and Tercet would overwrite /etc/haproxy/haproxy.cfg; remove them, or follow "
-      + "the manual's migrating.md"
+      + "the manual's guide/migrating.md"
   }
 
   /// Waits for other users of apt, such as a new machine's unattended upgrades.

@@ -1,4 +1,4 @@
-/// Failed requests, outages and gaps in the writes. deploy/docs/chaos.md lists the limits.
+/// Failed requests, outages and gaps in the writes. simulations/real-zones.md lists the limits.
 extension ClientChecks {
   /// An interruption may last this many seconds longer than the manual says.
   static let margin = 5.0

@@ -1,4 +1,4 @@
-/// The rows that a revert and an operator's choice may cost. deploy/docs/chaos.md gives the rules.
+/// The rows that a revert and an operator's choice may cost. simulations/real-zones.md gives the rules.
 extension ClientHistory {
   /// A zone's return to its snapshot.
   package struct Revert: Codable, Sendable {

@@ -1,0 +1,26 @@
+import Foundation
+import Repository
+import StackFile
+import Testing
+
+@Suite("The guide's stack files")
+struct GuideExampleTests {
+  @Test("each is read without an error")
+  func examples() throws {
+    let guide = Repository.url("deploy/docs/guide")
+    let surroundings = StackFile.Surroundings(
+      variables: { _ in "change-me" }, readFile: { _ in nil }, directory: nil)
+    var count = 0
+    for page in try FileManager.default.contentsOfDirectory(atPath: guide.path) {
+      let blocks = try String(contentsOf: guide.appending(path: page), encoding: .utf8)
+        .components(separatedBy: "```").filter { $0.hasPrefix("yaml\n") }.map { $0.dropFirst("yaml\n".count) }
+      // The first is a part of tercetd.yaml. `CertificateTests` merges the second with the file that it overrides.
+      for block in blocks where !block.hasPrefix("monitoring:") && !block.hasPrefix("# certificates.yml") {
+        let source = StackFile.Source(bytes: Array(block.utf8), fileName: page, surroundings: surroundings)
+        #expect(throws: Never.self) { try StackFile.parse([source], stackName: "shop") }
+        count += 1
+      }
+    }
+    #expect(count > 10)
+  }
+}

@@ -1,0 +1,179 @@
+"""The manual's size, links, tables and commands. `QuotedCommandTests` also gives each `tercet` command to the real
+parser, and `GuideExampleTests` reads the guide's stack files."""
+
+import difflib
+import re
+import shlex
+import subprocess
+import unittest
+
+import pages
+import sources
+import tables
+from pages import GUIDE, MANUAL, ROOT
+
+# Released programs name these in their messages.
+RELEASED_PAGES = ["certificates.md", "chaos.md", "commands.md", "install.md", "plone.md", "troubleshooting.md"]
+# The packages have these directories of deploy beside the manual.
+SHIPPED = [ROOT / "deploy" / name for name in ("docs", "examples", "prometheus", "varnish")]
+# The other programs that the guide runs. Only the shell's syntax of their commands is checked.
+OTHER_PROGRAMS = {"apt", "cd", "cp", "curl", "docker", "done", "export", "pg_ctl", "psql", "sleep"}
+
+
+def name(path):
+    return str(path.relative_to(ROOT))
+
+
+def simple_commands(line):
+    """The words of each command in a line, without keywords, `sudo`, variables and redirections."""
+    lexer = shlex.shlex(line, posix=True, punctuation_chars=True)
+    lexer.whitespace_split = True
+    for part in re.split(r"\0(?:;|&&|\|\|?)\0", "\0".join(lexer)):
+        part = re.sub(r"^((until|do|sudo(\0-u\0\w+)?|\w+=[^\0]*)\0)*|\0[<>]\0[^\0]*", "", part)
+        yield part.split("\0")
+
+
+def usage_errors(program, words):
+    """Compares a command of Tercet's with its help: the subcommands and the names of the options."""
+    command = sources.help_of(program)
+    while words and (inner := [each for each in command.get("subcommands", []) if each["commandName"] == words[0]]):
+        command, words = inner[0], words[1:]
+    arguments = command.get("arguments", [])
+    if "subcommands" in command and words and not words[0].startswith("-"):
+        return [f"there is no command {words[0]}"]
+    if any(each["parsingStrategy"] == "allRemainingInput" for each in arguments):
+        words = words[: next((index for index, word in enumerate(words) if not word.startswith("-")), None)]
+    known = {option["name"] for each in arguments for option in each.get("names", [])}
+    given = [word[2:].split("=")[0] for word in words if word.startswith("--")]
+    given += [letter for word in words if re.fullmatch(r"-\w+", word) for letter in word[1:]]
+    return [f"there is no option {option}" for option in given if option not in known]
+
+
+def command_errors(line):
+    syntax = subprocess.run(["bash", "-n", "-c", line], capture_output=True, text=True, timeout=60)
+    if syntax.returncode:
+        return [syntax.stderr]
+    errors = []
+    for program, *words in simple_commands(line):
+        if program in ("tercet", "tercetd"):
+            errors += usage_errors(program, words)
+        elif program not in OTHER_PROGRAMS:
+            errors.append(f"the program {program} is not known")
+    return errors
+
+
+class Size(unittest.TestCase):
+    def test_the_guide_has_at_most_12000_words(self):
+        self.assertLessEqual(pages.words(pages.files(GUIDE)), 12_000)
+
+    def test_the_manual_has_at_most_42000_words(self):
+        self.assertLessEqual(pages.words(pages.files(MANUAL)), 42_000)
+
+    def test_the_guide_is_the_tutorial_and_at_most_twelve_pages(self):
+        self.assertLessEqual(len(set(pages.files(GUIDE)) - {GUIDE / "tutorial.md"}), 12)
+
+    def test_the_readme_has_at_most_120_lines(self):
+        self.assertLessEqual(len((ROOT / "README.md").read_text().splitlines()), 120)
+
+    def test_each_task_begins_with_an_example(self):
+        for page in set(pages.files(GUIDE)) - {GUIDE / "tutorial.md"}:
+            opening = re.split(r"\n\n(?:    |```)", page.read_text())[0]
+            self.assertLess(len(opening.split()), 60, name(page))
+
+
+class Links(unittest.TestCase):
+    maxDiff = None
+
+    def test_every_link_leads_to_a_file_and_a_heading(self):
+        found = [(page, *link) for page in pages.all_pages() for link in pages.links(page)]
+        self.assertGreater(len(found), 200)
+        broken = [f"{name(page)}: {name(path)}#{at}" for page, path, at in found if not pages.exists(path, at)]
+        self.assertEqual(broken, [])
+
+    def test_the_contents_list_every_page(self):
+        listed = {path for path, _ in pages.links(MANUAL / "README.md")} | {MANUAL / "README.md"}
+        self.assertEqual(set(pages.files(MANUAL)) - listed, set())
+
+    def test_the_packages_have_what_the_manual_links_to(self):
+        # The chaos tests need a checkout anyway.
+        for page in set(pages.files(MANUAL)) - {MANUAL / "chaos.md"}:
+            for path, _ in pages.links(page):
+                self.assertTrue(any(map(path.is_relative_to, SHIPPED)), f"{name(page)}: {name(path)}")
+
+    def test_messages_and_comments_name_pages_that_exist(self):
+        named = set()
+        for path in pages.files("Sources", "deploy", "Tests/System"):
+            if path.suffix not in (".md", ".png"):
+                for before, page in re.findall(r"([\w./-]*docs/|[\w.-]*/)??((?:guide/)?[a-z-]+\.md)\b", path.read_text()):
+                    if not before or before.endswith("docs/"):
+                        named.add((name(path), page))
+        self.assertGreater(len(named), 20)
+        self.assertEqual(sorted(each for each in named if not (MANUAL / each[1]).exists()), [])
+
+    def test_the_pages_that_releases_name_stay(self):
+        self.assertEqual([page for page in RELEASED_PAGES if not (MANUAL / page).exists()], [])
+
+
+class Tables(unittest.TestCase):
+    def test_the_generated_tables_are_current(self):
+        for page, header, values in tables.generated():
+            old = page.read_text()
+            new = tables.regenerate(old, header, values)
+            difference = "\n".join(difflib.unified_diff(old.splitlines(), new.splitlines(), lineterm="", n=0))
+            with self.subTest(name(page)):
+                self.assertFalse(difference, "run: Tests/Manual/run --rewrite")
+                self.assertFalse(tables.UNWRITTEN in old, f"replace each {tables.UNWRITTEN}")
+
+    def test_rewriting_keeps_written_cells_and_sections(self):
+        header = "| Key | Written | Value |"
+        table = f"{header}\n|---|---|---|\n"
+        old = f"{table}| gone | x | 0 |\n| **a** | kept | 0 |\n\nText\n\n{table}| c | | 0 |\n| a | twice | 0 |\n"
+        new = f"{table}| **a** | kept | 1 |\n| b | TODO | 2\\|3 |\n\nText\n\n{table}| c | | 4 |\n"
+        self.assertEqual(tables.regenerate(old, header, {"a": "1", "b": "2|3", "c": "4"}), new)
+
+    def test_the_written_tables_have_every_key(self):
+        def keys(*places):
+            return [key for file, *constants in places for each in constants for key in sources.stack_keys(file, each)]
+
+        expected = {
+            "configuration.md": sources.configuration_keys(),
+            "monitoring.md": sources.alert_kinds(),
+            "databases.md": keys(("DatabaseReader", "keys"), ("DatabaseTuning", "keys")),
+            "backups.md": keys(("BackupReader", "keys", "sharedKeys", "s3Keys"), ("VolumeBackupReader", "keys")),
+            "certificates.md": keys(("CertificateReader", "keys", "dnsKeys")),
+            "ingress.md": keys(("IngressReader", "keys")),
+            "purging.md": keys(("PurgerReader", "keys")),
+        }
+        for page, wanted in expected.items():
+            rows = re.findall(r"(?m)^\|.*", (MANUAL / page).read_text())
+            listed = set(re.findall(r"\w+", " ".join(re.findall("`(.+?)`", " ".join(rows)))))
+            with self.subTest(page):
+                self.assertGreater(len(wanted), 3)
+                self.assertEqual(set(wanted) - listed, set())
+
+    def test_the_prometheus_rules_use_only_exported_metrics(self):
+        used = set(re.findall(r"tercet_\w+", (ROOT / "deploy/prometheus/alerts.yml").read_text()))
+        self.assertTrue(used)
+        self.assertEqual(used - sources.metrics().keys(), set())
+
+
+class Commands(unittest.TestCase):
+    def test_every_command_of_the_guide_parses(self):
+        for page in pages.files(GUIDE):
+            text = page.read_text()
+            lines = list(pages.commands(text))
+            self.assertTrue(lines, name(page))
+            for line in lines + re.findall(r"`(tercetd? [^`]+)`", text):
+                with self.subTest(name(page), line=line):
+                    self.assertEqual(command_errors(line), [])
+
+    def test_a_wrong_command_is_noticed(self):
+        for line in [
+            "tercet explode",
+            "tercet db explode",
+            "sudo tercetd recover --explode",
+            "cd / && A=b tercet exec -z shop/web sh",
+            "until tercet status; sleep 5; done",
+            "explode <file",
+        ]:
+            self.assertEqual(len(command_errors(line)), 1, line)
