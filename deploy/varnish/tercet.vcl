@@ -26,7 +26,7 @@ sub vcl_recv {
     }
     # Is Varnish itself well? For whatever stands in front; it says nothing of the backends.
     if (req.url == "/.tercet/varnish") {
-      return (synth(200, "Varnish is well"));
+      return (synth(200, "Varnish is healthy"));
     }
     # The built-in rules do this last, which a site's own rules may never come to; a purge is for the host in small
     # letters.

@@ -478,7 +478,7 @@ struct CommandTests {
       let lines = list.output.split(separator: "\n").map { $0.split(separator: " ").map(String.init) }
       try #require(lines.count == 4, "\(list)")
       #expect(
-        lines[0] == ["CACHE", "NODE", "STATE", "POSITION", "LACKS", "OLDEST", "BANS", "HITS", "OBJECTS"])
+        lines[0] == ["CACHE", "NODE", "STATE", "POSITION", "PENDING", "OLDEST", "BANS", "HITS", "OBJECTS"])
       #expect(lines[1] == ["cache-a", "a", "reachable", "1000", "0", "-", "7", "93.4%", "42"])
       #expect(lines[2] == ["cache-b", "b", "unreachable", "2", "1", "65s", "0", "-", "-"], "\(list.output)")
       #expect(list.output.hasSuffix("\n! cache cache-a: it was emptied in the place of a purge\n"))
@@ -506,7 +506,7 @@ struct CommandTests {
       #expect(lines[0] == "lab-1f2e3d4c, led by c (zone zone-c), term 3, index 9")
       #expect(lines[1] == "! service shop/web: 0 of 2 tasks ready [service_degraded]")
       #expect(lines.allSatisfy { $0.count <= 80 })
-      for word in ["MANAGER", "shop/web", "0/2", "plone", "sync", "cache-a"] {
+      for word in ["MANAGER", "AVAILABILITY", "PENDING", "shop/web", "0/2", "plone", "sync", "cache-a"] {
         #expect(tool.output.contains(word))
       }
       let json = try await ana.tercet("status", "--json")

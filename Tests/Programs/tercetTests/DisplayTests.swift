@@ -1,3 +1,4 @@
+import APIDocuments
 import Testing
 
 @testable import tercet
@@ -27,6 +28,12 @@ struct DisplayTests {
     let many = display.text(for: Self.items(Array(repeating: "starting for a long while", count: 8)))
     #expect(many.split(separator: "\n").allSatisfy { $0.count <= 19 + 7 })
     #expect(many.hasSuffix("… and 5 more\n"))
+  }
+
+  @Test("a healthy task is shown with that word, and keeps its released name in JSON")
+  func healthy() {
+    #expect(TaskStatus.Phase.healthy.words == "healthy" && TaskStatus.Phase.healthy.rawValue == "well")
+    #expect(TaskStatus.Phase.serving.words == "serving")
   }
 
   @Test("colours are for terminals, and not for those who do not want them")

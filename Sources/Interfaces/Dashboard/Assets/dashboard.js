@@ -107,7 +107,8 @@ function drawRollouts(moving) {
 
 function taskChip(task) {
   const tone = { serving: "good", failed: "bad", unhealthy: "bad", unknown: "bad" }[task.phase] ?? "warn";
-  const note = task.phase !== "serving" ? ` · ${task.phase}` : task.wanted ? "" : " · old";
+  const phase = task.phase === "well" ? "healthy" : task.phase;
+  const note = phase !== "serving" ? ` · ${phase}` : task.wanted ? "" : " · old";
   const chip = span(`chip ${task.wanted || tone === "bad" ? tone : "muted"}`, `${task.service}.${task.slot}${note}`);
   chip.title = [task.image, task.message].filter(Boolean).join("\n");
   return chip;

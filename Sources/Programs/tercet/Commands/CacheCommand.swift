@@ -13,7 +13,7 @@ struct CacheCommand: ParsableCommand {
       commandName: "ls",
       abstract: "Lists the caches and their pending purges.",
       discussion: """
-        POSITION is the log index up to which all purges are applied. LACKS is the number of pending purges, \
+        POSITION is the log index up to which all purges are applied. PENDING is the number of later purges, \
         and OLDEST the age of the first. HITS is the hit ratio since Varnish started. Problems follow the \
         table, including flushes after Varnish rejected a purge.
 
@@ -42,7 +42,7 @@ struct CacheCommand: ParsableCommand {
 
     static func table(_ caches: [CacheStatus]) -> TextTable {
       var table = TextTable([
-        "cache", "node", "state", "position", "lacks", "oldest", "bans", "hits", "objects",
+        "cache", "node", "state", "position", "pending", "oldest", "bans", "hits", "objects",
       ])
       for cache in caches {
         table.add([

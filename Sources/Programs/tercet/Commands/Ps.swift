@@ -39,7 +39,7 @@ struct Ps: ClusterCommand {
     for (task, pin) in list.services.flatMap({ service in service.tasks.map { ($0, service.pin) } }) {
       table.add([
         "\(task.service).\(task.slot)", task.node, task.image,
-        task.desired ? "\(task.phase)" : "\(task.phase), to go",
+        task.phase.words + (task.desired ? "" : ", to be stopped"),
         age(task.placedMilliseconds, now: now),
         [task.message, pin?.summary].compactMap(\.self).joined(separator: "; "),
       ])

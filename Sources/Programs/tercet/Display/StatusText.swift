@@ -27,7 +27,7 @@ struct StatusText {
   private var managers: String {
     let hasProbes = status.nodes.contains { $0.reachesOutside != nil }
     var table = TextTable(
-      ["manager", "zone", "state", "applied", "tasks taken"] + (hasProbes ? ["outside"] : []))
+      ["manager", "zone", "state", "applied", "availability"] + (hasProbes ? ["outside"] : []))
     for manager in status.managers {
       let node = status.nodes.first { $0.name == manager.name }
       let state =
@@ -37,7 +37,7 @@ struct StatusText {
       let outside = node?.reachesOutside.map { $0 ? "reachable" : "unreachable" } ?? "-"
       let cells = [
         manager.name, manager.zone, state, manager.appliedIndex.map(String.init) ?? "-",
-        node.map { $0.health == .lost ? "no, lost" : $0.availability == .drained ? "no, drained" : "yes" }
+        node.map { $0.health == .lost ? "lost" : $0.availability == .drained ? "drained" : "active" }
           ?? "-",
       ]
       table.add(cells + (hasProbes ? [outside] : []))
@@ -95,7 +95,7 @@ struct StatusText {
 
   private var caches: String {
     guard !status.caches.isEmpty else { return "" }
-    var table = TextTable(["cache", "node", "state", "lacks"])
+    var table = TextTable(["cache", "node", "state", "pending"])
     for cache in status.caches {
       table.add([
         cache.name, cache.node, cache.reachable ? "reachable" : "unreachable",

@@ -48,7 +48,7 @@ struct ServicesGoal: Goal {
       + service.tasks.map { task in
         ProgressDisplay.Item(
           name: "  \(service.name).\(task.slot)\(task.desired ? "" : " (old)")",
-          text: "\(task.phase) on \(task.node), \(task.image)\(task.message.map { ": \($0)" } ?? "")"
+          text: "\(task.phase.words) on \(task.node), \(task.image)\(task.message.map { ": \($0)" } ?? "")"
         )
       }
   }
@@ -67,6 +67,11 @@ extension ServiceStatus {
 extension RolloutStatus {
   /// Whether this rollout is the one that the entry started, or its rollback.
   fileprivate func touches(_ index: UInt64) -> Bool { from == index || to == index }
+}
+
+extension TaskStatus.Phase {
+  /// JSON keeps the released name `well`.
+  var words: String { self == .healthy ? "healthy" : rawValue }
 }
 
 extension RolloutStatus.Phase {
