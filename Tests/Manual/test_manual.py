@@ -101,10 +101,10 @@ class Links(unittest.TestCase):
                 self.assertTrue(any(map(path.is_relative_to, SHIPPED)), f"{name(page)}: {name(path)}")
 
     def test_messages_and_comments_name_pages_that_exist(self):
-        named = set()
+        named, mention = set(), re.compile(r"([\w./-]*docs/|[\w.-]*/)??((?:guide/)?[a-z-]+\.md)\b")
         for path in pages.files("Sources", "deploy", "Tests/System"):
             if path.suffix not in (".md", ".png"):
-                for before, page in re.findall(r"([\w./-]*docs/|[\w.-]*/)??((?:guide/)?[a-z-]+\.md)\b", path.read_text()):
+                for before, page in mention.findall(path.read_text()):
                     if not before or before.endswith("docs/"):
                         named.add((name(path), page))
         self.assertGreater(len(named), 20)
