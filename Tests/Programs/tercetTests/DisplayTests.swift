@@ -1,4 +1,5 @@
 import APIDocuments
+import Cluster
 import Testing
 
 @testable import tercet
