@@ -60,6 +60,8 @@ def test_worker():
     join_worker("d", "a")
     directory = lab.DIRECTORY / "cluster/d"
     check(len(lab.status()["managers"]) == 3, "it is no manager")
+    # An earlier test may have left both tasks in zone a, and new ones would then go to zone b.
+    lab.tercet("scale", "shop/web=1")
     lab.tercet("scale", "shop/web=4")
     check(containers("d", "shop_web"), "it runs a task of the shop")
     word = new_path("word").name.replace("-", "")
