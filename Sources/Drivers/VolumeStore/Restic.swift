@@ -128,6 +128,21 @@ struct Restic: Sendable {
     throw error
   }
 
+  /// The number of bytes that a snapshot holds of a file, such as `./Data.fs`; nil if it lacks the file.
+  func contentLength(of name: String, in snapshot: String) async throws -> UInt64? {
+    let watch = Watch()
+    let dump = program(["dump", "--no-lock", snapshot, String(name.dropFirst())])
+    let ending = try await withDeadline(stallLimit, after: watch.pulse, throwing: stall) {
+      try await dump.run(output: { bytes in
+        watch.pulse.beat()
+        watch.seen.withLock { $0.done += UInt64(bytes.count) }
+      })
+    }
+    if ending.code == 0 { return watch.seen.withLock { $0.done } }
+    guard ending.message.contains("not found in snapshot") else { throw failure("restore from", ending) }
+    return nil
+  }
+
   // MARK: Writing
 
   /// Runs a command that changes the repository. After a lock it removes those that restic finds stale, and tries again.

@@ -53,7 +53,7 @@ struct VolumeBackup: Sendable {
       else {
         throw VolumeError("the last pass is lost")
       }
-      return try await finish(copy, catalog)
+      return try await finish(copy, catalog, changed: [])
     }
     let directory = try await workspace.directory(of: storage, creating: false)
     try await blocking {
@@ -73,7 +73,10 @@ struct VolumeBackup: Sendable {
     let catalog = try await prepare(directory)
     let made = try await withCommands { try await copy(directory, after: parent(in: catalog)) }
     if !made.hasFiles, written(in: catalog).last?.hasFiles == true { throw emptiness }
-    guard pass == .first else { return try await finish(made, catalog) }
+    guard pass == .first else {
+      let test = GrownFiles.test(sinceMilliseconds: made.startedMilliseconds)
+      return try await finish(made, catalog, changed: find(test, in: directory.path))
+    }
     try await workspace.write(made.note, to: "first")
     // Without a message the run goes on to its stop.
     return BackupOutcome(.succeeded, "")
@@ -260,7 +263,7 @@ struct VolumeBackup: Sendable {
 
   // MARK: After the copy
 
-  private func finish(_ copy: Copy, _ known: VolumeCatalog) async throws -> BackupOutcome {
+  private func finish(_ copy: Copy, _ known: VolumeCatalog, changed: [String]) async throws -> BackupOutcome {
     var catalog = known
     if !catalog.backups.contains(where: { $0.copy == copy.id }) {
       let backup = VolumeCatalog.Backup(
@@ -272,7 +275,7 @@ struct VolumeBackup: Sendable {
       let tags = [
         "label=\(backup.label)", "ended=\(backup.endedMilliseconds)",
         "content=\(copy.hasFiles ? "files" : "none")",
-        "bytes=\(copy.bytes)", "added=\(copy.addedBytes)",
+        "bytes=\(copy.bytes)", "added=\(copy.addedBytes)", GrownFiles.tag(naming: changed),
       ]
       workspace.progress("completing the backup")
       try await restic.change(["tag", "--add", tags.joined(separator: ","), copy.files])

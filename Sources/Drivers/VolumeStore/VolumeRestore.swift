@@ -71,10 +71,10 @@ struct VolumeRestore: Sendable {
   {
     let main = catalog.snapshot("files", of: backup) ?? catalog.snapshot("empty", of: backup)
     let numbers = main?["root"]?.split(separator: ":") ?? []
-    guard numbers.count == 3, let user = uid_t(numbers[0]), let group = gid_t(numbers[1]),
+    guard let main, numbers.count == 3, let user = uid_t(numbers[0]), let group = gid_t(numbers[1]),
       let mode = mode_t(numbers[2], radix: 8)
     else { throw VolumeError("backup \(backup.label) lacks the tags that Tercet gave it", .damaged) }
-    let parts = (main?["parts"] == "2" ? ["filestorage"] : []) + (main?["part"] == "files" ? ["files"] : [])
+    let parts = (main["parts"] == "2" ? ["filestorage"] : []) + (main["part"] == "files" ? ["files"] : [])
     let isSparse = try await restic.restoresSparseFiles()
     try await blocking {
       // An older restic allocates each file in full at once.
@@ -85,6 +85,7 @@ struct VolumeRestore: Sendable {
     }
     let activity = "restoring backup \(backup.label) of \(sizeText(backup.bytes))"
     workspace.progress(activity)
+    var restored: [String] = []
     for part in parts {
       guard let snapshot = catalog.snapshot(part, of: backup) else {
         throw VolumeError("backup \(backup.label) lacks its snapshot of the \(part)", .damaged)
@@ -95,6 +96,13 @@ struct VolumeRestore: Sendable {
         }
       }
       if part == "filestorage" { try await requirePlainFiles(in: directory.incoming, of: backup) }
+      restored.append(snapshot.id)
+    }
+    try await GrownFiles(of: main).trim(in: directory.incoming, workspace) { name in
+      for snapshot in restored.reversed() {
+        if let length = try await restic.contentLength(of: name, in: snapshot) { return length }
+      }
+      return nil
     }
     try await blocking {
       if !isSparse { try directory.punchHolesInIncoming() }

@@ -158,6 +158,46 @@ struct BackupTests {
     }
   }
 
+  /// A socket stands for the growing file: it can report its end, and then have more.
+  private static let growingFile = """
+    import os, socket, subprocess, sys
+    ours, theirs = socket.socketpair(type=socket.SOCK_SEQPACKET)
+    restic = subprocess.Popen(["restic", "--no-cache", "backup", "--stdin"] + sys.argv[1:], stdin=theirs)
+    for piece in [b"start", b"", b""] + [os.urandom(65534) + bytes(2) for _ in range(130)]: ours.send(piece)
+    ours.close()
+    sys.exit(restic.wait())
+    """
+
+  @Test("a file that grew while restic read it is restored without padding", arguments: [true, false])
+  func grown(wasIdleBefore: Bool) async throws {
+    try await Node.with { node in
+      try node.shell("echo 1 > Data.fs; truncate -s 1M zeros")
+      async let outcome = node.backUp { $0.specification.procedure.profile = .zodb }
+      let repository = node.repository + "/_volumes/shop/data"
+      try await eventually("the FileStorage is copied", within: .seconds(120)) {
+        (try? FileManager.default.contentsOfDirectory(atPath: repository + "/snapshots"))?.isEmpty == false
+      }
+      try node.shell("touch zeros; truncate -s \(wasIdleBefore ? "9M" : "2") Data.fs")
+      #expect(try await outcome.verdict == .succeeded)
+      let time = wasIdleBefore ? "2020-01-02 03:04:05" : "2100-01-02 03:04:05"
+      let saved = try node.shell(
+        """
+        export RESTIC_PASSWORD='the passphrase' RESTIC_REPOSITORY=\(repository)
+        first=$(restic --no-cache snapshots --json --tag part=filestorage)
+        restic --no-cache forget $(echo "$first" | grep -o '"id":"[0-9a-f]*' | cut -c7-) >/dev/null
+        python3 -c '\(Self.growingFile)' --stdin-filename Data.fs --time '\(time)' \\
+          --tag part=filestorage,$(echo "$first" | grep -o 'copy=[0-9a-z]*') >/dev/null
+        restic --no-cache dump --tag part=filestorage latest /Data.fs | md5sum
+        """)
+      let beside = try node.job(.restore) { $0.request.copy = "" }
+      let restored = try await node.perform(.restore(beside), token: beside.run.token)
+      #expect(restored.verdict == .succeeded, "\(restored.message)")
+      let found = try node.shell(
+        "cd ../_data.restored-*; md5sum < Data.fs; date -r Data.fs '+%F %T'; wc -c < zeros")
+      #expect(found == "\(saved)\n\(time)\n1048576")
+    }
+  }
+
   @Test("data from a snapshot is not backed up over later backups")
   func reverted() async throws {
     try await Node.with { node in
