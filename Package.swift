@@ -414,6 +414,13 @@ if Context.environment["TERCET_OPTIMIZE"] == "yes" {
   for target in package.targets where optimized.contains(target.name) {
     target.swiftSettings = strict + [.unsafeFlags(flags, .when(configuration: .debug))]
   }
+  // A release lets the linker drop unused public functions, and optimises for size except on the path of a purge.
+  let fast = optimized + layers["Runtime"]! + ["ZoneEndpoint", "ServerSupport", "VarnishCache", "Support"]
+  let droppable = ["-Xfrontend", "-internalize-at-link", "-Xfrontend", "-function-sections"]
+  for target in package.targets where target.swiftSettings != nil {
+    let flags = droppable + (fast.contains(target.name) ? [] : ["-Osize"])
+    target.swiftSettings?.append(.unsafeFlags(flags, .when(configuration: .release)))
+  }
 }
 
 // SwiftPM builds one product or all, and links all test targets into one program. TERCET_TARGETS=tercet,tercetd or
