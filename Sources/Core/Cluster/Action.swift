@@ -2,7 +2,7 @@ public import Raft
 
 /// One local step on Docker, Postgres, Varnish or HAProxy. An action may be repeated, or its result may be
 /// lost, so drivers make each one idempotent.
-public enum Action: Hashable, Sendable {
+public indirect enum Action: Hashable, Sendable {
   case runTask(TaskLaunch)
   /// Waits until the load balancer has no open requests to a task that it no longer routes to, or until the
   /// timeout.

@@ -1,6 +1,6 @@
 /// A requested change, and the unit of the log. Operators and the leader's controllers change the state only
 /// by proposing one.
-public enum Intent: Hashable, Sendable {
+public indirect enum Intent: Hashable, Sendable {
   // MARK: Operators
   case deploy(Stack)
   case remove(stack: String)

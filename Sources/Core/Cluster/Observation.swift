@@ -1,5 +1,5 @@
 /// A local driver's observation. Each one replaces the previous one of its kind.
-public enum Observation: Hashable, Sendable {
+public indirect enum Observation: Hashable, Sendable {
   /// All containers of this cluster on the node, in any condition.
   case containers([ContainerObservation])
   /// The one-off containers that exist on the node or are being created; sorted.

@@ -2,7 +2,7 @@ public import Raft
 
 /// The soft state that a node sends to all managers outside the log. It is rebuilt after a restart.
 public struct Report: Hashable, Sendable {
-  public var description: NodeDescription
+  @Indirect public var description: NodeDescription
   /// Identifies the reporting process: after a restart the sequence begins again.
   public var process: UInt64
   /// Rises with each report of one process.
@@ -29,7 +29,7 @@ public struct Report: Hashable, Sendable {
   /// The container engine does not answer, so `tasks` may be out of date.
   public var lacksEngine: Bool
   /// Nil if the node has no part in the cluster network.
-  public var network: NetworkReport?
+  @Indirect public var network: NetworkReport?
   /// Nil if the node does not probe the outside, or has no result yet.
   public var outside: OutsideReport?
   public var ingresses: [IngressReport] = []

@@ -73,7 +73,7 @@ public struct State: Hashable, Sendable {
   /// Invariant: an address belongs to one ingress, and is outside the cluster network.
   public internal(set) var ingresses = SortedMap<String, IngressState>()
   /// Nil until an operator enables it.
-  public internal(set) var network: ClusterNetwork?
+  @Indirect public internal(set) var network: ClusterNetwork?
   public internal(set) var access = Access()
   public internal(set) var history = History()
   public internal(set) var requests = RequestLedger()

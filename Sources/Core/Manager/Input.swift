@@ -71,7 +71,7 @@ extension Manager {
     /// To a client.
     case answer(UInt64, Answer)
     /// To a local driver; answered by `Input.finished`.
-    indirect case perform(ActionID, Action)
+    case perform(ActionID, Action)
     /// To the local drivers, whenever the settings change.
     indirect case configureDrivers(DriverSettings)
     /// The addresses of workers and joined managers, and the removed identities.

@@ -66,10 +66,10 @@ extension Manager {
     _ commands: [[UInt8]], from peer: NodeID, at now: Instant, into effects: inout [Effect]
   ) {
     // Keep unreadable proposals out of the log: no manager could apply them.
+    let (longest, level) = (configuration.raft.maximumCommandBytes, configuration.featureLevel)
     let proposals = commands.map { command -> Proposal? in
-      guard command.count <= configuration.raft.maximumCommandBytes,
-        let proposal = try? Proposal(decoding: command),
-        proposal.hasPossibleTime, diagnostic(aboutLevel: proposal.intent.understoodFrom) == nil
+      guard command.count <= longest, let proposal = try? Proposal(decoding: command),
+        proposal.hasPossibleTime, proposal.intent.understoodFrom <= level
       else { return nil }
       return proposal
     }
@@ -95,14 +95,13 @@ extension Manager {
       // Ignore a delayed report of the same process. After a restart the sequence starts over.
       let isOlder = report.sequence <= known.sequence && report.process == known.process
       if isOlder { return }
-      if known.saysTheSame(as: report) {
-        reporting.reports[sender.name] = report
-        return
+      if !known.saysTheSame(as: report, butForCaches: true) {
+        (changes.isViewNew, changes.hasChanges) = (true, true)
+        if known.holds != report.holds { changes.needsPass = true }
+      } else if known.caches != report.caches {
+        // Cache positions need no extra pass: the controllers commit them periodically.
+        changes.isViewNew = true
       }
-      changes.isViewNew = true
-      if known.holds != report.holds { changes.needsPass = true }
-      // Cache positions need no extra pass: the controllers commit them periodically.
-      if !known.saysTheSame(as: report, butForCaches: true) { changes.hasChanges = true }
     } else {
       changes.hasChanges = true
     }

@@ -19,9 +19,11 @@ extension Manager {
       contact.hasBeenCurrent = false
       renewProcessIdentity(salt: raft.revertCount)
     }
-    for peer in managers.roster {
-      let isReverted = raft.revert(of: peer.id) != nil
-      guard isReverted != managers.reverted.contains(peer.id) else { continue }
+    for place in managers.roster.indices {
+      let id = managers.roster[place].id
+      let isReverted = raft.revert(of: id) != nil
+      guard isReverted != managers.reverted.contains(id) else { continue }
+      let peer = managers.roster[place]
       changes.needsPass = true
       if isReverted {
         managers.reverted.append(peer.id)

@@ -1,7 +1,7 @@
 /// The replicated state of a database. Every step raises the epoch; an intent or an action that expects
 /// another epoch is refused. The secondary may be promoted only from `sync` or `stopped`.
 public struct Database: Hashable, Sendable {
-  public var specification: DatabaseSpecification
+  @Indirect public var specification: DatabaseSpecification
   /// The stack whose file holds it.
   public var stack: String
   /// Invariant: it never falls. `incarnation` and `lineage.since` are at most this.
@@ -30,7 +30,7 @@ public struct Database: Hashable, Sendable {
   /// The latest changes of mode, oldest first.
   /// Invariant: at most `DatabaseTransition.capacity`.
   public var transitions: [DatabaseTransition] = []
-  public var backups = Backups()
+  @Indirect public var backups = Backups()
 
   public init(specification: DatabaseSpecification, stack: String, epoch: UInt64, mode: Mode) {
     self.specification = specification

@@ -33,7 +33,7 @@ public struct DatabaseAction: Hashable, Sendable {
     case retire
   }
 
-  public var specification: DatabaseSpecification
+  @Indirect public var specification: DatabaseSpecification
   public var epoch: UInt64
   /// The data's identity, once known: a directory with another one is never started.
   public var systemIdentifier: UInt64?

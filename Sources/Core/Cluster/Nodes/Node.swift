@@ -61,7 +61,7 @@ public struct Node: Hashable, Sendable {
     case lost = 1
   }
 
-  public var description: NodeDescription
+  @Indirect public var description: NodeDescription
   public var availability: Availability
   public var health: Health
   /// Set by `tercet node label`, sorted by name; nil if there are none. See `labels`.

@@ -49,7 +49,7 @@ public struct Assignment: Hashable, Sendable {
 /// The replicated state of a service.
 public struct ServiceState: Hashable, Sendable {
   /// The last deployed specification; `replicas` may have been scaled since.
-  public var specification: Service
+  @Indirect public var specification: Service
   /// The index of the entry that brought the template in force.
   /// Invariant: its template is that of `specification`.
   public var revision: UInt64
@@ -72,7 +72,7 @@ public struct ServiceState: Hashable, Sendable {
 
   public struct Revision: Hashable, Sendable {
     public var number: UInt64
-    public var template: TaskTemplate
+    @Indirect public var template: TaskTemplate
 
     public init(number: UInt64, template: TaskTemplate) {
       self.number = number
