@@ -61,7 +61,7 @@ public final class PacketSizeProbe: Sendable {
   public func run(_ report: @Sendable ([Problem]) -> Void) async {
     var limits: [Target: (bytes: Int, isConfirmed: Bool)] = [:]
     var (round, last) = (0, [Problem]())
-    while await pause(for: interval) {
+    while await nextTick(of: interval) {
       let all = targets.withLock { $0.direct + $0.tunnelled }
       limits = limits.filter { all.contains($0.key) }
       round += 1

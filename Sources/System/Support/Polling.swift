@@ -81,22 +81,3 @@ package func blockUntil(every interval: Duration, within limit: Duration, _ cond
 /// cancelled.
 @discardableResult
 package func pause(for duration: Duration) async -> Bool { (try? await Task.sleep(for: duration)) != nil }
-
-/// Like `pause`, for the loops that run while the node is at rest. It ends up to half of `period` early, and never late, at a
-/// moment that all callers share: waking the process costs more than most of their rounds do.
-@discardableResult
-package func nextTick(of period: Duration) async -> Bool {
-  let deadline = Ticks.origin + Ticks.next(after: .now - Ticks.origin, period: period)
-  return (try? await Task.sleep(until: deadline)) != nil
-}
-
-package enum Ticks {
-  fileprivate static let origin = ContinuousClock.now
-  private static let spacing = Duration.milliseconds(500)
-
-  /// Both times count from the same origin.
-  package static func next(after now: Duration, period: Duration) -> Duration {
-    let step = max(min(period, spacing), .milliseconds(1))
-    return max(step * Int((now + period) / step), now + period / 2)
-  }
-}

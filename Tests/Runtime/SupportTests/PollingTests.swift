@@ -1,3 +1,4 @@
+import Dispatch
 import Support
 import Testing
 
@@ -30,6 +31,33 @@ struct PollingTests {
       #expect(times[4] - times[3] == period)
       #expect(Int(times[4] / .microseconds(1)).isMultiple(of: 1_000 * min(periodMilliseconds, 500)))
     }
+  }
+
+  @Test("a tick wakes all who wait for it, and a cancellation only its own task")
+  func sharedTicks() async {
+    let began = ContinuousClock.now
+    let waiting = (0..<20).map { _ in Task { await nextTick(of: .milliseconds(100)) } }
+    for round in 0..<200 {
+      let task = Task { await nextTick(of: round < 100 ? .milliseconds(100) : .seconds(3_600)) }
+      for _ in 0..<round % 10 { await Task.yield() }
+      task.cancel()
+      #expect(await !task.value || round < 100)
+    }
+    for task in waiting { #expect(await task.value) }
+    #expect(.now - began >= .milliseconds(50))
+  }
+
+  @Test("rings end one wait, whether they come before it or during it")
+  func bell() {
+    let bell = Bell()
+    bell.ring()
+    bell.ring()
+    #expect(bell.wait(atMost: .seconds(60)))
+    let began = ContinuousClock.now
+    #expect(!bell.wait(atMost: .milliseconds(20)))
+    #expect(.now - began >= .milliseconds(20))
+    DispatchQueue(label: "ringer").asyncAfter(deadline: .now() + .milliseconds(10)) { bell.ring() }
+    #expect(bell.wait(atMost: .seconds(60)))
   }
 
   @Test("a wait ends without a result when its limit has passed")
