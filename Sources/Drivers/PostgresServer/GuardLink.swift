@@ -36,13 +36,12 @@ actor GuardLink {
   nonisolated func renewLease() {
     fence.withLock { $0.renew(at: PrimaryGuard.now) }
     guard !isRenewing.exchange(true, ordering: .acquiring) else { return }
-    Task {
-      await renew()
-      isRenewing.store(false, ordering: .releasing)
-    }
+    // It goes to the actor's thread without a detour through the pool.
+    Task.immediate { await self.renew() }
   }
 
   private func renew() async {
+    defer { isRenewing.store(false, ordering: .releasing) }
     if !GuardProcess.renewLease(in: directory) { await start() }
     await launcher?.replaceIfOutdated()
   }

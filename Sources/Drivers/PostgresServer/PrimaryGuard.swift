@@ -3,6 +3,7 @@ internal import Dispatch
 internal import Glibc
 internal import Guards
 internal import Raft
+internal import Support
 
 extension PrimaryFence {
   /// A fence whose lease has expired, also right after a boot.
@@ -16,6 +17,7 @@ public struct PrimaryGuard {
   public static let command = "guard-database"
   /// About 10 s. By the clock, a stall of this process would end it.
   private static let idleStepLimit = 100
+  private static let interval = Swift.Duration.milliseconds(100)
 
   /// Connections that may pass a closed fence, one a step, before the server is killed. It reloads before it accepts one.
   private static let toleratedLeaks = 2
@@ -41,23 +43,34 @@ public struct PrimaryGuard {
     var idleSteps = 0
     // The directory of a removed database is renamed, and a new one needs a guard with its own lock.
     while idleSteps < idleStepLimit, GuardProcess.isOwn(directory) {
-      idleSteps = own.step() ? 0 : idleSteps + 1
-      usleep(100_000)
+      let isRenewed = own.takeRenewal()
+      let quiet = own.quietTime()
+      idleSteps = quiet != nil || own.step(isRenewed: isRenewed) ? 0 : idleSteps + 1
+      // A renewal ends the pause.
+      var pause = timespec(quiet ?? interval)
+      clock_nanosleep(CLOCK_BOOTTIME, 0, &pause, nil)
     }
   }
 
+  /// The lease counts from the signal, so one that comes just before a pause does not last longer.
+  private mutating func takeRenewal() -> Bool {
+    guard let time = GuardProcess.takeRenewal().map(Instant.init(nanoseconds:)) else { return false }
+    fence.renew(at: time)
+    quietUntil = time + PrimaryFence.renewalInterval * 2
+    return true
+  }
+
+  /// How long no step is needed, because the lease is fresh and the fence open.
+  private mutating func quietTime() -> Swift.Duration? {
+    guard !FenceFile.isClosed(in: data), case let left = quietUntil - Self.now, left > .zero else {
+      return nil
+    }
+    (connection, proof) = (nil, (nil, 0))
+    return .nanoseconds(left.nanoseconds)
+  }
+
   /// Returns whether there is anything to guard.
-  private mutating func step() -> Bool {
-    let isRenewed = GuardProcess.takeRenewal()
-    if isRenewed {
-      let now = Self.now
-      fence.renew(at: now)
-      quietUntil = now + PrimaryFence.renewalInterval * 2
-    }
-    if Self.now < quietUntil, !FenceFile.isClosed(in: data) {
-      (connection, proof) = (nil, (nil, 0))
-      return true
-    }
+  private mutating func step(isRenewed: Bool) -> Bool {
     // An older release writes rules without the fence, and renews no lease.
     guard let server = ServerProcess.running(in: data), server.status != "converting",
       !DatabaseDirectory.isMarkedAsStandby(data),

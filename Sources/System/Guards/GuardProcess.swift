@@ -3,8 +3,8 @@
 package import Glibc
 import Synchronization
 
-/// Set by the signal handler, which may do nothing else.
-private let isLeaseRenewed = Atomic(false)
+/// The time of the last renewal, or 0 once it was taken. The signal handler sets it, and may do little else.
+private let renewal = Atomic<Int64>(0)
 /// The inode of the locked file, in the guard's process.
 private let lockedInode = Mutex<UInt64?>(nil)
 
@@ -18,7 +18,7 @@ package enum GuardProcess {
   /// Makes this process the directory's guard for the rest of its life. Returns false if there is one
   /// already.
   package static func become(in directory: String) -> Bool {
-    signal(SIGUSR1) { _ in isLeaseRenewed.store(true, ordering: .relaxed) }
+    signal(SIGUSR1) { _ in renewal.store(GuardProcess.nanosecondsSinceBoot, ordering: .relaxed) }
     // `killall tercetd` must not end it.
     let name = open("/proc/self/comm", O_WRONLY | O_CLOEXEC)
     _ = write(name, "tercet-guard", 12)
@@ -31,8 +31,11 @@ package enum GuardProcess {
     return true
   }
 
-  /// Whether the lease was renewed since the last call.
-  package static func takeRenewal() -> Bool { isLeaseRenewed.exchange(false, ordering: .relaxed) }
+  /// When the lease was last renewed, in `nanosecondsSinceBoot`; nil if it was not since the last call.
+  package static func takeRenewal() -> Int64? {
+    let time = renewal.exchange(0, ordering: .relaxed)
+    return time == 0 ? nil : time
+  }
 
   /// False once the directory was removed or replaced.
   package static func isOwn(_ directory: String) -> Bool {

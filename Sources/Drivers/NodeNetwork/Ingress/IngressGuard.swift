@@ -42,7 +42,7 @@ public struct IngressGuard {
     record = IngressRecord(in: directory)
     let now = Self.now
     // After the record: tercetd renews the lease before it records a new address.
-    if GuardProcess.takeRenewal() { fence.renew(at: now) }
+    if GuardProcess.takeRenewal() != nil { fence.renew(at: now) }
     fence.adopt(record.claims, on: record.node, peers: record.peers)
     fence.step(at: now)
     openSocket()
