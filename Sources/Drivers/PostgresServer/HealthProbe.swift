@@ -49,8 +49,9 @@ actor HealthProbe {
   private var probes = 0
   private let settingsRecord: SettingsRecord
   private var passwordAudit = PasswordAudit()
-  /// The server for which `Results.glibc` was read. It keeps the library that it started with.
+  /// The servers for which `Results.glibc` and `icu` were read. Each keeps the libraries that it started with.
   private var glibcReadFor: ServerProcess.Identity?
+  private var icuReadFor: ServerProcess.Identity?
   private let directory: DatabaseDirectory
   /// Read while the probe's own thread is blocked.
   private nonisolated let results = Mutex(Results())
@@ -99,7 +100,7 @@ actor HealthProbe {
         results.withLock { $0.glibc = version }
         if version != nil { glibcReadFor = server }
       }
-      await pause(for: .seconds(2))
+      await nextTick(of: .seconds(2))
     }
   }
 
@@ -169,7 +170,10 @@ actor HealthProbe {
     }
     defer { probes += 1 }
     guard probes % Self.probesPerAudit == 0 else { return }
-    if let icu = try? CollationVersions.icu(connection) { results.withLock { $0.icu = icu } }
+    if icuReadFor != server.identity, let icu = try? CollationVersions.icu(connection) {
+      results.withLock { $0.icu = icu }
+      icuReadFor = server.identity
+    }
     // After a failed audit the last findings stay.
     if let found = try? RetentionAudit.findings(connection, isPrimary: isPrimary) {
       results.withLock { $0.retention = found }

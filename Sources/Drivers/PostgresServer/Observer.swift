@@ -1,8 +1,8 @@
 internal import Cluster
-internal import Dispatch
 internal import Glibc
 internal import Guards
 internal import Raft
+internal import Support
 internal import Synchronization
 
 /// Observes one database of this node on its own thread, so that neither a frozen server nor a long step
@@ -41,9 +41,10 @@ actor Observer {
   private var limitsReadAt: ContinuousClock.Instant?
   /// The server's upstream at the last observation.
   nonisolated let upstream = Mutex<DatabaseAction.Upstream?>(nil)
-  /// Whether a guard ran at the last observation.
-  nonisolated let hasGuard = Atomic(false)
-  private nonisolated let bell = DispatchSemaphore(value: 0)
+  /// These two take thirty system calls to read, so routine observations reuse them for less than a second.
+  private var records: DirectoryRecords?
+  private var installed: (versions: [Int], until: ContinuousClock.Instant) = ([], .now)
+  private nonisolated let bell = Bell()
 
   nonisolated var unownedExecutor: UnownedSerialExecutor { executor.asUnownedSerialExecutor() }
 
@@ -61,21 +62,23 @@ actor Observer {
   /// expires. A ready server's exit is signalled; otherwise this polls ten times a second. It blocks its own
   /// thread, because each sleep of a task would wake three threads. The actor is unavailable meanwhile, so
   /// callers must call `wake` first.
-  func rest(atMost limit: Swift.Duration) {
+  ///
+  /// - Returns: whether the limit has expired.
+  func rest(atMost limit: Swift.Duration) async -> Bool {
     let end = ContinuousClock.now + limit
-    while ContinuousClock.now < end {
-      let step = ready?.end == nil ? .milliseconds(100) : end - .now
-      if bell.wait(timeout: .now() + .nanoseconds(Int(step / .nanoseconds(1)))) == .success {
-        // One observation serves all pending wake-ups.
-        while bell.wait(timeout: .now()) == .success {}
-        return
-      }
-      if sign() != signAtObservation { return }
+    if executor.isAwaited { await Task.yield() }
+    while !bell.wait(atMost: min(ready?.end == nil ? .milliseconds(100) : limit, end - .now)) {
+      if ContinuousClock.now >= end { return true }
+      if sign() != signAtObservation { break }
     }
+    if executor.isAwaited { await Task.yield() }
+    return false
   }
 
+  var hasGuard: Bool { GuardProcess.running(in: directory.path) != nil }
+
   /// Ends the current or the next `rest`.
-  nonisolated func wake() { bell.signal() }
+  nonisolated func wake() { bell.ring() }
 
   /// A value that changes when a server starts or stops.
   private func sign() -> Sign {
@@ -90,7 +93,7 @@ actor Observer {
     let server = ServerProcess.running(in: directory.data)
     ready = nil
     if let file, let server, server.status == "ready" {
-      let end = ProcessEnd(of: server.pid) { [bell] in bell.signal() }
+      let end = ProcessEnd(of: server.pid) { [bell] in bell.ring() }
       // The process may have exited already, and its ID been reused.
       if server.works(in: directory.data) { ready = (file, server, end) }
     }
@@ -105,30 +108,37 @@ actor Observer {
 
   /// The database's current state, and a number that orders it among concurrent observations. Throws if it cannot be
   /// determined, as with a damaged data directory.
-  func observe() async throws -> (seen: DatabaseObservation, number: UInt64) {
-    hasGuard.store(GuardProcess.running(in: directory.path) != nil, ordering: .relaxed)
-    var installed = configuration.knownMajorVersions ?? []
-    if installed.isEmpty { installed = await configuration.installations().keys.sorted() }
+  ///
+  /// - Parameter isRoutine: no step has run since the last observation.
+  func observe(isRoutine: Bool) async throws -> (seen: DatabaseObservation, number: UInt64) {
+    let readsAll = !isRoutine || .now >= installed.until
+    if readsAll {
+      var versions = configuration.knownMajorVersions ?? []
+      if versions.isEmpty { versions = await configuration.installations().keys.sorted() }
+      installed = (versions, .now + .milliseconds(900))
+    }
     let mayLowerLimits = await mayLowerLimits()
+    if readsAll { records = nil }
     count += 1
     let number = count
-    let seen = try await currentState(installed: installed, mayLowerLimits: mayLowerLimits)
+    let seen = try await currentState(installed: installed.versions, mayLowerLimits: mayLowerLimits)
     return (seen, number)
   }
 
   /// Asks the server before it first suspends.
   private func currentState(installed: [Int], mayLowerLimits: Bool) async throws -> DatabaseObservation {
-    signAtObservation = sign()
+    let sign = sign()
+    signAtObservation = sign
     try tidy()
     let epoch = try directory.epoch()
     func observation(
       _ data: DatabaseObservation.Data, _ server: DatabaseObservation.Server
     ) -> DatabaseObservation {
       var seen = DatabaseObservation(database: database, data: data, server: server, epoch: epoch)
-      seen.completedRequest = directory.completedRequest
-      seen.maintenance = directory.maintenance
+      let records = currentRecords(under: sign.server)
+      (seen.completedRequest, seen.maintenance) = (records.completedRequest, records.maintenance)
       seen.maintenance.installed = installed
-      if data != .absent { (seen.warnings, seen.findings) = (warnings, settingsRecord.corrections) }
+      if data != .absent { (seen.warnings, seen.findings) = (warnings(records), settingsRecord.corrections) }
       return seen
     }
     var streamsFrom: DatabaseAction.Upstream?
@@ -137,7 +147,7 @@ actor Observer {
       connection = nil
       return observation(.absent, .stopped)
     }
-    guard let server = ServerProcess.running(in: directory.data) else {
+    guard let server = sign.server else {
       connection = nil
       starved = nil
       let isFree = ServerProcess.all(in: directory.data).isEmpty
@@ -182,6 +192,13 @@ actor Observer {
     return observation(data, isStarved() ? .stopped : .busy(.recovering))
   }
 
+  private func currentRecords(under server: ServerProcess?) -> DirectoryRecords {
+    if let records, records.isCurrent(in: directory, server: server) { return records }
+    let read = DirectoryRecords(directory, server: server)
+    records = read
+    return read
+  }
+
   /// The file alone does not show it, because Postgres may not have loaded it.
   private func isFenced(_ server: ServerProcess) -> Bool {
     guard FenceFile.isClosed(in: directory.data) else {
@@ -215,10 +232,10 @@ actor Observer {
     return mayLower
   }
 
-  private var warnings: [String] {
+  private func warnings(_ records: DirectoryRecords) -> [String] {
     let shared =
       "Postgres uses the manager's private key; give it its own: `tercet db certificate \(configuration.node)`"
-    let kept = directory.keptCommits.map {
+    let kept = records.keptCommits.map {
       "\($0) may hold commits that the database lacks. Save what you need from it, and delete it"
     }
     return [configuration.tls?.isShared == true ? shared : nil, cancelledCommits.warning].compactMap(\.self)

@@ -271,7 +271,12 @@ public final class PostgresServer: Sendable {
   private func follow(_ database: String) async {
     await withDiscardingTaskGroup { group in
       group.addTask { await self.probe(database) }
-      await observe(database)
+      let observer = watched(database).observer
+      await withTaskCancellationHandler {
+        await observe(database, by: observer)
+      } onCancel: {
+        observer.wake()
+      }
       group.cancelAll()
     }
   }
@@ -288,25 +293,20 @@ public final class PostgresServer: Sendable {
     }
   }
 
-  /// Observes once a second when idle, and at once when a server starts or stops.
-  private func observe(_ database: String) async {
-    let observer = watched(database).observer
+  /// Observes once a second when idle, and at once when a server starts or stops. While idle it stays on the observer's thread.
+  private func observe(_ database: String, by observer: isolated Observer) async {
+    var isRoutine = false
     while !Task.isCancelled, !forgetIfGone(database) {
-      await observeOnce(database)
-      if watched(database).seen?.primary != nil, !observer.hasGuard.load(ordering: .relaxed) {
-        watched(database).steps.guardLink.keepRunning()
-      }
+      await observeOnce(database, by: observer, isRoutine: isRoutine)
+      let primary = shared.withLock { $0.databases[database]?.seen?.primary }
+      if primary != nil, !observer.hasGuard { watched(database).steps.guardLink.keepRunning() }
       if isHurried(database) {
+        isRoutine = false
         await pause(for: .milliseconds(20))
       } else {
         // This interval limits how precisely a standby's silence is measured.
-        var pause = Duration.seconds(1)
-        if watched(database).seen?.primary?.synchronousStandby != nil { pause = .milliseconds(250) }
-        await withTaskCancellationHandler { [pause] in
-          await observer.rest(atMost: pause)
-        } onCancel: {
-          observer.wake()
-        }
+        isRoutine = await observer.rest(
+          atMost: .milliseconds(primary?.synchronousStandby == nil ? 1_000 : 250))
       }
     }
   }
@@ -346,8 +346,12 @@ public final class PostgresServer: Sendable {
   }
 
   private func observeOnce(_ database: String) async {
+    await observeOnce(database, by: watched(database).observer, isRoutine: false)
+  }
+
+  private func observeOnce(_ database: String, by observer: isolated Observer, isRoutine: Bool) async {
     do {
-      let observation = try await watched(database).observer.observe()
+      let observation = try await observer.observe(isRoutine: isRoutine)
       publish(observation, of: database)
     } catch is CancellationError {
       // The result is no longer needed.

@@ -8,6 +8,7 @@ actor UpstreamProbe {
   private let settings: ServerSettings
   private let patience: Duration
   private nonisolated let hasFailed = Atomic(false)
+  private nonisolated let bell = Bell()
   private nonisolated let executor: QueueExecutor
 
   nonisolated var unownedExecutor: UnownedSerialExecutor { executor.asUnownedSerialExecutor() }
@@ -28,6 +29,16 @@ actor UpstreamProbe {
   ///
   /// - Parameter upstream: the primary that the server streams from now; nil if there is none.
   func run(upstream: @Sendable () -> DatabaseAction.Upstream?, changed: @Sendable () -> Void) async {
+    await withTaskCancellationHandler {
+      await probe(upstream, changed)
+    } onCancel: {
+      bell.ring()
+    }
+  }
+
+  private func probe(_ upstream: @Sendable () -> DatabaseAction.Upstream?, _ changed: @Sendable () -> Void)
+    async
+  {
     var open: (upstream: DatabaseAction.Upstream, connection: Connection)?
     while !Task.isCancelled {
       var isFailure = false
@@ -36,8 +47,10 @@ actor UpstreamProbe {
       if let target {
         do {
           // A replication connection does not count against `max_connections`.
-          let parameters = settings.probeConnection(to: target) + [("replication", "true")]
-          let connection = try open?.connection ?? Connection(parameters, within: patience * 4)
+          let connection =
+            try open?.connection
+            ?? Connection(
+              settings.probeConnection(to: target) + [("replication", "true")], within: patience * 4)
           open = (target, connection)
           _ = try connection.query("IDENTIFY_SYSTEM", within: patience)
         } catch {
@@ -45,7 +58,8 @@ actor UpstreamProbe {
         }
       }
       if hasFailed.exchange(isFailure, ordering: .relaxed) != isFailure { changed() }
-      if target == nil { await nextTick(of: .milliseconds(500)) } else { await pause(for: patience / 2) }
+      // It blocks its own thread, because each sleep of a task would wake three others.
+      if target == nil { await nextTick(of: .milliseconds(500)) } else { bell.wait(atMost: patience / 2) }
     }
   }
 }
