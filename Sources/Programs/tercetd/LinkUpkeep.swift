@@ -35,6 +35,7 @@ struct LinkUpkeep: ServiceLifecycle.Service {
     let notice = RareNotice(logger)
     var managers = configuration.rememberedManagers
     var (saved, faults) = (managers, [Problem]())
+    var alternatives: [NodeID: [String]] = [:]
     repeat {
       let view = await runtime.view()
       if view.isCurrent { managers = ViewReader(view).managerMembers(configured: configuration.members) }
@@ -46,7 +47,9 @@ struct LinkUpkeep: ServiceLifecycle.Service {
           notice.tell("cannot save the managers' addresses in \(configuration.dataDirectory): \(error)")
         }
       }
-      runtime.setAlternativeAddresses(addresses(managers, view))
+      let known = addresses(managers, view)
+      if known != alternatives { runtime.setAlternativeAddresses(known) }
+      alternatives = known
       let nodes = managers + (view.isWorker ? [] : view.state.access.workers.values)
       probe.configure(
         nodes.filter { $0.name != configuration.name && view.state.nodes[$0.name, \.health] != nil }

@@ -202,7 +202,10 @@ final class ManagerLoop<Core: NodeCore> {
 
   private func answer(_ viewers: [@Sendable (ClusterView) -> Void]) {
     guard !viewers.isEmpty else { return }
-    let view = manager.view(at: Clock.now)
+    let view = Self.view(of: &manager)
     for viewer in viewers { viewer(view) }
   }
+
+  @inline(never)
+  private static func view(of manager: inout Core) -> ClusterView { manager.view(at: Clock.now) }
 }

@@ -27,7 +27,6 @@ final class Dialer: LinkOwner {
   private var failures = 0
   private var attemptStarted = NIODeadline.now()
   private var attempt = 0
-  private var measuring: RepeatedTask?
   private var lastLogged: String?
   /// The address of the current attempt, or of the next.
   private var host: String
@@ -88,7 +87,6 @@ final class Dialer: LinkOwner {
     state = .open(link, since: .now())
     (lastLogged, certificateFault) = (nil, nil)
     mailbox.opened(by: hello)
-    measureRoundTrip(link)
     board.connected(member, hello: hello, remote: link.remote)
     drain()
   }
@@ -193,7 +191,6 @@ final class Dialer: LinkOwner {
       certificateFault = nil
     }
     turnToNextHost(after: failure)
-    measuring?.cancel()
     mailbox.closed(because: failure)
     log(failure)
     if case .dismissed = failure { board.emit(.dismissed(by: member.node)) }
@@ -224,7 +221,6 @@ final class Dialer: LinkOwner {
     if case .waiting(let due) = left { due?.cancel() }
     attempt += 1
     state = .waiting(nil)
-    measuring?.cancel()
     mailbox.closed(because: reason)
     switch left {
     case .greeting(let link):
@@ -242,13 +238,5 @@ final class Dialer: LinkOwner {
     let isChange = lastLogged != failure.code
     lastLogged = failure.code
     board.logLost(member, because: failure, isChange: isChange)
-  }
-
-  private func measureRoundTrip(_ link: Link) {
-    guard let channel = link.channel else { return }
-    let mailbox = mailbox
-    measuring = board.eventLoop.scheduleRepeatedTask(initialDelay: .zero, delay: .seconds(1)) { _ in
-      channel.roundTrip()?.whenSuccess { mailbox.measured(roundTrip: $0) }
-    }
   }
 }

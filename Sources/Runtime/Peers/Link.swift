@@ -62,8 +62,6 @@ final class Link: ChannelInboundHandler {
 
   var isWritable: Bool { context?.channel.isWritable ?? false }
 
-  var channel: (any Channel)? { context?.channel }
-
   /// Sends payloads in one write.
   func send(_ payloads: [[UInt8]]) {
     guard let context, failure == nil else { return }

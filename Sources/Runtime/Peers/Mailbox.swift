@@ -19,7 +19,6 @@ final class Mailbox: Sendable {
     var queue: FrameQueue
     var flow = Flow.closed
     var connection: (hello: Hello, since: NIODeadline)?
-    var roundTrip: Duration?
     var isReceiving = false
     var sent = Traffic.none
     var received = Traffic.none
@@ -59,8 +58,7 @@ final class Mailbox: Sendable {
           PeerStatus.Connection(
             incarnation: connection.hello.incarnation,
             softwareVersion: connection.hello.software,
-            age: Duration(nanoseconds: (now - connection.since).nanoseconds),
-            roundTrip: state.roundTrip)
+            age: Duration(nanoseconds: (now - connection.since).nanoseconds))
         },
         isReceiving: state.isReceiving,
         queuedFrames: state.queue.count,
@@ -103,14 +101,9 @@ final class Mailbox: Sendable {
       state.queue.setBounds(whenClosed)
       state.flow = .closed
       state.connection = nil
-      state.roundTrip = nil
       state.lastFailure = failure.description
       if let reason = failure.rejection { state.rejection = (reason, .now() + .seconds(5)) }
     }
-  }
-
-  func measured(roundTrip: Duration) {
-    state.withLock { $0.roundTrip = roundTrip }
   }
 
   func receives(_ isReceiving: Bool) {

@@ -9,8 +9,6 @@ public struct PeerStatus: Sendable {
     public var softwareVersion: String
     /// How long the connection has been open.
     public var age: Duration
-    /// The kernel's smoothed estimate, at most a second old; nil until it was first read.
-    public var roundTrip: Duration?
   }
 
   public enum Rejection: Hashable, Sendable {

@@ -15,10 +15,3 @@ enum SocketOptions {
       + tcp.map { (ChannelOptions.tcpOption(.init(rawValue: $0.0)), $0.1) }
   }
 }
-
-extension Channel {
-  /// The kernel's smoothed estimate of the round trip.
-  func roundTrip() -> EventLoopFuture<Duration>? {
-    (self as? any SocketOptionProvider)?.getTCPInfo().map { .microseconds(Int($0.tcpi_rtt)) }
-  }
-}

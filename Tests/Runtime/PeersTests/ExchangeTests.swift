@@ -23,9 +23,6 @@ struct ExchangeTests {
       #expect((status.sent.frames, status.sent.bytes) == (1, 3))
       #expect((status.received.frames, status.received.bytes) == (2, 1))
       #expect(status.isReceiving && status.lastFailure == nil && status.queuedFrames == 0)
-      try await eventually("the round trip is measured") {
-        try one.status(of: two).connection?.roundTrip != nil
-      }
     }
   }
 
