@@ -253,7 +253,8 @@ let package = Package(
       [
         "ServerSupport", "APIDocuments", "APITransport", "Manager", "Cluster", "Raft", "ClusterAuthority",
         "Support", "WireFormat",
-        hummingbird, hummingbirdCore, httpTypes, nio, nioSSL, nioTLS, asyncAlgorithms, logging, lifecycle,
+        hummingbird, hummingbirdCore, httpTypes, nio, nioPosix, nioSSL, nioTLS, asyncAlgorithms, logging,
+        lifecycle,
       ]),
     module(
       "ZoneEndpoint",

@@ -1,10 +1,13 @@
 public import APIDocuments
 public import Cluster
 public import ClusterAuthority
+import Glibc
+import HTTPTypes
 import Hummingbird
 import HummingbirdCore
 public import Logging
 public import NIOCore
+import NIOPosix
 public import ServerSupport
 public import ServiceLifecycle
 import Support
@@ -93,19 +96,47 @@ public struct OperatorServer: ServiceLifecycle.Service {
     _ = try contexts.current()
     let watch = _Concurrency.Task { await gatekeeper.run(logger: logger) }
     defer { watch.cancel() }
-    let application = Application(
-      router: router(gatekeeper),
-      server: HTTPServerBuilder { [http] in
-        RenewingTLSChannel(base: HTTP1Channel(responder: $0, configuration: http), contexts: contexts)
-      },
+    // Hummingbird's `Application` would wake four threads each second, only to renew its date.
+    let server = try HTTPServerBuilder { [http] in
+      RenewingTLSChannel(base: HTTP1Channel(responder: $0, configuration: http), contexts: contexts)
+    }.buildServer(
       configuration: .init(
         address: .hostname(configuration.host, port: configuration.port),
         availableConnectionsDelegate: .maximum(configuration.maximumConnections, logger: logger)),
+      eventLoopGroup: MultiThreadedEventLoopGroup.singleton, logger: logger, responder: responder(gatekeeper),
       onServerRunning: { [onListening] channel in
         if let address = channel.localAddress { onListening(address) }
-      },
-      logger: logger)
-    try await application.run()
+      })
+    try await ServiceGroup(configuration: .init(services: [server], logger: logger)).run()
+  }
+
+  private struct InterruptedResponse: Error { let cause: any Error }
+
+  private func responder(_ gatekeeper: Gatekeeper) -> HTTPChannelHandler.Responder {
+    let routes = router(gatekeeper).buildResponder()
+    return { [logger] (request, writer: consuming ResponseWriter, channel) in
+      let context = OperatorContext(source: .init(channel: channel, logger: logger))
+      var response = try await routes.respond(to: request, context: context)
+      response.headers[.date] = Self.date
+      do {
+        try await writer.write(response: response.head, body: response.body)
+      } catch {
+        // Hummingbird would answer a parser's error with a second response.
+        throw InterruptedResponse(cause: error)
+      }
+    }
+  }
+
+  /// The present time as HTTP writes it (RFC 9110, section 5.6.7). The process keeps the C locale.
+  private static var date: String {
+    var (now, parts) = (time(nil), tm())
+    gmtime_r(&now, &parts)
+    return String(unsafeUninitializedCapacity: 32) { text in
+      text.withMemoryRebound(to: CChar.self) {
+        // The buffer is not empty.
+        strftime($0.baseAddress!, $0.count, "%a, %d %b %Y %H:%M:%S GMT", &parts)
+      }
+    }
   }
 
   private func router(_ gatekeeper: Gatekeeper) -> Router<OperatorContext> {

@@ -234,6 +234,7 @@ struct OperatorServerTests {
         let answer = try await client.ask(path, post: body)
         #expect(answer.status == 503)
         #expect(answer.headers["retry-after"] == "1")
+        #expect(answer.headers["date"]?.wholeMatch(of: #/\w{3}, \d\d \w{3} \d{4} [\d:]{8} GMT/#) != nil)
         #expect(answer.text.contains(#""code":"\#(code)""#))
       }
     }
