@@ -67,17 +67,23 @@ actor HostSnapshot {
   ///
   /// - Parameter name: with its family.
   func fault(ofTable name: String, rules: [String: Int]?) async throws(NetworkError) -> String? {
-    guard try await lines(of: .nft, "list", "tables").contains("table \(name)") else {
+    // The list of all tables costs as much as the largest table, so it is read only if this one is not listed.
+    let isListed = rules == nil ? false : (try? await listing(ofTable: name)) != nil
+    if !isListed, try await !lines(of: .nft, "list", "tables").contains("table \(name)") {
       return "the nftables table \(name) is missing"
     }
     guard let rules else { return nil }
-    let listing = try await lines(of: .nft, "--stateless", "--terse", "list table \(name)")
+    let listing = try await listing(ofTable: name)
     let isAltered = listing.contains { $0.contains("policy drop") || $0.contains("flags dormant") }
     guard !isAltered, Self.ruleCounts(in: listing) == rules, listings[name] ?? listing == listing else {
       return "the nftables table \(name) was changed"
     }
     listings[name] = listing
     return nil
+  }
+
+  private func listing(ofTable name: String) async throws(NetworkError) -> [String] {
+    try await lines(of: .nft, "--stateless", "--terse", "list table \(name)")
   }
 
   /// By chain, in a table's text with one rule on each line.
@@ -100,9 +106,7 @@ actor HostSnapshot {
 }
 
 /// Empty if the file cannot be read.
-func contents(of path: String) -> String {
-  String(decoding: (try? Data(contentsOf: URL(filePath: path))) ?? Data(), as: UTF8.self)
-}
+func contents(of path: String) -> String { String(decoding: bytes(ofFile: path), as: UTF8.self) }
 
 /// The processes of this network namespace whose command line meets a condition. A container's process may have the
 /// same command line.
