@@ -19,22 +19,29 @@ public struct IPAddress: Hashable, Comparable, Sendable, LosslessStringConvertib
 
   /// Reads dotted decimal. Leading zeros are refused, because other programs read them as octal.
   public init?(ipv4 text: String) {
-    let parts = text.split(separator: ".", omittingEmptySubsequences: false)
-    guard parts.count == 4 else { return nil }
-    var bits: UInt32 = 0
-    for part in parts {
-      guard let octet = UInt8(part), String(octet) == part else { return nil }
-      bits = bits << 8 | UInt32(octet)
+    var (bits, dots): (UInt32, Int) = (0, 0)
+    var octet: UInt32?
+    for byte in text.utf8 {
+      if byte == UInt8(ascii: "."), let complete = octet.take() {
+        (bits, dots) = (bits << 8 | complete, dots + 1)
+      } else {
+        guard byte >= UInt8(ascii: "0"), byte <= UInt8(ascii: "9"), octet != 0 else { return nil }
+        let value = (octet ?? 0) * 10 + UInt32(byte - UInt8(ascii: "0"))
+        guard value <= 255 else { return nil }
+        octet = value
+      }
     }
-    self.init(ipv4Bits: bits)
+    guard dots == 3, let octet else { return nil }
+    self.init(ipv4Bits: bits << 8 | octet)
   }
 
   /// Reads either version as `inet_pton` does, so IPv6 may end in dotted decimal.
   public init?(_ text: String) {
-    guard let colon = text.lastIndex(of: ":") else {
-      self.init(ipv4: text)
+    if let address = IPAddress(ipv4: text) {
+      self = address
       return
     }
+    guard let colon = text.lastIndex(of: ":") else { return nil }
     let end = IPAddress(ipv4: String(text[colon...].dropFirst()))
     guard let bytes = Self.ipv6(end == nil ? text[...] : text[...colon] + "0:0") else { return nil }
     self.init(bytes: end.map { Array(bytes[..<12]) + $0.bytes } ?? bytes)
@@ -58,7 +65,7 @@ public struct IPAddress: Hashable, Comparable, Sendable, LosslessStringConvertib
 
   /// IPv6 as RFC 5952 writes it.
   public var description: String {
-    guard isIPv6 else { return "\(low >> 24).\(low >> 16 & 255).\(low >> 8 & 255).\(low & 255)" }
+    guard isIPv6 else { return dottedDecimal }
     let bytes = bytes
     let groups = (0..<8).map { Int(bytes[$0 * 2]) << 8 | Int(bytes[$0 * 2 + 1]) }
     func text(_ part: ArraySlice<Int>) -> String { part.map { String($0, radix: 16) }.joined(separator: ":") }
@@ -69,6 +76,22 @@ public struct IPAddress: Hashable, Comparable, Sendable, LosslessStringConvertib
     }
     guard zeros.count > 1 else { return text(groups[...]) }
     return text(groups[..<zeros.lowerBound]) + "::" + text(groups[zeros.upperBound...])
+  }
+
+  /// Interpolation takes ten times as long.
+  private var dottedDecimal: String {
+    String(unsafeUninitializedCapacity: 15) { text in
+      var count = 0
+      func append(_ byte: UInt8) { (text[count], count) = (byte, count + 1) }
+      for shift in stride(from: 24, through: 0, by: -8) {
+        let octet = UInt8(truncatingIfNeeded: low >> shift)
+        if octet >= 100 { append(UInt8(ascii: "0") + octet / 100) }
+        if octet >= 10 { append(UInt8(ascii: "0") + octet / 10 % 10) }
+        append(UInt8(ascii: "0") + octet % 10)
+        if shift > 0 { append(UInt8(ascii: ".")) }
+      }
+      return count
+    }
   }
 
   public static func < (left: IPAddress, right: IPAddress) -> Bool {

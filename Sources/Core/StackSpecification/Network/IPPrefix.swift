@@ -19,12 +19,14 @@ public struct IPPrefix: Hashable, Sendable, LosslessStringConvertible {
 
   /// The prefix length may be left out. IPv6 must be all hexadecimal.
   public init?(_ text: String) {
-    let parts = text.split(separator: "/", omittingEmptySubsequences: false)
-    guard parts.count <= 2, let address = IPAddress(String(parts[0])), !(address.isIPv6 && text.contains("."))
+    let slash = text.utf8.firstIndex(of: UInt8(ascii: "/"))
+    guard let address = IPAddress(slash.map { String(text[..<$0]) } ?? text),
+      !(address.isIPv6 && text.contains("."))
     else { return nil }
     var length = address.bitWidth
-    if parts.count == 2 {
-      guard let given = UInt8(parts[1]), String(given) == parts[1], given <= length else { return nil }
+    if let slash {
+      let digits = String(text[text.utf8.index(after: slash)...])
+      guard let given = UInt8(digits), String(given) == digits, given <= length else { return nil }
       length = Int(given)
     }
     self.init(address, prefixLength: length)
