@@ -12,13 +12,6 @@ public struct SortedMap<Key: Comparable & Hashable & Sendable, Value: Hashable &
 
   @inlinable public init() {}
 
-  /// Sorts once, which is faster than inserting many keys in no order.
-  init(sorting dictionary: [Key: Value]) {
-    let pairs = dictionary.sorted { $0.key < $1.key }
-    storedKeys = pairs.map { $0.key }
-    storedValues = pairs.map { $0.value }
-  }
-
   @inlinable public var count: Int { storedKeys.count }
   @inlinable public var isEmpty: Bool { storedKeys.isEmpty }
 

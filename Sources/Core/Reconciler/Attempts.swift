@@ -72,7 +72,7 @@ struct Attempts: Sendable {
   }
 
   /// Likewise, whatever the action.
-  func retryTime(of retryKey: Action.RetryKey) -> Instant? { failures[retryKey]?.retryAt }
+  func retryTime(of retryKey: Action.RetryKey) -> Instant? { failures[retryKey, \.retryAt] }
 
   /// The number of consecutive failures under the action's retry key.
   func failureCount(of action: Action) -> Int { failures[action.retryKey]?.count ?? 0 }
@@ -80,8 +80,13 @@ struct Attempts: Sendable {
   /// Whether an action on the target is under way.
   func isUnderWay(_ target: Action.Target) -> Bool { newest[target] != nil }
 
+  /// Whether an action on the target would only wait for the one under way, so that it need not be prepared.
+  func isBusy(_ target: Action.Target) -> Bool {
+    isUnderWay(target) && !failures.keys.contains { $0.target == target }
+  }
+
   /// The newest action under way on it.
-  func action(on target: Action.Target) -> Action? { newest[target].flatMap { underWay[$0]?.action } }
+  func action(on target: Action.Target) -> Action? { newest[target].flatMap { underWay[$0, \.action] } }
 
   /// A part of each action under way.
   func compactMapUnderWay<Part>(_ part: (Action) -> Part?) -> [Part] {
@@ -95,9 +100,10 @@ struct Attempts: Sendable {
   mutating func end(
     _ number: ActionID, _ result: ActionResult, at now: Instant
   ) -> (action: Action, event: ClusterEvent?)? {
-    guard let action = underWay[number]?.action else { return nil }
+    guard let action = underWay[number, \.action] else { return nil }
     underWay[number] = nil
-    let target = action.retryKey.target
+    let retryKey = action.retryKey
+    let target = retryKey.target
     if case .replaced(let message) = result { notices.add(message, to: target, at: now) }
     // The result of a superseded action says nothing about its successor.
     guard newest[target] == number else { return (action, nil) }
@@ -105,7 +111,7 @@ struct Attempts: Sendable {
     let known = diagnostics[target]
     switch result {
     case .done, .replaced:
-      failures[action.retryKey] = nil
+      failures[retryKey] = nil
       diagnostics[target] = nil
     case .partial(let message):
       noteFailure(of: action, message, isDoneInPart: true, at: now)
@@ -135,6 +141,7 @@ struct Attempts: Sendable {
 
   /// Clears the target's backoff and error.
   mutating func forgetFailures(of target: Action.Target) {
+    guard hasFailures else { return }
     failures.removeAll { retryKey, _ in retryKey.target == target }
     diagnostics[target] = nil
   }

@@ -16,6 +16,8 @@ struct Notices: Sendable {
   /// Reports are frequent, and a message may quote user input.
   private static let longest = 300
 
+  var isEmpty: Bool { notices.isEmpty }
+
   /// For operators, a line each.
   var problems: [(Action.Target, String)] {
     notices.map { target, notice in

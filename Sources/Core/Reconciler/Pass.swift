@@ -6,6 +6,8 @@ package typealias ActionID = UInt64
 
 /// The inputs of one reconcile pass, besides the state. `Reconciler.reconcile` describes them.
 struct Pass {
+  /// Of the state, for results that a `Memo` keeps.
+  let excerpt: StateExcerpt
   let others: [Report]
   var facts: LocalFacts
   let wasAway: Bool
@@ -24,8 +26,8 @@ struct LocalFacts {
   var launching: [TaskID] = []
   /// The tasks for which the node's network is set up.
   var networkedTasks: [TaskID] = []
-  /// The service addresses that this process has given to the load balancer.
-  var routing: ServiceRouting?
+  /// The configuration that this process has given to the load balancer.
+  var balancing: Balancing?
   var isBalancerDown = false
   /// The node's database servers.
   var databases: [DatabaseObservation] = []

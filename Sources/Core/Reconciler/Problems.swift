@@ -24,6 +24,10 @@ struct Problems {
   private var others: [Problem] = []
 
   mutating func add(_ outages: Outages, _ attempts: Attempts, others: [Problem]) {
+    guard !outages.reasons.isEmpty || attempts.hasFailures || !attempts.notices.isEmpty || !others.isEmpty
+    else {
+      return
+    }
     for (service, reason) in outages.reasons { self.outages[service] = reason }
     for (target, diagnostic) in attempts.diagnostics { failures[target] = diagnostic }
     for (target, notice) in attempts.notices.problems { notices[target] = notice }
@@ -31,6 +35,7 @@ struct Problems {
   }
 
   func all(on node: String) -> [Problem] {
+    guard !outages.isEmpty || !failures.isEmpty || !notices.isEmpty else { return others }
     var all = outages.map { Problem($1.code, "\($0) on \(node): \($1.message)") }
     all += failures.map { Problem($0.kind.failure, "\($0): \($1)", subject: $0.name) }
     all += notices.map { Problem(.fallbackUsed, "\($0): \($1)", subject: $0.name) }

@@ -24,6 +24,7 @@ package struct Reconciler: Sendable {
 
   /// As the drivers were last told.
   private var driverSettings = DriverSettings()
+  private var excerpts = Memo<StateExcerpt.Parts, StateExcerpt>()
   private var nextID: ActionID = 1
   package private(set) var nextPass = Instant.never
   private let anchor = Anchor()
@@ -56,8 +57,10 @@ package struct Reconciler: Sendable {
     _ state: State, others: [Report], wasAway: Bool, isCatchingUp: Bool, mayBeStale: Bool = false,
     at now: Instant
   ) -> [(ActionID, Action)] {
+    let excerpt = excerpts.value(for: StateExcerpt.Parts(of: state), StateExcerpt.init)
     let pass = Pass(
-      others: others, facts: facts, wasAway: wasAway, isCatchingUp: isCatchingUp, mayBeStale: mayBeStale,
+      excerpt: excerpt, others: others, facts: facts, wasAway: wasAway, isCatchingUp: isCatchingUp,
+      mayBeStale: mayBeStale,
       now: now)
     var batch = ActionBatch(nextID: nextID, nextPass: now + .seconds(1))
     let drifted = network.network.host.decide(pass.facts, isRepairing: network.network.needsRepair, at: now)
@@ -77,7 +80,7 @@ package struct Reconciler: Sendable {
   /// A planned stop waits for this node's own hold, and that follows the stop.
   private mutating func runDatabases(_ pass: Pass, _ state: State, into batch: inout ActionBatch) {
     let (plan, report) = (holds.plan, holds.report)
-    let balancing = pass.facts.isBalancerDown ? nil : services.balancing
+    let balancing = pass.facts.isBalancerDown ? nil : pass.facts.balancing
     var pass = pass
     holds.update(pass, state, stops: report.stops, balancing: balancing)
     (pass.facts.holds, pass.facts.outside) = (holds.report, outside)
@@ -173,7 +176,8 @@ package struct Reconciler: Sendable {
     if state.featureLevel >= .skipsUnknownFields { report.outside = outside }
     report.holds = holds.report
     report.isShuttingDown = isShuttingDown && state.featureLevel >= .drainsAtShutdown
-    report.problems = problems.all(on: report.description.name) + hostProblems
+    report.problems = problems.all(on: report.description.name)
+    if !hostProblems.isEmpty { report.problems += hostProblems }
   }
 
   /// Whether this process has configured the load balancer, and it answers.

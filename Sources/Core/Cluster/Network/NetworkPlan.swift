@@ -60,7 +60,7 @@ public struct NetworkPlan: Hashable, Sendable {
     public var pointers = SortedMap<IPAddress, String>()
   }
 
-  public var topology: Topology
+  @Indirect public var topology: Topology
   /// The node's attached tasks, draining ones included.
   public var tasks: [TaskID]
   /// For each stack network with a member on this node, the addresses of all its members.

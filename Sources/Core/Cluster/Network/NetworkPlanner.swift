@@ -2,7 +2,7 @@
 /// Equal planners give equal plans.
 package struct NetworkPlanner: Equatable, Sendable {
   /// The parts of the state that it reads. Most entries change none of them.
-  struct Parts: Equatable {
+  private struct Parts: Equatable {
     let nodes: SortedMap<String, Node>
     let services: SortedMap<ServiceName, ServiceState>
     let tasks: SortedMap<TaskID, Task>
@@ -12,35 +12,51 @@ package struct NetworkPlanner: Equatable, Sendable {
     let providedServices: [ProvidedService]
   }
 
-  let state: Parts
-  let network: ClusterNetwork
-  let node: String
-  let healthy: [NetworkAttachment]
-  /// Tasks that are not known to be healthy, but that their node's load balancer may have.
-  let uncertain: [NetworkAttachment]
+  package enum Health: Sendable {
+    case healthy
+    /// It is not known to be healthy, but its node's load balancer may have it.
+    case uncertain
+    case down
+  }
+
+  @Indirect private var state: Parts
+  @Indirect private var network: ClusterNetwork
+  private let node: String
+  /// Of each of the network's attachments, in their order.
+  package var health: [Health] = []
+
+  /// Nil without a cluster network.
+  package init?(for node: String, in state: State) {
+    guard let network = state.network else { return nil }
+    let provided = state.providedServices
+    var removedWorkers: [String] = []
+    for name in network.nodes.keys where state.isRemovedWorker(name) { removedWorkers.append(name) }
+    self.state = Parts(
+      nodes: state.nodes, services: state.services, tasks: state.tasks, oneOffs: state.oneOffs,
+      removedWorkers: removedWorkers, providedNames: provided.map { $0.name },
+      providedServices: provided.map { $0.service })
+    self.network = network
+    self.node = node
+  }
 
   /// Anything with a service address.
   private struct Target {
-    var name: ServiceName
+    var owner: ServiceNames.Owner
     var address: IPAddress
-    /// Empty: its own stack.
-    var networks: [String]
-    var aliases: [NetworkAlias]
-    var resolvesToTasks = false
-    /// Nil for a provided service.
-    var tasks: [NetworkAttachment]?
+    /// The addresses of the healthy tasks; nil for a provided service.
+    var tasks: [IPAddress]?
     /// The healthy tasks, oldest first; without any, the uncertain ones, newest first.
     var candidates: [NetworkAttachment] = []
 
-    func admits(_ client: NetworkAttachment) -> Bool {
-      networks.isEmpty
-        ? client.service.stack == name.stack : networks.contains(where: client.networks.contains)
-    }
+    var name: ServiceName { owner.name }
   }
 
-  package var plan: NetworkPlan? {
-    let hosts = network.nodes.filter { !state.removedWorkers.contains($0.0) }.compactMap { name, pool in
-      state.nodes[name, \.description.address].map {
+  /// - Parameter names: only saves work; the plan does not depend on it.
+  package func plan(reusing names: inout ServiceNames) -> NetworkPlan? {
+    guard network.nodes.has(node) else { return nil }
+    let hosts = network.nodes.compactMap { name, pool -> NetworkPlan.Host? in
+      guard !state.removedWorkers.contains(name) else { return nil }
+      return state.nodes[name, \.description.address].map {
         NetworkPlan.Host(name: name, address: $0, subnet: pool.subnet, publicKey: network.publicKeys[name])
       }
     }
@@ -48,12 +64,15 @@ package struct NetworkPlanner: Equatable, Sendable {
     let local = network.attachments.filter { $1.node == node }
     let clients = local.map(\.1)
     let targets = targets
-    // Most services have the same networks, and so the same clients.
-    var admitted: [[String]: [IPAddress]] = [:]
-    func admittedClients(of target: Target) -> [IPAddress] {
-      let key = [target.name.stack] + target.networks
-      if admitted[key] == nil { admitted[key] = clients.filter(target.admits).map(\.address) }
-      return admitted[key] ?? []
+    // Most services of a stack have the same networks, and so the same clients.
+    var admitted: (stack: String, networks: [String], clients: [IPAddress])?
+    func admittedClients(of owner: ServiceNames.Owner) -> [IPAddress] {
+      if let admitted, admitted.stack == owner.name.stack, admitted.networks == owner.networks {
+        return admitted.clients
+      }
+      let addresses = clients.compactMap { owner.admits($0) ? $0.address : nil }
+      admitted = (owner.name.stack, owner.networks, addresses)
+      return addresses
     }
     let unchecked = servicesWithUnattachedTasks
     return NetworkPlan(
@@ -65,13 +84,13 @@ package struct NetworkPlanner: Equatable, Sendable {
       tasks: local.map(\.0), segments: segments(of: clients),
       services: targets.map {
         .init(
-          address: $0.address, clients: admittedClients(of: $0),
+          address: $0.address, clients: admittedClients(of: $0.owner),
           datagramTargets: nearest($0.candidates).map(\.address),
           portCheck: unchecked.contains($0.name) ? nil : portCheck(of: $0))
       },
       datagramPorts: targets.flatMap(datagramPorts),
-      views: views(of: clients, targets),
-      clientsWithNameServers: local.filter { id, _ in template(of: id)?.nameServers.isEmpty == false }
+      views: views(of: clients, targets, &names),
+      clientsWithNameServers: local.filter { id, _ in fromTemplate(of: id, \.nameServers.isEmpty) == false }
         .map(\.1.address),
       isolatedClients: local.filter { isIsolated($0, $1) }.map(\.1.address))
   }
@@ -82,35 +101,53 @@ package struct NetworkPlanner: Equatable, Sendable {
     else {
       return false
     }
-    let ports = template(of: id)?.ports ?? state.services[attachment.service, \.specification.template.ports]
+    let ports =
+      fromTemplate(of: id, \.ports) ?? state.services[attachment.service, \.specification.template.ports]
     return ports?.contains { $0.mode == .balanced } != true
   }
 
+  private func attachments(thatAre condition: Health) -> SortedMap<ServiceName, [NetworkAttachment]> {
+    var byService = SortedMap<ServiceName, [NetworkAttachment]>()
+    for place in health.indices where health[place] == condition {
+      let attachment = network.attachments.values[place]
+      byService[attachment.service, default: []].append(attachment)
+    }
+    return byService
+  }
+
   private var targets: [Target] {
-    let healthy = Dictionary(grouping: healthy, by: \.service)
-    let uncertain = Dictionary(grouping: uncertain.reversed(), by: \.service)
-    let services = state.services.compactMap { name, service -> Target? in
-      guard let address = network.serviceAddresses[name] else { return nil }
+    let (healthy, uncertain) = (attachments(thatAre: .healthy), attachments(thatAre: .uncertain))
+    var targets: [Target] = []
+    targets.reserveCapacity(network.serviceAddresses.count)
+    for (name, service) in state.services {
+      guard let address = network.serviceAddresses[name] else { continue }
       let endpoint = service.specification.endpoint
       let tasks = healthy[name] ?? []
       // During an update that changes networks, clients on the old ones are served until the last old task is gone.
-      let own = service.specification.template.networks(inStack: name.stack)
-      let networks = own + tasks.flatMap(\.networks).filter { !own.contains($0) }
-      return Target(
-        name: name, address: address, networks: networks, aliases: endpoint?.aliases ?? [],
-        resolvesToTasks: endpoint?.resolvesToTasks ?? false, tasks: tasks,
-        candidates: tasks.isEmpty ? uncertain[name] ?? [] : tasks)
-    }
-    return services
-      + zip(state.providedNames, state.providedServices).compactMap { name, service in
-        network.serviceAddresses[name].map {
-          Target(name: name, address: $0, networks: service.networks, aliases: service.aliases)
-        }
+      var networks = service.specification.template.networks(inStack: name.stack)
+      for task in tasks {
+        for other in task.networks where !networks.contains(other) { networks.append(other) }
       }
+      let owner = ServiceNames.Owner(
+        name: name, networks: networks, aliases: endpoint?.aliases ?? [],
+        resolvesToTasks: endpoint?.resolvesToTasks ?? false)
+      targets.append(
+        Target(
+          owner: owner, address: address, tasks: tasks.map(\.address),
+          candidates: tasks.isEmpty ? (uncertain[name] ?? []).reversed() : tasks))
+    }
+    for (name, service) in zip(state.providedNames, state.providedServices) {
+      guard let address = network.serviceAddresses[name] else { continue }
+      let owner = ServiceNames.Owner(name: name, networks: service.networks, aliases: service.aliases)
+      targets.append(Target(owner: owner, address: address))
+    }
+    return targets
   }
 
   private func nearest(_ tasks: [NetworkAttachment]) -> [NetworkAttachment] {
-    let inZone = tasks.filter { state.nodes[$0.node, \.zone] == state.nodes[node, \.zone] }
+    guard tasks.count > 1 else { return tasks }
+    let zone = state.nodes[node, \.zone]
+    let inZone = tasks.filter { state.nodes[$0.node, \.zone] == zone }
     return inZone.isEmpty ? tasks : inZone
   }
 
@@ -134,7 +171,7 @@ package struct NetworkPlanner: Equatable, Sendable {
     return ports.filter(\.isForwarded).map { port in
       var listeners: [(task: NetworkAttachment, port: Int)] = []
       for (id, task) in network.attachments where target.candidates.contains(task) {
-        let own = (template(of: id)?.ports ?? ports).first(where: port.isSameListener)
+        let own = (fromTemplate(of: id, \.ports) ?? ports).first(where: port.isSameListener)
         if let own { listeners.append((task, own.target)) }
       }
       let near = nearest(listeners.map { $0.task })
@@ -148,136 +185,115 @@ package struct NetworkPlanner: Equatable, Sendable {
 
   private func segments(of clients: [NetworkAttachment]) -> [[IPAddress]] {
     var members = SortedMap<String, [IPAddress]>()
-    for name in clients.flatMap(\.networks) { members[name] = [] }
+    for client in clients {
+      for name in client.networks { members[name] = [] }
+    }
     for attachment in network.attachments.values {
       for name in attachment.networks { members.update(name) { $0.append(attachment.address) } }
     }
     return members.values
   }
 
-  private func template(of id: TaskID) -> TaskTemplate? {
-    guard let task = state.tasks[id] ?? state.oneOffs[id] else { return nil }
-    return state.services[task.service, { $0.template(of: task.revision) }] ?? nil
+  /// A part of a task's template, which is too large to copy.
+  @inline(__always)
+  private func fromTemplate<Part>(of id: TaskID, _ part: (TaskTemplate) -> Part) -> Part? {
+    guard let task = state.tasks[id] ?? state.oneOffs[id],
+      let revisions = state.services[task.service, \.revisions],
+      let revision = revisions.first(where: { $0.number == task.revision })
+    else { return nil }
+    return part(revision.template)
   }
 
   // MARK: Names
 
-  /// Containers of one stack with the same networks see the same names.
-  private func views(of clients: [NetworkAttachment], _ targets: [Target]) -> [NetworkPlan.NameView] {
+  private typealias HostName = (name: String, attachment: NetworkAttachment)
+
+  private func views(of clients: [NetworkAttachment], _ targets: [Target], _ names: inout ServiceNames)
+    -> [NetworkPlan.NameView]
+  {
     guard !clients.isEmpty else { return [] }
     var views: [(sample: NetworkAttachment, view: NetworkPlan.NameView)] = []
-    let hostNames = hostNames
+    let (hostNames, owners) = (hostNames, targets.map(\.owner))
+    let addresses = targets.map { target in
+      let own = [target.address]
+      return (own: own, tasks: target.tasks ?? own)
+    }
     for client in clients {
-      let known = views.firstIndex {
-        $0.sample.service.stack == client.service.stack && $0.sample.networks == client.networks
-      }
-      if let known {
+      if let known = views.firstIndex(where: { $0.sample.seesSameNames(as: client) }) {
         views[known].view.clients.append(client.address)
-      } else {
-        let view = NetworkPlan.NameView(
-          clients: [client.address], records: records(for: client, targets, hostNames),
-          pointers: pointers(for: client, hostNames))
-        views.append((client, view))
+        continue
       }
+      let services = names.entries(of: owners, for: client).mapValues { entry in
+        var resolved = NameEntry<IPAddress>(precedence: entry.precedence)
+        for answer in entry.answers {
+          let (known, more) = (
+            resolved.answers, answer.listsTasks ? addresses[answer.owner].tasks : addresses[answer.owner].own
+          )
+          resolved.answers = known.isEmpty ? more : known + more.filter { !known.contains($0) }
+        }
+        return resolved
+      }
+      let entries = services.merging(hosts(for: client, hostNames)) {
+        $0.precedence < $1.precedence ? $0 : $1
+      }
+      let view = NetworkPlan.NameView(
+        clients: [client.address], records: entries.mapValues(\.answers),
+        pointers: pointers(for: client, hostNames))
+      views.append((client, view))
     }
     return views.map(\.view)
   }
 
   /// The container name and `hostname` of each task.
-  private var hostNames: [(name: String, attachment: NetworkAttachment)] {
-    network.attachments.flatMap { id, attachment -> [(name: String, attachment: NetworkAttachment)] in
-      guard let task = state.tasks[id], !task.isDone else { return [] }
-      var names = [task.containerName]
-      if mayHaveHostName(task.service), let template = template(of: id), template.hostname != nil,
-        let host = state.nodes[task.node],
-        let hostname = template.filled(
-          for: task, on: host.description,
-          serviceLabels: state.services[task.service, \.specification.labels] ?? []
-        ).hostname
-      {
-        names.append(hostname)
-      }
-      return names.map { ($0, attachment) }
+  private var hostNames: [HostName] {
+    var names: [HostName] = []
+    names.reserveCapacity(network.attachments.count)
+    for (id, attachment) in network.attachments {
+      guard let task = state.tasks[id], !task.isDone else { continue }
+      names.append((task.containerName, attachment))
+      if let hostname = hostname(of: task) { names.append((hostname, attachment)) }
     }
+    return names
   }
 
-  /// Few services have one, and this is much cheaper than copying each task's template.
-  private func mayHaveHostName(_ name: ServiceName) -> Bool {
-    let revisions = state.services[name, \.revisions] ?? []
-    return revisions.indices.contains { revisions[$0].template.hostname != nil }
+  private func hostname(of task: Task) -> String? {
+    guard fromTemplate(of: task.id, { $0.hostname != nil }) == true, let host = state.nodes[task.node] else {
+      return nil
+    }
+    let labels = state.services[task.service, \.specification.labels] ?? []
+    return fromTemplate(of: task.id) { $0.filled(for: task, on: host.description, serviceLabels: labels) }?
+      .hostname
   }
 
-  private func records(
-    for client: NetworkAttachment, _ targets: [Target],
-    _ hostNames: [(name: String, attachment: NetworkAttachment)]
-  ) -> SortedMap<String, [IPAddress]> {
-    var table = NameTable()
-    for target in targets where target.admits(client) {
-      let isOwn = target.name.stack == client.service.stack
-      let tasks = target.tasks?.map(\.address) ?? [target.address]
-      let shared = client.networks.filter { target.networks.isEmpty || target.networks.contains($0) }
-      var names = qualified(target.name.service, by: shared)
-      names += qualified("\(target.name.stack)_\(target.name.service)", by: shared)
-      for alias in target.aliases where client.networks.contains(alias.network) {
-        names += qualified(alias.name, by: [alias.network])
-      }
-      for name in names {
-        table.add(name, target.resolvesToTasks ? tasks : [target.address], as: isOwn ? .ownService : .service)
-        table.add("tasks." + name, tasks, as: isOwn ? .ownService : .service)
-      }
+  private func hosts(for client: NetworkAttachment, _ hostNames: [HostName])
+    -> SortedMap<String, NameEntry<IPAddress>>
+  {
+    var table = NameTable<IPAddress>()
+    for (name, task) in hostNames {
+      let shared =
+        task.networks == client.networks ? task.networks : task.networks.filter(client.networks.contains)
+      guard !shared.isEmpty else { continue }
+      table.add(
+        name, on: shared, task.address, as: task.service.stack == client.service.stack ? .ownHost : .host)
     }
-    for (name, task) in hostNames where task.networks.contains(where: client.networks.contains) {
-      for name in qualified(name, by: task.networks.filter(client.networks.contains)) {
-        table.add(name, [task.address], as: task.service.stack == client.service.stack ? .ownHost : .host)
-      }
-    }
-    return table.records
-  }
-
-  /// Docker also answers each name with its network as the domain.
-  private func qualified(_ name: String, by networks: [String]) -> [String] {
-    [name] + networks.map { "\(name).\($0)" }
+    return table.entries
   }
 
   /// `CONTAINER.NETWORK`, as in Docker. A task's container name precedes its `hostname`.
-  private func pointers(
-    for client: NetworkAttachment, _ hostNames: [(name: String, attachment: NetworkAttachment)]
-  ) -> SortedMap<IPAddress, String> {
-    var pointers: [IPAddress: String] = [:]
-    for (name, task) in hostNames where pointers[task.address] == nil {
-      guard let shared = task.networks.first(where: client.networks.contains) else { continue }
-      pointers[task.address] = canonicalHostName("\(name).\(shared)")
+  private func pointers(for client: NetworkAttachment, _ hostNames: [HostName]) -> SortedMap<
+    IPAddress, String
+  > {
+    var pointers = SortedMap<IPAddress, String>()
+    pointers.reserveCapacity(hostNames.count)
+    for (name, task) in hostNames.sorted(by: { $0.attachment.address < $1.attachment.address }) {
+      guard !pointers.has(task.address), let shared = task.networks.first(where: client.networks.contains)
+      else {
+        continue
+      }
+      pointers[task.address] = canonicalHostName(name + "." + shared)
     }
-    return SortedMap(sorting: pointers)
+    return pointers
   }
-}
-
-/// Collects names. Two stacks on a shared network may both have a `db`: each sees its own.
-private struct NameTable {
-  /// Earlier cases win. Entries of equal precedence share the name.
-  enum Precedence: Comparable { case ownService, ownHost, service, host }
-
-  private var entries: [String: (precedence: Precedence, addresses: [IPAddress])] = [:]
-
-  var records: SortedMap<String, [IPAddress]> { SortedMap(sorting: entries.mapValues { $0.addresses }) }
-
-  mutating func add(_ name: String, _ addresses: [IPAddress], as precedence: Precedence) {
-    guard let name = canonicalHostName(name) else { return }
-    if let known = entries[name], known.precedence <= precedence {
-      guard known.precedence == precedence else { return }
-      entries[name] = (precedence, known.addresses + addresses.filter { !known.addresses.contains($0) })
-    } else {
-      entries[name] = (precedence, addresses)
-    }
-  }
-}
-
-/// The name in lower case; nil if it is not a valid host name.
-private func canonicalHostName(_ name: String) -> String? {
-  guard isValidHostName(name) else { return nil }
-  // A valid name is ASCII, and `lowercased()` looks up each character in Unicode's tables.
-  let hasUpperCase = name.utf8.contains { $0 >= UInt8(ascii: "A") && $0 <= UInt8(ascii: "Z") }
-  return hasUpperCase ? name.lowercased() : name
 }
 
 extension State {
@@ -293,27 +309,11 @@ extension State {
     for node: String, isHealthy: (TaskID, NetworkAttachment) -> Bool,
     mayServe: (TaskID, NetworkAttachment) -> Bool
   ) -> NetworkPlan? {
-    networkPlanner(for: node, isHealthy: isHealthy, mayServe: mayServe)?.plan
-  }
-
-  package func networkPlanner(
-    for node: String, isHealthy: (TaskID, NetworkAttachment) -> Bool,
-    mayServe: (TaskID, NetworkAttachment) -> Bool
-  ) -> NetworkPlanner? {
-    guard let network else { return nil }
-    var (healthy, uncertain): ([NetworkAttachment], [NetworkAttachment]) = ([], [])
-    for (id, attachment) in network.attachments {
-      if isHealthy(id, attachment) {
-        healthy.append(attachment)
-      } else if mayServe(id, attachment) {
-        uncertain.append(attachment)
-      }
+    guard let network, var planner = NetworkPlanner(for: node, in: self) else { return nil }
+    planner.health = network.attachments.map {
+      isHealthy($0, $1) ? .healthy : mayServe($0, $1) ? .uncertain : .down
     }
-    let provided = providedServices
-    let parts = NetworkPlanner.Parts(
-      nodes: nodes, services: services, tasks: tasks, oneOffs: oneOffs,
-      removedWorkers: network.nodes.keys.filter(isRemovedWorker), providedNames: provided.map { $0.name },
-      providedServices: provided.map { $0.service })
-    return NetworkPlanner(state: parts, network: network, node: node, healthy: healthy, uncertain: uncertain)
+    var names = ServiceNames()
+    return planner.plan(reusing: &names)
   }
 }

@@ -51,7 +51,7 @@ public struct Balancing: Hashable, Sendable {
   /// Sorted by port.
   public var frontends: [Frontend]
   /// Nil without a cluster network.
-  public var routing: ServiceRouting?
+  @Indirect public var routing: ServiceRouting?
 
   public init(frontends: [Frontend] = [], routing: ServiceRouting? = nil) {
     self.frontends = frontends

@@ -5,11 +5,12 @@ extension DatabaseReconciler {
   func reconcileBackups(_ state: State, others: [Report], _ desired: inout [Action]) {
     guard state.nodes[node, \.description.runsDatabases] == true else { return }
     var plan = BackupPlan()
-    for (name, database) in state.databases {
+    for name in state.databases.keys where state.databases[name, \.hasBackupWork] == true {
+      guard let database = state.databases[name] else { continue }
       if database.specification.backup != nil || database.backups.run != nil { plan.databases.append(name) }
       if let spool = database.spoolWork(on: node) { plan.spools.append(spool) }
       if let proof = database.repositoryWork(on: node, others: others) { plan.repositories.append(proof) }
-      if let archive = database.archiveWork, database.primary == node { plan.archives.append(archive) }
+      if database.primary == node, let archive = database.archiveWork { plan.archives.append(archive) }
       if let seed = database.backups.seed, seed.node == node { plan.seeds.append(seed.token) }
       guard let run = database.backups.run, run.node == node else { continue }
       if run.phase == .stopping { plan.seeds.append(run.token) }
@@ -25,6 +26,10 @@ extension DatabaseReconciler {
 }
 
 extension Database {
+  fileprivate var hasBackupWork: Bool {
+    specification.backup != nil || backups.run != nil || backups.seed != nil
+  }
+
   fileprivate func work(for run: BackupRun, in state: State) -> BackupWork {
     backups.work(for: run, of: effectiveSpecification, in: state)
   }
@@ -46,7 +51,8 @@ extension Database {
   }
 
   fileprivate func spoolWork(on node: String) -> SpoolWork? {
-    let stanzas = backups.formerStanzas + [backups.generation?.stanza].compactMap(\.self)
+    var stanzas = backups.formerStanzas
+    if let current = backups.generation?.stanza { stanzas.append(current) }
     guard let settings = specification.backup, !stanzas.isEmpty else { return nil }
     return SpoolWork(
       database: specification.name, settings: settings, stanzas: stanzas, isIdle: !members.contains(node))
@@ -54,13 +60,14 @@ extension Database {
 
   /// Nothing is written into a repository that may be another database's.
   fileprivate func repositoryWork(on node: String, others: [Report]) -> RepositoryWork? {
-    guard specification.zones.count > 1, members.contains(node), backups.ownsRepository,
+    guard specification.zones.count > 1, backups.ownsRepository, members.contains(node),
       let settings = effectiveSpecification.backup, settings.stanza != nil
     else { return nil }
     let name = specification.name
     let marks = members.sorted().compactMap { member in
-      let seen = others.first { $0.description.name == member }?.databases.first { $0.database == name }
-      return seen?.backup?.mark.map { Setting(member, $0) }
+      let servers = others.firstIndex { $0.description.name == member }.map { others[$0].databases } ?? []
+      let mark = servers.firstIndex { $0.database == name }.flatMap { servers[$0].backup?.mark }
+      return mark.map { Setting(member, $0) }
     }
     return RepositoryWork(database: name, settings: settings, marks: marks)
   }

@@ -94,8 +94,8 @@ package struct CacheReconciler: Sendable {
   mutating func purge(_ state: State, at now: Instant, _ desired: inout [Action]) {
     cachesNeedPass = false
     nextCachePass = .never
-    let caches = state.caches.values.filter { $0.node == node }
-    for cache in caches {
+    for place in state.caches.values.indices where state.caches.values[place].node == node {
+      let cache = state.caches.values[place]
       // Purges that arrive meanwhile form the next batch.
       guard !attempts.isUnderWay(.cache(cache.name)) else { continue }
       if let due = attempts.retryTime(of: Action.retryKey(ofCache: cache.name)), due > now {
@@ -103,30 +103,30 @@ package struct CacheReconciler: Sendable {
         continue
       }
       let usesHTTP = state.httpPurger(of: cache) != nil
-      guard let step = nextStep(of: cache, usesHTTP: usesHTTP, state.purges, at: now) else { continue }
-      desired.append(.cache(CacheAction(cache: cache.name, step)))
+      let step = Self.nextStep(
+        of: cache, &cacheMemories[cache.name, default: CacheMemory()], usesHTTP: usesHTTP, state.purges,
+        at: now,
+        nextPass: &nextCachePass)
+      if let step { desired.append(.cache(CacheAction(cache: cache.name, step))) }
     }
-    forgetCaches(besides: caches.map(\.name))
+    for name in cacheMemories.keys where state.caches[name, \.node] != node { forget(name) }
   }
 
   /// A cache that is not in the log has no position. It may be observed before it is in the log, so its
   /// observation is kept while it is reachable.
-  private mutating func forgetCaches(besides names: [String]) {
-    guard cacheMemories.keys.contains(where: { !names.contains($0) }) else { return }
-    for name in cacheMemories.keys where !names.contains(name) { attempts.forgetFailures(of: .cache(name)) }
-    cacheMemories.removeAll { [attempts] name, memory in
-      !names.contains(name) && memory.observation?.isReachable != true && !attempts.isUnderWay(.cache(name))
-    }
-    for name in cacheMemories.keys where !names.contains(name) {
+  private mutating func forget(_ name: String) {
+    attempts.forgetFailures(of: .cache(name))
+    if cacheMemories[name]?.observation?.isReachable == true || attempts.isUnderWay(.cache(name)) {
       cacheMemories.update(name) { ($0.position, $0.gap) = (nil, nil) }
+    } else {
+      cacheMemories[name] = nil
     }
   }
 
-  private mutating func nextStep(
-    of cache: Cache, usesHTTP: Bool, _ queue: PurgeQueue, at now: Instant
+  private static func nextStep(
+    of cache: Cache, _ memory: inout CacheMemory, usesHTTP: Bool, _ queue: PurgeQueue, at now: Instant,
+    nextPass: inout Instant
   ) -> CacheAction.Step? {
-    var memory = cacheMemories[cache.name] ?? CacheMemory()
-    defer { cacheMemories[cache.name] = memory }
     memory.usesHTTP = usesHTTP
     // A cache that was removed from the log and added again between two passes has a committed position ahead
     // of the local one.
@@ -142,7 +142,7 @@ package struct CacheReconciler: Sendable {
     if now < memory.batchingDelay.until, let count = queue.missing(after: position).count,
       count < Self.purgesAtOnce
     {
-      nextCachePass = min(nextCachePass, memory.batchingDelay.until)
+      nextPass = min(nextPass, memory.batchingDelay.until)
       return nil
     }
     guard let batches = queue.pending(after: position, limit: Self.purgesAtOnce) else {
@@ -184,7 +184,8 @@ package struct CacheReconciler: Sendable {
   }
 
   var cacheProblems: [Problem] {
-    cacheMemories.compactMap { name, memory in
+    guard cacheMemories.values.contains(where: { $0.gap != nil }) else { return [] }
+    return cacheMemories.compactMap { name, memory in
       memory.gap.map {
         Problem(
           .cacheStale,
@@ -227,8 +228,10 @@ package struct CacheReconciler: Sendable {
   }
 
   func cacheReports(_ state: State) -> [CacheReport] {
-    state.caches.values.filter { $0.node == node }.compactMap { cache in
-      guard let memory = cacheMemories[cache.name], let seen = memory.observation else { return nil }
+    state.caches.values.compactMap { cache in
+      guard cache.node == node, let memory = cacheMemories[cache.name], let seen = memory.observation else {
+        return nil
+      }
       let hasBegun = !(cache.isNew && (memory.mustForget || memory.gap != nil))
       let limit = hasBegun ? memory.gap?.after ?? .max : 0
       let tells = state.featureLevel >= .skipsUnknownFields
@@ -242,9 +245,11 @@ package struct CacheReconciler: Sendable {
   func serviceCaches(_ state: State, containers: [ContainerObservation]?) -> [CacheEndpoint]? {
     guard let containers else { return nil }
     return state.caches.values.compactMap { cache in
+      guard cache.node == node, let id = cache.task, let service = state.tasks[id, \.service] else {
+        return nil
+      }
       let purger = state.httpPurger(of: cache)
-      guard cache.node == node, let id = cache.task, let task = state.tasks[id],
-        let port = purger?.port ?? state.services[task.service]?.specification.cachePort,
+      guard let port = purger?.port ?? state.services[service, \.specification.cachePort] ?? nil,
         let container = containers.first(where: { $0.task == id }), container.condition == .running,
         let address = container.address
       else { return nil }
@@ -256,7 +261,8 @@ package struct CacheReconciler: Sendable {
 extension State {
   /// The purger that drives a cache through HTTP. The `tercet.cache` label takes precedence: the command line can do more.
   fileprivate func httpPurger(of cache: Cache) -> Purger? {
-    guard let id = cache.task, let name = tasks[id]?.service, let purger = purgers[name.stack],
+    guard !purgers.isEmpty, let id = cache.task, let name = tasks[id, \.service],
+      let purger = purgers[name.stack],
       purger.cache == name.service, services[name, { $0.specification.cachePort == nil }] == true
     else { return nil }
     return purger

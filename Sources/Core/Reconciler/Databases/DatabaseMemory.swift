@@ -67,7 +67,7 @@ struct DatabaseMemory: Hashable, Sendable {
   }
 
   struct Configured: Hashable, Sendable {
-    var specification: DatabaseSpecification
+    @Indirect var specification: DatabaseSpecification
     var isPrimary: Bool
     var at: Instant
   }

@@ -12,12 +12,17 @@ struct ReplayWait: Hashable, Sendable {
   var isOver = false
 }
 
+extension Database {
+  var isSwitching: Bool { if case .switching = mode { true } else { false } }
+}
+
 extension DatabaseReconciler {
   /// Whether the primary has to keep running for now.
   func awaitsReplay(_ database: String) -> Bool { replayWaits[database]?.isOver == false }
 
   mutating func planReplay(_ pass: Pass, _ state: State, _ desired: inout [Action]) {
-    replayWaits.removeAll { name, wait in state.databases[name, \.epoch] != wait.epoch }
+    replayWaits.removeAll { [known = state.databases] name, wait in known[name, \.epoch] != wait.epoch }
+    guard attempts.hasFailures || state.databases.values.contains(where: \.isSwitching) else { return }
     for (name, database) in state.databases {
       guard let seen = databases[name] else { continue }
       if case .switching(_, node) = database.mode, seen.follower?.isBlockedByReaders == true {

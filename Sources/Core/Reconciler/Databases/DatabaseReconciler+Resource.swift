@@ -3,7 +3,8 @@ import Raft
 
 extension DatabaseReconciler: ResourceReconciler {
   var problems: [Problem] {
-    databaseMemories.compactMap { name, memory in
+    guard databaseMemories.values.contains(where: { $0.joining.failedCopies != nil }) else { return [] }
+    return databaseMemories.compactMap { name, memory in
       memory.joining.failedCopies.map {
         Problem(
           .databaseCopyFailed,

@@ -41,7 +41,8 @@ struct DatabaseReconciler: Sendable {
         attempts.forgetFailures(of: .databaseParameters(name))
       }
     }
-    for (name, database) in state.databases {
+    for database in state.databases.values {
+      let name = database.specification.name
       guard let seen = databases[name], state.removedDatabases[name]?.isPresent(in: seen) != true else {
         continue
       }
@@ -54,10 +55,11 @@ struct DatabaseReconciler: Sendable {
   }
 
   private mutating func validateParameters(of database: Database, _ desired: inout [Action]) {
-    var specification = database.specification
+    let name = database.specification.name
     guard let change = database.parameterChange, change.rejection == nil,
-      databaseMemories[specification.name]?.verdict?.change != change.id
-    else { return attempts.forgetFailures(of: .databaseParameters(specification.name)) }
+      databaseMemories[name]?.verdict?.change != change.id
+    else { return attempts.forgetFailures(of: .databaseParameters(name)) }
+    var specification = database.specification
     specification.parameters = change.parameters
     desired.append(.validateParameters(specification, change: change.id))
   }
@@ -66,16 +68,15 @@ struct DatabaseReconciler: Sendable {
     _ database: Database, _ seen: DatabaseObservation, _ state: State, others: [Report], at now: Instant
   ) -> DatabaseAction? {
     let name = database.specification.name
-    let (copies, memory) = update(database, seen, state, others: others, at: now)
-    let turn = DatabaseTurn(node: node, copies: copies, seen: seen, memory: memory, state: state, now: now)
+    let turn = update(database, seen, state, others: others, at: now)
     let stop = turn.stop
     // A standby may take no connections without its primary, and is promoted all the same.
     let isToTakeOver =
-      seen.isRecovering && (database.duty(of: node) == .takeOver || database.mode == .solo(primary: node))
+      seen.isRecovering && (turn.duty == .takeOver || database.mode == .solo(primary: node))
     guard stop != nil || !seen.isBusy || isToTakeOver else { return nil }
     // Another manager may have heard of commits that the log has not recorded.
-    if stop == nil, memory.proof != .given, seen.primary == nil, database.mayServe(on: node),
-      copies.acknowledged != nil, others.isEmpty, state.hasReadyManager(besides: node)
+    if stop == nil, turn.memory.proof != .given, seen.primary == nil, database.mayServe(on: node),
+      turn.copies.acknowledged != nil, others.isEmpty, state.hasReadyManager(besides: node)
     {
       return nil
     }
@@ -88,7 +89,9 @@ struct DatabaseReconciler: Sendable {
     if step == .stop, stop == nil, awaitsReplay(name) { return nil }
     if step == .stop, awaitsHolds(name), stop != .unentitled { return nil }
     var action = action(step, of: database, state)
-    let primaryVersion = database.primary.flatMap { $0 == node ? nil : copies[$0]?.maintenance.version }
+    let primaryVersion = database.primary.flatMap {
+      $0 == node ? nil : turn.copies[$0, \.maintenance.version]
+    }
     if action.majorVersion == nil, primaryVersion != 0 { action.majorVersion = primaryVersion }
     action.seed = database.backups.seed?.token
     switch (step, turn.request?.kind) {
@@ -103,17 +106,17 @@ struct DatabaseReconciler: Sendable {
   /// Brings the database's memory up to date with the log and the other nodes' reports.
   private mutating func update(
     _ database: Database, _ seen: DatabaseObservation, _ state: State, others: [Report], at now: Instant
-  ) -> (DatabaseCopies, DatabaseMemory) {
+  ) -> DatabaseTurn {
     let name = database.specification.name
-    var (memory, copies) = (databaseMemories[name] ?? DatabaseMemory(), DatabaseCopies(database))
-    defer { databaseMemories[name] = memory }
+    var memory = databaseMemories[name] ?? DatabaseMemory()
+    var copies = DatabaseCopies(database)
     if state.featureLevel >= .recordsCommitPositions, database.mayServe(on: node),
       seen.systemIdentifier == database.systemIdentifier, let position = seen.acknowledgedPosition
     {
-      remember(AcknowledgedPosition(database: name, epoch: database.epoch, position: position), state)
+      remember(AcknowledgedPosition(database: name, epoch: database.epoch, position: position), of: database)
     }
     if let known = acknowledged[name] { copies.add(known) }
-    for report in others { copies.add(report, isFresh: true) }
+    copies.add(fresh: others)
     memory.hungSince = seen.health == .hung ? memory.hungSince ?? now : nil
     if memory.epoch != database.epoch {
       (memory.epoch, memory.admitted) = (database.epoch, nil)
@@ -125,7 +128,7 @@ struct DatabaseReconciler: Sendable {
     if attempts.isStopping(name, before: database.epoch) { memory.configured = nil }
     if database.primary == node, seen.primary != nil { memory.proof = .given }
     if let primary = database.primary, primary != node {
-      if memory.joining.notePrimary(isHeard: copies[primary] != nil, at: now) {
+      if memory.joining.notePrimary(isHeard: copies[primary, \.epoch] != nil, at: now) {
         attempts.forgetFailures(of: .database(name))
       }
       let isFollowed = copies.isFollowed(primary, by: node)
@@ -135,17 +138,21 @@ struct DatabaseReconciler: Sendable {
         memory.proof = hasCaughtUp ? .given : .missing(target: target)
       }
     }
+    let isUnproven = memory.proof != .given
+    memory.unprovenSince = isUnproven ? memory.unprovenSince ?? now : nil
+    memory.awaitsReport = isUnproven && database.members.contains(node)
+    databaseMemories[name] = memory
     var own = seen
-    own.isUnproven = memory.proof != .given
-    memory.unprovenSince = own.isUnproven ? memory.unprovenSince ?? now : nil
+    own.isUnproven = isUnproven
     copies.add(own, on: node)
-    memory.awaitsReport = own.isUnproven && database.members.contains(node)
-    return (copies, memory)
+    return DatabaseTurn(
+      node: node, copies: copies, seen: seen, memory: memory, nodes: state.nodes, now: now,
+      duty: database.duty(of: node))
   }
 
   func action(_ step: DatabaseAction.Step, of database: Database, _ state: State) -> DatabaseAction {
-    let members = database.members.compactMap { member in
-      state.nodes[member].map { DatabaseAction.Member(node: member, address: $0.description.address) }
+    let members = database.members.compactMap { [nodes = state.nodes] member in
+      nodes[member, \.description.address].map { DatabaseAction.Member(node: member, address: $0) }
     }
     var action = DatabaseAction(
       specification: database.effectiveSpecification, epoch: database.epoch,
@@ -158,12 +165,14 @@ struct DatabaseReconciler: Sendable {
 
   /// Takes another node's report. Returns whether a pass is due.
   mutating func hear(_ report: Report, _ state: State) -> Bool {
-    for heard in report.acknowledged { remember(heard, state) }
-    return databaseMemories.contains { $1.awaitsReport }
+    for heard in report.acknowledged where heard != acknowledged[heard.database] {
+      if let database = state.databases[heard.database] { remember(heard, of: database) }
+    }
+    return databaseMemories.values.contains(where: \.awaitsReport)
   }
 
-  private mutating func remember(_ heard: AcknowledgedPosition, _ state: State) {
-    guard let database = state.databases[heard.database], heard.isNews(for: database) else { return }
+  private mutating func remember(_ heard: AcknowledgedPosition, of database: Database) {
+    guard heard.isNews(for: database) else { return }
     let known = acknowledged[heard.database].flatMap { $0.isNews(for: database) ? $0.position : nil }
     if known.map({ $0 < heard.position }) ?? true { acknowledged[heard.database] = heard }
   }
@@ -223,31 +232,34 @@ struct DatabaseReconciler: Sendable {
     return known != seen
   }
 
-  /// The observation to report. A standby counts as synchronous only once it also holds every commit from
+  /// Makes an observation the one to report. A standby counts as synchronous only once it also holds every commit from
   /// before synchronous replication began.
-  private func report(_ seen: DatabaseObservation, _ state: State) -> DatabaseObservation {
-    let memory = databaseMemories[seen.database] ?? DatabaseMemory()
-    var reported = seen
+  private func amend(_ reported: inout DatabaseObservation, _ state: State) {
+    let name = reported.database
+    let memory = databaseMemories[name] ?? DatabaseMemory()
     reported.isUnproven = memory.proof != .given && state.featureLevel >= .recordsCommitPositions
     reported.verdict = memory.verdict
-    if let warning = stopWarnings[seen.database] { reported.warnings.append(warning.message) }
+    if let warning = stopWarnings[name] { reported.warnings.append(warning.message) }
     reported.maintenance.verdict = memory.maintenance.verdict
     reported.maintenance.vacuumed = memory.maintenance.vacuumed
-    guard let server = seen.primary, server.synchronousStandby != nil else { return reported }
+    guard var server = reported.primary, server.synchronousStandby != nil else { return }
     let isCertain = memory.synchrony.isCertain(of: server)
-    if !isCertain { reported.primary?.synchronousStandby = "" }
+    if !isCertain { server.synchronousStandby = "" }
     // A joining secondary holds nothing up: commits made before it were acknowledged without it.
-    if case .sync? = state.databases[seen.database, \.mode] {
-      reported.primary?.awaitsStandby = !isCertain && !memory.synchrony.hasCaughtUp
+    if case .sync? = state.databases[name, \.mode] {
+      server.awaitsStandby = !isCertain && !memory.synchrony.hasCaughtUp
     }
-    return reported
+    reported.primary = server
   }
 
   func fill(_ report: inout Report, _ state: State, _ facts: LocalFacts) {
     report.acknowledged = acknowledged.values.filter { state.databases[$0.database, $0.isNews] == true }
-    report.databases = databases.values.map {
-      let seen = self.report($0, state)
-      return state.featureLevel >= .skipsUnknownFields ? seen : seen.atFirstLevel
+    report.databases = databases.values
+    for place in report.databases.indices {
+      amend(&report.databases[place], state)
+      if state.featureLevel < .skipsUnknownFields {
+        report.databases[place] = report.databases[place].atFirstLevel
+      }
     }
   }
 }

@@ -15,10 +15,11 @@ struct DatabaseTurn {
   let copies: DatabaseCopies
   let seen: DatabaseObservation
   let memory: DatabaseMemory
-  let state: State
+  let nodes: SortedMap<String, Node>
   let now: Instant
+  let duty: Database.Duty
 
-  private var database: Database { copies.database }
+  private var database: Database { _read { yield copies.database } }
 
   /// The operator's request, if it is this node's turn.
   var request: DatabaseRequest? {
@@ -45,7 +46,7 @@ struct DatabaseTurn {
       return .unentitled
     }
     if seen.server != .stopped, copies.mustYield(node, seen) { return .unentitled }
-    if database.duty(of: node) == .withdraw, seen.primary == nil,
+    if duty == .withdraw, seen.primary == nil,
       seen.server != .stopped || seen.epoch < database.epoch
     {
       return .withdrawn
@@ -57,7 +58,7 @@ struct DatabaseTurn {
 
   /// The step when there is no reason to stop.
   var step: DatabaseAction.Step? {
-    switch database.duty(of: node) {
+    switch duty {
     // A standby without a part may keep running: its data is useful if it rejoins.
     case .none, .idle, .withdraw:
       return nil
@@ -77,7 +78,7 @@ struct DatabaseTurn {
       return seen.primary == nil && mayServe ? .promote : nil
     case .handOver(let target):
       // The leader abandons the switchover on the same report.
-      if copies[target]?.allowsSwitchover == false, seen.primary != nil { return nil }
+      if copies[target, \.allowsSwitchover] == false, seen.primary != nil { return nil }
       return seen.server == .stopped ? nil : .stop
     case .standDown:
       return seen.server == .stopped ? nil : .stop
@@ -131,7 +132,7 @@ struct DatabaseTurn {
   }
 
   private func asSecondary(of primary: String, mayCopy: Bool) -> DatabaseAction.Step? {
-    guard let address = state.nodes[primary, \.description.address] else { return nil }
+    guard let address = nodes[primary, \.description.address] else { return nil }
     let upstream = DatabaseAction.Upstream(
       address: address, port: database.specification.port, standbyName: database.standbyName(of: node))
     switch verdictAsSecondary {
@@ -154,11 +155,18 @@ struct DatabaseTurn {
   /// When nothing else is to be done: the specification may have changed since the server was last told.
   private func configuring(following upstream: DatabaseAction.Upstream?) -> DatabaseAction.Step? {
     guard upstream != nil || seen.primary != nil else { return nil }
-    if let last = memory.configured, last.specification == database.effectiveSpecification,
+    if let last = memory.configured, database.isEffective(last.specification),
       last.isPrimary == (upstream == nil), !seen.needsConfiguration || now - last.at < Self.reconfigureAfter
     {
       return nil
     }
     return .configure(following: upstream)
+  }
+}
+
+extension Database {
+  /// Whether it equals `effectiveSpecification`, which is a large copy.
+  fileprivate func isEffective(_ other: DatabaseSpecification) -> Bool {
+    specification.backup == nil ? other == specification : other == effectiveSpecification
   }
 }

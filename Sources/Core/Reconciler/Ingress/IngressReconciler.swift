@@ -17,7 +17,16 @@ struct IngressReconciler: Sendable {
   /// Managers that are heard while their guards do not answer, with when that began.
   private var silentSince = SortedMap<String, Instant>()
   private(set) var problems: [Problem] = []
+  private var plans = Memo<Planner, IngressPlan>()
   private let anchor = Anchor()
+
+  private struct Planner: Equatable {
+    let node: String
+    let excerpt: StateExcerpt
+    let mayTake: Bool
+
+    var plan: IngressPlan { IngressPlan(for: node, in: excerpt.state, mayTake: mayTake) }
+  }
 
   private static let retryAfter = Duration.milliseconds(200)
   private static let guardTimeout = Duration.seconds(6)
@@ -27,16 +36,19 @@ struct IngressReconciler: Sendable {
   mutating func didDrift() { needsRepair = applied != nil || needsRepair }
 
   private mutating func diagnose(_ pass: Pass) {
+    guard !observed.silentManagers.isEmpty || !silentSince.isEmpty else { return }
     var silent = SortedMap<String, Instant>()
     for name in observed.silentManagers where pass.others.contains(where: { $0.description.name == name }) {
       silent[name] = silentSince[name] ?? pass.now
     }
     silentSince = silent
     let blocked = silent.filter { pass.now - $1 >= Self.guardTimeout }.map(\.0)
+    problems = []
+    guard !blocked.isEmpty else { return }
     let message =
       "ingress: no answer from tercet-guard on \(blocked.joined(separator: ", ")), so the address may not "
       + "outlast a restart of tercetd; allow UDP port \(IngressPlan.guardPort) between the nodes"
-    problems = blocked.isEmpty ? [] : [Problem(.ingressUnguarded, message)]
+    problems = [Problem(.ingressUnguarded, message)]
   }
 }
 
@@ -53,7 +65,7 @@ extension IngressReconciler: ResourceReconciler {
     // Without ingresses, the driver reports the addresses that an earlier process has left.
     let hasRemains = needsRepair || applied?.entries.isEmpty == false || !observed.reports.isEmpty
     guard !state.ingresses.isEmpty || hasRemains else { return }
-    let plan = IngressPlan(for: node, in: state, mayTake: isSettled)
+    let plan = plans.stableValue(for: Planner(node: node, excerpt: pass.excerpt, mayTake: isSettled), \.plan)
     let missing = observed.reports.filter { seen in
       !seen.isHeld && plan.entries.contains { $0.stack == seen.stack && $0.role == .holder && $0.mayTake }
     }
@@ -77,13 +89,13 @@ extension IngressReconciler: ResourceReconciler {
 
   func fill(_ report: inout Report, _ state: State, _ facts: LocalFacts) {
     if !state.ingresses.isEmpty { report.guardKey = observed.guardKey }
-    report.ingresses = observed.reports.filter { state.ingresses.has($0.stack) }.map { seen in
-      var seen = seen
+    report.ingresses = []
+    for var seen in observed.reports where state.ingresses.has(seen.stack) {
       seen.isSettled = isSettled
       if facts.isBalancerDown, state.publishesPorts(.balanced, inStack: seen.stack) {
         seen.obstacle = "HAProxy does not answer"
       }
-      return seen
+      report.ingresses.append(seen)
     }
   }
 }

@@ -5,52 +5,76 @@ extension NetworkReconciler {
   ///
   /// - Parameter others: the reports of the nodes that were heard recently.
   func dataPathTargets(_ state: State, others: [Report], _ facts: LocalFacts) -> DataPathTargets? {
-    guard let cluster = state.network, cluster.isActive, let topology = network.applied?.topology,
-      topology.settings == cluster.settings
+    guard state.network?.isActive == true, let plan = network.applied,
+      plan.topology.settings == state.network?.settings
     else { return nil }
-    let service = topology.serviceRange.probeServiceAddress
+    let service = [plan.topology.serviceRange.probeServiceAddress]
     var addresses = SortedMap<DataPathStep, [IPAddress]>()
-    addresses[.name] = [service]
-    if facts.routing != nil || facts.isBalancerDown { addresses[.service] = [service] }
-    for (name, database) in state.databases {
-      addresses[.database(name)] = address(of: database, state, others: others, facts).map { [$0] }
+    addresses.reserveCapacity(2 + state.databases.count + others.count)
+    addresses[.name] = service
+    if facts.balancing?.routing?.gateway != nil || facts.isBalancerDown { addresses[.service] = service }
+    for name in state.databases.keys {
+      if let address = address(ofDatabase: name, state, others: others, facts) {
+        addresses[.database(name)] = [address]
+      }
     }
-    for report in others {
-      addresses[.peer(report.description.name)] = taskAddresses(in: report, topology, state)
+    for place in others.indices {
+      let name = others[place].description.name
+      guard let subnet = probedSubnet(of: name, others[place].network, plan.topology, state) else { continue }
+      // Real tasks are preferred to the peer's probe, because Docker has firewall rules for each container's address.
+      let tasks = others[place].lacksEngine ? [] : Self.someAddresses(of: others[place].tasks, state)
+      addresses[.peer(name)] = tasks.isEmpty ? [subnet.probeAddress] : tasks
     }
-    return DataPathTargets(subnet: topology.local.subnet, mtu: topology.settings.mtu, addresses: addresses)
+    return DataPathTargets(
+      subnet: plan.topology.local.subnet, mtu: plan.topology.settings.mtu, addresses: addresses)
   }
 
   /// Nil unless the node's HAProxy leads to a primary that takes connections.
-  private func address(of database: Database, _ state: State, others: [Report], _ facts: LocalFacts)
+  private func address(ofDatabase name: String, _ state: State, others: [Report], _ facts: LocalFacts)
     -> IPAddress?
   {
-    guard let service = database.specification.service, let primary = database.primary,
-      let address = state.network?.serviceAddresses[
-        ServiceName(stack: database.stack, service: service.name)],
-      facts.routing?.databases.first(where: { $0.address == address.description })?.primary == primary
+    guard let service = state.databases[name, \.serviceName] ?? nil,
+      let primary = state.databases[name, \.primary] ?? nil,
+      let address = state.network?.serviceAddresses[service], let routes = facts.balancing?.routing?.databases
     else { return nil }
+    let text = address.description
+    guard routes.firstIndex(where: { $0.address == text }).flatMap({ routes[$0].primary }) == primary else {
+      return nil
+    }
     let servers =
-      primary == node ? facts.databases : others.first { $0.description.name == primary }?.databases ?? []
-    return servers.contains { $0.database == database.specification.name && $0.acceptsClients }
-      ? address : nil
+      primary == node
+      ? facts.databases
+      : others.firstIndex { $0.description.name == primary }.map { others[$0].databases } ?? []
+    return servers.contains { $0.database == name && $0.acceptsClients } ? address : nil
   }
 
-  /// Real tasks are preferred to the peer's probe, because Docker has firewall rules for each container's address.
-  ///
-  /// - Returns: nil for a peer that runs no probe, such as one of an older release, whose filter drops ours.
-  private func taskAddresses(in report: Report, _ topology: NetworkPlan.Topology, _ state: State)
-    -> [IPAddress]?
-  {
-    guard let peer = topology.peers.first(where: { $0.name == report.description.name }),
-      state.nodes[peer.name, \.health] == .ready, let theirs = report.network,
-      theirs.settings == topology.settings, theirs.isEncrypted == (topology.encryption == .on),
+  /// Nil for a peer that runs no probe, such as one of an older release, whose filter drops ours.
+  private func probedSubnet(
+    of peer: String, _ theirs: NetworkReport?, _ topology: NetworkPlan.Topology, _ state: State
+  ) -> IPPrefix? {
+    guard let place = topology.peers.firstIndex(where: { $0.name == peer }),
+      state.nodes[peer, \.health] == .ready,
+      let theirs, theirs.settings == topology.settings, theirs.isEncrypted == (topology.encryption == .on),
       let probe = theirs.dataPath, probe.error == nil
     else { return nil }
-    let tasks = report.tasks.lazy.filter { $0.phase == .serving && !report.lacksEngine }
-    let addresses = Array(tasks.compactMap { state.network?.attachments[$0.task, \.address] }.prefix(3))
-    return addresses.isEmpty ? [peer.subnet.probeAddress] : addresses
+    return topology.peers[place].subnet
   }
+
+  /// Of the first three tasks that serve.
+  private static func someAddresses(of tasks: [TaskReport], _ state: State) -> [IPAddress] {
+    guard let attachments = state.network?.attachments else { return [] }
+    var addresses: [IPAddress] = []
+    addresses.reserveCapacity(3)
+    for place in tasks.indices where addresses.count < 3 && tasks[place].phase == .serving {
+      if let address = attachments[tasks[place].task, \.address] { addresses.append(address) }
+    }
+    return addresses
+  }
+}
+
+extension Database {
+  /// The name of its service address; nil if it has none.
+  var serviceName: ServiceName? { specification.service.map { ServiceName(stack: stack, service: $0.name) } }
 }
 
 extension DataPathReport {

@@ -3,8 +3,10 @@ import Raft
 
 extension NetworkReconciler: ResourceReconciler {
   var problems: [Problem] {
-    let own = network.problem.map { [Problem(.networkFailed, "cluster network: \($0)")] } ?? []
-    return network.host.problems + linkProblems + own
+    var problems = network.host.problems
+    if !linkProblems.isEmpty { problems += linkProblems }
+    if let own = network.problem { problems.append(Problem(.networkFailed, "cluster network: \(own)")) }
+    return problems
   }
 
   func share(_ facts: inout LocalFacts) { facts.networkedTasks = network.applied?.tasks ?? [] }
@@ -15,7 +17,7 @@ extension NetworkReconciler: ResourceReconciler {
   }
 
   mutating func plan(_ pass: Pass, _ state: State, _ desired: inout [Action]) {
-    configureNetwork(state, others: pass.others, pass.facts, at: pass.now, &desired)
+    configureNetwork(pass, state, &desired)
   }
 
   mutating func didEnd(_ action: Action, _ result: ActionResult, at now: Instant) {

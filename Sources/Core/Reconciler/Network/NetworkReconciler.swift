@@ -10,8 +10,8 @@ struct NetworkMemory: Sendable {
   private(set) var failure: String?
   private(set) var reached: [String] = []
   private(set) var publicKey: WireGuardKey?
-  /// Each other node's serving tasks, as it last reported them.
-  fileprivate var serving = SortedMap<String, [TaskID]>()
+  /// Each other node's tasks, as it last reported them.
+  fileprivate var reportedTasks = SortedMap<String, [TaskReport]>()
   /// Peers whose manager is heard while their tunnel does not answer, with when that began.
   fileprivate var silentSince = SortedMap<String, Instant>()
   /// A fault that no failed action shows.
@@ -62,62 +62,72 @@ struct NetworkReconciler: Sendable {
   var network = NetworkMemory()
   var attempts = Attempts()
   private(set) var linkProblems: [Problem] = []
-  private var lastPlan: LastPlan?
+  private var planners = Memo<StateExcerpt, NetworkPlanner?>()
+  private var plans = Memo<NetworkPlanner, NetworkPlan?>()
+  private var serviceNames = ServiceNames()
   private let anchor = Anchor()
 
   init(node: String) { self.node = node }
 
-  /// Most passes would derive the same plan again. A class, so that copies of the reconciler stay small.
-  private final class LastPlan: Sendable {
-    let planner: NetworkPlanner
-    let plan: NetworkPlan?
-
-    init(_ planner: NetworkPlanner) { (self.planner, plan) = (planner, planner.plan) }
-  }
-
   /// Several probes fit into this time, so that one lost packet or a peer that has just returned raises no alarm.
   private static let tunnelTimeout = Duration.seconds(6)
 
-  mutating func configureNetwork(
-    _ state: State, others: [Report], _ facts: LocalFacts, at now: Instant, _ desired: inout [Action]
-  ) {
-    network.dataPathTargets = dataPathTargets(state, others: others, facts)
+  mutating func configureNetwork(_ pass: Pass, _ state: State, _ desired: inout [Action]) {
+    let others = pass.others
+    let targets = dataPathTargets(state, others: others, pass.facts)
+    if targets != network.dataPathTargets { network.dataPathTargets = targets }
     // A node that is heard is not kept out. The answer may be that of its successor at the same address.
     linkProblems = network.linkFaults.filter { fault in
       fault.code == .packetsDropped || !others.contains { $0.description.name == fault.subject }
     }
-    guard state.network != nil || network.applied != nil || network.needsRepair else { return }
-    for report in others {
-      network.serving[report.description.name] = report.tasks.filter { $0.phase == .serving }.map(\.task)
+    let planner = planners.stableValue(for: pass.excerpt) { [node] in NetworkPlanner(for: node, in: $0.state)
     }
-    network.serving.removeAll { name, _ in !state.nodes.has(name) }
-    let planner = state.networkPlanner(
-      for: node, isHealthy: { isHealthy($0, on: $1.node, state, facts) },
-      mayServe: { mayServe($0, on: $1.node, others: others, facts) })
-    if planner != lastPlan?.planner { lastPlan = planner.map { LastPlan($0) } }
-    let plan = lastPlan?.plan
+    guard planner != nil || network.applied != nil || network.needsRepair else { return }
+    for place in others.indices {
+      network.reportedTasks[others[place].description.name] = others[place].tasks
+    }
+    network.reportedTasks.removeAll { [nodes = state.nodes] name, _ in !nodes.has(name) }
+    var plan: NetworkPlan?
+    if var planner {
+      planner.health = health(state, others: others, pass.facts)
+      plan = plans.stableValue(for: planner) { $0.plan(reusing: &serviceNames) }
+    }
     if plan != network.applied || network.needsRepair { desired.append(.network(plan)) }
-    network.problem = plan.flatMap { diagnose($0.topology, state, others: others, at: now) }
+    network.problem = nil
+    if let plan { network.problem = diagnose(plan.topology, state, others: others, at: pass.now) }
   }
 
-  /// Until this process has seen or heard otherwise a task counts as healthy: a restart must not empty the names.
-  private func isHealthy(_ task: TaskID, on host: String, _ state: State, _ facts: LocalFacts) -> Bool {
-    guard state.tasks[task, \.isDone] == false else { return false }
-    if host == node {
-      return (facts.containers ?? facts.lastContainers)?.contains { $0.task == task && $0.isHealthy } ?? true
+  /// Of each attached task. Until this process has seen or heard otherwise a task counts as healthy: a restart must not
+  /// empty the names.
+  private func health(_ state: State, others: [Report], _ facts: LocalFacts) -> [NetworkPlanner.Health] {
+    guard let attachments = state.network?.attachments else { return [] }
+    let containers = facts.containers ?? facts.lastContainers
+    var health: [NetworkPlanner.Health] = []
+    health.reserveCapacity(attachments.count)
+    for place in attachments.keys.indices {
+      let (task, host) = (attachments.keys[place], attachments.values[place].node)
+      let isDesired = state.tasks[task, \.isDone] == false
+      if host == node {
+        let isHealthy = containers?.contains { $0.task == task && $0.isHealthy } ?? true
+        health.append(!isHealthy ? .down : isDesired ? .healthy : .uncertain)
+      } else if isDesired, state.nodes[host, \.health] == .ready,
+        network.reportedTasks[host]?.contains(where: { $0.task == task && $0.phase == .serving }) ?? true
+      {
+        health.append(.healthy)
+      } else {
+        health.append(Self.mayServe(task, on: host, others: others) ? .uncertain : .down)
+      }
     }
-    return state.nodes[host, \.health] == .ready && network.serving[host]?.contains(task) ?? true
+    return health
   }
 
   /// A node's tasks serve on while its `tercetd` or its engine is down, and so do its stranded ones.
-  private func mayServe(_ task: TaskID, on host: String, others: [Report], _ facts: LocalFacts) -> Bool {
-    if host == node {
-      return (facts.containers ?? facts.lastContainers)?.contains { $0.task == task && $0.isHealthy } ?? true
-    }
-    guard let report = others.first(where: { $0.description.name == host }), !report.lacksEngine else {
+  private static func mayServe(_ task: TaskID, on host: String, others: [Report]) -> Bool {
+    guard let place = others.firstIndex(where: { $0.description.name == host }), !others[place].lacksEngine
+    else {
       return true
     }
-    return report.tasks.contains { $0.task == task && ($0.phase == .serving || $0.phase == .healthy) }
+    return others[place].tasks.contains { $0.task == task && ($0.phase == .serving || $0.phase == .healthy) }
   }
 
   private mutating func diagnose(
@@ -127,12 +137,14 @@ struct NetworkReconciler: Sendable {
       return "service addresses need HAProxy; install it and add `haproxy` to tercetd.yaml"
     }
     var silent = SortedMap<String, Instant>()
-    if network.applied?.topology == topology {
-      for report in others where report.network?.settings == topology.settings {
-        let peer = report.description.name
-        if !network.reached.contains(peer) { silent[peer] = network.silentSince[peer] ?? now }
+    for place in others.indices {
+      let peer = others[place].description.name
+      guard !network.reached.contains(peer), others[place].network?.settings == topology.settings else {
+        continue
       }
+      silent[peer] = network.silentSince[peer] ?? now
     }
+    if !silent.isEmpty, network.applied?.topology != topology { silent = SortedMap() }
     network.silentSince = silent
     let blocked = silent.filter { now - $1 >= Self.tunnelTimeout }.map(\.0)
     guard !blocked.isEmpty else { return nil }
@@ -143,17 +155,19 @@ struct NetworkReconciler: Sendable {
   }
 
   func networkReport(_ state: State, _ facts: LocalFacts) -> NetworkReport? {
-    guard let cluster = state.network, cluster.nodes.has(node) else { return nil }
+    guard state.network?.nodes.has(node) == true, let attachments = state.network?.attachments else {
+      return nil
+    }
     var report = NetworkReport()
     report.settings = network.applied?.topology.settings
     (report.reached, report.dataPath) = (network.reached, network.dataPath)
     (report.publicKey, report.isEncrypted) = (network.publicKey, network.applied?.isEncrypted == true)
     report.error = network.failure ?? network.problem
     if let containers = facts.containers {
-      report.unused = cluster.attachments.filter { task, attachment in
-        attachment.node == node && !state.tasks.has(task) && !facts.launching.contains(task)
-          && !state.oneOffs.has(task) && !containers.contains { $0.task == task }
-      }.map(\.0)
+      for task in attachments.keys where !state.tasks.has(task) && attachments[task, \.node] == node {
+        if facts.launching.contains(task) || state.oneOffs.has(task) { continue }
+        if !containers.contains(where: { $0.task == task }) { report.unused.append(task) }
+      }
     }
     return report
   }

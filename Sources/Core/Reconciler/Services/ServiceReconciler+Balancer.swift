@@ -4,74 +4,33 @@ import Raft
 // MARK: Load balancer
 
 extension ServiceReconciler {
-  mutating func balance(_ state: State, with needed: Orphans, _ desired: inout [Action]) {
-    guard state.nodes[node, \.description.runsBalancer] == true else { return }
-    var next: Balancing
-    if containers != nil || state.nodes[node, \.description.runsContainers] == false {
-      next = Balancing(frontends: frontends(state, needed), routing: routing(state, needed))
-    } else {
+  mutating func balance(_ excerpt: StateExcerpt, with needed: Orphans, _ desired: inout [Action]) {
+    guard excerpt.state.nodes[node, \.description.runsBalancer] == true else { return }
+    let planner = BalancingPlanner(
+      node: node, excerpt: excerpt,
+      containers: healthyContainers.stableValue(for: containers ?? []) { $0.filter(\.isHealthy) },
+      orphans: needed,
+      orphansWithTraffic: serversWithTraffic(of: needed, excerpt.state))
+    var next = balancings.stableValue(for: planner, \.balancing)
+    if containers == nil, excerpt.state.nodes[node, \.description.runsContainers] == true {
       // The servers stay while the engine does not answer, but database addresses still follow a failover.
-      guard let balancing, let databases = routing(state, needed)?.databases else { return }
+      guard let balancing, let databases = next.routing?.databases else { return }
       next = balancing
       next.routing?.databases = databases
     }
-    let action = Action.balance(next)
-    if next != balancing || attempts.failureCount(of: action) > 0 { desired.append(action) }
+    if next != balancing || attempts.retryTime(of: Action.balancerRetryKey) != nil {
+      desired.append(.balance(next))
+    }
   }
 
-  private func frontends(_ state: State, _ needed: Orphans) -> [Balancing.Frontend] {
-    var frontends: [Balancing.Frontend] = []
-    for name in state.services.keys {
-      for port in state.services[name, \.specification.template.ports] ?? [] where port.isProxied {
-        var frontend = Balancing.Frontend(
-          name: "\(name.stack)_\(name.service)_\(port.published)", port: port.published,
-          servers: servers(of: name, at: port, besides: needed[name] ?? [], state),
-          elsewhere: balancersElsewhere(state, port: port.published))
-        frontend.targetPort = port.target
-        frontend.isProxy = state.isProxy(name)
-        frontend.applicationProtocol = state.services[name, \.specification.declaredProtocols]?[port.target]
-        frontend.sendsProxyProtocol =
-          state.services[name, \.specification.proxyProtocolPorts]?.contains(port.target) == true
-        state.addIngress(ofStack: name.stack, to: &frontend, on: node)
-        frontends.append(frontend)
+  private func serversWithTraffic(of orphans: Orphans, _ state: State) -> [String] {
+    var servers: [String] = []
+    for (name, containers) in orphans {
+      for port in state.services[name, \.specification.template.ports] ?? [] {
+        servers += containers.filter { hasTraffic($0.task, port) }.map { Balancing.serverName($0.task, port) }
       }
     }
-    return frontends.answeringChallenges(of: state).sorted { $0.port < $1.port }
-  }
-
-  private func balancersElsewhere(_ state: State, port: Int) -> [Balancing.Server] {
-    state.nodes.values.compactMap { other in
-      guard other.description.runsBalancer, other.name != node else { return nil }
-      return Balancing.Server(name: other.name, address: other.description.address, port: port)
-    }
-  }
-
-  /// The node's healthy containers of a service, by age. Those of old revisions use their own target port.
-  private func servers(
-    of name: ServiceName, at published: Port, besides orphans: [ContainerObservation], _ state: State
-  ) -> [Balancing.Server] {
-    (containers ?? []).compactMap { container in
-      guard container.isHealthy else { return nil }
-      guard let task = state.tasks[container.task] else {
-        let isKept = orphans.contains(container) && hasTraffic(container.task, published)
-        return isKept ? container.server(for: published) : nil
-      }
-      guard task.node == node, task.service == name,
-        let ports = state.services[name, { $0.ports(of: task.revision) }],
-        let port = ports.first(where: {
-          $0.published == published.published && $0.transport == published.transport
-        })
-      else { return nil }
-      return container.server(for: port)
-    }
-  }
-}
-
-extension ContainerObservation {
-  fileprivate func server(for port: Port) -> Balancing.Server? {
-    address.map {
-      Balancing.Server(name: Balancing.serverName(task, port), address: $0, port: port.target)
-    }
+    return servers
   }
 }
 

@@ -10,63 +10,56 @@ extension ServiceReconciler {
   private static let imagesStayFor = Duration.seconds(600)
 
   mutating func runContainers(
-    _ state: State, besides needed: Orphans, _ facts: LocalFacts, at now: Instant, _ desired: inout [Action]
+    of tasks: [OwnTask], _ state: State, besides needed: Orphans, _ facts: LocalFacts, at now: Instant,
+    _ desired: inout [Action]
   ) {
-    guard let containers, let description = state.nodes[node]?.description else { return }
-    let tasks = state.tasks(on: node)
+    guard let containers, let runsBalancer = state.nodes[node, \.description.runsBalancer] else { return }
     images.removeAll { _, seen in now - seen >= Self.imagesStayFor }
-    for task in tasks {
-      guard let template = state.services[task.service, { $0.template(of: task.revision) }] ?? nil else {
-        continue
-      }
-      gracePeriods[task.id] = template.stopGracePeriod
-      let condition = containers.firstIndex { $0.task == task.id }.map { containers[$0].condition }
-      if condition != nil { images[template.imageKey] = now }
-      if holdsBack(job: task, containers, state, at: now) { continue }
+    for own in tasks {
+      guard let imageKey = own.imageKey else { continue }
+      gracePeriods[own.id] = own.stopGracePeriod
+      let condition = containers.firstIndex { $0.task == own.id }.map { containers[$0].condition }
+      if condition != nil { images[imageKey] = now }
+      if holdsBack(job: own.task, containers, state, at: now) { continue }
       // An exited container stays until the leader replaces its task. A done task needs no container.
-      guard condition == nil || condition == .created, launchFailures[task.id] == nil,
-        !task.isDone, !awaitsNetwork(task.id, state, facts)
-      else {
-        continue
-      }
-      if state.awaitsCertificate(template) { continue }
-      if state.mountsStaleCopy(template, on: node) { continue }
-      // The port is free when the container that had it is gone.
-      if template.ports.contains(where: { $0.mode == .host }), hasOrphan(of: task.service, tasks) {
-        continue
-      }
-      if state.rivals(of: task.service, for: template.ports).contains(where: {
-        hasOrphan(of: $0.service, tasks)
-      }) {
-        continue
-      }
-      if !template.localVolumes.isEmpty, awaitsPredecessor(of: task, tasks, state) { continue }
-      // A renamed service must not write to its volume beside its former self.
-      if state.pinGroup(of: task.service).contains(where: {
-        !state.services.has($0) && hasOrphan(of: $0, tasks)
-      }) {
-        continue
-      }
-      if let launch = state.launch(of: task, cluster: cluster) { desired.append(.runTask(launch)) }
+      guard condition == nil || condition == .created, !launchFailures.has(own.id), !own.task.isDone,
+        !attempts.isBusy(.container(own.containerName)), mayLaunch(own.task, among: tasks, state, facts)
+      else { continue }
+      if let launch = state.launch(of: own.task, cluster: cluster) { desired.append(.runTask(launch)) }
     }
-    for container in containers where !tasks.contains(where: { $0.id == container.task }) {
+    for container in containers.filter({ container in !tasks.contains { $0.id == container.task } }) {
       if needed.values.contains(where: { $0.contains(container) }) {
         leavingSince[container.task] = nil
         drained[container.task] = nil
         continue
       }
-      if description.runsBalancer, mayHaveTraffic(container.task, at: now) { continue }
+      if runsBalancer, mayHaveTraffic(container.task, at: now) { continue }
       let grace = gracePeriods[container.task] ?? .seconds(10)
-      if description.runsBalancer, !drained.has(container.task) {
+      if runsBalancer, !drained.has(container.task) {
         desired.append(.drainTask(container.task, containerName: container.name, timeout: grace))
       } else {
         desired.append(.removeTask(container.task, containerName: container.name, stopGracePeriod: grace))
       }
     }
-    let known = tasks.map(\.id) + containers.map(\.task)
-    forgetTasks(
-      where: { !known.contains($0) },
-      containers: tasks.map(\.containerName) + containers.map(\.name))
+    forgetTasks(besides: tasks, containers)
+  }
+
+  private func mayLaunch(_ task: Task, among tasks: [OwnTask], _ state: State, _ facts: LocalFacts) -> Bool {
+    guard !awaitsNetwork(task.id, state, facts),
+      let template = state.services[task.service, { $0.template(of: task.revision) }] ?? nil,
+      !state.awaitsCertificate(template), !state.mountsStaleCopy(template, on: node)
+    else { return false }
+    // The port is free when the container that had it is gone.
+    if template.ports.contains(where: { $0.mode == .host }), hasOrphan(of: task.service, tasks) {
+      return false
+    }
+    for rival in state.rivals(of: task.service, for: template.ports) where hasOrphan(of: rival.service, tasks)
+    {
+      return false
+    }
+    if !template.localVolumes.isEmpty, awaitsPredecessor(of: task, tasks, state) { return false }
+    // A renamed service must not write to its volume beside its former self.
+    return !state.pinGroup(of: task.service).contains { !state.services.has($0) && hasOrphan(of: $0, tasks) }
   }
 
   /// Whether a container must wait for the load balancer before it is stopped. It may get traffic under the
@@ -85,14 +78,14 @@ extension ServiceReconciler {
   ///
   /// One of several replicas waits only for its own slot: retained orphans serve until enough successors do,
   /// and `orphansNeeded` leaves a slot free for those.
-  private func awaitsPredecessor(of task: Task, _ tasks: [Task], _ state: State) -> Bool {
+  private func awaitsPredecessor(of task: Task, _ tasks: [OwnTask], _ state: State) -> Bool {
     guard state.services[task.service, \.replacement.order] == .stopFirst else { return false }
     let isSingle = state.services[task.service, \.specification.isSingle] == true
     return hasOrphan(of: task.service, inSlot: isSingle ? nil : task.slot, tasks)
   }
 
   /// Whether an orphaned container of the service still runs.
-  private func hasOrphan(of service: ServiceName, inSlot slot: Int? = nil, _ tasks: [Task]) -> Bool {
+  private func hasOrphan(of service: ServiceName, inSlot slot: Int? = nil, _ tasks: [OwnTask]) -> Bool {
     let prefix = slot.map { "\(service.stack)_\(service.service).\($0)." } ?? ""
     return (containers ?? []).contains { container in
       service.named(container.name) && container.name.hasPrefix(prefix) && !container.hasExited
@@ -111,8 +104,9 @@ extension ServiceReconciler {
   /// Whether a container has an address that the log does not know of: its node was forgotten, or its entry was lost
   /// in a recovery.
   func isDetached(_ container: ContainerObservation, _ state: State) -> Bool {
-    guard let cluster = state.network, cluster.isActive, !cluster.attachments.has(container.task),
-      !state.tasks.has(container.task), !container.hasExited,
+    guard !state.tasks.has(container.task), !container.hasExited, let cluster = state.network,
+      cluster.isActive,
+      !cluster.attachments.has(container.task),
       let address = container.address.flatMap(IPAddress.init(ipv4:))
     else { return false }
     return cluster.range.contains(address)
@@ -132,28 +126,31 @@ extension ServiceReconciler {
   /// Reports every container of the node, orphans included. While the engine is unreachable, tasks keep their
   /// last observed state.
   func taskReports(_ state: State) -> [TaskReport] {
+    let (tasks, known) = (ownTasks(state), containers ?? lastContainers ?? [])
     var reports: [TaskReport] = []
-    for task in state.tasks(on: node) {
+    reports.reserveCapacity(max(tasks.count, known.count))
+    for own in tasks {
       let container =
-        (containers ?? lastContainers)?.first { $0.task == task.id } ?? startedJobs[task.id]?.container
-      var report = TaskReport(
-        task: task.id, name: task.containerName, phase: phase(of: task, container, state))
-      if container?.isHealthy == true { report.closedPorts = closedPorts.overdue[task.id] ?? [] }
+        known.firstIndex { $0.task == own.id }.map { known[$0] } ?? startedJobs[own.id, \.container]
+      var report = TaskReport(task: own.id, name: own.containerName, phase: phase(of: own, container, state))
+      if container?.isHealthy == true { report.closedPorts = closedPorts.overdue[own.id] ?? [] }
       if state.featureLevel >= .reportsContainers { report.container = container?.container ?? "" }
       reports.append(report)
     }
-    for container in containers ?? [] where !state.tasks.has(container.task) {
+    for container in (containers ?? []).filter({ !state.tasks.has($0.task) }) {
       // An orphan behind an unreachable load balancer does not count as serving.
       let serves = servesOn(container, state) && !isUnavailable("balancer")
       let phase: TaskReport.Phase =
         serves ? .serving : container.hasExited ? .ended(succeeded: false, message: "") : .starting
       reports.append(TaskReport(task: container.task, name: container.name, phase: phase))
     }
-    reports.sort { $0.task < $1.task }
+    if reports.count > tasks.count { reports.sort { $0.task < $1.task } }
     return reports
   }
 
-  private func phase(of task: Task, _ container: ContainerObservation?, _ state: State) -> TaskReport.Phase {
+  private func phase(of own: OwnTask, _ container: ContainerObservation?, _ state: State) -> TaskReport.Phase
+  {
+    let task = own.task
     if task.isDone, !(container?.hasExited ?? false) || !task.hasFailed {
       return .ended(succeeded: !task.hasFailed, message: "")
     }
@@ -172,25 +169,21 @@ extension ServiceReconciler {
       switch container.health {
       case .starting: return .starting
       case .unhealthy: return .unhealthy
-      case .healthy, .unchecked: return isServing(task, state) ? .serving : .healthy
+      case .healthy, .unchecked: return isServing(own, state) ? .serving : .healthy
       }
     }
   }
 
   /// Whether traffic reaches the task: every server that stands for it in the load balancer is up, or is
   /// no longer waited for.
-  private func isServing(_ task: Task, _ state: State) -> Bool {
-    guard state.nodes[node, \.description.runsBalancer] == true,
-      let ports = state.services[task.service, { $0.balancedPorts(of: task.revision) }]
-    else { return true }
-    if state.network?.attachments.has(task.id) == true,
-      balancer?.serving.contains(Balancing.serverName(task.id)) != true
-    {
-      return false
+  private func isServing(_ own: OwnTask, _ state: State) -> Bool {
+    guard state.nodes[node, \.description.runsBalancer] == true, let servers = own.publishedServers else {
+      return true
     }
-    return ports.allSatisfy { port in
-      let server = Balancing.serverName(task.id, port)
-      return balancer.map { $0.serving.contains(server) || closedPorts.tolerated.contains(server) } == true
+    let serving = balancer?.serving
+    if state.network?.attachments.has(own.id) == true, serving?.contains(own.server) != true { return false }
+    return servers.allSatisfy { server in
+      serving.map { $0.contains(server) || closedPorts.tolerated.contains(server) } == true
     }
   }
 }

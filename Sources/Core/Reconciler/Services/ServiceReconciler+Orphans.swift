@@ -22,8 +22,10 @@ extension ServiceReconciler {
     guard let containers = containers ?? lastContainers else { return }
     let isFirstPass = !hasSeenContainers
     hasSeenContainers = true
-    for container in containers where !state.tasks.has(container.task) && orphans[container.task] == nil {
-      orphans[container.task] = wasAway || isFirstPass ? .retained(since: now) : .abandoned
+    for place in containers.indices {
+      let task = containers[place].task
+      guard !state.tasks.has(task), !orphans.has(task) else { continue }
+      orphans[task] = wasAway || isFirstPass ? .retained(since: now) : .abandoned
     }
     orphans.removeAll { task, _ in !containers.contains { $0.task == task } }
   }
@@ -39,7 +41,8 @@ extension ServiceReconciler {
   /// Whether retained orphans must wait for the load balancer's first observation or outage. Its driver polls
   /// it from the start.
   func awaitsBalancer(_ state: State, at now: Instant) -> Bool {
-    guard state.nodes[node, \.description.runsBalancer] == true, balancing == nil, balancer == nil,
+    guard !orphans.isEmpty, state.nodes[node, \.description.runsBalancer] == true, balancing == nil,
+      balancer == nil,
       !isUnavailable("balancer")
     else { return false }
     return orphans.values.contains { orphan in
@@ -60,7 +63,8 @@ extension ServiceReconciler {
     let reports = own + others.flatMap(\.tasks)
     let here = own.filter { !state.tasks.has($0.task) && $0.phase == .serving }
     let elsewhere = retainedElsewhere(state, others, isCatchingUp: isCatchingUp)
-    for (name, service) in state.services {
+    let retained = containers.filter { isRetained($0, at: now) }
+    for (name, service) in state.services where retained.contains(where: { name.named($0.name) }) {
       let working = reports.compactMap { report in
         report.phase.doesItsWork(in: service.specification) ? state.tasks[report.task] : nil
       }.filter { $0.service == name }
@@ -75,9 +79,8 @@ extension ServiceReconciler {
       // An unreachable load balancer may still route traffic. Its containers stay, though other nodes do not
       // count them.
       let staysAll = isUnavailable("balancer")
-      needed[name] = containers.filter {
-        name.named($0.name) && (serving.contains($0.task) || staysAll) && isRetained($0, at: now)
-          && servesOn($0, state)
+      needed[name] = retained.filter {
+        (serving.contains($0.task) || staysAll) && name.named($0.name) && servesOn($0, state)
       }
     }
     return needed
@@ -128,8 +131,9 @@ extension ServiceReconciler {
   func servesOn(_ container: ContainerObservation, _ state: State) -> Bool {
     guard container.isHealthy, orphans[container.task].map({ $0 != .abandoned }) == true,
       !attempts.isUnderWay(.container(container.name)), drained[container.task] != .awaitingRemoval,
-      let description = state.nodes[node]?.description,
-      let (name, service) = state.services.first(where: { name, _ in name.named(container.name) }),
+      let runsBalancer = state.nodes[node, \.description.runsBalancer],
+      let name = state.services.keys.first(where: { $0.named(container.name) }),
+      let service = state.services[name],
       // A cache that the log does not know gets no purges, and a port of the node has one owner.
       !state.isCache(name), !isDetached(container, state),
       !state.predatesRestore(container.task, ofStack: name.stack),
@@ -138,7 +142,7 @@ extension ServiceReconciler {
     let ports = service.specification.template.ports
     guard !ports.contains(where: { $0.mode == .host }) else { return false }
     let balanced = ports.filter(\.isProxied)
-    guard description.runsBalancer, !balanced.isEmpty else { return true }
+    guard runsBalancer, !balanced.isEmpty else { return true }
     return balanced.contains { hasTraffic(container.task, $0) }
   }
 

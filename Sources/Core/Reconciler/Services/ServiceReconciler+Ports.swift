@@ -39,7 +39,7 @@ extension ServiceReconciler {
     guard !balancer.closed.isEmpty || !closedPorts.closures.isEmpty else { return }
     let fresh = ClosedPorts.Closure(since: closedPorts.hasSeenBalancer ? pass.now : nil)
     let reports = taskReports(state) + pass.others.flatMap(\.tasks)
-    for task in state.tasks(on: node) {
+    for task in ownTasks(state).map(\.task) {
       let ports = state.services[task.service, { $0.balancedPorts(of: task.revision) }] ?? []
       let closed = ports.compactMap { port -> (port: Int, server: String, closure: ClosedPorts.Closure)? in
         let server = Balancing.serverName(task.id, port)

@@ -41,6 +41,12 @@ struct ServiceReconciler: Sendable {
   /// Tasks that a failed update may have added to it. Looked up only, never iterated.
   var perhapsBalanced: Set<TaskID> = []
 
+  // MARK: Derived
+  private var ownTaskLists = Memo<OwnTask.Source, [OwnTask]>()
+  var healthyContainers = Memo<[ContainerObservation], [ContainerObservation]>()
+  var balancings = Memo<BalancingPlanner, Balancing>()
+  var neededImages = Memo<StateExcerpt, NeededImages>()
+
   var attempts = Attempts()
   private let anchor = Anchor()
 
@@ -51,22 +57,33 @@ struct ServiceReconciler: Sendable {
 
   func isUnavailable(_ service: String) -> Bool { outages.reasons.has(service) }
 
+  /// By identity. A report may precede the first pass on its state.
+  func ownTasks(_ state: State) -> [OwnTask] {
+    let source = OwnTask.Source(node: node, services: state.services, tasks: state.tasks)
+    return ownTaskLists.known(for: source) ?? source.ownTasks
+  }
+
   /// Drops the memory of removed tasks, whose actions never recur.
-  mutating func forgetTasks(where isGone: (TaskID) -> Bool, containers names: @autoclosure () -> [String]) {
+  mutating func forgetTasks(besides tasks: [OwnTask], _ containers: [ContainerObservation]) {
+    func isGone(_ task: TaskID) -> Bool {
+      !tasks.contains { $0.id == task } && !containers.contains { $0.task == task }
+    }
     launchFailures.removeAll { task, _ in isGone(task) }
     gracePeriods.removeAll { task, _ in isGone(task) }
     startedJobs.removeAll { task, _ in isGone(task) }
     leavingSince.removeAll { task, _ in isGone(task) }
     drained.removeAll { task, _ in isGone(task) }
     guard attempts.hasFailures else { return }
-    let present = Set(names().map(ResourceID.container))
-    attempts.forgetFailures { $0.kind == .container && !present.contains($0) }
+    attempts.forgetFailures { target in
+      target.kind == .container && !tasks.contains { $0.containerName == target.name }
+        && !containers.contains { $0.name == target.name }
+    }
   }
 
   func share(_ facts: inout LocalFacts) {
     facts.containers = containers
     facts.lastContainers = lastContainers
-    (facts.routing, facts.isBalancerDown) = (balancing?.routing, isUnavailable("balancer"))
+    (facts.balancing, facts.isBalancerDown) = (balancing, isUnavailable("balancer"))
     facts.launching = attempts.compactMapUnderWay {
       if case .runTask(let launch) = $0 { launch.task.id } else { nil }
     }
@@ -93,8 +110,9 @@ extension ServiceReconciler: ResourceReconciler {
           before.contains { $0.container == one.container && one.condition == .running }
         }
       let sorted = seen.map { $0.goingOn(from: before, afterAbsence: wasAway) }.sorted { $0.task < $1.task }
-      defer { containers = sorted }
-      return outages.sees("containers") || containers != sorted
+      let isChange = containers != sorted
+      if isChange { containers = sorted }
+      return outages.sees("containers") || isChange
     case .oneOffs(let seen):
       defer { oneOffs = seen }
       return oneOffs != seen
@@ -117,15 +135,17 @@ extension ServiceReconciler: ResourceReconciler {
 
   mutating func plan(_ pass: Pass, _ state: State, _ desired: inout [Action]) {
     let now = pass.now
+    let tasks = ownTaskLists.value(
+      for: OwnTask.Source(node: node, services: state.services, tasks: state.tasks), \.ownTasks)
     forgetFaults(state, at: now)
     noteOrphans(state, wasAway: pass.wasAway, at: now)
     noteClosedPorts(pass, state)
     if !awaitsBalancer(state, at: now) {
       let needed = orphansNeeded(state, others: pass.others, isCatchingUp: pass.isCatchingUp, at: now)
-      balance(state, with: needed, &desired)
-      runContainers(state, besides: needed, pass.facts, at: now, &desired)
+      balance(pass.excerpt, with: needed, &desired)
+      runContainers(of: tasks, state, besides: needed, pass.facts, at: now, &desired)
     }
-    fetchImages(state, &desired)
+    fetchImages(pass.excerpt, &desired)
   }
 
   func limit(of action: Action) -> Attempts.ConcurrencyLimit? {
@@ -182,7 +202,8 @@ extension ServiceReconciler: ResourceReconciler {
   func fill(_ report: inout Report, _ state: State, _ facts: LocalFacts) {
     report.tasks = taskReports(state)
     report.images = fetched.values
-    report.challenges = balancing?.frontends.flatMap(\.challenges).map(\.digest) ?? []
+    let frontends = balancing?.frontends ?? []
+    report.challenges = frontends.filter { !$0.challenges.isEmpty }.flatMap(\.challenges).map(\.digest)
     if state.featureLevel >= .skipsUnknownFields {
       (report.refusedImages, report.oneOffs) = (faults.keys, oneOffs)
     }

@@ -27,12 +27,18 @@ extension DatabaseReconciler {
   }
 
   mutating func planStops(_ pass: Pass, _ state: State, _ desired: inout [Action]) {
-    plannedStops.removeAll { [databases] name, _ in !state.databases.has(name) || !databases.has(name) }
+    plannedStops.removeAll { [known = state.databases, databases] name, _ in
+      !known.has(name) || !databases.has(name)
+    }
     stopWarnings.removeAll { _, warning in warning.until <= pass.now }
     guard state.holdsRequests else {
       plannedStops = SortedMap()
       return
     }
+    guard
+      !plannedStops.isEmpty || attempts.hasFailures
+        || state.databases.values.contains(where: { $0.isSwitching || $0.request != nil })
+    else { return }
     for (name, database) in state.databases {
       guard let seen = databases[name] else { continue }
       var progress = self.progress(of: database, seen, at: pass.now)

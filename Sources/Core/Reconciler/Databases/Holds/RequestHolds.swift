@@ -38,8 +38,8 @@ struct RequestHolds: Sendable {
   /// - Parameter balancing: the configuration in force; nil while the load balancer does not answer.
   mutating func update(_ pass: Pass, _ state: State, stops: [PlannedStop], balancing: Balancing?) {
     report.stops = stops
-    guard state.nodes[node, \.description.runsBalancer] == true,
-      !holds.isEmpty || !stops.isEmpty || pass.others.contains(where: { !$0.holds.stops.isEmpty })
+    guard !holds.isEmpty || !stops.isEmpty || pass.others.contains(where: { !$0.holds.stops.isEmpty }),
+      state.nodes[node, \.description.runsBalancer] == true
     else { return }
     for other in pass.others { follow(other.holds.stops, of: other.description.name, state, at: pass.now) }
     follow(stops, of: node, state, at: pass.now)
@@ -110,7 +110,7 @@ struct RequestHolds: Sendable {
           users.insert(task.service)
         }
       }
-      users = users.filter { state.holdLabel(of: $0) != false }
+      for service in users where state.holdLabel(of: service) == false { users.remove(service) }
       holds.update(name) { $0.users = users }
       // A request may enter on a node that has no task of its service.
       let held = users.union(pass.others.flatMap { $0.holds.hold(for: id)?.services ?? [] })
@@ -142,10 +142,10 @@ struct RequestHolds: Sendable {
   private func route(
     of database: Database, _ state: State, _ balancing: Balancing?
   ) -> ServiceRouting.DatabaseRoute? {
-    guard let service = database.specification.service,
-      let address = state.network?.serviceAddresses[ServiceName(stack: database.stack, service: service.name)]
+    guard let service = database.serviceName,
+      let address = state.network?.serviceAddresses[service]?.description
     else { return nil }
-    return balancing?.routing?.databases.first { $0.address == address.description }
+    return balancing?.routing?.databases.first { $0.address == address }
   }
 
   /// The service's address and its published ports.
@@ -176,8 +176,9 @@ extension Database {
 extension State {
   /// Whether clients connect to the service's tasks themselves.
   fileprivate func bypassesBalancer(_ service: ServiceName) -> Bool {
-    services[service, \.specification].map {
-      $0.endpoint?.resolvesToTasks == true || $0.template.ports.contains { !$0.isProxied }
+    services[service] {
+      $0.specification.endpoint?.resolvesToTasks == true
+        || $0.specification.template.ports.contains { !$0.isProxied }
     } ?? false
   }
 

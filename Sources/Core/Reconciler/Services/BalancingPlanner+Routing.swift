@@ -2,9 +2,9 @@ import Cluster
 
 // MARK: Service addresses
 
-extension ServiceReconciler {
+extension BalancingPlanner {
   /// Nil until the network is active: its range may overlap the host's.
-  func routing(_ state: State, _ needed: Orphans) -> ServiceRouting? {
+  var routing: ServiceRouting? {
     guard let network = state.network, network.isActive, let subnet = network.nodes[node, \.subnet] else {
       return nil
     }
@@ -17,8 +17,8 @@ extension ServiceReconciler {
     }
     return ServiceRouting(
       gateway: subnet.gateway.description, peers: peers,
-      services: state.services.keys.compactMap { route(to: $0, besides: needed[$0] ?? [], network, state) },
-      databases: state.databases.values.compactMap { route(to: $0, network, state) },
+      services: state.services.keys.compactMap { route(to: $0, network) },
+      databases: state.databases.values.compactMap { route(to: $0, network) },
       purgers: state.purgers.compactMap { stack, purger in
         network.route(stack, purger.service.name).map {
           .init(name: $0.name, address: $0.address, stack: stack)
@@ -26,17 +26,14 @@ extension ServiceReconciler {
       }, probe: .init(address: network.servicePool.subnet.probeServiceAddress, server: subnet.probeAddress))
   }
 
-  private func route(
-    to name: ServiceName, besides orphans: [ContainerObservation], _ network: ClusterNetwork, _ state: State
-  ) -> ServiceRouting.ServiceRoute? {
+  private func route(to name: ServiceName, _ network: ClusterNetwork) -> ServiceRouting.ServiceRoute? {
     guard let route = network.route(name.stack, name.service),
       var protocols = state.services[name, \.specification.declaredProtocols]
     else { return nil }
     if let purger = state.purgers[name.stack], purger.cache == name.service { protocols[purger.port] = .http }
-    let servers = (containers ?? []).compactMap { container -> Balancing.Server? in
+    let servers = containers.compactMap { container -> Balancing.Server? in
       let isDesired = state.tasks[container.task, { $0.service == name && $0.node == node }] == true
-      guard container.isHealthy, isDesired || orphans.contains(container), let address = container.address
-      else {
+      guard isDesired || isNeededOrphan(container, of: name), let address = container.address else {
         return nil
       }
       return Balancing.Server(name: Balancing.serverName(container.task), address: address, port: 0)
@@ -48,9 +45,7 @@ extension ServiceReconciler {
     return result
   }
 
-  private func route(
-    to database: Database, _ network: ClusterNetwork, _ state: State
-  ) -> ServiceRouting.DatabaseRoute? {
+  private func route(to database: Database, _ network: ClusterNetwork) -> ServiceRouting.DatabaseRoute? {
     guard let service = database.specification.service,
       let route = network.route(database.stack, service.name),
       let replica = network.route(database.stack, service.replica.name)
@@ -79,7 +74,8 @@ extension ClusterNetwork {
   /// The address makes the name unique: `a_b/c` and `a/b_c` have the same Swarm name.
   fileprivate func route(_ stack: String, _ service: String) -> (name: String, address: String)? {
     serviceAddresses[ServiceName(stack: stack, service: service)].map {
-      ("\(stack)_\(service)_\($0)", $0.description)
+      let address = $0.description
+      return ("\(stack)_\(service)_\(address)", address)
     }
   }
 }
