@@ -21,6 +21,7 @@ package struct DataPathVerdicts: Sendable {
   func faults(of node: String) -> [DataPathStep] { reports[node]?.faults.map(\.step) ?? [] }
 
   func isBroken(_ node: String) -> Bool {
+    guard reports.values.contains(where: { !$0.faults.isEmpty }) else { return false }
     let hasLocalFault = reports[node]?.faults.contains { $0.step.peer == nil } == true
     return hasLocalFault || isUnreachable(node) || reachesNobody(node)
   }
