@@ -12,7 +12,7 @@ public struct VolumePlan: Hashable, Sendable {
 /// A node's work in one phase of a run or a move. A process that is killed leaves it to the next, so each step can
 /// be repeated.
 public struct VolumeStep: Hashable, Sendable {
-  public enum Work: Hashable, Sendable {
+  public indirect enum Work: Hashable, Sendable {
     case backUp(VolumeJob, BackupPass)
     /// Builds restored data beside the volume. A drill checks and deletes it.
     case restore(VolumeJob)

@@ -20,7 +20,7 @@ extension NetworkReconciler {
     }
     for place in others.indices {
       let name = others[place].description.name
-      guard let subnet = probedSubnet(of: name, others[place].network, plan.topology, state) else { continue }
+      guard let subnet = probedSubnet(of: name, others[place].network, plan, state) else { continue }
       // Real tasks are preferred to the peer's probe, because Docker has firewall rules for each container's address.
       let tasks = others[place].lacksEngine ? [] : Self.someAddresses(of: others[place].tasks, state)
       addresses[.peer(name)] = tasks.isEmpty ? [subnet.probeAddress] : tasks
@@ -50,14 +50,15 @@ extension NetworkReconciler {
 
   /// Nil for a peer that runs no probe, such as one of an older release, whose filter drops ours.
   private func probedSubnet(
-    of peer: String, _ theirs: NetworkReport?, _ topology: NetworkPlan.Topology, _ state: State
+    of peer: String, _ theirs: NetworkReport?, _ plan: NetworkPlan, _ state: State
   ) -> IPPrefix? {
-    guard let place = topology.peers.firstIndex(where: { $0.name == peer }),
+    guard let place = plan.topology.peers.firstIndex(where: { $0.name == peer }),
       state.nodes[peer, \.health] == .ready,
-      let theirs, theirs.settings == topology.settings, theirs.isEncrypted == (topology.encryption == .on),
+      let theirs, theirs.settings == plan.topology.settings,
+      theirs.isEncrypted == (plan.topology.encryption == .on),
       let probe = theirs.dataPath, probe.error == nil
     else { return nil }
-    return topology.peers[place].subnet
+    return plan.topology.peers[place].subnet
   }
 
   /// Of the first three tasks that serve.

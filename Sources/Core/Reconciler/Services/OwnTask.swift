@@ -19,7 +19,7 @@ final class OwnTask: Sendable {
     self.task = task
     containerName = task.containerName
     let revision = service?.revisions.first { $0.number == task.revision }
-    imageKey = revision?.template.imageKey
+    imageKey = revision?.imageKey
     stopGracePeriod = revision?.template.stopGracePeriod
     server = Balancing.serverName(task.id)
     publishedServers = service?.balancedPorts(of: task.revision).map { Balancing.serverName(task.id, $0) }
@@ -36,4 +36,9 @@ final class OwnTask: Sendable {
       tasks.values.compactMap { $0.node == node ? OwnTask($0, of: services[$0.service]) : nil }
     }
   }
+}
+
+extension ServiceState.Revision {
+  /// Calling it on the template of a local value would copy the template.
+  fileprivate var imageKey: String { template.imageKey }
 }
