@@ -18,8 +18,8 @@ public struct WireCases<Choice: Equatable>: ~Copyable {
   @usableFromInline let value: UnsafeMutablePointer<Choice>
   @usableFromInline var isDone = false
   @usableFromInline let tag: WireTag?
-  /// The number that was read from the tag.
-  @usableFromInline var tagged = 0
+  /// The number of the only case that can be read, from the tag or the next field. Nil if each must be tried.
+  @usableFromInline var expected: Int?
 
   @inlinable
   init(_ value: UnsafeMutablePointer<Choice>, coder: UnsafeMutablePointer<WireCoder>, tag: WireTag?) {
@@ -34,15 +34,65 @@ public struct WireCases<Choice: Equatable>: ~Copyable {
     nonmutating unsafeMutableAddress { lentCoder }
   }
 
-  @inlinable
+  @inlinable @inline(__always)
+  func isCandidate(_ number: Int) -> Bool { !isDone && expected ?? number == number }
+
+  @inlinable @inline(__always)
   public mutating func add(_ number: Int, _ bare: Choice) {
     add(number, bare) { $0 == bare }
   }
 
   /// A case whose payload is not written.
-  @inlinable
+  @inlinable @inline(__always)
   public mutating func add(_ number: Int, _ bare: Choice, _ matches: (Choice) -> Bool) {
-    guard !isDone else { return }
+    if isCandidate(number) { code(number, bare, matches) }
+  }
+
+  /// `make` returns nil for a payload that is malformed.
+  @inlinable @inline(__always)
+  public mutating func add<A: WireValue>(
+    _ number: Int, _ make: (consuming A) -> Choice?, _ match: (Choice) -> A?
+  ) {
+    if isCandidate(number) { code(number, make, match) }
+  }
+
+  @inlinable @inline(__always)
+  public mutating func add<A: WireField>(
+    _ number: Int, at a: Int, _ make: (A) -> Choice?, _ match: (Choice) -> A?
+  ) {
+    if isCandidate(number) { code(number, a, make, match) }
+  }
+
+  @inlinable @inline(__always)
+  public mutating func add<A: WireField, B: WireField>(
+    _ number: Int, at a: Int, _ b: Int, _ make: (A, B) -> Choice?, _ match: (Choice) -> (A, B)?
+  ) {
+    if isCandidate(number) { code(number, a, b, make, match) }
+  }
+
+  @inlinable @inline(__always)
+  public mutating func add<A: WireField, B: WireField, C: WireField>(
+    _ number: Int, at a: Int, _ b: Int, _ c: Int, _ make: (A, B, C) -> Choice?,
+    _ match: (Choice) -> (A, B, C)?
+  ) {
+    if isCandidate(number) { code(number, a, b, c, make, match) }
+  }
+
+  @inlinable @inline(__always)
+  public mutating func add<A: WireField, B: WireField, C: WireField, D: WireField>(
+    _ number: Int, at a: Int, _ b: Int, _ c: Int, _ d: Int, _ make: (A, B, C, D) -> Choice?,
+    _ match: (Choice) -> (A, B, C, D)?
+  ) {
+    if isCandidate(number) { code(number, a, b, c, d, make, match) }
+  }
+}
+
+// MARK: Writing or reading one case
+
+// These are apart from `add`, so that passing over a case costs no call.
+extension WireCases {
+  @inlinable @inline(never)
+  mutating func code(_ number: Int, _ bare: Choice, _ matches: (Choice) -> Bool) {
     if coder.isReading {
       read(number) { _ in bare }
     } else if matches(value.pointee) {
@@ -50,24 +100,23 @@ public struct WireCases<Choice: Equatable>: ~Copyable {
     }
   }
 
-  /// `make` returns nil for a payload that is malformed.
-  @inlinable
-  public mutating func add<A: WireValue>(_ number: Int, _ make: (A) -> Choice?, _ match: (Choice) -> A?) {
-    guard !isDone else { return }
+  @inlinable @inline(never)
+  mutating func code<A: WireValue>(_ number: Int, _ make: (consuming A) -> Choice?, _ match: (Choice) -> A?) {
     if coder.isReading {
-      var cursor = coder.firstField
-      if coder.find(number, from: &cursor) { take(A.readValue(from: &coder).flatMap(make), number) }
+      var cursor = 0
+      guard coder.find(number, from: &cursor) else { return }
+      guard let payload = A.readValue(from: &coder) else { return take(nil, number) }
+      take(make(consume payload), number)
     } else if var payload = match(value.pointee) {
       payload.write(value: number, to: &coder)
       isDone = true
     }
   }
 
-  @inlinable
-  public mutating func add<A: WireField>(
-    _ number: Int, at a: Int, _ make: (A) -> Choice?, _ match: (Choice) -> A?
+  @inlinable @inline(never)
+  mutating func code<A: WireField>(
+    _ number: Int, _ a: Int, _ make: (A) -> Choice?, _ match: (Choice) -> A?
   ) {
-    guard !isDone else { return }
     if coder.isReading {
       read(number) { $0.part(a).flatMap(make) }
     } else if var part = match(value.pointee) {
@@ -75,11 +124,10 @@ public struct WireCases<Choice: Equatable>: ~Copyable {
     }
   }
 
-  @inlinable
-  public mutating func add<A: WireField, B: WireField>(
-    _ number: Int, at a: Int, _ b: Int, _ make: (A, B) -> Choice?, _ match: (Choice) -> (A, B)?
+  @inlinable @inline(never)
+  mutating func code<A: WireField, B: WireField>(
+    _ number: Int, _ a: Int, _ b: Int, _ make: (A, B) -> Choice?, _ match: (Choice) -> (A, B)?
   ) {
-    guard !isDone else { return }
     if coder.isReading {
       read(number) {
         guard case (let a?, let b?) = ($0.part(a) as A?, $0.part(b) as B?) else { return nil }
@@ -93,12 +141,11 @@ public struct WireCases<Choice: Equatable>: ~Copyable {
     }
   }
 
-  @inlinable
-  public mutating func add<A: WireField, B: WireField, C: WireField>(
-    _ number: Int, at a: Int, _ b: Int, _ c: Int, _ make: (A, B, C) -> Choice?,
+  @inlinable @inline(never)
+  mutating func code<A: WireField, B: WireField, C: WireField>(
+    _ number: Int, _ a: Int, _ b: Int, _ c: Int, _ make: (A, B, C) -> Choice?,
     _ match: (Choice) -> (A, B, C)?
   ) {
-    guard !isDone else { return }
     if coder.isReading {
       read(number) {
         guard case (let a?, let b?, let c?) = ($0.part(a) as A?, $0.part(b) as B?, $0.part(c) as C?) else {
@@ -115,12 +162,11 @@ public struct WireCases<Choice: Equatable>: ~Copyable {
     }
   }
 
-  @inlinable
-  public mutating func add<A: WireField, B: WireField, C: WireField, D: WireField>(
-    _ number: Int, at a: Int, _ b: Int, _ c: Int, _ d: Int, _ make: (A, B, C, D) -> Choice?,
+  @inlinable @inline(never)
+  mutating func code<A: WireField, B: WireField, C: WireField, D: WireField>(
+    _ number: Int, _ a: Int, _ b: Int, _ c: Int, _ d: Int, _ make: (A, B, C, D) -> Choice?,
     _ match: (Choice) -> (A, B, C, D)?
   ) {
-    guard !isDone else { return }
     if coder.isReading {
       read(number) {
         let parts = ($0.part(a) as A?, $0.part(b) as B?, $0.part(c) as C?, $0.part(d) as D?)
@@ -151,11 +197,8 @@ public struct WireCases<Choice: Equatable>: ~Copyable {
 
   @inlinable
   mutating func read(_ number: Int, _ parts: (inout WireCoder) -> Choice?) {
-    if tag != nil {
-      if number == tagged { take(parts(&coder), number) }
-      return
-    }
-    var cursor = coder.firstField
+    guard tag == nil else { return take(parts(&coder), number) }
+    var cursor = 0
     guard coder.find(number, from: &cursor), let outer = coder.enterRecord() else { return }
     take(parts(&coder), number)
     if skipsUnknownFields { coder.skipUnknownFields() }
@@ -165,7 +208,7 @@ public struct WireCases<Choice: Equatable>: ~Copyable {
   @inlinable
   mutating func take(_ found: consuming Choice?, _ number: Int) {
     isDone = true
-    guard let found else { return coder.refuse(.malformed("kind \(number) lacks a value")) }
+    guard let found else { return coder.lacksValue(ofKind: number) }
     value.pointee = found
   }
 }
@@ -199,14 +242,10 @@ extension WireCoder {
     _ value: inout Choice, _ what: StaticString, tag: WireTag? = nil,
     _ describe: (inout WireCases<Choice>) -> Void
   ) {
-    let (isFound, tagged) = run(describe, on: &value, tag: tag)
+    let tagged = isReading ? tag?.read(from: &self) : nil
+    let isFound = run(describe, on: &value, tag: tag, tagged: tagged)
     guard isReading else { return precondition(isFound, "the description of \(what) lacks a case") }
-    if !isFound {
-      guard let kind = tag == nil ? nextUnread : tagged else { return lacks(what) }
-      fail(.unknownKind(UInt64(kind.magnitude)))
-    } else if tag == nil, nextUnread != nil {
-      fail(.malformed("two kinds where one belongs"))
-    }
+    checkKind(of: what, isFound: isFound, tagged: tagged)
   }
 
   /// At most one of the cases, among the record's other fields. Returns whether one was written or read.
@@ -215,21 +254,36 @@ extension WireCoder {
   public mutating func anyOf<Choice>(_ value: inout Choice, _ describe: (inout WireCases<Choice>) -> Void)
     -> Bool
   {
-    run(describe, on: &value, tag: nil).isFound
+    run(describe, on: &value, tag: nil, tagged: nil)
   }
 
+  /// Returns whether a case was written or read.
   @inlinable
   mutating func run<Choice>(
-    _ describe: (inout WireCases<Choice>) -> Void, on value: inout Choice, tag: WireTag?
-  ) -> (isFound: Bool, tagged: Int) {
-    let tagged = isReading ? tag?.read(from: &self) ?? 0 : 0
+    _ describe: (inout WireCases<Choice>) -> Void, on value: inout Choice, tag: WireTag?, tagged: Int?
+  ) -> Bool {
+    let expected = tagged ?? (isReading && index == nil ? reader.pendingNumber : nil)
+    if tag == nil, expected == 0 { return false }
     return withUnsafeMutablePointer(to: &self) { coder in
       withUnsafeMutablePointer(to: &value) { value in
         var cases = WireCases(value, coder: coder, tag: tag)
-        cases.tagged = tagged
+        cases.expected = expected
         describe(&cases)
-        return (cases.isDone, tagged)
+        return cases.isDone
       }
     }
   }
+
+  @usableFromInline
+  mutating func checkKind(of what: StaticString, isFound: Bool, tagged: Int?) {
+    if !isFound {
+      guard let kind = tagged ?? nextUnread else { return lacks(what) }
+      fail(.unknownKind(UInt64(kind.magnitude)))
+    } else if tagged == nil, nextUnread != nil {
+      fail(.malformed("two kinds where one belongs"))
+    }
+  }
+
+  @usableFromInline @inline(never)
+  mutating func lacksValue(ofKind number: Int) { refuse(.malformed("kind \(number) lacks a value")) }
 }

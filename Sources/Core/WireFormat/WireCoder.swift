@@ -1,49 +1,52 @@
 /// Runs a `WireRecord`'s description in one direction.
 ///
-/// To read a record, it first notes where each field is; the description then asks for them by number. An error
-/// stops all further reading and is thrown at the end, so a description needs no `try`, but must not trap on
-/// values that were left blank.
-public struct WireCoder: Sendable {
+/// Reading first expects the fields as this program writes them: in the description's order, and no others. If
+/// anything does not fit, the description runs again with a `FieldIndex`, and that pass alone decides the result.
+///
+/// An error stops all further reading and is thrown at the end, so a description needs no `try`, but must not trap
+/// on values that were left blank.
+public struct WireCoder: ~Copyable {
   public let isReading: Bool
+  /// Whether the tag of the next field is read ahead: in the first pass, until an error.
+  private var readsAhead = false
   /// For a `WireValue` that writes itself.
   public var writer = WireWriter()
   @usableFromInline var reader: WireReader
-  /// The fields of the open records, innermost last. A field that was read has the number 0.
-  private var fields: [WireReader.Field] = []
-  @usableFromInline var record = OpenRecord()
+  /// Nil in the first pass.
+  @usableFromInline var index: FieldIndex?
   private var error: WireError?
-  /// The first unmet requirement, and the depth of its record. An unknown field there is the better explanation.
-  private var flaw: (error: WireError, depth: Int)?
 
   @usableFromInline
   init() {
     isReading = false
-    reader = WireReader([] as [UInt8])
+    reader = WireReader([])
   }
 
   /// Takes the rest of the reader's bytes as one record.
   @usableFromInline
-  init(reading reader: inout WireReader) {
+  init(reading reader: consuming WireReader) {
     isReading = true
+    readsAhead = true
     self.reader = reader
-    fields.reserveCapacity(24)
-    findFields()
-    reader = self.reader
+    self.reader.pending = 0
+    advance()
   }
 }
 
 // MARK: Descriptions
 
+// The functions for fields are never inlined: one copy for each type keeps some 200 descriptions small.
+
 extension WireCoder {
   /// A property's field, in the form that `WireField` lists for its type.
-  @inlinable
+  @inlinable @inline(never)
   public mutating func field<Value: WireField>(_ number: Int, _ value: inout Value) {
     guard isReading else { return value.write(field: number, to: &self) }
-    if let found = Value.read(field: number, from: &self) { value = found }
+    value.read(field: number, from: &self)
   }
 
   /// A field without which the record is malformed, so neither 0 nor empty. The error names `what`.
-  @inlinable
+  @inlinable @inline(never)
   public mutating func field<Value: WireValue>(
     _ number: Int, _ value: inout Value, required what: StaticString
   ) {
@@ -53,7 +56,7 @@ extension WireCoder {
   }
 
   /// A field that is omitted if it has the value `usual`, and otherwise always written.
-  @inlinable
+  @inlinable @inline(never)
   public mutating func field<Value: WireValue & Equatable>(
     _ number: Int, _ value: inout Value, unless usual: Value
   ) {
@@ -65,14 +68,14 @@ extension WireCoder {
   }
 
   /// An optional array that is nil if it has no elements.
-  @inlinable
+  @inlinable @inline(never)
   public mutating func field<Element: WireElement>(_ number: Int, nonEmpty elements: inout [Element]?) {
     let all = value(number, elements ?? [])
     if isReading { elements = all.isEmpty ? nil : all }
   }
 
   /// An optional value in a record of its own, so that nil differs from 0 and from an empty array.
-  @inlinable
+  @inlinable @inline(never)
   public mutating func field<Value: WireField>(_ number: Int, boxed value: inout Value?) {
     value = self.value(number, value.map { WireBox($0) })?.content
   }
@@ -91,7 +94,12 @@ extension WireCoder {
       writer.present(other, pair.1)
     }
     guard isReading else { return pairs }
-    let lists = (value(one, [Int64]()), value(other, [Int64]()))
+    var lists = ([Int64](), [Int64]())
+    // The first pass reads a pair at a time, and the second all at once.
+    repeat {
+      lists.0 += value(one, [Int64]())
+      lists.1 += value(other, [Int64]())
+    } while reader.pendingNumber == one
     require(lists.0.count == lists.1.count, "fields \(one) and \(other) do not pair up")
     return Array(zip(lists.0, lists.1))
   }
@@ -100,11 +108,11 @@ extension WireCoder {
   public mutating func version(_ version: UInt64, of what: StaticString) {
     guard isReading else { return writer.field(1, version) }
     guard nextUnread == 1 else { return fail(.malformed("\(what)'s format version is missing")) }
-    var (cursor, damage) = (firstField, error.take())
+    var (cursor, damage) = (0, error.take())
     if find(1, from: &cursor), let found = UInt64.readValue(from: &self), found != version {
       damage = .unsupportedVersion(found)
     }
-    error = error ?? damage
+    if let damage { fail(damage) }
   }
 
   /// Refuses a record that was read, unless the condition holds.
@@ -115,17 +123,22 @@ extension WireCoder {
 
   /// Ends the description of a record that is not stored, such as a report, so that a newer program may add fields.
   public mutating func skipUnknownFields() {
-    (record.present, record.unread) = (0, 0)
+    index?.skipUnread()
+    // The first pass cannot tell an unknown field from a known one that is out of order.
+    if reader.pending != 0 { fail(.unknownField(reader.pendingNumber)) }
   }
 
   /// Refuses the record that is being read, unless it has an unknown field, which is then the error.
+  @inline(never)
   public mutating func refuse(_ error: WireError) {
-    if flaw == nil { flaw = (error, record.depth) }
+    if index == nil { fail(error) } else { index?.refuse(error) }
   }
 
   /// Refuses the data at once.
+  @inline(never)
   public mutating func fail(_ error: WireError) {
     if self.error == nil { self.error = error }
+    (readsAhead, reader.pending) = (false, 0)
   }
 
   /// Whether the record has fields that the description has not asked for so far.
@@ -135,54 +148,39 @@ extension WireCoder {
 // MARK: Reading
 
 extension WireCoder {
-  /// The progress in one record.
-  @usableFromInline
-  struct OpenRecord: Sendable {
-    /// Its part of `fields` begins here at the latest, and has this many unread ones.
-    @usableFromInline var firstField = 0
-    var unread = 0
-    /// A bit for each field number modulo 64 that occurs, and that occurs again. They spare most searches.
-    @usableFromInline var present: UInt64 = 0
-    @usableFromInline var repeated: UInt64 = 0
-    var depth = 0
-    /// The size of `fields` and the reader's limit, while a record inside it is open.
-    var ends = (fields: 0, bytes: 0)
-  }
-
-  @inlinable var firstField: Int { record.firstField }
-
   /// For a `WireValue` that reads itself from the field that was found.
-  @inlinable
+  @inlinable @inline(__always)
   public mutating func read<Value>(_ body: (inout WireReader) throws(WireError) -> Value) -> Value? {
-    do { return try body(&reader) } catch { fail(error) }
-    return nil
+    do {
+      let value = try body(&reader)
+      advance()
+      return value
+    } catch {
+      fail(error)
+      return nil
+    }
   }
 
   /// Of a field that occurs more than once, the last counts.
-  @inlinable
+  @inlinable @inline(__always)
   mutating func last<Value: WireValue>(_ number: Int) -> Value? {
-    var cursor = firstField
-    guard find(number, from: &cursor) else { return nil }
-    while (record.repeated &>> number) & 1 != 0, has(number, from: cursor) {
-      _ = Value.readValue(from: &self)
-      guard find(number, from: &cursor) else { return nil }
-    }
-    return Value.readValue(from: &self)
+    findLast(number, Value.self) ? Value.readValue(from: &self) : nil
   }
 
+  @inline(__always)
   mutating func readLast<Value>(_ number: Int, _ body: (inout WireReader) throws(WireError) -> Value)
     -> Value?
   {
-    var (value, cursor) = (nil as Value?, firstField)
+    var (value, cursor) = (nil as Value?, 0)
     while find(number, from: &cursor) { value = read(body) }
     return value
   }
 
   /// A field of a value that has no blank to start from.
-  @inlinable
+  @inlinable @inline(never)
   mutating func part<Value: WireField>(_ number: Int) -> Value? {
     if let value = Value.read(field: number, from: &self) { return value }
-    refuse(.malformed("field \(number) is missing"))
+    lacks(field: number)
     return nil
   }
 
@@ -192,76 +190,119 @@ extension WireCoder {
     return nil
   }
 
-  /// Moves the reader to the next field with the number.
-  @inlinable
+  /// False only if the record has no unread field with the number.
+  @inlinable @inline(__always)
+  func mayHave(_ number: Int) -> Bool { reader.pendingNumber == number || index != nil }
+
+  /// Moves the reader to the next field with the number. `cursor` starts at 0.
+  @inlinable @inline(__always)
   mutating func find(_ number: Int, from cursor: inout Int) -> Bool {
-    (record.present &>> number) & 1 != 0 && search(number, from: &cursor)
+    reader.pendingNumber == number || index != nil && search(number, from: &cursor)
   }
 
-  @usableFromInline
+  /// Moves the reader to the last field with the number. The earlier ones must be valid too.
+  @inlinable @inline(__always)
+  mutating func findLast(_ number: Int, _ type: (some WireValue).Type) -> Bool {
+    reader.pendingNumber == number || index != nil && searchLast(number, type)
+  }
+
+  @usableFromInline @inline(never)
   mutating func search(_ number: Int, from cursor: inout Int) -> Bool {
-    while cursor < fields.count, fields[cursor].number != number { cursor += 1 }
-    guard cursor < fields.count, case nil = error else { return false }
-    reader.move(to: fields[cursor])
-    fields[cursor].number = 0
-    record.unread -= 1
-    if cursor == record.firstField { record.firstField += 1 }
-    cursor += 1
+    guard case nil = error, let field = index?.take(number, from: &cursor) else { return false }
+    reader.move(to: field)
     return true
   }
 
-  @usableFromInline
-  func has(_ number: Int, from cursor: Int) -> Bool { fields[cursor...].contains { $0.number == number } }
+  @usableFromInline @inline(never)
+  mutating func searchLast(_ number: Int, _ type: any WireValue.Type) -> Bool {
+    var cursor = 0
+    while search(number, from: &cursor) {
+      guard index?.repeats(number, from: cursor) == true else { return true }
+      _ = type.readValue(from: &self)
+    }
+    return false
+  }
 
   /// The number of the innermost record's first unread field.
   @usableFromInline
-  var nextUnread: Int? { record.unread == 0 ? nil : fields[firstField...].first { $0.number != 0 }?.number }
+  var nextUnread: Int? {
+    guard index == nil else { return indexedUnread }
+    return reader.pending == 0 ? nil : reader.pendingNumber
+  }
 
-  /// Opens the field that was found as a record, and returns the enclosing one.
+  /// Apart, because it copies the index.
+  @inline(never)
+  private var indexedUnread: Int? { index?.nextUnread }
+
+  /// Opens the field that was found as a record, and returns where the enclosing one ends.
   @usableFromInline
-  mutating func enterRecord() -> OpenRecord? {
-    var outer = record
-    outer.ends = (fields.count, reader.limit)
+  mutating func enterRecord() -> Int? {
+    let outer = reader.limit
+    guard readsAhead, reader.enterShort() else { return enterAnyRecord() }
+    advance()
+    return outer
+  }
+
+  @inline(never)
+  private mutating func enterAnyRecord() -> Int? {
+    let outer = reader.limit
     do { try reader.enter() } catch {
       fail(error)
       return nil
     }
-    record = OpenRecord(firstField: fields.count, depth: outer.depth + 1)
-    findFields()
+    if index == nil { advance() } else { indexRecord() }
     return outer
   }
 
   @usableFromInline
-  mutating func leaveRecord(for outer: OpenRecord) {
-    checkRecord()
-    fields.removeLast(fields.count - outer.ends.fields)
-    (record, reader.limit) = (outer, outer.ends.bytes)
+  mutating func leaveRecord(for outer: Int) {
+    if mayHaveUnread { closeRecord() }
+    reader.limit = outer
+    advance()
   }
 
+  /// Ends a pass over `source`, and throws the error of the second. False if it has begun the second.
   @usableFromInline
-  mutating func finish() throws(WireError) {
-    checkRecord()
-    if let error { throw error }
+  mutating func finishPass(over source: inout WireReader) throws(WireError) -> Bool {
+    if mayHaveUnread { closeRecord() }
+    guard let error else {
+      source.skipRest()
+      return true
+    }
+    guard index == nil else { throw error }
+    (self.error, reader, index) = (nil, source, FieldIndex())
+    reader.pending = 0
+    indexRecord()
+    return false
   }
 
-  @usableFromInline
+  @usableFromInline @inline(never)
   mutating func lacks(_ what: StaticString) { refuse(.malformed("\(what) is missing")) }
 
-  private mutating func findFields() {
-    do {
-      while let field = try reader.nextField() {
-        record.repeated |= record.present & (1 &<< field.number)
-        record.present |= 1 &<< field.number
-        record.unread += 1
-        fields.append(field)
-      }
-    } catch {
-      fail(error)
-    }
+  @usableFromInline @inline(never)
+  mutating func lacks(field number: Int) { refuse(.malformed("field \(number) is missing")) }
+
+  @usableFromInline @inline(__always)
+  mutating func advance() {
+    if readsAhead, !reader.readShortTag() { readTag() }
   }
 
-  private mutating func checkRecord() {
+  @inline(never)
+  private mutating func readTag() {
+    do { _ = try reader.next() } catch { fail(error) }
+  }
+
+  @inline(never)
+  private mutating func indexRecord() {
+    do { try index?.open(&reader) } catch { fail(error) }
+  }
+
+  private var mayHaveUnread: Bool { reader.pending != 0 || index != nil }
+
+  @inline(never)
+  private mutating func closeRecord() {
     if let unknown = nextUnread { fail(.unknownField(unknown)) }
-    if flaw?.depth == record.depth, let flaw { fail(flaw.error) }
+    if let flaw = index?.unmetRequirement { fail(flaw) }
+    index?.close()
   }
 }

@@ -1,32 +1,31 @@
 /// Reads a record's fields one after the other. It never traps on foreign bytes: whatever does not fit is a
 /// `WireError`. Only data whose order of fields matters is read with it directly; other types are a `WireRecord`.
 public struct WireReader: Sendable {
-  private let bytes: ArraySlice<UInt8>
-  private var position: Int
+  private let bytes: [UInt8]
+  private var position = 0
   /// The end of the record that is being read.
   var limit: Int
-  private var pending: (number: Int, type: WireType)?
+  /// The tag of the field whose value is read next; 0 if there is none.
+  @usableFromInline var pending = 0
 
   public init(_ bytes: [UInt8]) {
-    self.init(bytes[...])
-  }
-
-  public init(_ bytes: ArraySlice<UInt8>) {
     self.bytes = bytes
-    self.position = bytes.startIndex
-    self.limit = bytes.endIndex
+    limit = bytes.count
   }
 
   /// Whether all bytes are read.
   public var isAtEnd: Bool { position == limit }
 
+  @inlinable var pendingNumber: Int { pending >> 3 }
+
   /// The number of the next field, or nil at the record's end. The field's value must be read next.
   public mutating func next() throws(WireError) -> Int? {
     guard !isAtEnd else { return nil }
     pending = try tag()
-    return pending?.number
+    return pendingNumber
   }
 
+  @inline(__always)
   public mutating func uint() throws(WireError) -> UInt64 {
     try expect(.varint)
     return try varint()
@@ -47,35 +46,40 @@ public struct WireReader: Sendable {
     switch try uint() {
     case 0: return false
     case 1: return true
-    case let other: throw .malformed("truth value \(other)")
+    case let other: throw .malformed("truth value", other)
     }
   }
 
   public mutating func data() throws(WireError) -> [UInt8] {
-    Array(try delimited())
+    let range = try delimited()
+    return Array(bytes[range])
   }
 
   public mutating func string() throws(WireError) -> String {
-    let raw = try delimited()
-    guard let text = try? UTF8Span(validating: raw.span) else { throw .malformed("text is not UTF-8") }
-    return String(copying: text)
+    let range = try delimited()
+    let text = bytes.withUnsafeBufferPointer { String(utf8: UnsafeBufferPointer(rebasing: $0[range])) }
+    guard let text else { throw .malformed("text is not UTF-8") }
+    return text
   }
 
   @inlinable
   public mutating func record<Value: WireDecodable>(
     _ type: Value.Type = Value.self
   ) throws(WireError) -> Value {
-    var inner = WireReader(try delimited())
+    var inner = try nested()
     return try Value(from: &inner)
   }
 
   /// The fields of a record inside this one, to be read in place.
   public mutating func nested() throws(WireError) -> WireReader {
-    WireReader(try delimited())
+    let range = try delimited()
+    var inner = self
+    (inner.position, inner.limit) = (range.lowerBound, range.upperBound)
+    return inner
   }
 
   public mutating func packed() throws(WireError) -> [UInt64] {
-    var inner = WireReader(try delimited())
+    var inner = try nested()
     var values: [UInt64] = []
     while !inner.isAtEnd { values.append(try inner.varint()) }
     return values
@@ -106,40 +110,70 @@ public struct WireReader: Sendable {
 
   /// Skips an unknown field. Safe only in data that is not stored.
   public mutating func skip() throws(WireError) {
-    switch pending?.type {
-    case .varint: _ = try uint()
-    case .delimited: _ = try delimitedRange()
-    case nil: throw .malformed("value without a tag")
-    }
+    if pending & 7 == WireType.varint.rawValue { _ = try uint() } else { _ = try delimited() }
   }
 
   /// The place of a field's value.
   struct Field {
-    var number: Int
-    let type: WireType
+    var tag: Int
     let position: Int
+
+    var number: Int { tag >> 3 }
   }
 
   /// Passes over the next field, and returns its place.
-  @inline(__always)
   mutating func nextField() throws(WireError) -> Field? {
-    guard !isAtEnd else { return nil }
-    let (number, type) = try tag()
-    let field = Field(number: number, type: type, position: position)
-    let value = try varint()
-    if type == .delimited { position = try end(after: value) }
+    guard try next() != nil else { return nil }
+    let field = Field(tag: pending, position: position)
+    try skip()
     return field
   }
 
   /// Returns to a field, whose value must be read next.
   mutating func move(to field: Field) {
-    (position, pending) = (field.position, (field.number, field.type))
+    (position, pending) = (field.position, field.tag)
+  }
+
+  /// Makes the next field the pending one, if there is one. False, with no change, unless its tag is one valid byte.
+  @inline(__always)
+  mutating func readShortTag() -> Bool {
+    guard position < limit else { return true }
+    let byte = Int(bytes[position])
+    guard byte >= 1 << 3, byte & 0b1000_0101 == 0 else { return false }
+    (pending, position) = (byte, position + 1)
+    return true
+  }
+
+  /// The same as `enter`. False, with no change, unless the pending field's length is one valid byte.
+  @inline(__always)
+  mutating func enterShort() -> Bool {
+    guard pending & 7 == WireType.delimited.rawValue, position < limit else { return false }
+    let end = position &+ 1 &+ Int(bytes[position])
+    guard bytes[position] < 0x80, end <= limit else { return false }
+    (pending, position, limit) = (0, position + 1, end)
+    return true
   }
 
   /// Goes on inside the pending field, up to a new `limit`.
+  @inline(__always)
   mutating func enter() throws(WireError) {
-    let range = try delimitedRange()
+    let range = try delimited()
     (position, limit) = (range.lowerBound, range.upperBound)
+  }
+
+  mutating func skipRest() { position = limit }
+
+  /// How many short records or texts with the pending tag follow each other, at least 1. For reserving capacity.
+  @usableFromInline
+  func countRun(atMost most: Int) -> Int {
+    guard pending & 7 == WireType.delimited.rawValue else { return 1 }
+    var (length, count) = (position, 1)
+    while count < most, length < limit, bytes[length] < 0x80 {
+      let tag = length &+ 1 &+ Int(bytes[length])
+      guard tag < limit, bytes[tag] == pending else { break }
+      (length, count) = (tag + 1, count + 1)
+    }
+    return count
   }
 
   /// The error for a field that this program does not know.
@@ -148,58 +182,69 @@ public struct WireReader: Sendable {
   /// A bare varint, without a tag.
   @inline(__always)
   public mutating func varint() throws(WireError) -> UInt64 {
+    guard position < limit else { throw .truncated }
+    var (value, shift, next) = (UInt64(bytes[position]), 7 as UInt64, position + 1)
     // Most tags, lengths and values take one byte.
-    guard position < limit, bytes[position] < 0x80 else { return try longVarint() }
-    position += 1
-    return UInt64(bytes[position - 1])
-  }
-
-  private mutating func longVarint() throws(WireError) -> UInt64 {
-    var value: UInt64 = 0
-    var shift: UInt64 = 0
-    while position < limit {
-      let byte = bytes[position]
-      position += 1
-      guard shift < 63 || (shift == 63 && byte <= 1) else { throw .malformed("varint over 64 bits") }
-      value |= UInt64(byte & 0x7f) << shift
-      if byte < 0x80 { return value }
-      shift += 7
+    if value < 0x80 {
+      position = next
+      return value
+    }
+    value &= 0x7f
+    while next < limit {
+      let byte = bytes[next]
+      next += 1
+      guard shift < 63 || byte <= 1 else { throw .malformed("varint over 64 bits") }
+      value |= UInt64(byte & 0x7f) &<< shift
+      if byte < 0x80 {
+        position = next
+        return value
+      }
+      shift &+= 7
     }
     throw .truncated
   }
 
+  @inline(__always)
   private mutating func expect(_ type: WireType) throws(WireError) {
-    guard let field = pending else { throw .malformed("value without a tag") }
-    guard field.type == type else { throw .malformed("field \(field.number) has another type") }
-    pending = nil
+    guard pending != 0, pending & 7 == type.rawValue else { throw typeError }
+    pending = 0
   }
 
-  @usableFromInline
-  mutating func delimited() throws(WireError) -> ArraySlice<UInt8> {
-    let range = try delimitedRange()
-    return bytes[range]
+  @inline(never)
+  private var typeError: WireError {
+    .malformed(pending == 0 ? "value without a tag" : "field \(pendingNumber) has another type")
   }
 
-  private mutating func delimitedRange() throws(WireError) -> Range<Int> {
+  @inline(__always)
+  private mutating func delimited() throws(WireError) -> Range<Int> {
     try expect(.delimited)
     let count = try varint()
-    let range = position..<(try end(after: count))
+    guard count <= UInt64(truncatingIfNeeded: limit &- position) else { throw .truncated }
+    let range = position..<position &+ Int(truncatingIfNeeded: count)
     position = range.upperBound
     return range
   }
 
-  private func end(after count: UInt64) throws(WireError) -> Int {
-    guard count <= UInt64(limit - position) else { throw .truncated }
-    return position + Int(count)
-  }
-
   @inline(__always)
-  private mutating func tag() throws(WireError) -> (number: Int, type: WireType) {
+  private mutating func tag() throws(WireError) -> Int {
     let tag = try varint()
-    guard let type = WireType(rawValue: UInt8(tag & 7)), tag >> 3 > 0, tag >> 3 < 1 << 29 else {
-      throw .malformed("tag \(tag)")
+    guard WireType(rawValue: Int(tag & 7)) != nil, tag >= 1 << 3, tag < 1 << 32 else {
+      throw .malformed("tag", tag)
     }
-    return (Int(tag >> 3), type)
+    return Int(tag)
+  }
+}
+
+extension String {
+  /// Nil unless the bytes are valid UTF-8.
+  fileprivate init?(utf8 bytes: UnsafeBufferPointer<UInt8>) {
+    // Most texts are short names, which fit into the string itself. For them this is twice as fast.
+    if bytes.count <= 15, bytes.allSatisfy({ $0 < 0x80 }) {
+      self.init(unsafeUninitializedCapacity: 15) { $0.initialize(fromContentsOf: bytes) }
+    } else {
+      guard let text = try? UTF8Span(validating: bytes.span) else { return nil }
+      self.init(copying: text)
+    }
   }
 }
 
@@ -242,6 +287,10 @@ public enum WireError: Error, Equatable, Sendable, CustomStringConvertible {
   case unknownKind(UInt64)
   /// A format version that this program does not know: the writer is newer.
   case unsupportedVersion(UInt64)
+
+  /// Not inlined, so that readers stay small.
+  @inline(never)
+  static func malformed(_ what: StaticString, _ value: UInt64) -> Self { .malformed("\(what) \(value)") }
 
   public var description: String {
     switch self {

@@ -15,6 +15,7 @@
 /// program refuses data rather than misread it.
 public protocol WireRecord: WireValue, WireCodable {
   /// The value that reading starts from. Only a nested record that is absent, and not required, keeps its part.
+  /// A frequent record computes it, which is cheaper than copying a stored one.
   static var blank: Self { get }
 
   /// Names each field once. Writing runs it on a copy.
@@ -40,7 +41,8 @@ extension WireRecord {
 
   @inlinable
   public func encode(into writer: inout WireWriter) {
-    var (value, coder) = (self, WireCoder())
+    var value = self
+    var coder = WireCoder()
     swap(&writer, &coder.writer)
     value.describe(to: &coder)
     swap(&writer, &coder.writer)
@@ -48,10 +50,13 @@ extension WireRecord {
 
   @inlinable
   public init(from reader: inout WireReader) throws(WireError) {
-    var coder = WireCoder(reading: &reader)
+    var coder = WireCoder(reading: reader)
     self = .blank
     describe(to: &coder)
-    try coder.finish()
+    if try coder.finishPass(over: &reader) { return }
+    self = .blank
+    describe(to: &coder)
+    _ = try coder.finishPass(over: &reader)
   }
 }
 

@@ -10,6 +10,8 @@ public protocol WireField {
   mutating func write(field number: Int, to coder: inout WireCoder)
   /// Nil if the field is absent and the type has no value for that, or after an error.
   static func read(field number: Int, from coder: inout WireCoder) -> Self?
+  /// The same in place: keeps the value where that is nil.
+  mutating func read(field number: Int, from coder: inout WireCoder)
 }
 
 /// An element of an array.
@@ -44,14 +46,22 @@ extension WireValue {
   }
 
   @inlinable
+  public mutating func read(field number: Int, from coder: inout WireCoder) {
+    if let found = Self.read(field: number, from: &coder) { self = found }
+  }
+
+  @inlinable
   public static func write(_ elements: [Self], field number: Int, to coder: inout WireCoder) {
     for var element in elements { element.write(value: number, to: &coder) }
   }
 
   @inlinable
   public static func readElements(field number: Int, from coder: inout WireCoder) -> [Self] {
-    var (elements, cursor) = ([Self](), coder.firstField)
-    while coder.find(number, from: &cursor), let element = readValue(from: &coder) {
+    var (elements, cursor) = ([Self](), 0)
+    while coder.find(number, from: &cursor) {
+      // Foreign bytes must not reserve much before their first element is read.
+      if elements.isEmpty { elements.reserveCapacity(coder.reader.countRun(atMost: 64)) }
+      guard let element = readValue(from: &coder) else { break }
       elements.append(element)
     }
     return elements
@@ -68,6 +78,11 @@ extension Optional: WireField where Wrapped: WireValue {
   public static func read(field number: Int, from coder: inout WireCoder) -> Self? {
     .some(coder.last(number))
   }
+
+  @inlinable
+  public mutating func read(field number: Int, from coder: inout WireCoder) {
+    if coder.mayHave(number) || self != nil { self = coder.last(number) }
+  }
 }
 
 extension Array: WireField where Element: WireElement {
@@ -79,6 +94,11 @@ extension Array: WireField where Element: WireElement {
   @inlinable
   public static func read(field number: Int, from coder: inout WireCoder) -> Self? {
     Element.readElements(field: number, from: &coder)
+  }
+
+  @inlinable
+  public mutating func read(field number: Int, from coder: inout WireCoder) {
+    if coder.mayHave(number) || !isEmpty { self = Element.readElements(field: number, from: &coder) }
   }
 }
 

@@ -10,29 +10,27 @@
 ///
 /// It is hand-written because the pure core may import nothing but the standard library, and
 /// swift-protobuf imports Foundation.
-public struct WireWriter: Sendable {
-  /// The bytes written so far.
-  public private(set) var bytes: [UInt8] = []
+public struct WireWriter: ~Copyable {
+  /// The first `count` bytes are written. An array's checks would cost more than writing a field does.
+  private var storage = UnsafeMutableBufferPointer<UInt8>(start: nil, count: 0)
+  private var count = 0
 
-  public init(reserving capacity: Int = 0) {
-    bytes.reserveCapacity(capacity)
-  }
+  public init() {}
+
+  deinit { storage.deallocate() }
+
+  /// A copy of the bytes written so far.
+  public var bytes: [UInt8] { Array(UnsafeBufferPointer(start: storage.baseAddress, count: count)) }
 
   /// A bare varint, without a tag: 1 to 10 bytes, least significant group first.
   public mutating func varint(_ value: UInt64) {
-    var rest = value
-    while rest >= 0x80 {
-      bytes.append(UInt8(truncatingIfNeeded: rest) | 0x80)
-      rest >>= 7
-    }
-    bytes.append(UInt8(truncatingIfNeeded: rest))
+    makeRoom(for: 10)
+    count = put(value, at: count)
   }
 
   /// An unsigned number; 0 is not written.
   public mutating func field(_ number: Int, _ value: UInt64) {
-    guard value != 0 else { return }
-    tag(number, .varint)
-    varint(value)
+    if value != 0 { present(number, value) }
   }
 
   /// A signed number in zigzag form; 0 is not written.
@@ -57,10 +55,7 @@ public struct WireWriter: Sendable {
 
   /// Bytes; an empty array is not written.
   public mutating func field(_ number: Int, _ value: [UInt8]) {
-    guard !value.isEmpty else { return }
-    tag(number, .delimited)
-    varint(UInt64(value.count))
-    bytes.append(contentsOf: value)
+    if !value.isEmpty { value.withUnsafeBufferPointer { delimited(number, $0) } }
   }
 
   /// One of a plain enumeration's cases, by its raw value; 0 is not written.
@@ -117,26 +112,70 @@ public struct WireWriter: Sendable {
   /// Returns where the record's fields begin.
   @usableFromInline
   mutating func beginRecord(_ number: Int) -> Int {
-    tag(number, .delimited)
-    bytes.append(0)
-    return bytes.count
+    begin(number, .delimited, with: 0)
+    return count
   }
 
   @usableFromInline
   mutating func setLength(ofRecordAt start: Int) {
-    var length = UInt64(bytes.count - start)
-    let width = max(1, (UInt64.bitWidth - length.leadingZeroBitCount + 6) / 7)
-    if width > 1 { bytes.insert(contentsOf: repeatElement(0x80, count: width - 1), at: start) }
-    for position in start - 1..<start + width - 2 {
-      bytes[position] = UInt8(truncatingIfNeeded: length) | 0x80
-      length >>= 7
-    }
-    bytes[start + width - 2] = UInt8(truncatingIfNeeded: length)
+    guard count - start < 0x80 else { return setLongLength(ofRecordAt: start) }
+    storage[start - 1] = UInt8(truncatingIfNeeded: count - start)
   }
 
-  private mutating func tag(_ number: Int, _ type: WireType) {
+  @inline(never)
+  private mutating func setLongLength(ofRecordAt start: Int) {
+    let length = count - start
+    let extra = (Int.bitWidth - length.leadingZeroBitCount - 1) / 7
+    makeRoom(for: extra)
+    _ = storage[(start + extra)...].update(fromContentsOf: storage.extracting(start..<count))
+    count = put(UInt64(length), at: start - 1) + length
+  }
+
+  @inline(__always)
+  private mutating func delimited(_ number: Int, _ content: UnsafeBufferPointer<UInt8>) {
+    begin(number, .delimited, with: UInt64(content.count))
+    guard let source = content.baseAddress else { return }
+    makeRoom(for: content.count)
+    // `begin` has allocated the storage.
+    (storage.baseAddress! + count).initialize(from: source, count: content.count)
+    count += content.count
+  }
+
+  /// A tag and the varint that follows it.
+  @inline(__always)
+  private mutating func begin(_ number: Int, _ type: WireType, with value: UInt64) {
     precondition(number > 0, "a field's number is positive")
-    varint(UInt64(number) << 3 | UInt64(type.rawValue))
+    makeRoom(for: 20)
+    count = put(value, at: put(UInt64(number) << 3 | UInt64(type.rawValue), at: count))
+  }
+
+  /// Writes a varint, for which there must be room, and returns its end.
+  @inline(__always)
+  private func put(_ value: UInt64, at start: Int) -> Int {
+    var (rest, position) = (value, start)
+    let storage = storage
+    while rest >= 0x80 {
+      storage[position] = UInt8(truncatingIfNeeded: rest) | 0x80
+      position &+= 1
+      rest >>= 7
+    }
+    storage[position] = UInt8(truncatingIfNeeded: rest)
+    return position &+ 1
+  }
+
+  @inline(__always)
+  private mutating func makeRoom(for size: Int) {
+    if storage.count &- count < size { grow(by: size) }
+  }
+
+  @inline(never)
+  private mutating func grow(by size: Int) {
+    // The first is enough for most messages.
+    let larger = UnsafeMutableBufferPointer<UInt8>.allocate(
+      capacity: max(1000, 2 * storage.count, count + size))
+    _ = larger.initialize(fromContentsOf: storage.extracting(..<count))
+    storage.deallocate()
+    storage = larger
   }
 }
 
@@ -145,8 +184,7 @@ public struct WireWriter: Sendable {
 extension WireWriter {
   /// A number that is written even when it is 0.
   public mutating func present(_ number: Int, _ value: UInt64) {
-    tag(number, .varint)
-    varint(value)
+    begin(number, .varint, with: value)
   }
 
   /// A signed number in zigzag form that is written even when it is 0.
@@ -161,15 +199,13 @@ extension WireWriter {
 
   /// A text that is written even when it is empty.
   public mutating func present(_ number: Int, _ value: String) {
-    tag(number, .delimited)
-    varint(UInt64(value.utf8.count))
-    bytes.append(contentsOf: value.utf8)
+    var value = value
+    value.withUTF8 { delimited(number, $0) }
   }
 
   /// An empty record: a case of an enumeration that carries nothing (yet).
   public mutating func bare(_ number: Int) {
-    tag(number, .delimited)
-    varint(0)
+    _ = beginRecord(number)
   }
 
   /// A number that may be absent: nil is not written, 0 is.
@@ -199,7 +235,7 @@ extension WireWriter {
 }
 
 /// How a field's value is laid out.
-enum WireType: UInt8 {
+enum WireType: Int {
   case varint = 0
   case delimited = 2
 }
@@ -222,8 +258,7 @@ extension WireEncodable {
   /// The value as the bytes of one record.
   @inlinable
   public func encoded() -> [UInt8] {
-    // Enough for most messages, which would otherwise reallocate four times.
-    var writer = WireWriter(reserving: 120)
+    var writer = WireWriter()
     encode(into: &writer)
     return writer.bytes
   }

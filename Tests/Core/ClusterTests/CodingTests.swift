@@ -1,5 +1,6 @@
 import Cluster
 import Raft
+import Synchronization
 import Testing
 import WireFormat
 
@@ -65,6 +66,32 @@ struct CodingTests {
     }
   }
 
+  @Test(
+    "the first pass reads a type's own bytes, and never disagrees with the second", arguments: CodedType.all)
+  func passes(_ type: CodedType) throws {
+    var generator = SplitMix64(seed: 2)
+    for seed in 0..<8 as Range<UInt64> {
+      let value = try #require(
+        type.value(seed: seed, style: seed < 4 ? .any : .full) as? any WireRecord & Equatable)
+      try expectEqualPasses(value, &generator)
+    }
+  }
+
+  private func expectEqualPasses<Value: WireRecord & Equatable>(_ value: Value, _ generator: inout SplitMix64)
+    throws
+  {
+    let bytes = value.encoded()
+    let passes = Passes()
+    #expect(try passes.read(bytes) == value)
+    #expect(passes.count == 1)
+    #expect(try Passes(failingFirst: true).read(bytes) == value)
+    for _ in 0..<10 {
+      let changed = mutated(bytes, &generator)
+      let second: Value? = try? Passes(failingFirst: true).read(changed)
+      #expect((try? Value(decoding: changed)) == second, "from \(changed)")
+    }
+  }
+
   private func expectRoundTrip(_ value: some Coded, _ seed: UInt64) throws {
     #expect(try reread(value) == value, "seed \(seed)")
   }
@@ -89,6 +116,35 @@ struct CodingTests {
       }
     }
     return bytes
+  }
+}
+
+/// Reads a record, and counts the runs of its description.
+private final class Passes: Sendable {
+  @TaskLocal private static var current = Passes()
+
+  private let failsFirst: Bool
+  private let runs = Mutex(0)
+
+  init(failingFirst: Bool = false) { failsFirst = failingFirst }
+
+  var count: Int { runs.withLock { $0 } }
+
+  func read<Value: WireRecord>(_ bytes: [UInt8]) throws -> Value {
+    try Self.$current.withValue(self) { try Counted<Value>(decoding: bytes).value }
+  }
+
+  private struct Counted<Value: WireRecord>: WireRecord {
+    static var blank: Self { Self(value: .blank) }
+
+    var value: Value
+
+    mutating func describe(to coder: inout WireCoder) {
+      let passes = Passes.current
+      passes.runs.withLock { $0 += 1 }
+      if passes.failsFirst, passes.count == 1 { return coder.fail(.truncated) }
+      value.describe(to: &coder)
+    }
   }
 }
 

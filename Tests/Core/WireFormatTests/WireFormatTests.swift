@@ -50,6 +50,19 @@ struct WireFormatTests {
     #expect(reader.isAtEnd)
   }
 
+  @Test(
+    "texts of any length and script come back", arguments: ["", "a", "ä", "\u{0}", "\u{fffd}"],
+    [1, 7, 15, 16, 2_000])
+  func texts(_ part: String, _ count: Int) throws {
+    let text = String(repeating: part, count: count)
+    var reader = WireReader(written { $0.repeated(1, [text, text]) })
+    for _ in 0..<2 {
+      #expect(try reader.next() == 1)
+      #expect(try Array(reader.string().utf8) == Array(text.utf8))
+    }
+    #expect(reader.isAtEnd)
+  }
+
   @Test("nothing, and something empty, are told apart")
   func presence() {
     #expect(written { $0.optional(1, nil as String?) } == [])
