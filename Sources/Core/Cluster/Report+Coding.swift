@@ -8,6 +8,8 @@ extension Report: WireRecord {
   public static let blank = Self(description: .blank, process: 0, sequence: 0, appliedIndex: 0)
 
   public mutating func describe(to coder: inout WireCoder) {
+    // These two are `Indirect`: writing must not assign them, which would allocate.
+    var (description, network) = (description, network)
     coder.field(1, &description, required: "a report's node")
     coder.field(2, &sequence)
     coder.field(3, &appliedIndex)
@@ -33,6 +35,7 @@ extension Report: WireRecord {
     coder.field(100, &holds, unless: .blank)
     coder.skipUnknownFields()
     guard coder.isReading else { return }
+    (self.description, self.network) = (description, network)
     tasks.sort { $0.task < $1.task }
     problems = [Problem](messages: messages, tags: tags)
   }
@@ -50,7 +53,7 @@ extension ImageReport: WireRecord {
 }
 
 extension TaskReport: WireRecord {
-  public static let blank = Self(task: TaskID(0), name: "", phase: .preparing)
+  public static var blank: Self { Self(task: TaskID(0), name: "", phase: .preparing) }
 
   public mutating func describe(to coder: inout WireCoder) {
     coder.field(1, &task, required: "a task's identity")

@@ -191,7 +191,7 @@ extension Manager {
 
 extension Manager.Effect {
   /// Sends a message of Raft's.
-  static func raft(_ message: Message) -> Self { .send(to: message.to, PeerMessage.raft(message).encoded()) }
+  static func raft(_ message: Message) -> Self { .send(to: message.to, PeerMessage.frame(message)) }
 }
 
 extension Intent {

@@ -169,7 +169,7 @@ extension Manager {
     reporting.reports[configuration.node.name] = report
     contact.heard[configuration.node.name] = now
     if isChange { changes.needsPass = true }
-    var frames = [PeerMessage.report(report).encoded()]
+    var frames = [PeerMessage.frame(report)]
     if configuration.featureLevel > .first, now >= reporting.nextLevelAnnouncement {
       // The interval is shorter than that of reports: a manager that stops announcing its level counts as an
       // older program.

@@ -4,14 +4,14 @@ public import WireFormat
 
 /// A message between managers. Each frame holds one.
 public enum PeerMessage: Hashable, Sendable {
-  case raft(Message)
+  indirect case raft(Message)
   /// To the leader: commands to append, as encoded proposals.
   case propose([[UInt8]])
   /// From the leader: these requests were refused, because too many are pending.
   case overloaded([RequestID])
   indirect case report(Report)
-  case identity(Identity)
-  case introduction(Introduction)
+  indirect case identity(Identity)
+  indirect case introduction(Introduction)
   /// The sender's highest feature level, sent with its reports. It is separate because a program that
   /// predates feature levels could not decode a report that contained it.
   case understands(FeatureLevel)
@@ -28,6 +28,18 @@ extension PeerMessage {
       guard let tag = frame.first else { return nil }
       self.init(rawValue: tag >> 3)
     }
+  }
+
+  /// The same as `raft(message).encoded()`, with fewer copies.
+  static func frame(_ message: Message) -> [UInt8] { frame(.raft, message) }
+
+  /// The same as `report(report).encoded()`, with fewer copies.
+  static func frame(_ report: Report) -> [UInt8] { frame(.report, report) }
+
+  private static func frame(_ kind: Kind, _ payload: some WireEncodable) -> [UInt8] {
+    var writer = WireWriter()
+    writer.field(Int(kind.rawValue), payload)
+    return writer.bytes
   }
 }
 

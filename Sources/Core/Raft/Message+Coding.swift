@@ -1,7 +1,7 @@
 public import WireFormat
 
 extension Message: WireRecord {
-  public static let blank = Self(from: NodeID(0), to: NodeID(0), term: 0, body: .timeoutNow)
+  public static var blank: Self { Self(from: NodeID(0), to: NodeID(0), term: 0, body: .timeoutNow) }
 
   public mutating func describe(to coder: inout WireCoder) {
     coder.field(1, &from)
@@ -47,7 +47,7 @@ extension Message: WireRecord {
 }
 
 extension Message.Append: WireRecord {
-  public static let blank = Self(previous: .zero, entries: [], commit: 0, round: 0)
+  public static var blank: Self { Self(previous: .zero, entries: [], commit: 0, round: 0) }
 
   public mutating func describe(to coder: inout WireCoder) {
     coder.field(1, &previous)

@@ -4,7 +4,7 @@ public import WireFormat
 // Details of the server and the data are fields of the observation, where earlier releases read them.
 
 extension DatabaseObservation: WireRecord {
-  public static let blank = Self(database: "", data: .absent, server: .stopped, epoch: 0)
+  public static var blank: Self { Self(database: "", data: .absent, server: .stopped, epoch: 0) }
 
   public mutating func describe(to coder: inout WireCoder) {
     coder.field(1, &database, required: "an observed database's name")

@@ -1,7 +1,7 @@
 public import WireFormat
 
 extension NodeDescription: WireRecord {
-  public static let blank = Self(name: "", zone: "", address: "")
+  public static var blank: Self { Self(name: "", zone: "", address: "") }
 
   public mutating func describe(to coder: inout WireCoder) {
     coder.field(1, &name)
