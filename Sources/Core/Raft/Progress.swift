@@ -18,7 +18,7 @@ struct Progress: Hashable, Sendable {
   /// The latest of the leader's rounds that the member has answered.
   private(set) var round: UInt64 = 0
   /// The commit index last told.
-  var commitSent: Index = 0
+  private(set) var commitSent: Index = 0
   /// False while the member is reverted and may have forgotten a vote for a later leader.
   var isCounted = true
 
@@ -31,10 +31,14 @@ struct Progress: Hashable, Sendable {
 
   mutating func heard(at now: Instant) { lastHeard = now }
 
-  mutating func answered(_ round: UInt64) { self.round = max(self.round, round) }
+  mutating func answered(_ round: UInt64, at now: Instant) {
+    heard(at: now)
+    self.round = max(self.round, round)
+  }
 
   /// An append with entries up to `last` left; `last` is nil if it carried none.
-  mutating func sent(through last: Index?, bytes: Int) {
+  mutating func sent(through last: Index?, bytes: Int, commit: Index) {
+    commitSent = commit
     switch phase {
     case .probing:
       phase = .probing(isPaused: true)
@@ -51,7 +55,8 @@ struct Progress: Hashable, Sendable {
 
   /// The member has everything up to `index` on its disk, and agrees with all that was sent. True if that is
   /// more than was known.
-  mutating func accepted(through index: Index) -> Bool {
+  mutating func accepted(through index: Index, round: UInt64, at now: Instant) -> Bool {
+    answered(round, at: now)
     let isChange = index > matched
     matched = max(matched, index)
     switch phase {

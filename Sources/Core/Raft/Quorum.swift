@@ -8,7 +8,9 @@ extension Membership {
   public func isMember(_ node: NodeID) -> Bool { isVoter(node) || learners.contains(node) }
 
   /// All members, sorted.
-  public var members: [NodeID] { Membership(voters: voters + outgoing + learners).voters }
+  public var members: [NodeID] {
+    outgoing.isEmpty && learners.isEmpty ? voters : Membership(voters: voters + outgoing + learners).voters
+  }
 
   /// The highest value that a quorum has reached; nil if there are no voters.
   package func reached<Value: Comparable>(by value: (NodeID) -> Value) -> Value? {

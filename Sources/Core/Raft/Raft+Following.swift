@@ -2,7 +2,7 @@
 extension Raft {
   mutating func receive(_ append: Message.Append, from sender: NodeID) {
     guard append.isWellFormed(in: term), hear(sender) else { return }
-    following.round = max(following.round, append.round)
+    if append.round > following.round { following.round = append.round }
     toldCommit = max(toldCommit, append.commit)
 
     // Compacted entries are committed, so the leader has them too.
@@ -18,7 +18,7 @@ extension Raft {
     }
     guard take(append.entries[Int(skipped)...]) else { return }
     let end = previous.index + UInt64(append.entries.count) - skipped
-    following.verified = max(following.verified, end)
+    if end > following.verified { following.verified = end }
     // An earlier message may have told of a commit before its entries were here.
     commit(through: min(toldCommit, following.verified))
     // Entries that are all on disk already were sent because an earlier answer was lost.
@@ -85,8 +85,7 @@ extension Raft {
     let matched = min(following.verified, writes.durableIndex)
     let round = following.round
     guard always || matched > following.reported || round > following.reportedRound else { return }
-    following.reported = max(following.reported, matched)
-    following.reportedRound = round
+    following.noteAcknowledged(through: matched)
     send(.appendAccepted(matched: matched, round: round), to: leader)
   }
 

@@ -88,8 +88,7 @@ extension Raft {
       .append(
         Message.Append(previous: previous, entries: entries, commit: commitIndex, round: leading.round)),
       to: member.id)
-    leading.members[slot].commitSent = commitIndex
-    leading.members[slot].sent(through: entries.last?.index, bytes: bytes)
+    leading.members[slot].sent(through: entries.last?.index, bytes: bytes, commit: commitIndex)
   }
 
   /// Asks all members whether they still follow, with an empty append.
@@ -137,9 +136,7 @@ extension Raft {
     guard case .leading = state, let slot = leading.slot(of: sender), matched <= log.last.index,
       round <= leading.round
     else { return }
-    leading.members[slot].heard(at: now)
-    leading.members[slot].answered(round)
-    let isChange = leading.members[slot].accepted(through: matched)
+    let isChange = leading.members[slot].accepted(through: matched, round: round, at: now)
     if isChange { advanceCommitIndex() }
     afterAnswer(of: sender)
   }
@@ -152,8 +149,7 @@ extension Raft {
     if watch.isOn, round > leading.members[slot].round, previous <= leading.members[slot].matched {
       leading.members[slot].forgetLog(next: previous + 1)
     }
-    leading.members[slot].heard(at: now)
-    leading.members[slot].answered(round)
+    leading.members[slot].answered(round, at: now)
     if leading.members[slot].isRejectionCurrent(previous: previous) {
       let agreement = log.lastPosition(termAtMost: hint.term, through: hint.index)
       leading.members[slot].backUp(to: agreement?.index ?? hintBeforeLog)

@@ -66,16 +66,14 @@ extension Raft {
   }
 
   /// Adds the standing to a message that leaves now.
-  mutating func stamped(_ message: Message) -> Message {
-    guard watch.isOn else { return message }
+  mutating func stamp(_ message: inout Message) {
+    guard watch.isOn else { return }
     raiseOwnWatermark()
-    var message = message
     message.standing = Standing(
       sender: watch.own, length: log.last.index, revert: watch.revert,
       receiver: watch.others[message.to] ?? Watermark(),
       answer: watch.reverted[message.to] == nil ? nil : ownAnswer)
     watch.told[message.to] = .init(own: watch.own, revert: watch.revert, at: now)
-    return message
   }
 
   /// A node that may lead this term counts only committed entries. Otherwise a leader that resumes from a

@@ -7,11 +7,9 @@ extension Raft {
       return following
     }
     _modify {
-      guard case .following(var following) = state else { preconditionFailure("\(id) does not follow") }
-      // The state lets go of it, so that it is changed in place rather than copied.
-      state = .halted(reason: "")
-      defer { state = .following(following) }
+      guard case .following(var following) = takeState() else { preconditionFailure("\(id) does not follow") }
       yield &following
+      state = .following(consume following)
     }
   }
 
@@ -22,13 +20,16 @@ extension Raft {
       return leading
     }
     _modify {
-      guard case .leading(var leading) = state else { preconditionFailure("\(id) does not lead") }
-      // The state lets go of it, so that it is changed in place rather than copied.
-      state = .halted(reason: "")
-      defer { state = .leading(leading) }
+      guard case .leading(var leading) = takeState() else { preconditionFailure("\(id) does not lead") }
       yield &leading
+      state = .leading(consume leading)
     }
   }
+
+  /// The state lets go of its part, so that its arrays are changed in place. Each change still moves the part twice,
+  /// so frequent steps make few. No change may throw: a `defer` to put the part back would copy it.
+  @inline(__always)
+  private mutating func takeState() -> RoleState { exchange(&state, with: .halted(reason: "")) }
 
   /// Follows `leader` (nil until one is elected) in the current term or a later one.
   mutating func follow(_ leader: NodeID?, term newTerm: Term) {

@@ -163,7 +163,10 @@ public struct Raft: Hashable, Sendable {
     guard writes.complete(through: id) else { return }
     watch.noteStored(through: id)
     if writes.hardStateIsDurable {
-      for message in held.release() { output.append(.send(stamped(message))) }
+      for var message in held.release() {
+        stamp(&message)
+        output.append(.send(message))
+      }
     }
     switch state {
     case .following: acknowledge()
@@ -182,9 +185,10 @@ extension Raft {
 
   /// Sends a message in the current term, as soon as term and vote are on disk.
   mutating func send(_ body: Message.Body, to node: NodeID) {
-    let message = Message(from: id, to: node, term: term, body: body)
+    var message = Message(from: id, to: node, term: term, body: body)
     if writes.hardStateIsDurable {
-      output.append(.send(stamped(message)))
+      stamp(&message)
+      output.append(.send(consume message))
     } else {
       held.hold(message)
     }

@@ -19,6 +19,11 @@ struct Following: Hashable, Sendable {
   var reportedRound: UInt64 = 0
   var incoming: IncomingSnapshot?
   var reads = ForwardedReads()
+
+  mutating func noteAcknowledged(through index: Index) {
+    reported = max(reported, index)
+    reportedRound = round
+  }
 }
 
 struct Campaign: Hashable, Sendable {
