@@ -8,7 +8,6 @@ let strict: [SwiftSetting] = [
 ]
 
 let collections: Target.Dependency = .product(name: "DequeModule", package: "swift-collections")
-let heap: Target.Dependency = .product(name: "HeapModule", package: "swift-collections")
 let logging: Target.Dependency = .product(name: "Logging", package: "swift-log")
 let nio: Target.Dependency = .product(name: "NIOCore", package: "swift-nio")
 let nioHTTP1: Target.Dependency = .product(name: "NIOHTTP1", package: "swift-nio")
@@ -307,7 +306,7 @@ let package = Package(
         "Support", "Dashboard", "ImageFingerprint",
         "YAMLReader", arguments, logging, nio, nioSSL, subprocess, system,
       ], linking: selfContained),
-    module("Simulation", ["Spelling", "WireFormat", "Manager", "Control", "Cluster", "Raft", heap]),
+    module("Simulation", ["Spelling", "WireFormat", "Manager", "Control", "Cluster", "Raft", collections]),
     // libcurl and libpq instead of NIO: the simulator with planted bugs is a second build.
     module("LabRunner", ["Simulation", "Cluster", "Raft", "CLab", "CPostgres"]),
     module("StoreSimulation", ["LogStore", "Simulation", "Raft", "CSQLite"]),
@@ -337,7 +336,7 @@ let package = Package(
     tests("Control", ["Reconciler", "Cluster", "Raft"]),
     tests("Reconciler", ["ManagerSubject", "Manager", "Control", "Cluster", "Raft", "WireFormat"]),
     tests("Manager", ["ManagerSubject", "Control", "Cluster", "Raft", "WireFormat"]),
-    tests("Simulation", ["Manager", "Control", "Cluster", "Raft"]),
+    tests("Simulation", ["Manager", "Control", "Cluster", "Raft", "WireFormat", collections]),
     tests("StackFile", ["Mutation", "WireFormat", "Cluster", "Raft"]),
     tests(
       "Monitoring", ["MonitoringLabels", "APIDocuments", "Cluster", httpClient, nio, nioHTTP1, nioPosix]),

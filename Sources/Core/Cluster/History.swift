@@ -64,3 +64,23 @@ public struct RequestLedger: Hashable, Sendable {
     if order.count > Self.capacity { answers[order.removeFirst()] = nil }
   }
 }
+
+extension State {
+  /// A copy without the parts that purges change: the index, the history's lists, the ledger, the purge queue and the
+  /// caches. Keeping it does not make the next entry copy a long list.
+  package var stableParts: State {
+    var copy = self
+    (copy.history.intents, copy.history.purges, copy.requests) = ([], [], RequestLedger())
+    (copy.appliedIndex, copy.purges, copy.caches) = (0, PurgeQueue(), SortedMap())
+    return copy
+  }
+}
+
+extension PurgeQueue {
+  /// A copy that can be kept without making the next purge copy the batches.
+  package var withoutBatches: PurgeQueue {
+    var copy = self
+    copy.batches = []
+    return copy
+  }
+}

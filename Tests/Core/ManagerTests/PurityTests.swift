@@ -24,10 +24,7 @@ struct PurityTests {
     ("Manager", ["Reconciler", "Control", "Cluster", "Raft", "WireFormat", "DequeModule"]),
     (
       "Simulation",
-      [
-        "Manager", "Reconciler", "Control", "Cluster", "Raft", "WireFormat", "Spelling", "DequeModule",
-        "HeapModule",
-      ]
+      ["Manager", "Reconciler", "Control", "Cluster", "Raft", "WireFormat", "Spelling", "DequeModule"]
     ),
   ]
 
@@ -66,7 +63,7 @@ struct PurityTests {
     /// apart.
     var isKnown: Bool {
       let known = [
-        "digest: UInt64(bitPattern: Int64(manager.state.hashValue))", "func hash(into hasher: inout Hasher)",
+        "init(digestOf value: some Hashable)", "func hash(into hasher: inout Hasher)",
         "Fingerprint(high: 1, low: UInt64(truncatingIfNeeded: hashValue))",
       ]
       let isStateKey = place.hasPrefix("Simulation/TimelessKeys.swift:")

@@ -169,10 +169,12 @@ public struct RaftInvariants: Sendable {
     guard index > 0 else { return }
     while Index(digests.count) < index { digests.append(nil) }
     let slot = Int(index) - 1
-    if let other = digests[slot], other != digest {
-      fail(.equalStates, "\(node) has another state after entry \(index) than others", [node], index)
-    }
+    if let other = digests[slot], other != digest { failEqualStates(index, at: node) }
     digests[slot] = digest
+  }
+
+  mutating func failEqualStates(_ index: Index, at node: NodeID) {
+    fail(.equalStates, "\(node) has another state after entry \(index) than others", [node], index)
   }
 
   /// A node halted. This must never happen while disks are reliable.

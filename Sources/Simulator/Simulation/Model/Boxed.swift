@@ -1,9 +1,9 @@
 /// A copy-on-write box for a large value, so that copying its owner is cheap.
 @propertyWrapper
 public struct Boxed<Value: Sendable>: Sendable {
-  /// Changed only while a single box holds it.
+  /// Changed only while a single box holds it, so the box's own exclusivity covers it.
   private final class Storage: @unchecked Sendable {
-    var value: Value
+    @exclusivity(unchecked) var value: Value
 
     init(_ value: Value) { self.value = value }
   }

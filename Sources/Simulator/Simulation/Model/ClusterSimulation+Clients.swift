@@ -12,6 +12,7 @@ extension ClusterSimulation {
     counters[.intents] += 1
     calls[token]?.write = intent.write
     calls[token]?.intent = intent
+    if case .forget(let node) = intent { forgottenNodes.insert(node) }
     if request == nil { calls[token]?.appliedBefore = invariants.appliedAnywhere }
     let request = request ?? RequestID(high: 1, low: token)
     trace?.note(now, index, .asked(intent.summary))
@@ -68,7 +69,7 @@ extension ClusterSimulation {
   /// Runs whether or not the client receives the answer.
   private mutating func checkIndex(of answer: Manager.Answer, for token: UInt64, at index: Int) {
     guard case .applied(let applied) = answer, !applied.outcome.isRefused else { return }
-    if applied.index > (machines[index].process?.manager.state.appliedIndex ?? 0) {
+    if applied.index > (machines[index].read { $0.state.appliedIndex } ?? 0) {
       violate(
         .acknowledgedIsCommitted, "\(machines[index].name) answered for index \(applied.index) before it")
     }
@@ -104,7 +105,7 @@ extension Manager {
   /// The values that a read returns. Mutating only to avoid a copy of the manager, like `live`.
   fileprivate mutating func registers() -> [ClusterSimulation.Register: Int] {
     var values: [ClusterSimulation.Register: Int] = [:]
-    if case .replicated(let count)? = state.services[ExampleStack.web]?.specification.mode {
+    if case .replicated(let count)? = state.services[ExampleStack.web, \.specification.mode] {
       values[.replicas] = count
     }
     for node in state.nodes.values {

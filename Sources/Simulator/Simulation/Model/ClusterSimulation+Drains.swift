@@ -12,52 +12,65 @@ extension ClusterSimulation {
 
   /// The progress of a node's drain as the leader sees it; nil if the leader has no current view.
   public func drainStatus(of node: String) -> DrainStatus? {
-    leader.flatMap(currentView).map { DrainStatus($0.drainInput(of: node)) }
+    guard let leader, isUpToDate(leader),
+      let view = machines[leader].manager?.view(at: machines[leader].clock.local(at: now)), view.isConfirmed
+    else { return nil }
+    return DrainStatus(view.drainInput(of: node))
   }
 
-  /// A manager's view, if a quorum would confirm it.
-  private func currentView(of index: Int) -> ClusterView? {
+  /// Whether a quorum would confirm a manager's state.
+  private func isUpToDate(_ index: Int) -> Bool {
     guard machines[index].status.appliedIndex == invariants.appliedAnywhere, !machines[index].disk.isLost,
-      let leader, machines[index].status.term == machines[leader].status.term,
-      let view = machines[index].manager?.view(at: machines[index].clock.local(at: now)),
-      view.isCurrent, view.unconfirmedFor <= view.maximumReportAge
-    else { return nil }
-    return view
+      let leader
+    else { return false }
+    return machines[index].status.term == machines[leader].status.term
   }
 
   // MARK: `Invariant.drainedNodeIsIdle`
 
   /// Compares each drain that a manager takes for finished with the machine itself.
   mutating func checkDrains(seenBy viewer: Int) {
-    guard let view = currentView(of: viewer) else { return }
+    guard isUpToDate(viewer), let state = machines[viewer].read({ $0.state }) else { return }
+    let local = machines[viewer].clock.local(at: now)
     for index in machines.indices {
       let node = machines[index].name
-      guard view.state.nodes[node, \.availability] == .drained,
-        DrainStatus(view.drainInput(of: node)).phase == .finished,
-        let work = work(on: index, in: view)
+      guard state.nodes[node, \.availability] == .drained else { continue }
+      let (role, running) = (role(of: index, in: state), runningWork(on: index, in: state))
+      // An idle machine passes whatever the manager says, and a view is expensive.
+      guard leader == index || role != nil || running != nil,
+        let view = machines[viewer].process?.manager.currentView(at: local), view.isConfirmed
+      else { continue }
+      let leads = leader == index && view.managers.count(where: \.isVoter) > 1
+      guard let work = leads ? "it leads" : role ?? (isObserved(index, in: view) ? running : nil),
+        DrainStatus(view.drainInput(of: node)).phase == .finished
       else { continue }
       violate(.drainedNodeIsIdle, "\(view.node) takes the drain of \(node) for finished, but \(work)")
     }
   }
 
-  /// Describes something that would be lost with the machine; nil if there is nothing.
-  private func work(on index: Int, in view: ClusterView) -> String? {
-    let (machine, state) = (machines[index], view.state)
-    if leader == index, view.managers.count(where: \.isVoter) > 1 { return "it leads" }
-    for (name, database) in state.databases where database.mayServe(on: machine.name) {
+  /// Describes a role that would be lost with the machine; nil if there is none.
+  private func role(of index: Int, in state: State) -> String? {
+    let node = machines[index].name
+    for (name, database) in state.databases where database.mayServe(on: node) {
       return "the log lets it serve database \(name)"
     }
-    if state.ingresses.values.contains(where: { $0.holder == machine.name }) { return "it holds the ingress" }
-    if provider?.routes(to: machine.name) == true { return "the provider routes visitors to it" }
-    guard isObserved(index, in: view) else { return nil }
-    for container in machine.containers.running where container.condition == .running {
-      if machine.balancer.had(container.task, before: .never) { return "\(container.name) gets traffic" }
+    if state.ingresses.values.contains(where: { $0.holder == node }) { return "it holds the ingress" }
+    return provider?.routes(to: node) == true ? "the provider routes visitors to it" : nil
+  }
+
+  /// Describes a container or a server that would be lost with the machine; nil if there is none.
+  private func runningWork(on index: Int, in state: State) -> String? {
+    for container in machines[index].containers.running where container.isRunning {
+      if machines[index].balancer.had(container.task, before: .never) {
+        return "\(container.name) gets traffic"
+      }
       if state.tasks[container.task, \.isDone] == false { return "\(container.name) runs" }
     }
     // After a recovery or a forced takeover, the log may name another primary than the one that last ran.
-    for (name, database) in state.databases
-    where !hasRecovered && database.lineage.completeness == .complete && database.primary != nil {
-      if takesWrites(name, on: index) { return "its server of \(name) takes writes" }
+    for name in state.databases.keys where !hasRecovered && takesWrites(name, on: index) {
+      if state.databases[name, { $0.lineage.completeness == .complete && $0.primary != nil }] == true {
+        return "its server of \(name) takes writes"
+      }
     }
     return nil
   }
@@ -67,11 +80,12 @@ extension ClusterSimulation {
   private func isObserved(_ index: Int, in view: ClusterView) -> Bool {
     let machine = machines[index]
     guard let seen = view.reports.first(where: { $0.report.description.name == machine.name }),
-      seen.age <= view.maximumReportAge, let own = machine.manager?.reporting.reports[machine.name]
+      seen.age <= view.maximumReportAge, let reports = machine.read({ $0.reporting.reports }),
+      let own = reports[machine.name]
     else { return false }
     return seen.report.process == own.process && seen.report.tasks == own.tasks && !machine.isPaused
       && !machine.disk.isLost && !machine.hasHalted && !own.lacksEngine && !machine.containers.isDown
-      && machine.lastObservations.has("containers")
+      && machine.lastObservations.containers != nil
   }
 
   // MARK: Convergence
@@ -117,4 +131,8 @@ extension ClusterSimulation {
       violate(.convergence, "a drain did not finish on \(node) in a healthy cluster: \(obstacles)")
     }
   }
+}
+
+extension ClusterView {
+  fileprivate var isConfirmed: Bool { isCurrent && unconfirmedFor <= maximumReportAge }
 }

@@ -294,7 +294,7 @@ extension ClusterSimulation {
   }
 
   private mutating func injectServerFault(_ index: Int, _ fault: ServerFault) {
-    for name in machines[index].databases.keys.sorted() {
+    for name in machines[index].databases.keys {
       switch fault {
       case .crash: crashServer(name, on: index)
       case .freeze, .hang:
@@ -442,7 +442,7 @@ extension ClusterSimulation {
 
 extension Machine {
   /// Whether its manager has halted, which ends the process.
-  var hasHalted: Bool { process?.manager.haltReason != nil }
+  var hasHalted: Bool { read { $0.haltReason != nil } == true }
 
   /// Whether the fault would change the disk or end the manager.
   fileprivate func isAffected(by fault: DiskFault) -> Bool {

@@ -31,10 +31,9 @@ extension ClusterSimulation {
     machines[index].process = Process(manager: manager)
     machines[index].isPaused = false
     trace?.note(now, index, .started)
-    let broken =
-      invariants.started(index, manager, from: restored)
-      ?? invariants.stepped(index, manager, effects, bringsReport: false, at: now)
-    if let broken { violate(broken) }
+    invariants.started(index, manager, from: restored)
+    if invariants.isSound { invariants.stepped(index, manager, effects, bringsReport: false, at: now) }
+    if let broken = invariants.violation { violate(broken) }
     carryOut(effects, of: index)
     changed(index)
   }
@@ -83,17 +82,16 @@ extension ClusterSimulation {
     let before = machines[index].status
     let checked = invariants.appliedAnywhere
     var effects: [Manager.Effect] = []
+    swap(&effects, &spareEffects)
     guard
-      let lived = machines[index].process?.manager.live(
+      let status = machines[index].process?.manager.live(
         input, at: local, &effects, on: index, &invariants, now)
     else { return }
-    machines[index].status = lived.status
-    if lived.status.isLeader, !before.isLeader { noteElection(of: index) }
-    if lived.status.appliedIndex != before.appliedIndex {
-      tellApplied(lived.status.appliedIndex, by: index)
-    }
-    if let broken = lived.violation { violate(broken) }
-    if invariants.appliedAnywhere > checked, let state = machines[index].process?.manager.currentState() {
+    machines[index].status = status
+    if status.isLeader, !before.isLeader { noteElection(of: index) }
+    if status.appliedIndex != before.appliedIndex { tellApplied(status.appliedIndex, by: index) }
+    if !invariants.isSound, let broken = invariants.violation { violate(broken) }
+    if invariants.appliedAnywhere > checked, let state = machines[index].read({ $0.state }) {
       if hasStore { volumes.observe(state) }
       if volumeData.isUsed { noteVolumes(in: state) }
       checkCron(in: state)
@@ -107,6 +105,8 @@ extension ClusterSimulation {
     }
     if losses.isActive { noteKnowledge(of: index) }
     carryOut(effects, of: index)
+    effects.removeAll(keepingCapacity: true)
+    swap(&effects, &spareEffects)
   }
 
   private mutating func tellApplied(_ applied: Index, by index: Int) {
@@ -151,19 +151,19 @@ extension ClusterSimulation {
   }
 
   private mutating func send(_ frame: [UInt8], to peer: NodeID, from index: Int) {
-    guard let to = machines.firstIndex(where: { $0.id == peer }) else { return }
+    guard let to = machines.indices.first(where: { machines[$0].id == peer }) else { return }
     guard frame.count <= Network.maximumFrameBytes else {
       trace?.note(now, index, .said("a frame of \(frame.count) bytes is too long for the link"))
       return
     }
     let flights = network.send(from: index, to: to, at: now)
-    trace?.sent(now, from: index, to: to, arrives: flights.first.map { now + $0.delay }, frame)
-    for flight in flights {
-      let delivery = Delivery(
-        from: index, sender: machines[index].id, disk: machines[index].disk.incarnation,
-        to: to, addressee: peer, epoch: flight.epoch, frame: frame)
-      schedule(.deliver(delivery), after: flight.delay)
-    }
+    trace?.sent(now, from: index, to: to, arrives: flights.map { now + $0.first.delay }, frame)
+    guard let (first, copy) = flights else { return }
+    let delivery = Delivery(
+      from: index, sender: machines[index].id, disk: machines[index].disk.incarnation,
+      to: to, addressee: peer, epoch: first.epoch, frame: frame)
+    schedule(.deliver(delivery), after: first.delay)
+    if let copy { schedule(.deliver(delivery), after: copy.delay) }
   }
 
   /// A frame in flight. Managers identify each other by certificate, so a frame is never delivered to, or
@@ -183,7 +183,8 @@ extension ClusterSimulation {
       machines[delivery.to].process != nil, machines[delivery.to].id == delivery.addressee
     else { return }
     guard !machines[delivery.to].refused.contains(delivery.sender) else { return dismiss(delivery) }
-    step(delivery.to, .received(from: delivery.sender, disk: delivery.disk, frames: [delivery.frame]))
+    deliveredFrames[0] = delivery.frame
+    step(delivery.to, .received(from: delivery.sender, disk: delivery.disk, frames: deliveredFrames))
   }
 
   /// The link rejects a removed manager and tells it so.
@@ -281,7 +282,7 @@ extension ClusterSimulation {
     kill(index, keeping: 0)
     machines[index].containers.losePower()
     machines[index].cache.restart()
-    for name in machines[index].databases.keys.sorted() {
+    for name in machines[index].databases.keys {
       crashServer(name, on: index, keeping: 0)
     }
     machines[index].disk.isStalled = false
@@ -299,18 +300,15 @@ extension ClusterSimulation {
 }
 
 extension Manager {
-  /// Mutating only to avoid a copy of the manager, like `live`.
-  fileprivate mutating func currentState() -> State { state }
-
   /// Steps the manager and checks the invariants in place: copying the manager would cost more than the step.
   fileprivate mutating func live(
     _ input: Input, at local: Instant, _ effects: inout [Effect], on machine: Int,
     _ invariants: inout Invariants, _ now: Instant
-  ) -> (status: ManagerStatus, violation: Violation?) {
+  ) -> ManagerStatus {
     let bringsReport = input.bringsReport
     step(input, at: local, into: &effects)
-    let violation = invariants.stepped(machine, self, effects, bringsReport: bringsReport, at: now)
-    return (status, violation)
+    invariants.stepped(machine, self, effects, bringsReport: bringsReport, at: now)
+    return status
   }
 }
 

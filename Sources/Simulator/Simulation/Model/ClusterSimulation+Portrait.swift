@@ -7,7 +7,7 @@ extension ClusterSimulation {
   public var portrait: [String] {
     machines.indices.flatMap { index in
       [headline(of: index), "    " + services(of: index)]
-        + machines[index].databases.keys.sorted().map { "    " + databaseLine($0, at: index) }
+        + machines[index].databases.keys.map { "    " + databaseLine($0, at: index) }
     } + ["cluster: " + clusterLine]
   }
 

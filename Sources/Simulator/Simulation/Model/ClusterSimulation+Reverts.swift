@@ -5,7 +5,7 @@ import Raft
 
 /// A machine's disks at one moment, as a power cut would have left them.
 struct MachineSnapshot: Sendable {
-  var databases: [String: DatabaseModel]
+  var databases: SmallMap<String, DatabaseModel>
   var manager: ManagerDiskSnapshot
 }
 
@@ -23,7 +23,7 @@ extension ClusterSimulation {
     if machines[index].isOn { powerOff(index) }
     if scope == .machine { revertManagerDisk(of: index, to: snapshot.manager) }
     machines[index].revertedInLife = machines[index].life
-    for (name, present) in machines[index].databases.sorted(by: { $0.key < $1.key }) {
+    for (name, present) in machines[index].databases {
       let earlier = snapshot.databases[name] ?? DatabaseModel()
       machines[index].databases[name]?.revert(to: earlier)
       fences[name]?[index] = earlier.epoch

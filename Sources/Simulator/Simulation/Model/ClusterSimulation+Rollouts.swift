@@ -14,38 +14,39 @@ extension ClusterSimulation {
   /// begun to serve is ignored: the leader may have abandoned it before hearing of it. The check is skipped
   /// shortly after a fault, when a shortfall is unavoidable.
   mutating func checkMinimum(_ action: Action, on index: Int) {
-    guard action.mayTakeTraffic, now - disturbedAt > Self.recovery, let state = newestState else { return }
-    let machine = machines[index]
+    guard action.mayTakeTraffic, now - disturbedAt > Self.recovery else { return }
+    let balancer = machines[index].balancer
     // A load balancer action waits for the previous one.
-    let delay = Self.recovery + (machine.balancer.isSlow ? BalancerModel.slowness : .zero)
+    let delay = Self.recovery + (balancer.isSlow ? BalancerModel.slowness : .zero)
     let recently = now + Duration(nanoseconds: -delay.nanoseconds)
-    let taken = machine.containers.running.filter { container in
-      guard container.isHealthy, container.isOfWeb, machine.balancer.had(container.task, before: recently)
-      else {
+    var taken = machines[index].containers.running.filter { container in
+      guard container.isHealthy, container.isOfWeb, balancer.had(container.task, before: recently) else {
         return false
       }
-      if state.predatesRestore(container.task, ofStack: ExampleStack.web.stack) { return false }
-      // A volume's restore in place stops the whole stack too.
-      let stoppedAt = volumeData.restores.isEmpty ? nil : state.services[ExampleStack.web, \.stoppedAt]
-      if container.task.placedAt < stoppedAt ?? 0 { return false }
       return switch action {
-      case .balance(let desired): !machine.balancer.isFailing && !desired.has(container.task)
+      case .balance(let desired): !balancer.isFailing && !desired.has(container.task)
       case .removeTask(let task, _, _): task == container.task
       default: false
       }
+    }
+    guard !taken.isEmpty, let state = newestState else { return }
+    // A volume's restore in place stops the whole stack too.
+    let stoppedAt = volumeData.restores.isEmpty ? nil : state.services[ExampleStack.web, \.stoppedAt]
+    taken.removeAll {
+      state.predatesRestore($0.task, ofStack: ExampleStack.web.stack) || $0.task.placedAt < stoppedAt ?? 0
     }
     guard !taken.isEmpty else { return }
     var left = 0
     // The newest desired task, by slot.
     var successors: [Substring: TaskID] = [:]
-    for (place, machine) in machines.enumerated() {
-      let balancing = machine.balancer.balancing
+    for place in machines.indices {
+      let balancing = machines[place].balancer.balancing
       let then = if place == index, case .balance(let desired) = action { desired } else { balancing }
-      for container in machine.containers.running
+      for container in machines[place].containers.running
       where container.isHealthy && container.isOfWeb && !taken.contains(container) {
         guard then.has(container.task) else { continue }
         left += 1
-        if state.tasks[container.task] != nil {
+        if state.tasks.has(container.task) {
           let known = successors[container.slotName]
           successors[container.slotName] = max(container.task, known ?? container.task)
         }
@@ -58,7 +59,7 @@ extension ClusterSimulation {
     if left < required {
       violate(
         .rolloutKeepsMinimum,
-        "\(machine.name) takes \(taken.count) away that serve, and only \(left) are left of the \(required) required"
+        "\(machines[index].name) takes \(taken.count) away that serve, and only \(left) are left of the \(required) required"
       )
     }
   }
@@ -83,6 +84,7 @@ extension ContainerObservation {
 
 extension Balancing {
   fileprivate func has(_ task: TaskID) -> Bool {
-    frontends.contains { $0.servers.contains { $0.name.hasPrefix("\(task)_") } }
+    let prefix = "\(task)_"
+    return frontends.contains { $0.servers.contains { $0.name.hasPrefix(prefix) } }
   }
 }

@@ -10,10 +10,10 @@ extension ClusterSimulation {
     case .all: Array(machines.indices)
     case .zone(let zone): machines.indices.filter { machines[$0].zone == zone }
     case .named(let name):
-      machines.firstIndex { $0.name == name }.map { [$0] } ?? machines(.zone(name))
+      machine(named: name).map { [$0] } ?? machines(.zone(name))
     case .leader: leader.map { [$0] } ?? []
     case .follower:
-      machines.indices.first { machines[$0].process?.manager.isLeader == false }.map { [$0] } ?? []
+      machines.indices.first { machines[$0].read { $0.isLeader } == false }.map { [$0] } ?? []
     case .primary: databaseMembers.first.map { [$0] } ?? []
     case .secondary: databaseMembers.dropFirst().first.map { [$0] } ?? []
     case .lastKilled: lastKilled
@@ -22,16 +22,31 @@ extension ClusterSimulation {
     }
   }
 
+  func machine(named name: String?) -> Int? { machines.indices.first { machines[$0].name == name } }
+
   /// The newest state that any running manager has.
-  public var newestState: State? {
-    // By the cached status, so that only one state is copied.
-    let running = machines.indices.filter { machines[$0].process != nil }
-    let newest = running.max { machines[$0].status.appliedIndex < machines[$1].status.appliedIndex }
-    return newest.flatMap { machines[$0].process?.manager.state }
+  public var newestState: State? { newest { $0.state } }
+
+  /// A part of the manager that has the newest state, without a copy of the rest.
+  @inline(__always)
+  func newest<Part>(_ part: (Manager) -> Part) -> Part? {
+    guard let index = newestMachine else { return nil }
+    return machines[index].read(part)
+  }
+
+  var newestDatabases: SortedMap<String, Database>? { newest { $0.state.databases } }
+  var newestNodes: SortedMap<String, Node>? { newest { $0.state.nodes } }
+
+  private var newestMachine: Int? {
+    var best: Int?
+    for index in machines.indices where machines[index].process != nil {
+      if let best, machines[best].status.appliedIndex >= machines[index].status.appliedIndex { continue }
+      best = index
+    }
+    return best
   }
 
   private var databaseMembers: [Int] {
-    guard let members = newestState?.databases.values.first?.members else { return [] }
-    return members.compactMap { name in machines.firstIndex { $0.name == name } }
+    newestDatabases?.values.first?.members.compactMap { machine(named: $0) } ?? []
   }
 }

@@ -1,6 +1,5 @@
 import Cluster
 import Control
-import HeapModule
 public import Manager
 public import Raft
 
@@ -73,13 +72,17 @@ public struct ClusterSimulation: Sendable {
   var eventJob: EventJobModel?
   /// Nil unless the replicated service has commands around its updates.
   var updateCommands: UpdateCommandModel?
-  private var queue = Heap<Event>()
-  private(set) var sequence: UInt64 = 0
+  private var queue = EventQueue<Event>()
+  /// The number of events scheduled so far.
+  var sequence: UInt64 { queue.added }
+  /// Buffers that every step uses again, to save their allocation.
+  var spareEffects: [Manager.Effect] = []
+  var deliveredFrames: [[UInt8]] = [[]]
   private var nextToken: UInt64 = 1
 
   // MARK: Ground truth, independent of the managers' state
   /// By database.
-  var acknowledgedRows: [String: Acknowledged] = [:]
+  var acknowledgedRows = SmallMap<String, Acknowledged>()
   var losses = LossLedger()
   var promotions: [String: UInt64] = [:]
   var lastPromotions: [String: Instant] = [:]
@@ -106,6 +109,8 @@ public struct ClusterSimulation: Sendable {
   var editions: [String: UInt64] = [:]
   /// In the order they were made.
   public internal(set) var edits: [Edit] = []
+  /// The nodes that a client has asked to forget.
+  var forgottenNodes: Set<String> = []
   /// Whether an operator has recovered the cluster from one manager.
   var hasRecovered = false
   var lastKilled: [Int] = []
@@ -201,52 +206,39 @@ public struct ClusterSimulation: Sendable {
 
   // MARK: Time
 
-  struct Event: Comparable, Sendable {
-    enum Kind: Sendable {
-      case wake(machine: Int, number: UInt64)
-      indirect case deliver(Delivery)
-      case disconnected(machine: Int, from: NodeID)
-      case dismissed(machine: Int, NodeID, by: NodeID)
-      case stored(machine: Int, life: Int)
-      indirect case finished(machine: Int, life: Int, Manager.ActionID, Action)
-      indirect case told(machine: Int, life: Int, Manager.ActionID, Action, ActionResult)
-      case observe(machine: Int)
-      case notice(machine: Int)
-      case health(machine: Int, TaskID, ContainerObservation.Health)
-      case walArrives(String, from: Int, to: Int, Int)
-      case flushReported(String, from: Int, to: Int, Int)
-      case walFlushed(String, on: Int, life: UInt64)
-      case walReplayed(String, on: Int, life: UInt64, Int)
-      case guardChecks(String, on: Int)
-      case ingressGuards
-      case workEnds(machine: Int, TaskID, succeeded: Bool)
-      case flap(UInt64)
-      case sample
-      case powerOn(machine: Int)
-      indirect case secondPass(machine: Int, life: Int, CacheAction, behind: Index)
-      case lateFetch(machine: Int, cache: String, instance: Int, path: String, edition: UInt64)
-    }
-
-    var time: Instant
-    var sequence: UInt64
-    var kind: Kind
-
-    static func < (left: Event, right: Event) -> Bool {
-      (left.time, left.sequence) < (right.time, right.sequence)
-    }
-
-    static func == (left: Event, right: Event) -> Bool { left.sequence == right.sequence }
+  enum Event: Sendable {
+    case wake(machine: Int, number: UInt64)
+    case deliver(Delivery)
+    case disconnected(machine: Int, from: NodeID)
+    case dismissed(machine: Int, NodeID, by: NodeID)
+    case stored(machine: Int, life: Int)
+    indirect case finished(machine: Int, life: Int, Manager.ActionID, Action)
+    indirect case told(machine: Int, life: Int, Manager.ActionID, Action, ActionResult)
+    case observe(machine: Int)
+    case notice(machine: Int)
+    case health(machine: Int, TaskID, ContainerObservation.Health)
+    case walArrives(String, from: Int, to: Int, Int)
+    case flushReported(String, from: Int, to: Int, Int)
+    case walFlushed(String, on: Int, life: UInt64)
+    case walReplayed(String, on: Int, life: UInt64, Int)
+    case guardChecks(String, on: Int)
+    case ingressGuards
+    case workEnds(machine: Int, TaskID, succeeded: Bool)
+    case flap(UInt64)
+    case sample
+    case powerOn(machine: Int)
+    indirect case secondPass(machine: Int, life: Int, CacheAction, behind: Index)
+    case lateFetch(machine: Int, cache: String, instance: Int, path: String, edition: UInt64)
   }
 
-  mutating func schedule(_ kind: Event.Kind, after delay: Duration) {
-    sequence += 1
-    queue.insert(Event(time: now + delay, sequence: sequence, kind: kind))
+  mutating func schedule(_ event: consuming Event, after delay: Duration) {
+    queue.add(event, at: now + delay)
   }
 
   /// Advances time; stops early on a violation.
   public mutating func run(for duration: Duration) {
     let end = now + duration
-    while isGoingOn, let next = queue.min, next.time <= end { advance() }
+    while isGoingOn, queue.nextTime <= end { advance() }
     now = isGoingOn ? max(now, end) : now
   }
 
@@ -255,7 +247,7 @@ public struct ClusterSimulation: Sendable {
   public mutating func run(within limit: Duration, until condition: (ClusterSimulation) -> Bool) -> Bool {
     let end = now + limit
     while !condition(self) {
-      guard isGoingOn, let next = queue.min, next.time <= end else {
+      guard isGoingOn, queue.nextTime <= end else {
         now = isGoingOn ? max(now, end) : now
         return false
       }
@@ -269,12 +261,13 @@ public struct ClusterSimulation: Sendable {
 
   /// The next event.
   private mutating func advance() {
-    let event = queue.removeMin()
-    now = max(now, event.time)
+    let time = queue.nextTime
+    guard let event = queue.next() else { return }
+    now = max(now, time)
     events += 1
-    note(event)
+    note(event, at: time)
     if now >= outage.nextCheck { checkWayOut() }
-    switch event.kind {
+    switch event {
     case .wake(let index, let number):
       guard machines[index].wakeNumber == number else { return }
       machines[index].wake = .never
@@ -334,9 +327,9 @@ public struct ClusterSimulation: Sendable {
   }
 
   /// Adds an event to the trace hash: its time and kind, and a frame's size and last bytes.
-  private mutating func note(_ event: Event) {
-    var bits = UInt64(bitPattern: event.time.nanoseconds) &* 31 &+ event.kind.tag
-    if case .deliver(let delivery) = event.kind {
+  private mutating func note(_ event: Event, at time: Instant) {
+    var bits = UInt64(bitPattern: time.nanoseconds) &* 31 &+ event.tag
+    if case .deliver(let delivery) = event {
       bits ^= UInt64(delivery.from << 8 | delivery.to) << 40 ^ UInt64(delivery.frame.count) << 20
       for byte in delivery.frame.suffix(8) { bits = bits &* 0x100_0000_01b3 ^ UInt64(byte) }
     }
@@ -375,7 +368,7 @@ public struct ClusterSimulation: Sendable {
   }
 }
 
-extension ClusterSimulation.Event.Kind {
+extension ClusterSimulation.Event {
   fileprivate var tag: UInt64 {
     switch self {
     case .wake(let machine, _): 1 << 8 | UInt64(machine)

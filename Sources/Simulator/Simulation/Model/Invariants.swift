@@ -1,39 +1,45 @@
 import Cluster
 import Manager
 import Raft
-import WireFormat
 
 /// The rules about managers and their replicated state, checked after every step of a manager at a cost that does not
 /// grow with the log.
 struct Invariants: Sendable {
   private var raft = RaftInvariants()
   private var requests = RequestRule()
+  private var states: EqualStatesRule
   private var lastApplied: [Index]
   /// The newest report of each node that each machine's manager has, by the node's name.
-  private var reports: [[String: (process: UInt64, sequence: UInt64)]]
+  private var reports: [SmallMap<String, (process: UInt64, sequence: UInt64)>]
   /// How many tasks of the example's service must at least serve, newest last, with the time since when.
   private(set) var required: [(count: Int, since: Instant)] = []
   /// The highest index that any manager ever applied.
   private(set) var appliedAnywhere: Index = 0
 
   /// States are compared at every index for one seed in eight and for scenario files, otherwise at every
-  /// sixteenth, because hashing a state costs more than a step.
+  /// sixteenth, because comparing a state costs as much as a step.
   var comparisonInterval: Index
 
   init(machines: [Machine], chance: Chance) {
     comparisonInterval = chance.below(8, .comparison) == 0 ? 1 : 16
+    states = EqualStatesRule(machines: machines.count)
     lastApplied = Array(repeating: 0, count: machines.count)
-    reports = Array(repeating: [:], count: machines.count)
+    reports = Array(repeating: SmallMap(), count: machines.count)
     for machine in machines {
       if let founding = machine.disk.open() { raft.exists(machine.id, store: founding) }
     }
   }
 
-  mutating func started(_ machine: Int, _ manager: Manager, from restored: Restored) -> Violation? {
+  /// The first violation.
+  var violation: Violation? { raft.violation }
+  /// Read after every step; `violation == nil` would copy the violation.
+  var isSound: Bool { if case .none = raft.violation { true } else { false } }
+
+  mutating func started(_ machine: Int, _ manager: Manager, from restored: Restored) {
     raft.started(manager.raft, from: restored)
     lastApplied[machine] = manager.state.appliedIndex
-    reports[machine] = [:]
-    return raft.violation
+    reports[machine] = SmallMap()
+    states.started(machine)
   }
 
   mutating func ended(_ node: NodeID, keeping kept: Int) { raft.crashed(node, survivingWrites: kept) }
@@ -49,6 +55,7 @@ struct Invariants: Sendable {
     raft.recovered(node, store: log)
     appliedAnywhere = min(appliedAnywhere, raft.committedIndex)
     requests.forget(after: raft.committedIndex)
+    states.forget(after: raft.committedIndex)
     return raft.committedIndex < before
   }
 
@@ -57,7 +64,7 @@ struct Invariants: Sendable {
   mutating func stepped(
     _ machine: Int, _ manager: Manager, _ effects: [Manager.Effect], bringsReport: Bool,
     at now: Instant
-  ) -> Violation? {
+  ) {
     let id = manager.raft.id
     for effect in effects {
       switch effect {
@@ -65,8 +72,7 @@ struct Invariants: Sendable {
         raft.wrote(write, by: id)
         requests.wrote(write.entries)
       case .send(_, let frame):
-        guard PeerMessage.Kind(of: frame) == .raft else { continue }
-        if case .raft(let message)? = try? PeerMessage(decoding: frame) { raft.sent(message) }
+        if let message = SentMessage(frame: frame) { raft.sent(message) }
       default: break
       }
     }
@@ -81,19 +87,16 @@ struct Invariants: Sendable {
         appliedAnywhere = applied
         note(manager.state, at: now)
       }
-      if applied % comparisonInterval == 0 {
-        raft.applied(applied, digest: UInt64(bitPattern: Int64(manager.state.hashValue)), at: id)
+      if applied > 0, applied % comparisonInterval == 0, !states.agrees(manager.state, on: machine) {
+        raft.failEqualStates(applied, at: id)
       }
     }
-    return raft.violation
   }
 
   private mutating func checkReports(_ machine: Int, _ manager: Manager) {
-    for name in manager.reporting.reports.keys {
-      guard let report = manager.reporting.reports[name, { (process: $0.process, sequence: $0.sequence) }]
-      else {
-        continue
-      }
+    let received = manager.reporting.reports
+    for (place, name) in received.keys.enumerated() {
+      let report = (process: received.values[place].process, sequence: received.values[place].sequence)
       let known = reports[machine][name]
       if let known, known.process == report.process, report.sequence <= known.sequence {
         guard report.sequence < known.sequence else { continue }
@@ -102,7 +105,7 @@ struct Invariants: Sendable {
           "\(manager.raft.id) takes report \(report.sequence) of \(name) for newer than \(known.sequence)",
           [manager.raft.id])
       }
-      reports[machine][name] = (report.process, report.sequence)
+      reports[machine][name] = report
     }
   }
 

@@ -3,12 +3,15 @@ public import Manager
 import Raft
 
 /// A machine: its manager, if it runs, its disk and clock, and its local services, which live on without a manager.
+///
+/// Binding a machine to a name or passing it to a closure copies it. Code that runs often reads `machines[index].field`.
 public struct Machine: Sendable {
   @Boxed public private(set) var configuration: Manager.Configuration
   /// Duplicated from the configuration, so that frequent reads do not copy the machine.
   private(set) var id: NodeID
   public let name: String
   public let zone: String
+  let address: String
   /// The manager that this one replaces; nil for a founding manager.
   private(set) var predecessor: NodeID?
   /// Nil while no manager runs.
@@ -25,7 +28,7 @@ public struct Machine: Sendable {
   /// The removed managers that its link rejects.
   var refused: [NodeID] = []
   /// The observations that its drivers last reported.
-  var lastObservations = LastObservations()
+  @Boxed var lastObservations = LastObservations()
   /// The manager's next wake-up, and the number of that event: events with an earlier number are obsolete.
   var wake = Instant.never
   var wakeNumber: UInt64 = 0
@@ -41,8 +44,8 @@ public struct Machine: Sendable {
   public var containers = ContainerModel()
   public var cache = CacheModel()
   /// Caches in containers, by name. They share the faults of the node's own cache.
-  var contained: [String: CacheModel] = [:]
-  public var databases: [String: DatabaseModel] = [:]
+  var contained = SmallMap<String, CacheModel>()
+  public var databases = SmallMap<String, DatabaseModel>()
   public var balancer = BalancerModel()
   var network = NodeNetworkModel()
   var uplink = UplinkModel()
@@ -52,12 +55,14 @@ public struct Machine: Sendable {
   @Boxed var snapshot: MachineSnapshot? = nil
   /// The last process generation before a revert: none of its steps reaches the reverted data.
   var revertedInLife = 0
+  private let anchor = Anchor()
 
   init(_ configuration: Manager.Configuration, place: Int, clock: Clock) {
     _configuration = Boxed(wrappedValue: configuration)
     id = configuration.id
     name = configuration.node.name
     zone = configuration.node.zone
+    address = configuration.node.address
     self.clock = clock
     disk = Disk(configuration.foundingMembership, machine: place)
   }
@@ -80,16 +85,18 @@ public struct Machine: Sendable {
     disk.replace(configuration.foundingMembership)
   }
 
-  /// A cache that takes commands; nil if there is none of that name.
-  func reachableCache(_ name: String) -> CacheModel? {
-    guard cache.isReachable else { return nil }
-    if name == node.cache { return cache }
-    return containers.running.contains { $0.name == name && $0.condition == .running } ? contained[name] : nil
+  /// Whether a cache of that name exists and takes commands.
+  func isReachable(cache name: String) -> Bool {
+    guard cache.isReachable else { return false }
+    return name == node.cache
+      || contained.has(name) && containers.running.contains { $0.name == name && $0.isRunning }
   }
+
+  func cache(named name: String) -> CacheModel? { name == node.cache ? cache : contained[name] }
 
   mutating func updateCache(_ name: String, _ body: (inout CacheModel) -> Void) {
     if name == node.cache { return body(&cache) }
-    if let place = contained.index(forKey: name) { body(&contained.values[place]) }
+    contained[name]?.update(body)
   }
 
   /// Each of its caches gets a page.
@@ -100,15 +107,23 @@ public struct Machine: Sendable {
 
   var node: NodeDescription { configuration.node }
   public var manager: Manager? { process?.manager }
+
+  /// A part of its manager; nil while none runs. `manager` copies the whole, and so would inlining this.
+  @inline(never)
+  func read<Part>(_ part: (Manager) -> Part) -> Part? { process.map { part($0.manager) } }
+}
+
+extension CacheModel {
+  fileprivate mutating func update(_ body: (inout CacheModel) -> Void) { body(&self) }
 }
 
 /// A manager that runs.
 struct Process: Sendable {
   @Boxed var manager: Manager
   /// As the manager last told its drivers; they end with the process.
-  var drivers = DriverSettings()
+  @Boxed var drivers = DriverSettings()
   /// HAProxy ends it soon after the process has ended.
-  var hold = HoldModel()
+  @Boxed var hold = HoldModel()
 }
 
 /// The properties of a manager that the simulation reads after each step. They are cached because reading
@@ -128,18 +143,30 @@ extension Manager {
     ManagerStatus(
       isLeader: isLeader, term: raft.term, appliedIndex: state.appliedIndex, nextDeadline: nextDeadline)
   }
+
+  /// Mutating only to avoid a copy of the manager, like `live`.
+  mutating func currentView(at now: Instant) -> ClusterView { view(at: now) }
 }
 
 /// The last observations of a machine's drivers. Like the real drivers, they report only changes.
 struct LastObservations: Sendable {
-  private var last: [String: Observation] = [:]
+  /// The inner optional is nil for a service that did not answer.
+  var containers: [ContainerObservation]??
+  var serving: [String]??
+  var cache: CacheObservation?
+  var contained = SmallMap<String, CacheObservation>()
+  var databases = SmallMap<String, DatabaseObservation>()
+  var hold: HoldObservation?
+  var volumes: [VolumeStepReport]?
+  var ingress: IngressObservation?
+  var outside: OutsideReport?
+}
 
-  func has(_ service: String) -> Bool { last[service] != nil }
-
-  /// Returns whether the observation differs from the last one, and records it.
-  mutating func isChange(_ observation: Observation, of service: String) -> Bool {
-    guard last[service] != observation else { return false }
-    last[service] = observation
+extension Optional where Wrapped: Equatable {
+  /// Stores a value, and returns whether it differs from the one before.
+  mutating func change(to value: Wrapped) -> Bool {
+    if case .some(let last) = self, last == value { return false }
+    self = .some(value)
     return true
   }
 }

@@ -14,37 +14,39 @@ extension ClusterSimulation {
     case .primaryReachable: hasReachablePrimary
     case .desiredIsActual: runsDesiredState
     case .allPurged: hasPurgedAll
-    case .levelRaised: newestState?.featureLevel == understoodByAll
+    case .levelRaised: newest { $0.state.featureLevel } == understoodByAll
     case .networkReady: networkShortfall == nil
     case .freshIntent, .freshRow: true
     }
   }
 
   private var hasAllApplied: Bool {
-    let applied = taken.map { machines[$0].process?.manager.state.appliedIndex }
+    let applied = taken.map { machines[$0].read { $0.state.appliedIndex } }
     return applied.allSatisfy { $0 != nil && $0 == applied[0] }
   }
 
   private var hasOneLeader: Bool {
     guard let leader else { return false }
     let id = machines[leader].id
-    return taken.allSatisfy { machines[$0].process?.manager.raft.leader == id }
+    return taken.allSatisfy { machines[$0].read { $0.raft.leader == id } == true }
   }
 
   /// All machines but those whose disk was lost, which wait for an operator to set up a new manager, and those whose
   /// managers were removed.
   var taken: [Int] {
-    let removed = newestState?.managers.removed ?? []
+    let removed = newest { $0.state.managers.removed } ?? []
     return machines.indices.filter { !machines[$0].disk.isLost && !removed.contains(machines[$0].id) }
   }
 
   private var hasOnePrimary: Bool {
-    guard let databases = newestState?.databases.values else { return false }
+    guard let databases = newestDatabases?.values else { return false }
     return databases.allSatisfy { database in
       let name = database.specification.name
       // It must be the primary that the log names: nothing would supervise another one.
       return isReplicated(database) && database.primary != nil
-        && machines.allSatisfy { ($0.databases[name]?.server == .primary) == ($0.name == database.primary) }
+        && machines.indices.allSatisfy {
+          (machines[$0].databases[name, \.server] == .primary) == (machines[$0].name == database.primary)
+        }
     }
   }
 
@@ -63,10 +65,10 @@ extension ClusterSimulation {
     let servers = state.services.filter { name, _ in name != ExampleStack.work }
     let desired = servers.reduce(0) { $0 + state.desiredTasks(of: $1.1) }
     // Ignore job containers that the state still has, finished or not.
-    let containers = machines.map { machine in
-      machine.containers.running.filter {
+    let containers = machines.indices.map { index in
+      machines[index].containers.running.filter {
         !$0.isOfWork && !$0.isOfCron && !$0.isOfRepair && !$0.isOfRoute && !$0.isOfUpdateCommand
-          || state.tasks[$0.task] == nil
+          || !state.tasks.has($0.task)
       }
     }
     let running = containers.reduce(0) { $0 + $1.count { $0.isHealthy } }
@@ -84,7 +86,7 @@ extension ClusterSimulation {
   /// A machine whose server is configured differently from its database's specification; nil if there is
   /// none.
   private var misconfigured: String? {
-    for (name, database) in newestState?.databases ?? SortedMap() {
+    for (name, database) in newestDatabases ?? SortedMap() {
       let machine = machines.first { machine in
         machine.name == database.primary
           && machine.databases[name]?.configuration != database.effectiveSpecification
@@ -97,7 +99,7 @@ extension ClusterSimulation {
 
   /// No zone has two tasks more than another, unless a node of it is drained.
   private func isSpread(_ counts: [Int]) -> Bool {
-    let isDrained = newestState?.nodes.values.contains { $0.availability == .drained } ?? false
+    let isDrained = newestNodes?.values.contains { $0.availability == .drained } ?? false
     guard !isDrained else { return true }
     let zones = dataZones.map { zone in
       machines.indices.filter { machines[$0].zone == zone }.reduce(0) { $0 + counts[$1] }
@@ -114,9 +116,12 @@ extension ClusterSimulation {
 
   /// A page that some cache still holds though its purge was acknowledged; nil if there is none.
   var stalePage: (path: String, machine: String)? {
+    let cached = machines.filter { $0.node.cache != nil }.map {
+      (name: $0.name, caches: [$0.cache] + $0.contained.values)
+    }
     for edit in edits where answer(to: edit.token) == .purged {
-      for machine in machines where machine.node.cache != nil {
-        let versions = ([machine.cache] + machine.contained.values).compactMap { $0.version(of: edit.path) }
+      for machine in cached {
+        let versions = machine.caches.compactMap { $0.version(of: edit.path) }
         if versions.contains(where: { $0 < edit.edition }) { return (edit.path, machine.name) }
       }
     }

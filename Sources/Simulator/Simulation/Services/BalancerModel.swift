@@ -10,11 +10,20 @@ public struct BalancerModel: Sendable {
   var isFailing = false
   var isHalfDone = false
   /// The configuration that it starts with.
-  private var file = Balancing()
+  @Boxed private var file = Balancing()
   /// The configuration in force.
   public private(set) var balancing = Balancing()
-  /// When each current server was added.
-  private var since: [String: Instant] = [:]
+  /// The servers of `balancing` that are named after a task, sorted by name.
+  private(set) var servers: [Server] = []
+
+  struct Server: Sendable {
+    let name: String
+    let task: TaskID
+    /// It belongs to a route of the cluster network, not to a frontend.
+    let isRouted: Bool
+    /// When it was added.
+    let since: Instant
+  }
 
   /// Applies a configuration as the driver does. If HAProxy is down, only the file changes
   /// (`LoadBalancer.carryOut`).
@@ -38,7 +47,7 @@ public struct BalancerModel: Sendable {
 
   mutating func losePower() {
     balancing = Balancing()
-    since = [:]
+    servers = []
   }
 
   /// It starts with its machine, unless something keeps it from starting.
@@ -48,12 +57,26 @@ public struct BalancerModel: Sendable {
 
   private mutating func change(to desired: Balancing, at now: Instant) {
     balancing = desired
-    let names = desired.frontends.flatMap(\.servers).map(\.name)
-    since = Dictionary(names.map { ($0, since[$0] ?? now) }) { first, _ in first }
+    let routed = desired.routing?.services.flatMap(\.servers) ?? []
+    let names = desired.frontends.flatMap(\.servers).map { ($0.name, false) } + routed.map { ($0.name, true) }
+    servers = names.sorted { $0.0 < $1.0 }.compactMap { name, isRouted in
+      servers.first { $0.name == name && $0.isRouted == isRouted }
+        ?? TaskID(serverName: name).map { Server(name: name, task: $0, isRouted: isRouted, since: now) }
+    }
   }
 
-  /// Whether it has had the task since before an instant.
+  /// Whether a frontend has had the task since before an instant.
   func had(_ task: TaskID, before instant: Instant) -> Bool {
-    since.contains { $0.key.hasPrefix("\(task)_") && $0.value < instant }
+    servers.contains { $0.task == task && !$0.isRouted && $0.since < instant }
+  }
+}
+
+extension TaskID {
+  /// The inverse of `Balancing.serverName`.
+  fileprivate init?(serverName name: String) {
+    guard let end = name.utf8.firstIndex(of: UInt8(ascii: "_")), let number = UInt64(name[..<end], radix: 36)
+    else { return nil }
+    self.init(number)
+    guard description == name[..<end] else { return nil }
   }
 }

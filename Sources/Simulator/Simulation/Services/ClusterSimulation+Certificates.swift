@@ -42,8 +42,10 @@ struct IssuerModel: Sendable {
 extension ClusterSimulation {
   /// Does what `CertificateOrdering` does in the daemon.
   mutating func runOrders(on index: Int) {
-    guard issuer != nil, !machines[index].isPaused, let manager = machines[index].manager else { return }
-    let view = manager.view(at: machines[index].clock.local(at: now))
+    let local = machines[index].clock.local(at: now)
+    guard issuer != nil, !machines[index].isPaused,
+      let view = machines[index].process?.manager.currentView(at: local)
+    else { return }
     guard view.isCurrent else { return }
     let life = machines[index].life
     var daemon = IssuerModel.Daemon(life: life, orders: CertificateOrders(node: view.node))

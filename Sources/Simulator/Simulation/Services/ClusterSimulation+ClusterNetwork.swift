@@ -8,7 +8,7 @@ extension ClusterSimulation {
   /// The smallest range, with 253 addresses a node.
   static let networkSettings = NetworkSettings(range: "172.16.0.0/18")
 
-  var hasActiveNetwork: Bool { newestState?.network?.isActive == true }
+  var hasActiveNetwork: Bool { newest { $0.state.network?.isActive == true } == true }
 
   /// Reports the network driver's observation to the manager; it is repeated with every probe.
   mutating func observeNetwork(on index: Int) {
@@ -34,7 +34,7 @@ extension ClusterSimulation {
 
   /// Pools rotate, so an early release would hardly ever show as a collision.
   private mutating func checkRelease(of task: TaskID, on node: String) {
-    guard let index = machines.indices.first(where: { machines[$0].name == node }),
+    guard let index = machine(named: node),
       let container = machines[index].containers.running.first(where: {
         $0.task == task && $0.condition == .running
       }), !orphanedStarts.contains(task), !wasForgotten(node)
@@ -57,9 +57,7 @@ extension ClusterSimulation {
     }
   }
 
-  private func wasForgotten(_ node: String) -> Bool {
-    calls.values.contains { $0.intent == .forget(node: node) }
-  }
+  private func wasForgotten(_ node: String) -> Bool { forgottenNodes.contains(node) }
 
   /// Describes why the cluster network is not ready; nil if it is ready or not enabled.
   package var networkShortfall: String? {

@@ -16,7 +16,7 @@ extension ClusterSimulation {
   /// The real guard checks ten times a second. The model does so only while a lease is running out.
   mutating func wakeGuards(on index: Int) {
     let name = ExampleStack.database
-    guard let model = machines[index].databases[name], model.server == .primary, !model.isGuardAwake else {
+    guard machines[index].databases[name, { $0.server == .primary && !$0.isGuardAwake }] == true else {
       return
     }
     machines[index].databases[name]?.isGuardAwake = true
@@ -28,7 +28,7 @@ extension ClusterSimulation {
     defer { machines[index].databases[database] = model }
     let isExposed = model.synchronousStandby.map { name in
       !machines.indices.contains {
-        machines[$0].databases[database]?.standbyName == name && source(of: database, standby: $0) == index
+        machines[$0].databases[database, \.standbyName] == name && source(of: database, standby: $0) == index
       }
     }
     let rejects = model.server == .primary && model.fence.rejectsClients(at: now) { isExposed ?? false }
@@ -39,13 +39,13 @@ extension ClusterSimulation {
       changed(index)
     }
     // After a recovery the log may name a primary again that was replaced before.
-    let logged = newestState?.databases[database]
-    if logged?.mayServe(on: machines[index].name) != false { model.entitledAt = now }
-    if model.isServing, !rejects, isExposed != nil, logged?.lineage.completeness == .complete,
+    let (logged, node) = (newestDatabases, machines[index].name)
+    if logged?[database, { $0.mayServe(on: node) }] != false { model.entitledAt = now }
+    if model.isServing, !rejects, isExposed != nil, logged?[database, \.lineage.completeness] == .complete,
       let promotedAt = lastPromotions[database], promotedAt > model.entitledAt,
       now - promotedAt > Self.fencedWithin
     {
-      violate(.replacedPrimaryFenced, "\(machines[index].name) still answers clients of \(database)")
+      violate(.replacedPrimaryFenced, "\(node) still answers clients of \(database)")
     }
     model.isGuardAwake =
       model.server == .primary && (rejects || now - model.leaseRenewedAt > .milliseconds(400))

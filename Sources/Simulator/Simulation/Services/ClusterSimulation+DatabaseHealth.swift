@@ -9,7 +9,7 @@ extension ClusterSimulation {
   /// Postgres 13 and later do not know it.
   static let invalidParameter = Setting("wal_keep_segments", "8")
 
-  func addProbes(to seen: inout DatabaseObservation, of model: DatabaseModel, on index: Int) {
+  func addProbes(to seen: inout DatabaseObservation, of model: DatabaseModel, on index: Int, source: Int?) {
     seen.completedRequest = model.completedRequest
     seen.follower?.isReplayPaused = model.isReplayPaused
     seen.follower?.replayDelay = model.backlogSince.flatMap { now - $0 >= .seconds(1) ? now - $0 : nil }
@@ -29,7 +29,7 @@ extension ClusterSimulation {
     }
     switch seen.server {
     case .standby:
-      if source(of: seen.database, standby: index).map({ network.connects($0, index) }) == true {
+      if source.map({ network.connects($0, index) }) == true {
         seen.follower?.link = .confirmed
       }
     case .primary:
@@ -38,7 +38,7 @@ extension ClusterSimulation {
         now - oldest.since >= .milliseconds(500)
       else { break }
       let isServed = machines.indices.contains {
-        source(of: seen.database, standby: $0) == index && network.connects(index, $0)
+        self.source(of: seen.database, standby: $0) == index && network.connects(index, $0)
       }
       if !isServed { seen.primary?.standbySilence = now - oldest.since }
     case .stopped, .busy: break

@@ -18,7 +18,7 @@ extension ClusterSimulation {
     outage.nextCheck = now + .seconds(1)
     let name = ExampleStack.database
     guard !machines.indices.contains(where: { takesWrites(name, on: $0) }), let leader,
-      let state = machines[leader].process?.manager.state, state.featureLevel >= .abandonsPromotions,
+      let state = machines[leader].read({ $0.state }), state.featureLevel >= .abandonsPromotions,
       let database = state.databases[name], hasQuorum(leader),
       machines.indices.contains(where: {
         hasIntactCopy(of: database, on: $0) && isReachable($0, from: leader)
@@ -40,11 +40,8 @@ extension ClusterSimulation {
   }
 
   func takesWrites(_ name: String, on index: Int) -> Bool {
-    guard let model = machines[index].databases[name], model.isServing, !model.isFenced, !model.isDamaged
-    else {
-      return false
-    }
-    return model.synchronousStandby == nil
+    guard machines[index].databases[name, \.takesClients] == true else { return false }
+    return machines[index].databases[name, { $0.synchronousStandby == nil }] == true
       || machines.indices.contains { source(of: name, standby: $0) == index }
   }
 
@@ -60,10 +57,13 @@ extension ClusterSimulation {
     return identifier == database.systemIdentifier && !faults.contains(true)
   }
 
+  /// Whether a machine's manager runs, and is neither paused nor halted.
+  func isAwake(_ index: Int) -> Bool {
+    !machines[index].isPaused && machines[index].read { $0.haltReason == nil } == true
+  }
+
   private func isReachable(_ index: Int, from leader: Int) -> Bool {
-    let machine = machines[index]
-    return machine.process != nil && !machine.isPaused && !machine.hasHalted
-      && network.connects(index, leader)
+    isAwake(index) && network.connects(index, leader)
   }
 
   func hasQuorum(_ leader: Int) -> Bool {

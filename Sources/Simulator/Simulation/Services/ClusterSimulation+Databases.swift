@@ -7,6 +7,7 @@ import Raft
 extension ClusterSimulation {
   func observation(of database: String, on index: Int) -> DatabaseObservation {
     let model = machines[index].databases[database] ?? DatabaseModel()
+    let source = source(of: database, standby: index)
     let data: DatabaseObservation.Data =
       model.identifier.map {
         .present(
@@ -27,12 +28,12 @@ extension ClusterSimulation {
           // `pg_last_wal_receive_lsn` is what the receiver has flushed (`GetWalRcvFlushRecPtr`).
           received: model.wal.position(at: max(model.received, model.replayed)),
           replayed: model.wal.position(at: model.replayed),
-          streaming: seemsToStream(database, standby: index), name: model.standbyName,
+          streaming: source != nil || seemsToStream(database, standby: index), name: model.standbyName,
           upstream: model.upstream)
       }
     var seen = DatabaseObservation(database: database, data: data, server: server, epoch: model.epoch)
     seen.contents?.copiedIn = model.copiedIn
-    addProbes(to: &seen, of: model, on: index)
+    addProbes(to: &seen, of: model, on: index, source: source)
     addMaintenance(to: &seen, of: model)
     seen.backup = backupObservation(on: index)
     return seen
@@ -43,13 +44,33 @@ extension ClusterSimulation {
 
   /// The machine from whose server a standby receives; nil if it cannot.
   func source(of database: String, standby index: Int) -> Int? {
-    guard let model = machines[index].databases[database], model.server == .standby, !model.isFrozen,
-      let source = machines.firstIndex(where: { $0.configuration.node.address == model.upstream }),
-      let primary = machines[source].databases[database], primary.isServing,
-      primary.identifier == model.identifier, seemsToLead(model, to: primary),
-      network.silence(source, index, at: now) < Self.replicationTimeout
+    guard machines[index].databases[database, { $0.server == .standby && !$0.isFrozen }] == true,
+      let source = upstream(of: database, standby: index),
+      network.silence(source, index, at: now) < Self.replicationTimeout,
+      machines[source].databases[database, \.identifier] == machines[index].databases[database, \.identifier]
     else { return nil }
-    return source
+    if hasHistory(of: database, standby: index, primary: source) { return source }
+    guard let model = machines[index].databases[database], let primary = machines[source].databases[database]
+    else { return nil }
+    return seemsToLead(model, to: primary) ? source : nil
+  }
+
+  /// The machine that a standby is set to connect to, if the server there is a primary that answers.
+  private func upstream(of database: String, standby index: Int) -> Int? {
+    machines[index].databases[database, \.upstream].flatMap { primary(of: database, at: $0) }
+  }
+
+  private func primary(of database: String, at address: String) -> Int? {
+    guard let index = machines.indices.first(where: { machines[$0].address == address }),
+      machines[index].databases[database, \.isServing] == true
+    else { return nil }
+    return index
+  }
+
+  /// False if the standby has records that the primary does not have at their positions.
+  private func hasHistory(of database: String, standby: Int, primary: Int) -> Bool {
+    guard let own = machines[standby].databases[database, \.wal.mark] else { return true }
+    return machines[primary].databases[database, { $0.wal.begins(with: own) }] != false
   }
 
   /// Postgres compares only timelines and positions. A reverted primary writes other records at positions that it had used,
@@ -62,9 +83,7 @@ extension ClusterSimulation {
 
   /// Whether a standby that streams from a primary has the beginning of its WAL, as it must.
   mutating func checkHistory(of database: String, standby: Int, primary: Int) -> Bool {
-    guard let own = machines[standby].databases[database]?.wal.mark,
-      machines[primary].databases[database]?.wal.begins(with: own) == false
-    else { return true }
+    if hasHistory(of: database, standby: standby, primary: primary) { return true }
     violate(
       .historiesStayApart,
       "\(machines[standby].name) streams from \(machines[primary].name), which has other records at its positions"
@@ -75,16 +94,14 @@ extension ClusterSimulation {
   /// A standby whose WAL has diverged from its primary's connects and is rejected repeatedly, so it sometimes
   /// appears to stream.
   private func seemsToStream(_ database: String, standby index: Int) -> Bool {
-    guard source(of: database, standby: index) == nil else { return true }
-    guard let model = machines[index].databases[database],
-      let source = machines.firstIndex(where: { $0.configuration.node.address == model.upstream }),
-      machines[source].databases[database]?.isServing == true, network.connects(source, index)
-    else { return false }
+    guard let source = upstream(of: database, standby: index), network.connects(source, index) else {
+      return false
+    }
     return chance.below(2, .observation, UInt64(index), UInt64(now.nanoseconds)) == 0
   }
 
   private func standbys(of database: String, primary: Int) -> [DatabaseObservation.Standby] {
-    let desired = machines[primary].databases[database]?.synchronousStandby
+    let desired = machines[primary].databases[database, \.synchronousStandby] ?? nil
     return machines.indices.compactMap { index in
       guard index != primary, source(of: database, standby: index) == primary,
         let model = machines[index].databases[database]
@@ -269,10 +286,8 @@ extension ClusterSimulation {
   }
 
   private func source(at address: String, of database: String, seenFrom index: Int) -> DatabaseModel? {
-    guard let source = machines.firstIndex(where: { $0.configuration.node.address == address }),
-      network.connects(source, index), let model = machines[source].databases[database], model.isServing
-    else { return nil }
-    return model
+    guard let source = primary(of: database, at: address), network.connects(source, index) else { return nil }
+    return machines[source].databases[database]
   }
 }
 

@@ -62,7 +62,8 @@ extension ClusterSimulation {
     let clients = plan.databases.flatMap { database in
       addresses.map { HoldObservation.Client(database: database, address: $0) }
     }
-    tell(.hold(HoldObservation(plan: plan, clients: clients, running: running)), of: "hold", on: index)
+    let seen = HoldObservation(plan: plan, clients: clients, running: running)
+    if machines[index].lastObservations.hold.change(to: seen) { tell(.hold(seen), on: index) }
   }
 
   /// Called when a machine begins a step. With random faults the machine may rightly not know of a node's
@@ -72,7 +73,7 @@ extension ClusterSimulation {
     guard action.step == .stop, !action.isUrgent, action.specification.service != nil,
       let server = machines[index].databases[name], server.server == .primary, server.isServing,
       !server.isFenced, !server.isOverloaded, !server.isDiskFull, !server.isDamaged,
-      let state = machines[index].manager?.state, state.featureLevel >= .holdsRequests,
+      let state = machines[index].read({ $0.state }), state.featureLevel >= .holdsRequests,
       state.network?.isActive == true, state.databases[name]?.mayServe(on: machines[index].name) == true
     else { return }
     if let own = machines[index].process?.hold, own.plan != nil,
@@ -111,7 +112,7 @@ extension ClusterSimulation {
 
   /// Of the containers on the cluster network.
   private func webAddresses(on index: Int) -> [IPAddress] {
-    let range = newestState?.network?.range
+    let range = newest { $0.state.network?.range } ?? nil
     return machines[index].containers.running.filter { $0.isHealthy && $0.name.hasPrefix("example_web.") }
       .compactMap { $0.address.flatMap { IPAddress(ipv4: $0) } }.filter { range?.contains($0) == true }
   }

@@ -5,7 +5,7 @@ import Raft
 /// The example's ingress address on one machine, and its guard. Both outlive the manager, and end with the
 /// power.
 struct IngressModel: Sendable {
-  var plan: IngressPlan?
+  @Boxed var plan: IngressPlan? = nil
   /// The machine answers for the address on its link.
   var isHeld = false
   /// When the kernel removes the address, if the plan gives it a lifetime.
@@ -94,7 +94,7 @@ extension ClusterSimulation {
   private func isNamed(_ index: Int) -> Bool { ingress.holder == machines[index].name }
 
   mutating func noteIngress(in state: State) {
-    let holder = state.ingresses[ingressStack]?.holder
+    let holder = state.ingresses[ingressStack, \.holder] ?? nil
     if let old = ingress.holder, let holder, old != holder { counters[.ingressMoves] += 1 }
     (ingress.holder, ingress.exists) = (holder, state.ingresses.has(ingressStack))
   }
@@ -105,7 +105,7 @@ extension ClusterSimulation {
     for index in machines.indices {
       if ingress.hasMortalGuards, machines[index].process == nil { machines[index].ingress.fence = nil }
       defer { extendOrExpireAddress(on: index) }
-      guard var fence = machines[index].ingress.fence else { continue }
+      guard var fence = machines[index].ingress.fence.take() else { continue }
       fence.step(at: now)
       let question = fence.question
       for other in machines.indices
@@ -130,8 +130,8 @@ extension ClusterSimulation {
   }
 
   private mutating func extendOrExpireAddress(on index: Int) {
+    guard machines[index].ingress.isHeld else { return }
     let (model, now) = (machines[index].ingress, now)
-    guard model.isHeld else { return }
     let isManagerExtending = machines[index].process != nil && model.hasLease(at: now)
     if model.plan?.addressesExpire != true || isManagerExtending
       || model.fence?.extends(ingressStack, at: now) == true
@@ -156,17 +156,17 @@ extension ClusterSimulation {
     }
     let seen = IngressObservation(
       reports: reports, silentManagers: model.fence?.silentManagers(at: now) ?? [])
-    tell(.ingress(seen), of: "ingress", on: index)
+    if machines[index].lastObservations.ingress.change(to: seen) { tell(.ingress(seen), on: index) }
   }
 
   // MARK: Invariants
 
   private mutating func checkOverlap() {
-    let holders = machines.indices.filter { machines[$0].ingress.isHeld }
+    let holders = machines.indices.count { machines[$0].ingress.isHeld }
     for index in machines.indices {
       if isNamed(index) { machines[index].ingress.namedAt = now }
       // After a recovery, the lost managers may run a cluster of their own.
-      let strays = holders.count > 1 && holders.contains(index) && !isNamed(index) && !hasRecovered
+      let strays = holders > 1 && machines[index].ingress.isHeld && !isNamed(index) && !hasRecovered
       let since = machines[index].ingress.strayingSince ?? now
       machines[index].ingress.strayingSince = strays ? since : nil
       if strays, now - since > .seconds(isDrawn ? 5 : 3) {
@@ -201,16 +201,15 @@ extension ClusterSimulation {
   }
 
   func isSound(_ index: Int, withLeader leader: Int) -> Bool {
-    let machine = machines[index]
-    return machine.process != nil && !machine.isPaused && !machine.hasHalted && !machine.disk.isStalled
-      && !machine.disk.isFull && machine.status.term == machines[leader].status.term
+    isAwake(index) && !machines[index].disk.isStalled && !machines[index].disk.isFull
+      && machines[index].status.term == machines[leader].status.term
       && network.isSound(from: leader, to: index, at: now)
       && network.isSound(from: index, to: leader, at: now)
   }
 
   /// Describes how the ingress differs from a settled one; nil if it does not.
   func ingressShortfall(_ state: State) -> String? {
-    let holders = machines.filter(\.ingress.isHeld).map(\.name)
+    let holders = machines.indices.filter { machines[$0].ingress.isHeld }.map { machines[$0].name }
     guard let logged = state.ingresses[ingressStack] else {
       return holders.isEmpty ? nil : "\(holders) hold a removed ingress"
     }

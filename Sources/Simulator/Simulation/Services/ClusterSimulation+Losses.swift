@@ -15,9 +15,9 @@ struct LossLedger: Sendable {
   /// Every row that was acknowledged, in any history.
   var acknowledged: Set<WriteAheadLog.Mark> = []
   /// By machine and the position that its primary showed: the last row that was acknowledged then.
-  var observed: [Int: [LSN: Int]] = [:]
+  var observed = SmallMap<Int, [LSN: Int]>()
   /// By machine: the last row that its running manager has had a report of, and when it got it.
-  var known: [Int: [(row: Int, at: Instant)]] = [:]
+  var known = SmallMap<Int, [(row: Int, at: Instant)]>()
   /// The last row that the log must know of, and the one that it will if the leader goes on.
   var recorded = 0
   var due: (row: Int, term: Term, since: Instant)?
@@ -44,7 +44,7 @@ extension ClusterSimulation {
   private static let idleRecords = 5
 
   private func wal(on index: Int) -> WriteAheadLog {
-    machines[index].databases[ExampleStack.database]?.wal ?? WriteAheadLog()
+    machines[index].databases[ExampleStack.database, \.wal] ?? WriteAheadLog()
   }
 
   // MARK: The managers' knowledge
@@ -62,29 +62,34 @@ extension ClusterSimulation {
     else { return }
     // A standby that was reverted shows less than it had confirmed.
     guard shown >= wal(on: index).position(at: last.mark.count) else { return }
-    losses.observed[index, default: [:]][position] = last.mark.count
+    if !losses.observed.has(index) { losses.observed[index] = [:] }
+    losses.observed[index]?[position] = last.mark.count
   }
 
   /// Runs after each step of a manager.
   mutating func noteKnowledge(of index: Int) {
     guard machines[index].process?.manager.hasExampleDatabase() == true else { return }
-    var row = losses.known[index]?.last?.row ?? 0
-    for (source, rows) in losses.observed {
+    let before = losses.known[index]?.last?.row ?? 0
+    var row = before
+    for source in losses.observed.keys {
       let name = machines[source].name
       let position = machines[index].process?.manager.reportedPosition(of: name)
-      row = max(row, position.flatMap { rows[$0] } ?? 0)
+      row = max(row, position.flatMap { losses.observed[source]?[$0] } ?? 0)
     }
-    if row > losses.known[index]?.last?.row ?? 0 { losses.known[index, default: []].append((row, now)) }
+    if row > before {
+      if !losses.known.has(index) { losses.known[index] = [] }
+      losses.known[index]?.append((row, now))
+    }
     guard index == leader else { return }
     noteRecorded(by: index)
-    if !losses.reverted.isEmpty, let manager = machines[index].manager {
-      noteUndetectable(seenBy: index, manager)
-    }
+    if !losses.reverted.isEmpty { noteUndetectable(seenBy: index) }
   }
 
   private mutating func noteRecorded(by leader: Int) {
     let term = machines[leader].status.term
-    guard hasQuorum(leader), !machines.contains(where: { $0.disk.isStalled || $0.disk.isFull }) else {
+    guard hasQuorum(leader),
+      !machines.indices.contains(where: { machines[$0].disk.isStalled || machines[$0].disk.isFull })
+    else {
       losses.due = nil
       return
     }
@@ -106,11 +111,12 @@ extension ClusterSimulation {
 
   /// The one loss that cannot be detected: a revert took rows that no surviving manager knows of, and no other copy has
   /// them, or none could be compared although the cluster waited for it.
-  private mutating func noteUndetectable(seenBy leader: Int, _ manager: Manager) {
+  private mutating func noteUndetectable(seenBy leader: Int) {
+    let local = machines[leader].clock.local(at: now)
     guard let last = acknowledgedRows[ExampleStack.database]?.mark,
-      let database = manager.state.databases[ExampleStack.database]
+      let view = machines[leader].process?.manager.currentView(at: local),
+      let relaxAfter = view.state.databases[ExampleStack.database, \.specification.relaxAfter]
     else { return }
-    let view = manager.view(at: machines[leader].clock.local(at: now))
     func report(of index: Int) -> Report? {
       guard machines[index].process != nil else { return nil }
       return view.reports.first {
@@ -122,7 +128,7 @@ extension ClusterSimulation {
       let delay = index == leader ? .zero : Self.positionTravelsWithin
       return max(known, losses.known[index]?.last { now - $0.at >= delay }?.row ?? 0)
     }
-    let wait = min(database.specification.relaxAfter ?? .seconds(5), .seconds(5))
+    let wait = min(relaxAfter ?? .seconds(5), .seconds(5))
     for (index, copy) in losses.reverted.sorted(by: { $0.key < $1.key }) {
       let own = wal(on: index)
       guard !own.begins(with: last) else {
@@ -150,9 +156,9 @@ extension ClusterSimulation {
 
   /// Runs when the log has grown.
   mutating func noteTakeovers(in state: State) {
-    for change in state.databases[ExampleStack.database]?.transitions ?? []
+    for change in state.databases[ExampleStack.database, \.transitions] ?? []
     where change.epoch > losses.takeoverEpoch && change.reason == .requested {
-      guard case .solo(let node) = change.mode, let index = machines.firstIndex(where: { $0.name == node })
+      guard case .solo(let node) = change.mode, let index = machine(named: node)
       else { continue }
       losses.takeoverEpoch = change.epoch
       losses.givenUp = Set(machines.indices).subtracting([index])
@@ -179,7 +185,7 @@ extension ClusterSimulation {
     let last = Acknowledged(mark: wal.lastMark(in: losses.acknowledged), machine: index)
     if acknowledgedRows[ExampleStack.database]?.mark != last.mark { counters[counter] += 1 }
     acknowledgedRows[ExampleStack.database] = last
-    (losses.observed, losses.known, losses.recorded, losses.due) = ([:], [:], 0, nil)
+    (losses.observed, losses.known, losses.recorded, losses.due) = (SmallMap(), SmallMap(), 0, nil)
     losses.reverted[index] = nil
   }
 
@@ -200,6 +206,9 @@ extension Manager {
 
   /// Mutating for the same reason.
   fileprivate mutating func reportedPosition(of node: String) -> LSN? {
-    reporting.reports[node, \.databases]?.first?.primary?.position
+    guard let databases = reporting.reports[node, \.databases], !databases.isEmpty,
+      case .primary(let primary) = databases[0].server
+    else { return nil }
+    return primary.position
   }
 }

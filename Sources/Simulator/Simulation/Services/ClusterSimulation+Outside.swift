@@ -30,11 +30,11 @@ extension ClusterSimulation {
       uplink.isUp || now - uplink.changedAt >= UplinkModel.timeout
     else { return }
     let result = OutsideReport(isReachable: uplink.isUp, detectionTime: UplinkModel.detectionTime)
-    tell(.outside(result), of: "outside", on: index)
+    if machines[index].lastObservations.outside.change(to: result) { tell(.outside(result), on: index) }
   }
 
   var hasReachablePrimary: Bool {
-    guard let databases = newestState?.databases else { return false }
+    guard let databases = newestDatabases else { return false }
     return databases.allSatisfy { name, database in
       machines.contains { machine in
         machine.name == database.primary && machine.uplink.isUp
@@ -45,7 +45,7 @@ extension ClusterSimulation {
 
   /// Compares a move that the log attributes to an outside probe with the uplinks' true states.
   mutating func checkMoves(in state: State) {
-    guard let move = state.databases[ExampleStack.database]?.transitions.last, move.epoch > checkedMove,
+    guard let move = state.databases[ExampleStack.database, \.transitions]?.last, move.epoch > checkedMove,
       move.reason == .outsideUnreachable
     else { return }
     checkedMove = move.epoch

@@ -1,4 +1,5 @@
 import Cluster
+import Manager
 import Raft
 
 // MARK: A proxy in a stack of its own, and a provider that routes its address
@@ -80,29 +81,28 @@ extension ClusterSimulation {
       (model.target, model.isExcused) = (change.target, false)
       model.changes.removeFirst()
     }
-    guard let index = machines.firstIndex(where: { $0.name == model.target }) else { return }
-    let machine = machines[index]
-    if machine.process == nil || newestState?.nodes[machine.name, \.health] != .ready {
+    guard let index = machine(named: model.target) else { return }
+    let name = machines[index].name
+    if machines[index].process == nil || newestNodes?[name, \.health] != .ready {
       model.isExcused = true
     }
-    guard !model.isExcused, let role = machine.ingress.plan?.entries.first?.role else { return }
+    guard !model.isExcused, let role = machines[index].ingress.plan?.entries.first?.role else { return }
     if role == .standby {
-      violate(.routedNodeServes, "\(machine.name) has given the address up while visitors arrive there")
+      violate(.routedNodeServes, "\(name) has given the address up while visitors arrive there")
     }
-    if !machine.containers.running.contains(where: { $0.isOfProxy && $0.condition == .running }) {
-      violate(.routedNodeServes, "\(machine.name) has stopped its proxy while visitors arrive there")
+    if !machines[index].containers.running.contains(where: { $0.isOfProxy && $0.condition == .running }) {
+      violate(.routedNodeServes, "\(name) has stopped its proxy while visitors arrive there")
     }
   }
 
   /// The ingress does not stay on a machine that is cut off from the primary, if the primary's could have it.
   mutating func checkHolderReachesPrimary() {
-    guard let state = newestState, let leader, let logged = state.ingresses.values.first,
-      let holder = machines.firstIndex(where: { $0.name == logged.holder }),
-      let name = state.databases[ExampleStack.database]?.primary,
-      let primary = machines.firstIndex(where: { $0.name == name }), holder != primary,
-      !network.connects(holder, primary), state.nodes[name, \.availability] == .active,
+    guard provider == nil, let leader, let holder = machine(named: ingressHolder),
+      let name = newestDatabases?[ExampleStack.database, \.primary] ?? nil,
+      let primary = machine(named: name), holder != primary,
+      !network.connects(holder, primary), newestNodes?[name, \.availability] == .active,
       [holder, primary].allSatisfy({ isSound($0, withLeader: leader) }), machines[primary].uplink.isUp,
-      !machines[primary].balancer.isDown, provider == nil
+      !machines[primary].balancer.isDown, let logged = newest({ $0.state.ingresses })?.values.first
     else {
       ingress.strandedSince = nil
       return
@@ -113,6 +113,11 @@ extension ClusterSimulation {
     if now - since > .seconds(isDrawn || logged.failovers > 0 ? 45 : 4) {
       violate(.ingressReachesPrimary, "\(machines[holder].name) keeps the ingress, cut off from \(name)")
     }
+  }
+
+  private var ingressHolder: String? {
+    guard let ingresses = newest({ $0.state.ingresses }), !ingresses.isEmpty else { return nil }
+    return ingresses.values[0].holder
   }
 }
 

@@ -15,7 +15,7 @@ extension ClusterSimulation {
     }
     machines[index].databases[database]?.replay(upTo: count, life: life)
     // A standby tells its primary at once. Only a switchover waits for that.
-    if case .switching? = newestState?.databases[database, \.mode],
+    if case .switching? = newestDatabases?[database, \.mode],
       let primary = source(of: database, standby: index)
     {
       changed(primary)

@@ -9,13 +9,9 @@ extension ClusterSimulation {
   /// false if the server takes no writes.
   @discardableResult
   public mutating func insert(_ row: UInt64, into database: String, at index: Int) -> Bool {
-    guard var model = machines[index].databases[database], model.isServing, !model.isFenced, !model.isDamaged
-    else {
-      return false
-    }
-    model.write(row)
-    model.waiting.append(.init(row: row, count: model.wal.count, since: now))
-    machines[index].databases[database] = model
+    guard machines[index].databases[database, \.takesClients] == true else { return false }
+    let now = now
+    machines[index].databases[database]?.commit(row, at: now)
     beginFlush(of: database, on: index)
     return true
   }
@@ -85,7 +81,7 @@ extension ClusterSimulation {
   /// Sends a primary's flushed WAL to its standbys. Unflushed WAL is not sent (`GetFlushRecPtr`), so a
   /// standby is never ahead of its primary after a crash.
   private mutating func sendLog(of database: String, from index: Int) {
-    guard let count = machines[index].databases[database]?.flushed else { return }
+    guard let count = machines[index].databases[database, \.flushed] else { return }
     for standby in machines.indices where standby != index && source(of: database, standby: standby) == index
     {
       guard network.connects(index, standby) else { continue }
@@ -104,7 +100,7 @@ extension ClusterSimulation {
     machines[standby].databases[database]?.receive(primary.wal, upTo: min(count, primary.flushed))
     machines[standby].databases[database]?.timeline = primary.timeline
     machines[standby].databases[database]?.wasPromoted = false
-    if machines[standby].databases[database]?.limits.required != primary.limits.running {
+    if machines[standby].databases[database, \.limits.required] != primary.limits.running {
       machines[standby].databases[database]?.limits.required = primary.limits.running
       changed(standby)
     }
@@ -124,7 +120,7 @@ extension ClusterSimulation {
   mutating func flushReported(_ database: String, from standby: Int, to index: Int, _ count: Int) {
     guard source(of: database, standby: standby) == index, network.connects(index, standby),
       let primary = machines[index].databases[database],
-      primary.synchronousStandby == machines[standby].databases[database]?.standbyName
+      primary.synchronousStandby == machines[standby].databases[database, \.standbyName]
     else { return }
     acknowledge(through: min(count, primary.flushed), of: database, at: index)
   }
@@ -132,14 +128,15 @@ extension ClusterSimulation {
   /// Sends the WAL that was committed while there was no connection.
   mutating func resumeStreaming(of database: String, standby: Int) {
     guard let index = source(of: database, standby: standby), network.connects(index, standby),
-      let primary = machines[index].databases[database], let model = machines[standby].databases[database],
+      let flushed = machines[index].databases[database, \.flushed],
+      let written = machines[standby].databases[database, \.wal.count],
       checkHistory(of: database, standby: standby, primary: index)
     else { return }
-    if model.wal.count < primary.flushed {
+    if written < flushed {
       schedule(
-        .walArrives(database, from: index, to: standby, primary.flushed),
+        .walArrives(database, from: index, to: standby, flushed),
         after: network.delay(from: index, to: standby))
-    } else if !primary.waiting.isEmpty {
+    } else if machines[index].databases[database, { $0.waiting.isEmpty }] == false {
       reportFlush(of: database, standby: standby)
     }
   }

@@ -7,20 +7,19 @@ import Raft
 extension ClusterSimulation {
   /// The simulated duration of an action.
   private func duration(of action: Action, on index: Int, _ id: Manager.ActionID) -> Duration {
-    let machine = machines[index]
     let usual: Duration =
       switch action {
-      case .runTask: .milliseconds(400) + machine.containers.extraTime
+      case .runTask: .milliseconds(400) + machines[index].containers.extraTime
       case .drainTask: .milliseconds(20)
-      case .removeTask: .milliseconds(300) + machine.containers.extraTime
-      case .fetchImage: .milliseconds(400) + machine.containers.extraTime
+      case .removeTask: .milliseconds(300) + machines[index].containers.extraTime
+      case .fetchImage: .milliseconds(400) + machines[index].containers.extraTime
       case .database(let action): duration(of: action.step) + slowness(of: action, on: index)
       case .validateParameters: .milliseconds(300)
       case .backups, .volumes: .milliseconds(1)
       case .ingress: .milliseconds(10)
-      case .cache: .milliseconds(machine.cache.isSlow ? 3_000 : 2)
+      case .cache: .milliseconds(machines[index].cache.isSlow ? 3_000 : 2)
       case .balance: .milliseconds(50)
-      case .network: .milliseconds(50) + machine.network.extraTime
+      case .network: .milliseconds(50) + machines[index].network.extraTime
       }
     let jitter = chance.below(UInt64(usual.nanoseconds / 4) + 1, .action, UInt64(index), id)
     return usual + Duration(nanoseconds: Int64(jitter))
@@ -36,7 +35,7 @@ extension ClusterSimulation {
   }
 
   private func slowness(of action: DatabaseAction, on index: Int) -> Duration {
-    machines[index].databases[action.specification.name]?.isSlow == true ? .seconds(3) : .zero
+    machines[index].databases[action.specification.name, \.isSlow] == true ? .seconds(3) : .zero
   }
 
   mutating func begin(_ action: Action, _ id: Manager.ActionID, on index: Int, life: Int) {
@@ -182,7 +181,9 @@ extension ClusterSimulation {
 
   private mutating func forget(_ action: CacheAction, on index: Int, life: Int) -> ActionResult {
     let isHalfDone = machines[index].cache.isHalfDone
-    guard let cache = machines[index].reachableCache(action.cache) else { return .failed("no answer") }
+    guard machines[index].isReachable(cache: action.cache),
+      let cache = machines[index].cache(named: action.cache)
+    else { return .failed("no answer") }
     switch action.step {
     case .purge(_, let through):
       if cache.through >= through { counters[.replays] += 1 }
@@ -214,7 +215,7 @@ extension ClusterSimulation {
   /// pass that is delayed for longer than a cache's position is held back (65 s; here 1 s) is lost with its
   /// manager.
   private mutating func overtakeFetches(_ action: CacheAction, of cache: CacheModel, on index: Int) {
-    guard machines[index].process?.manager.tellsWhatIsSettled() == true else { return }
+    guard machines[index].read({ $0.state.featureLevel >= .skipsUnknownFields }) == true else { return }
     let (paths, through) = forgotten(by: action.step)
     for path in paths {
       guard let edition = cache.version(of: path) else { continue }
@@ -230,7 +231,7 @@ extension ClusterSimulation {
   /// The pages that a step purges, and its index. For a purge of all pages, the most recently edited ones
   /// suffice.
   private func forgotten(by step: CacheAction.Step) -> (paths: [String], through: Index) {
-    let newest = edits.suffix(8).map(\.path)
+    var newest: [String] { edits.suffix(8).map(\.path) }
     switch step {
     case .flush(let through): return (newest, through)
     case .purge(let purges, let through):
@@ -245,9 +246,9 @@ extension ClusterSimulation {
   /// ends with it.
   mutating func passAgain(_ action: CacheAction, behind previous: Index, on index: Int, life: Int) {
     // A container takes its cache with it.
-    let isThere = action.cache == machines[index].node.cache || machines[index].contained[action.cache] != nil
+    let isThere = action.cache == machines[index].node.cache || machines[index].contained.has(action.cache)
     guard isAlive(index, life), isThere else { return }
-    guard machines[index].reachableCache(action.cache) != nil, !machines[index].isPaused else {
+    guard machines[index].isReachable(cache: action.cache), !machines[index].isPaused else {
       schedule(
         .secondPass(machine: index, life: life, action, behind: previous), after: Self.secondPassAfter)
       return
@@ -272,78 +273,73 @@ extension ClusterSimulation {
     guard machines[index].isOn else { return }
     let databases = machines[index].process?.drivers.databases ?? []
     for name in databases { resumeStreaming(of: name, standby: index) }
-    let node = machines[index].node
-    guard node.runsContainers || node.runsDatabases, machines[index].process != nil else { return }
-    if node.runsContainers {
-      let engine = machines[index].containers
-      tell(
-        engine.isDown ? .unavailable(.containers, reason: "no answer") : .containers(engine.running),
-        of: "containers", on: index)
-    }
-    if let cache = node.cache {
-      let model = machines[index].cache
-      let seen = CacheObservation(
-        cache: cache, isReachable: model.isReachable, instance: "\(model.instance)",
-        settledThrough: model.settledThrough(life: machines[index].life))
-      tell(.cache(seen), of: "cache", on: index)
-    }
-    observeContained(on: index)
+    let (runsContainers, runsDatabases) = (
+      machines[index].node.runsContainers, machines[index].node.runsDatabases
+    )
+    guard runsContainers || runsDatabases, machines[index].process != nil else { return }
+    if runsContainers { observeContainers(on: index) }
+    observeCaches(on: index)
     observeHold(on: index)
     observeVolumes(on: index)
-    if node.runsBalancer {
-      let isDown = machines[index].balancer.isDown
-      tell(
-        isDown
-          ? .unavailable(.balancer, reason: "no answer")
-          : .balancer(BalancerObservation(serving: serving(at: index, withRoutes: true))), of: "balancer",
-        on: index)
-    }
-    if node.runsDatabases {
-      for name in databases {
-        let seen = observation(of: name, on: index)
-        if losses.isActive { noteObserved(seen, on: index) }
-        tell(.database(seen), of: name, on: index)
+    if machines[index].node.runsBalancer { observeBalancer(on: index) }
+    for name in databases where runsDatabases {
+      let seen = observation(of: name, on: index)
+      if losses.isActive { noteObserved(seen, on: index) }
+      if machines[index].lastObservations.databases[name].change(to: seen) {
+        tell(.database(seen), on: index)
       }
     }
   }
 
-  /// The driver asks the caches in containers that its manager has told it of.
-  private mutating func observeContained(on index: Int) {
-    guard !machines[index].contained.isEmpty,
-      let known = machines[index].process?.drivers.caches?.map(\.cache)
-    else { return }
-    for name in machines[index].contained.keys.sorted() {
+  private mutating func observeContainers(on index: Int) {
+    let seen = machines[index].containers.isDown ? nil : machines[index].containers.running
+    guard machines[index].lastObservations.containers.change(to: seen) else { return }
+    tell(seen.map { .containers($0) } ?? .unavailable(.containers, reason: "no answer"), on: index)
+  }
+
+  private mutating func observeBalancer(on index: Int) {
+    let seen = machines[index].balancer.isDown ? nil : serving(at: index, withRoutes: true)
+    guard machines[index].lastObservations.serving.change(to: seen) else { return }
+    tell(
+      seen.map { .balancer(.init(serving: $0)) } ?? .unavailable(.balancer, reason: "no answer"), on: index)
+  }
+
+  /// The driver asks the node's own cache, and those in containers that its manager has told it of.
+  private mutating func observeCaches(on index: Int) {
+    let life = machines[index].life
+    if let cache = machines[index].node.cache {
+      let instance = machines[index].cache.instance
       let seen = CacheObservation(
-        cache: name, isReachable: known.contains(name) && machines[index].reachableCache(name) != nil,
-        settledThrough: machines[index].contained[name]?.settledThrough(life: machines[index].life))
-      tell(.cache(seen), of: name, on: index)
+        cache: cache, isReachable: machines[index].cache.isReachable,
+        instance: "\(instance)",
+        settledThrough: machines[index].cache.settledThrough(life: life))
+      if machines[index].lastObservations.cache.change(to: seen) { tell(.cache(seen), on: index) }
+    }
+    guard !machines[index].contained.isEmpty, let known = machines[index].process?.drivers.caches else {
+      return
+    }
+    for name in machines[index].contained.keys {
+      let seen = CacheObservation(
+        cache: name,
+        isReachable: known.contains { $0.cache == name } && machines[index].isReachable(cache: name),
+        settledThrough: machines[index].contained[name, { $0.settledThrough(life: life) }])
+      if machines[index].lastObservations.contained[name].change(to: seen) { tell(.cache(seen), on: index) }
     }
   }
 
-  mutating func tell(_ observation: Observation, of service: String, on index: Int) {
-    guard machines[index].lastObservations.isChange(observation, of: service) else { return }
-    step(index, .observed(observation))
-  }
+  mutating func tell(_ observation: Observation, on index: Int) { step(index, .observed(observation)) }
 
-  /// The names of the servers that take traffic at a machine's load balancer: those whose container runs, on any machine
-  /// that has power. A server is named after its task (`Balancing.serverName`).
+  /// The sorted names of the servers that take traffic at a machine's load balancer: those whose container runs, on any
+  /// machine that has power.
   func serving(at index: Int, withRoutes: Bool = false) -> [String] {
-    var prefixes: [String] = []
-    for machine in machines.indices where machines[machine].isOn {
-      for container in machines[machine].containers.running where container.condition == .running {
-        prefixes.append("\(container.task)_")
+    var names: [String] = []
+    names.reserveCapacity(machines[index].balancer.servers.count)
+    for server in machines[index].balancer.servers where withRoutes || !server.isRouted {
+      if machines.indices.contains(where: { machines[$0].isOn && machines[$0].containers.runs(server.task) })
+      {
+        names.append(server.name)
       }
     }
-    let balancing = machines[index].balancer.balancing
-    let routes = withRoutes ? balancing.routing?.services ?? [] : []
-    let names = (balancing.frontends.flatMap(\.servers) + routes.flatMap(\.servers)).map(\.name)
-    return names.filter { name in prefixes.contains { name.hasPrefix($0) } }
-  }
-}
-
-extension Manager {
-  /// Mutating only to avoid a copy of the manager, like `Manager.live`.
-  fileprivate mutating func tellsWhatIsSettled() -> Bool {
-    state.featureLevel >= .skipsUnknownFields
+    return names
   }
 }

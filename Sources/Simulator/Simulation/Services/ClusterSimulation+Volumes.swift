@@ -188,7 +188,7 @@ extension ClusterSimulation {
       report.outcome = work.outcome
       return report
     }
-    tell(.volumes(reports), of: "volumes", on: index)
+    if machines[index].lastObservations.volumes.change(to: reports) { tell(.volumes(reports), on: index) }
   }
 
   /// Nil if it has to be tried again.

@@ -24,6 +24,8 @@ public struct ContainerModel: Sendable {
   /// Running containers that pass their health check or have none.
   public var healthy: Int { running.count { $0.isHealthy } }
 
+  func runs(_ task: TaskID) -> Bool { running.contains { $0.task == task && $0.isRunning } }
+
   /// The result of a started task's health check, and its delay.
   struct Started {
     var healthAfter: Duration
@@ -105,5 +107,6 @@ public struct ContainerModel: Sendable {
 }
 
 extension ContainerObservation {
-  var isHealthy: Bool { condition == .running && (health == .healthy || health == .unchecked) }
+  var isRunning: Bool { if case .running = condition { true } else { false } }
+  var isHealthy: Bool { isRunning && (health == .healthy || health == .unchecked) }
 }

@@ -47,7 +47,7 @@ public struct DatabaseModel: Sendable {
   var completedRequest: Index = 0
   /// The epoch of the last copy.
   var copiedIn: UInt64 = 0
-  var upgrade = UpgradeModel()
+  @Boxed var upgrade = UpgradeModel()
   /// No server has run on the data since it was copied.
   private(set) var isFreshCopy = false
   var identifier: UInt64?
@@ -82,7 +82,7 @@ public struct DatabaseModel: Sendable {
   var upstream = ""
   var epoch: UInt64 = 0
   /// The specification that it was last configured with, if any.
-  var configuration: DatabaseSpecification?
+  @Boxed var configuration: DatabaseSpecification? = nil
   /// The process generation of the manager that configured it.
   var configuredInLife = 0
   /// Rows committed here whose clients wait for the flush or the standby, oldest first.
@@ -96,6 +96,7 @@ public struct DatabaseModel: Sendable {
   }
 
   var isServing: Bool { server == .primary && !isFrozen }
+  var takesClients: Bool { isServing && !isFenced && !isDamaged }
   var isReplayPaused: Bool { server == .standby && limits.running < limits.required }
   /// Records that a crash may take.
   var unflushed: Int { wal.count - flushed }
@@ -202,7 +203,11 @@ public struct DatabaseModel: Sendable {
 
   // MARK: WAL
 
-  mutating func write(_ record: UInt64) { wal.append(record) }
+  /// Writes a row, whose client then waits.
+  mutating func commit(_ row: UInt64, at now: Instant) {
+    wal.append(row)
+    waiting.append(Commit(row: row, count: wal.count, since: now))
+  }
 
   /// Receives another server's WAL up to `count` records, without flushing it.
   mutating func receive(_ other: WriteAheadLog, upTo count: Int) { wal.follow(other, upTo: count) }
