@@ -40,7 +40,8 @@ struct StoredFieldTests {
         descriptions[Self.key($0 ?? "", in: descriptions)] ?? []
       }
       let isPart = Self.parts[name] != nil
-      let missing = members.filter { member in
+      // A property wrapper's storage has the property's name after an underscore.
+      let missing = members.map { String($0.trimmingPrefix("_")) }.filter { member in
         let forms = isEnumeration ? ["case ." + member] : isPart ? [member, "." + member] : [member]
         return !forms.contains(where: words.contains) && !Self.withoutField.contains("\(name).\(member)")
       }
