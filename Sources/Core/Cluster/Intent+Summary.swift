@@ -77,12 +77,16 @@ extension Array {
 extension String {
   /// Truncated, and without control characters, so that a line of the history cannot control a terminal.
   fileprivate func asOneLine(atMost limit: Int) -> String {
-    // The fast path: nearly all summaries are short, printable ASCII.
-    if utf8.count <= limit, allBytes({ 0x20...0x7E ~= $0 }) { return self }
+    // Unicode's category Cc, which never changes.
+    func isControl(_ scalar: Unicode.Scalar) -> Bool { scalar.value < 0x20 || 0x7F...0x9F ~= scalar.value }
+    // The fast path: nearly all summaries are short, and most are printable ASCII.
+    if utf8.count <= limit, allBytes({ 0x20...0x7E ~= $0 }) || !unicodeScalars.contains(where: isControl) {
+      return self
+    }
     let isTooLong = unicodeScalars.dropFirst(limit).first != nil
     var line = UnicodeScalarView()
     for scalar in unicodeScalars.prefix(isTooLong ? limit - 1 : limit) {
-      line.append(scalar.properties.generalCategory == .control ? " " : scalar)
+      line.append(isControl(scalar) ? " " : scalar)
     }
     return isTooLong ? String(line) + "…" : String(line)
   }

@@ -22,6 +22,9 @@ extension State {
   }
 
   /// Applies the intent at `index`, which follows the last applied one.
+  ///
+  /// The bookkeeping after it avoids writing to parts that stay the same, so that they keep sharing their storage with
+  /// earlier states and compare in constant time.
   public mutating func apply(_ proposal: Proposal, at index: Index) -> Applied {
     precondition(index == appliedIndex + 1, "entries are applied in order, each once")
     appliedIndex = index

@@ -114,7 +114,7 @@ extension State {
   /// The number of tasks that a service should keep running on the current nodes; 0 for a job.
   public func desiredTasks(of service: ServiceState) -> Int {
     switch service.specification.mode {
-    case _ where service.specification.job != nil: 0
+    case _ where service.isJob: 0
     case .replicated(let count): count
     case .global:
       nodes.values.count { $0.takesTasks && $0.satisfies(service.specification.placement.constraints) }

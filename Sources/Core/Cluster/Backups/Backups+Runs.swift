@@ -77,29 +77,33 @@ extension Backups {
     formerStanzas = (formerStanzas + [generation.stanza]).suffix(50)
   }
 
-  /// Closes a generation that no longer fits the data or the settings, and ends a run that depends on it.
-  mutating func follow(
+  /// Closes a generation that no longer fits the data or the settings, and ends a run that depends on it. Nil if
+  /// there is nothing to change.
+  func following(
     _ settings: BackupSettings?, isHistoryBroken: Bool, hasOtherData: Bool = false, time: Int64
-  ) {
+  ) -> Backups? {
     let isMoved = settings.map { $0.location != location } ?? false
     let isRekeyed = generation.map { $0.cipher != State.hash(settings?.passphrase ?? "") } ?? false
-    let hasOtherSettings = settings == nil || isMoved || isRekeyed
+    let hasOtherSettings = settings.map { _ in isMoved || isRekeyed } ?? true
+    let isOutdated = hasOtherSettings || isHistoryBroken || hasOtherData
+    guard isMoved || isOutdated && (run?.id != nil || generation?.stanza != nil) else { return nil }
+    var next = self
     // A copy does not read this database's repository.
     let losesRepository = hasOtherSettings && run?.request.source == nil
     if let run, run.phase != .opening,
       losesRepository || isHistoryBroken || hasOtherData && run.request.kind == .backup
     {
       let reason = losesRepository ? "its backup settings changed" : "its data was replaced"
-      end(BackupOutcome(.failed, "\(reason) meanwhile"), time: time)
+      next.end(BackupOutcome(.failed, "\(reason) meanwhile"), time: time)
     }
-    if hasOtherSettings || isHistoryBroken || hasOtherData { closeGeneration() }
+    if isOutdated { next.closeGeneration() }
     // The new passphrase may be a mistake, so the backups that the old one opens never expire.
-    if isRekeyed, settings != nil { formerStanzas = [] }
-    guard let settings, isMoved else { return }
+    if isRekeyed, settings != nil { next.formerStanzas = [] }
+    guard let settings, isMoved else { return next }
     var fresh = Backups()
-    (fresh.location, fresh.run, fresh.lastRestore) = (settings.location, run, lastRestore)
+    (fresh.location, fresh.run, fresh.lastRestore) = (settings.location, next.run, next.lastRestore)
     (fresh.seed, fresh.stoppedAt) = (seed, stoppedAt)
     (fresh.ancestors, fresh.restoredFrom) = (ancestors, restoredFrom)
-    self = fresh
+    return fresh
   }
 }

@@ -118,22 +118,17 @@ extension State {
     guard !proposal.intent.isPurge else { return }
     let time = proposal.wallClockMilliseconds
     for name in databases.keys {
-      guard let database = databases[name],
-        database.specification.backup != nil || database.backups != Backups()
-      else { continue }
       var isHistoryBroken = false
       switch proposal.intent {
       case .recovery, .takeOver(name, _): isHistoryBroken = true
-      case .database(let step) where step.database == name:
-        if step.mode.isPromotion { databases.update(name) { $0.backups.needsBackup = true } }
+      case .database(let step) where step.database == name && step.mode.isPromotion:
+        databases.update(name) {
+          if $0.specification.backup != nil || $0.backups != Backups() { $0.backups.needsBackup = true }
+        }
       default: break
       }
-      databases.update(name) { database in
-        let identifier = database.systemIdentifier
-        let hasOtherData = database.backups.generation.map { $0.systemIdentifier != identifier } ?? false
-        database.backups.follow(
-          database.specification.backup, isHistoryBroken: isHistoryBroken, hasOtherData: hasOtherData,
-          time: time)
+      if let backups = databases[name]?.followingBackups(isHistoryBroken: isHistoryBroken, time: time) {
+        databases.update(name) { $0.backups = backups }
       }
       openRestoredData(of: name, time: time)
     }
@@ -141,4 +136,12 @@ extension State {
   }
 
   static func hash(_ text: String) -> UInt64 { fnv1a(text.utf8) &* 0x9e37_79b9_7f4a_7c15 }
+}
+
+extension Database {
+  fileprivate func followingBackups(isHistoryBroken: Bool, time: Int64) -> Backups? {
+    let hasOtherData = backups.generation.map { $0.systemIdentifier != systemIdentifier } ?? false
+    return backups.following(
+      specification.backup, isHistoryBroken: isHistoryBroken, hasOtherData: hasOtherData, time: time)
+  }
 }

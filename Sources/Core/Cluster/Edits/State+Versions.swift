@@ -83,6 +83,7 @@ extension State {
       for name in old.services.keys where !services.has(name) { forget(.service(name)) }
       for (name, new) in services {
         let (known, isWritten) = (old.services[name], written == .service(name))
+        guard isWritten || known != new else { continue }
         guard isWritten || known?.revision != new.revision || known?.specification != new.specification else {
           continue
         }

@@ -11,7 +11,7 @@ extension State {
       own.count == nodes.values.count { $0.description.cache != nil }
         && own.allSatisfy { cache in nodes[cache.node, { $0.description.cache == cache.name }] == true },
       "exactly the caches that nodes describe are registered")
-    let labelled = services.keys.filter(isCache)
+    let labelled = cacheServices
     let desired = labelled.isEmpty ? [] : tasks.values.filter { !$0.isDone && labelled.contains($0.service) }
     check(
       desired.count == caches.count - own.count
@@ -32,7 +32,7 @@ extension State {
     }
   }
 
-  func checkPurgeTransition(from old: State, _ check: InvariantCheck) {
+  func checkPurgeTransition(from old: State, oldestBatches: [Index], _ check: InvariantCheck) {
     caches.forEachKept(from: old.caches) {
       check($0.position >= $1.position, "a cache's position never falls")
     }
@@ -46,10 +46,10 @@ extension State {
         purges.byteCount <= PurgeQueue.maximumBytes || purges.batches.count == 1,
         "a purge leaves the queue within its limit in bytes")
     } else if let slowest = caches.values.lazy.map(\.position).min(),
-      let needed = old.purges.batches.first(where: { $0.index > slowest })
+      let needed = oldestBatches.first(where: { $0 > slowest })
     {
       check(
-        purges.batches.prefix(PurgeQueue.baselineBatches).contains { $0.index == needed.index },
+        purges.batches.prefix(PurgeQueue.baselineBatches).contains { $0.index == needed },
         "only an overflow removes a purge that a cache lacks")
     }
   }
@@ -62,13 +62,8 @@ extension PurgeQueue {
   /// The sums are checked so rarely that this many purges are read for each entry, on average.
   private static let summedPerEntry = 32
 
-  /// The indices, and the oldest batches: those are the next to be removed.
-  var baseline: PurgeQueue {
-    var head = PurgeQueue()
-    head.batches.append(contentsOf: batches.prefix(Self.baselineBatches))
-    (head.droppedThrough, head.last) = (droppedThrough, last)
-    return head
-  }
+  /// The indices of the batches that are the next to be removed.
+  var oldestBatches: [Index] { batches.indices.prefix(Self.baselineBatches).map { batches[$0].index } }
 
   /// - Parameter since: the batches up to this index were checked before; 0 to check all.
   func checkInvariants(at applied: Index, since: Index, _ check: InvariantCheck) {

@@ -14,7 +14,7 @@ extension State {
 
   func checkVersionTransition(from old: State, _ check: InvariantCheck) {
     guard old.featureLevel >= .recordsObjects else { return }
-    for (name, service) in services {
+    for (name, service) in services where old.services[name] != service {
       guard let known = old.services[name, \.specification], known != service.specification else { continue }
       check(
         version(ofService: name) ?? 0 > old.version(ofService: name) ?? 0,
@@ -88,7 +88,7 @@ extension State {
 
 extension State {
   func checkJobs(_ check: InvariantCheck) {
-    let declared = services.keys.filter { services[$0, { $0.specification.job != nil }] == true }
+    let declared = services.keys.filter { services[$0, \.isJob] == true }
     check(jobs.keys == declared, "exactly the services that are jobs have a job's state")
     for name in services.keys where services[name, \.gate] != .open {
       let run = latestRun(.before, of: name)

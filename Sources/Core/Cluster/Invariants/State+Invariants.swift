@@ -21,11 +21,18 @@ extension State {
     return (applied, Self.violations { checkInvariants(after: old, isIgnored: isIgnored, $0) })
   }
 
-  /// A copy without the long lists, which the next entry would otherwise have to copy before it appends to them.
-  var baseline: State {
-    var copy = self
-    (copy.history, copy.requests, copy.purges) = (History(), RequestLedger(), purges.baseline)
-    return copy
+  /// The state before an entry.
+  struct Baseline {
+    /// Without the long lists, which the entry would otherwise have to copy before it appends to them.
+    var state: State
+    /// See `PurgeQueue.oldestBatches`.
+    let oldestBatches: [Index]
+  }
+
+  var baseline: Baseline {
+    var old = Baseline(state: self, oldestBatches: purges.oldestBatches)
+    (old.state.history, old.state.requests, old.state.purges.batches) = (History(), RequestLedger(), [])
+    return old
   }
 
   func checkInvariants(_ check: InvariantCheck) {
@@ -35,7 +42,12 @@ extension State {
   /// - Parameters:
   ///   - old: the `baseline` from before the last entry.
   ///   - isIgnored: whether that entry was refused or repeated.
-  func checkInvariants(after old: State, isIgnored: Bool, _ check: InvariantCheck) {
+  func checkInvariants(after old: Baseline, isIgnored: Bool, _ check: InvariantCheck) {
+    checkTransition(from: old.state, isIgnored: isIgnored, check)
+    checkPurgeTransition(from: old.state, oldestBatches: old.oldestBatches, check)
+  }
+
+  private func checkTransition(from old: State, isIgnored: Bool, _ check: InvariantCheck) {
     let changed = ChangedParts(from: old, to: self)
     checkParts(changed, since: old.appliedIndex, check)
     check(featureLevel >= old.featureLevel, "the feature level never falls")
@@ -54,7 +66,6 @@ extension State {
     if changed.ingresses {
       ingresses.forEachKept(from: old.ingresses) { $0.checkTransition(from: $1, check) }
     }
-    checkPurgeTransition(from: old, check)
   }
 
   /// Each group is evaluated if a part that it reads has changed.
@@ -102,7 +113,7 @@ private struct ChangedParts {
   let managers, access, nodes, stacks, services, tasks, jobs, volumes: Bool
   let databases, secrets, network, ingresses, cacheMembers: Bool
 
-  init(from old: State, to new: State) {
+  init(from old: borrowing State, to new: borrowing State) {
     managers = old.managers != new.managers
     access = old.access != new.access
     nodes = old.nodes != new.nodes

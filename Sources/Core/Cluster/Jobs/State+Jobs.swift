@@ -2,6 +2,11 @@ import Raft
 
 // MARK: Reading
 
+extension ServiceState {
+  /// `specification.job != nil` would copy the job to compare it.
+  public var isJob: Bool { if case .some = specification.job { true } else { false } }
+}
+
 extension State {
   public func isJob(_ name: ServiceName) -> Bool { jobs.has(name) }
 
@@ -142,15 +147,20 @@ extension State {
 
   /// Stores a job's state, and removes the tasks of the service that no recent run needs.
   private mutating func store(_ state: consuming JobState, of name: ServiceName) {
-    var kept = Set(state.activeRuns.flatMap(\.tasks).map(\.id))
-    let finished = state.runs.filter { !$0.phase.isActive && !$0.tasks.isEmpty }
+    var kept = Set<TaskID>(minimumCapacity: Self.finishedTasksKept)
+    for run in state.activeRuns { for task in run.tasks { kept.insert(task.id) } }
+    let runs = state.runs
+    // Newest first.
+    let finished = runs.indices.reversed().filter { !runs[$0].phase.isActive && !runs[$0].tasks.isEmpty }
+    var candidates = Array(finished.prefix(1))
+    if let lastFailure = finished.first(where: { runs[$0].phase == .failed }) {
+      candidates.append(lastFailure)
+    }
+    candidates += finished.prefix(Self.runsWithLogs)
     var room = Self.finishedTasksKept
-    let lastFailure = finished.last { $0.phase == .failed }.map { [$0] } ?? []
-    let recent: [JobRun] = Array(finished.reversed().prefix(Self.runsWithLogs))
-    let candidates: [JobRun] = Array(recent.prefix(1)) + lastFailure + recent
-    for (rank, run) in candidates.enumerated() where !kept.contains(run.tasks[0].id) {
-      room -= run.tasks.count
-      if rank == 0 || room >= 0 { kept.formUnion(run.tasks.map(\.id)) }
+    for (rank, place) in candidates.enumerated() where !kept.contains(runs[place].tasks[0].id) {
+      room -= runs[place].tasks.count
+      if rank == 0 || room >= 0 { for task in runs[place].tasks { kept.insert(task.id) } }
     }
     tasks.removeAll { $1.service == name && !kept.contains($0) }
     state.trim { tasks.has($0) }
@@ -160,11 +170,11 @@ extension State {
   /// Keeps `jobs` in step with `services`, whichever intent changed those.
   mutating func recordJobs(after proposal: Proposal) {
     guard !proposal.intent.isPurge else { return }
-    for name in jobs.keys where services[name, { $0.specification.job != nil }] != true {
+    for name in jobs.keys where services[name, \.isJob] != true {
       jobs[name] = nil
       tasks.removeAll { $1.service == name }
     }
-    for name in services.keys {
+    for (place, name) in services.keys.enumerated() where services.values[place].isJob {
       guard let job = services[name, \.specification.job] ?? nil, let revision = services[name, \.revision]
       else { continue }
       defer {
@@ -173,8 +183,10 @@ extension State {
         }
       }
       // A running task keeps its revision; the next run takes the new one.
-      services.update(name) { $0.rollout = nil }
-      if job.schedule == nil { jobs.update(name) { $0.schedule = nil } }
+      if case .some = services.values[place].rollout { services.update(name) { $0.rollout = nil } }
+      if case nil = job.schedule, case .some? = jobs[name, \.schedule] {
+        jobs.update(name) { $0.schedule = nil }
+      }
       // Without replicas no revision has run, so the first replica starts a run.
       let isIdle = job.runsOnDeploy && services[name, \.specification.mode] == .replicated(0)
       guard jobs[name, \.revision] != (isIdle ? 0 : revision) else { continue }

@@ -257,14 +257,21 @@ extension State {
   /// Drops the versions that are neither current, nor staged, nor mounted by a revision that is kept.
   mutating func forgetUnusedSecrets(time: Int64) {
     for secret in secrets.values where secret.versions.contains(where: { $0.version != secret.current }) {
-      let mounted = services.values.flatMap(\.revisions).flatMap { $0.template.secrets ?? [] }
-        .filter { $0.id == secret.id }.map(\.version)
       var rest = secret
-      rest.versions.removeAll { version in
+      rest.versions = secret.versions.filter { version in
         let isStaged = version.stagedMilliseconds.map { time &- $0 < Self.stagingMilliseconds } ?? false
-        return version.version != secret.current && !mounted.contains(version.version) && !isStaged
+        return version.version == secret.current || isStaged || isMounted(version.version, of: secret.id)
       }
+      guard rest.versions.count < secret.versions.count else { continue }
       secrets[secret.id] = rest.versions.isEmpty ? nil : rest
+    }
+  }
+
+  private func isMounted(_ version: String, of id: SecretID) -> Bool {
+    services.values.contains { service in
+      service.revisions.contains { revision in
+        revision.template.secrets?.contains { $0.id == id && $0.version == version } == true
+      }
     }
   }
 }

@@ -304,14 +304,15 @@ extension State {
   }
 
   private mutating func forgetUnusedRevisions() {
-    for name in services.keys where services[name].map({ $0.revisions.count > 2 }) == true {
-      let used = Set((tasks.values + oneOffs.values).filter { $0.service == name }.map(\.revision))
-      services.update(name) { service in
-        service.revisions.removeAll {
-          ![service.revision, service.previousRevision, service.rollbackRevision].contains($0.number)
-            && !used.contains($0.number)
-        }
+    for (name, service) in services where service.revisions.count > 2 {
+      let unused = service.revisions.map(\.number).filter { number in
+        func runs(_ task: Task) -> Bool { task.revision == number && task.service == name }
+        return number != service.revision && number != service.previousRevision
+          && number != service.rollbackRevision && !tasks.values.contains(where: runs)
+          && !oneOffs.values.contains(where: runs)
       }
+      guard !unused.isEmpty else { continue }
+      services.update(name) { service in service.revisions.removeAll { unused.contains($0.number) } }
     }
   }
 

@@ -212,7 +212,10 @@ extension State {
     let time = proposal.wallClockMilliseconds
     for volume in volumes.values where volume.specification.backup != nil {
       let settings = withSecretValues(volume.specification).backup
-      volumes.update(volume.name) { $0.backups.follow(settings, isHistoryBroken: isRecovery, time: time) }
+      guard let backups = volume.backups.following(settings, isHistoryBroken: isRecovery, time: time) else {
+        continue
+      }
+      volumes.update(volume.name) { $0.backups = backups }
     }
     checkMoves(isRecovery: isRecovery)
   }

@@ -108,7 +108,7 @@ extension State {
       let names = move.storage.map(\.source)
       let isIntact =
         pinnedNode(of: name) == move.from && pinGroup(of: name) == move.services && nodes.has(move.to)
-        && storage(of: move.services).map(\.source) == names
+        && storageNames(of: move.services) == names
         && otherWriter(of: names, besides: move.services) == nil
       guard isRecovery || !isIntact else { continue }
       let reason = isRecovery ? "the cluster was recovered" : "its services, volumes or nodes changed"

@@ -79,8 +79,14 @@ extension State {
       guard let constraint = constraints.first(where: { !node.satisfies([$0]) }) else { continue }
       return "node \(name) does not fit \(constraint) of \(member); deploy another constraint first"
     }
-    guard hasStaleCopy(on: name, of: storage(of: group).map(\.source)) else { return nil }
+    guard hasStaleCopy(on: name, of: storageNames(of: group)) else { return nil }
     return "node \(name) has not set its old data aside yet; see `tercet status`"
+  }
+
+  /// The sources of `storage(of:)`.
+  func storageNames(of group: [ServiceName]) -> [String] {
+    let names = group.flatMap { volumeRecords[$0, \.volumes] ?? [] }
+    return names.count > 1 ? Set(names).sorted() : names
   }
 
   /// The local storage of services, removed ones included; sorted.
@@ -89,7 +95,7 @@ extension State {
       [$0.specification.template] + $0.revisions.reversed().map(\.template)
     }
     let mounts = templates.flatMap(\.mounts).filter { $0.kind != .temporary }
-    return Set(group.flatMap { volumeRecords[$0]?.volumes ?? [] }).sorted().map { name in
+    return storageNames(of: group).map { name in
       mounts.first { $0.storageName == name }?.storage
         ?? Mount(kind: name.hasPrefix("/") ? .bind : .volume(driverOptions: []), source: name, target: "")
     }
@@ -131,7 +137,7 @@ extension State {
   /// Why no task of the service may start; nil if one may. The text does not change while the cause lasts.
   public func volumeHold(on name: ServiceName) -> String? {
     if heldStacks.contains(name.stack) { return "its stack is stopped for a restore" }
-    guard !volumes.isEmpty || !volumeMoves.isEmpty, let service = services[name] else { return nil }
+    guard mayHoldServices, let service = services[name] else { return nil }
     for (moved, move) in volumeMoves
     where move.stopsServices && service.mounts(anyOf: move.storage.map(\.source)) {
       return "the data of \(moved) is moving to node \(move.to)"
@@ -152,6 +158,12 @@ extension State {
       if isStopped || excludes(name, from: volume) { return "volume \(volume.name) is being backed up" }
     }
     return nil
+  }
+
+  private var mayHoldServices: Bool {
+    let (moves, volumes) = (volumeMoves.values, volumes.values)
+    return moves.indices.contains { moves[$0].stopsServices }
+      || volumes.indices.contains { volumes[$0].awaitsRestore || volumes[$0].backups.run?.id != nil }
   }
 
   /// Packing a ZODB deletes blobs that the copied FileStorage still refers to.

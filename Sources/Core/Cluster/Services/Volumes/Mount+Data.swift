@@ -6,6 +6,7 @@ extension Mount {
     case .temporary: return false
     case .bind: return !Self.isSystemPath(source)
     case .volume(let options):
+      guard !options.isEmpty else { return true }
       let hasServer = options["o"]?.split(separator: ",").contains { $0.hasPrefix("addr=") } ?? false
       return !hasServer && !Self.nonLocalFilesystems.contains(options["type"] ?? "")
     }
@@ -38,6 +39,8 @@ extension TaskTemplate {
     mounts.filter { !$0.isReadOnly && $0.isLocalStorage }.map(\.storageName)
   }
 
+  var hasLocalVolumes: Bool { mounts.contains { !$0.isReadOnly && $0.isLocalStorage } }
+
   /// Whether one of the two writes to local storage that the other one mounts.
   public func sharesVolume(with other: TaskTemplate) -> Bool {
     localVolumes.sharesVolume(with: other.mounts.map(\.storageName))
@@ -51,18 +54,32 @@ extension [String] {
   }
 }
 
+// A loop over revisions that asked their templates would copy each.
+extension ServiceState.Revision {
+  var localVolumes: [String] { template.localVolumes }
+  var hasLocalVolumes: Bool { template.hasLocalVolumes }
+}
+
 extension ServiceState {
   /// The writable local storage of the revisions from which tasks may still be made; sorted.
   public var localVolumes: [String] {
     var volumes = specification.template.localVolumes
-    if let rollout, rollout.phase == .updating || rollout.isPaused {
-      volumes += template(of: rollout.from)?.localVolumes ?? []
-    }
+    if let earlier = outgoing?.localVolumes, earlier != volumes { volumes += earlier }
     return volumes.count > 1 ? Set(volumes).sorted() : volumes
   }
 
+  var hasLocalVolumes: Bool {
+    specification.template.hasLocalVolumes || outgoing?.hasLocalVolumes == true
+  }
+
+  /// The earlier revision from which tasks may still be made.
+  private var outgoing: Revision? {
+    guard let rollout, rollout.phase == .updating || rollout.isPaused else { return nil }
+    return revisions.first { $0.number == rollout.from }
+  }
+
   /// Whether the service has to stay on the node where its first task runs.
-  public var needsPin: Bool { specification.isSingle && !specification.isMovable && !localVolumes.isEmpty }
+  public var needsPin: Bool { specification.isSingle && !specification.isMovable && hasLocalVolumes }
 }
 
 extension Service {

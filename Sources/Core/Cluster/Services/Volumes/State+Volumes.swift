@@ -11,14 +11,14 @@ extension State {
     guard featureLevel >= .pinsVolumes else {
       // Nothing can be recorded until an upgrade is complete, and managers restart during one.
       return services[name, \.needsPin] == true
-        ? tasksWithData(of: name, among: tasks(of: name)).first?.node : nil
+        ? tasksWithData(of: name, among: tasks.values.filter { $0.service == name }).first?.node : nil
     }
     return volumeRecords[name, { $0.unusedSince == nil ? $0.pinnedNode : nil }] ?? nil
   }
 
   /// The node on which a slot of a service with local volumes ran last.
   public func previousNode(of name: ServiceName, slot: Int) -> String? {
-    volumeRecords[name]?.slots[slot]
+    volumeRecords[name, \.slots]?[slot]
   }
 
   /// The node that the service was released from, until its next task is placed.
@@ -44,9 +44,14 @@ extension State {
   ///
   /// - Parameter own: the service's tasks.
   private func tasksWithData(of name: ServiceName, among own: [Task]) -> [Task] {
-    let revisions = services[name]?.revisions.filter { !$0.template.localVolumes.isEmpty }.map(\.number) ?? []
-    return own.filter { revisions.contains($0.revision) && nodes.has($0.node) }
-      .sorted { ($0.slot, $0.id) < ($1.slot, $1.id) }
+    let revisions = services[name, \.revisions] ?? []
+    var found: [Task] = []
+    for task in own where nodes.has(task.node) {
+      if revisions.contains(where: { $0.number == task.revision && $0.hasLocalVolumes }) {
+        found.append(task)
+      }
+    }
+    return found.count > 1 ? found.sorted { ($0.slot, $0.id) < ($1.slot, $1.id) } : found
   }
 }
 
@@ -91,14 +96,20 @@ extension State {
     case .deploy, .edit, .remove, .scale, .assign, .job, .rollout, .release, .raise, .rollBack: break
     default: return
     }
-    volumeRecords.updateAll { $0.unusedSince = $0.unusedSince ?? index }
-    let users = services.filter { !$0.1.localVolumes.isEmpty }
-    let tasksByService = users.isEmpty ? [:] : Dictionary(grouping: tasks.values) { $0.service }
-    for (name, service) in users {
-      volumeRecords[name] = currentRecord(of: name, service, tasks: tasksByService[name] ?? [])
+    var users = SortedMap<ServiceName, [Task]>()
+    for (name, service) in services where service.hasLocalVolumes { users[name] = [] }
+    for (place, name) in volumeRecords.keys.enumerated()
+    where volumeRecords.values[place].unusedSince == nil && !users.has(name) {
+      volumeRecords.update(name) { $0.unusedSince = index }
+    }
+    if !users.isEmpty { for task in tasks.values { users.update(task.service) { $0.append(task) } } }
+    for (name, own) in users {
+      guard let service = services[name] else { continue }
+      let record = currentRecord(of: name, service, tasks: own)
+      if volumeRecords[name] != record { volumeRecords[name] = record }
     }
     // A service that inherits a node may pass it on through another of its volumes.
-    while users.contains(where: { inheritPin($0.0, $0.1) }) {}
+    while users.keys.contains(where: { inheritPin($0) }) {}
     trimVolumeRecords()
   }
 
@@ -137,8 +148,9 @@ extension State {
 
   /// Pins a service without data of its own to the node where another service has written one of its volumes.
   /// Constraints that exclude that node ask for a separate copy. Returns whether it pinned the service.
-  private mutating func inheritPin(_ name: ServiceName, _ service: ServiceState) -> Bool {
-    guard let own = volumeRecords[name], own.pinnedNode == nil, service.needsPin else { return false }
+  private mutating func inheritPin(_ name: ServiceName) -> Bool {
+    guard let own = volumeRecords[name], own.pinnedNode == nil, let service = services[name], service.needsPin
+    else { return false }
     let holders = volumeRecords.values.filter { other in
       guard let node = other.pinnedNode, other.volumes.sharesVolume(with: own.volumes) else { return false }
       return nodes[node]?.satisfies(service.specification.placement.constraints) == true
