@@ -7,7 +7,8 @@ public import Raft
 
 /// The input of one controller pass.
 public struct ControllerInput: Sendable {
-  public var state: State
+  /// On the heap, because the scheduler and each plan hold the input.
+  @Indirect public var state: State
   /// The last report of each node, by node.
   public var reports: SortedMap<String, Report>
   /// When each node was last heard from. A node that was never heard counts from `listeningSince`.
@@ -58,10 +59,10 @@ public struct ControllerInput: Sendable {
     min(silence(of: node), now - leadingSince)
   }
 
-  /// The node's last report; nil if the node has been silent for `limit`.
-  func report(of node: String, within limit: Duration) -> Report? {
-    guard silence(of: node) < limit else { return nil }
-    return reports[node]
+  /// A part of the node's last report; nil if the node has been silent for `limit`.
+  @inline(__always)
+  func report<Part>(of node: String, within limit: Duration, _ part: (Report) -> Part) -> Part? {
+    silence(of: node) < limit ? reports[node, part] : nil
   }
 
   /// A task's last reported phase; nil if its node has not reported it. A done task stays ended. The message
@@ -73,16 +74,32 @@ public struct ControllerInput: Sendable {
     return .ended(succeeded: succeeded, message: ContainerObservation.withoutOutput(message))
   }
 
-  /// The copies on the nodes that were heard within `limit`.
+  /// The copies on the nodes that were heard within `limit`. Positions stay true when a report is old.
   func copies(of database: Database, within limit: Duration) -> DatabaseCopies {
     var copies = DatabaseCopies(database)
-    for (node, report) in reports { copies.add(report, isFresh: silence(of: node) < limit) }
+    for (place, node) in reports.keys.enumerated() {
+      for heard in reports.values[place].acknowledged { copies.add(heard) }
+      guard silence(of: node) < limit, let seen = self.database(database.specification.name, on: node) else {
+        continue
+      }
+      copies.add(seen, on: reports.values[place].description.name)
+    }
     return copies
   }
 
   func database(_ name: String, on node: String) -> DatabaseObservation? {
-    reports[node, \.databases]?.first { $0.database == name }
+    let all = reports[node, \.databases] ?? []
+    return all.indices.first { all[$0].database == name }.map { all[$0] }
   }
+}
+
+// A plan that called these through `input.state` would copy the state each time.
+extension ControllerInput {
+  func pinnedNode(of name: ServiceName) -> String? { state.pinnedNode(of: name) }
+  func previousNode(of name: ServiceName, slot: Int) -> String? { state.previousNode(of: name, slot: slot) }
+  func desiredTasks(of service: ServiceState) -> Int { state.desiredTasks(of: service) }
+  func awaitedImage(of name: ServiceName) -> String? { state.awaitedImage(of: name) }
+  func isNeededByVisitors(_ task: Task) -> Bool { state.isNeededByVisitors(task) }
 }
 
 /// The controllers' timeouts. They only bound waiting; none decides who may write.

@@ -25,6 +25,7 @@ public struct Controllers: Hashable, Sendable {
   var outsideMoves = SortedMap<String, OutsideMoves>()
   /// The stacks whose ingress was about to move again after a failover.
   var unsteadyIngresses: [String] = []
+  private var layouts = TaskLayoutCache()
 
   public init(settings: ControlSettings = ControlSettings()) {
     self.settings = settings
@@ -37,7 +38,7 @@ public struct Controllers: Hashable, Sendable {
     var pass = ControllerPass(nextPass: input.now + .seconds(1))
     pass.checksAssertions = input.checksAssertions
     var input = input
-    input.index = TaskIndex(input.state, input.reports)
+    input.index = TaskIndex(layouts.layout(for: input.taskSources), input.reports)
     input.engineless = input.reports.keys.filter { node in
       input.reports[node, \.lacksEngine] == true
         && timers.hasHeld(.engineAway(node: node), for: settings.engineAwayWithin, &pass)
@@ -57,7 +58,7 @@ public struct Controllers: Hashable, Sendable {
       // timers.
       timers.forgetUnused()
     }
-    problems = pass.problems.sorted { $0.message < $1.message }
+    problems = pass.problems.count > 1 ? pass.problems.sorted { $0.message < $1.message } : pass.problems
     nextPass = pass.nextPass
     failedAssertion = pass.failedAssertion
     return pass.intents

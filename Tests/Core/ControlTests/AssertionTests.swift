@@ -29,7 +29,7 @@ struct AssertionTests {
     var input = ControllerInput(
       state: scene.state, reports: SortedMap(), heard: SortedMap(), listeningSince: .origin,
       leadingSince: .origin, now: scene.now)
-    input.index = TaskIndex(input.state, input.reports)
+    input.index = TaskIndex(TaskLayout(input.taskSources), input.reports)
     self.input = input
   }
 

@@ -25,12 +25,6 @@ public struct DatabaseCopies: Sendable {
     observations.reserveCapacity(2)
   }
 
-  /// Takes a report's positions, which stay true when it is old, and its observation if it is fresh.
-  public mutating func add(_ report: Report, isFresh: Bool) {
-    for heard in report.acknowledged { add(heard) }
-    if isFresh { add(report.databases, on: report.description.name) }
-  }
-
   public mutating func add(fresh reports: [Report]) {
     for place in reports.indices {
       for heard in reports[place].acknowledged { add(heard) }

@@ -8,6 +8,10 @@ extension JobState {
   public func nextDue(of job: Job, at now: Int64) -> Int64? {
     guard let current = job.schedule else { return nil }
     guard schedule == current else { return current.next(after: max(now, cursor), anchor: now) }
+    return nextDue(by: current, at: now)
+  }
+
+  private func nextDue(by current: Schedule, at now: Int64) -> Int64? {
     let inGaps = (now < cursor ? gaps : []).compactMap { gap in
       current.next(after: max(gap.after, now - Self.gapTolerance - 1), anchor: anchor)
         .flatMap { $0 <= gap.through ? $0 : nil }
@@ -15,10 +19,11 @@ extension JobState {
     return inGaps.min() ?? current.next(after: cursor, anchor: anchor)
   }
 
-  /// Whether `JobChange.advance` has anything to record.
-  public func needsAdvance(of job: Job, at now: Int64) -> Bool {
-    guard job.schedule != nil else { return false }
-    return schedule != job.schedule || isAfterRecovery || nextDue(of: job, at: now).map { $0 <= now } == true
+  /// The time from which `JobChange.advance` has anything to record, by a clock that shows `now`.
+  public func nextAdvance(of job: Job, at now: Int64) -> Int64? {
+    guard let current = job.schedule else { return nil }
+    guard let schedule, schedule == current, !isAfterRecovery else { return now }
+    return nextDue(by: current, at: now)
   }
 
   mutating func advance(_ job: Job, to now: Int64) {

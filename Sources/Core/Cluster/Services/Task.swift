@@ -97,6 +97,9 @@ public struct ServiceState: Hashable, Sendable {
     place(of: revision).map { revisions[$0].template.ports } ?? []
   }
 
+  /// `specification.isOver` without a copy of the specification.
+  public func isOver(succeeded: Bool) -> Bool { specification.isOver(succeeded: succeeded) }
+
   private func place(of revision: UInt64) -> Int? {
     revisions.indices.first { revisions[$0].number == revision }
   }

@@ -28,9 +28,10 @@ extension Controllers {
   /// Only the primary's finding counts: a replaced one also finds WAL that it did not write.
   private func conflict(of database: Database, _ input: ControllerInput) -> ArchiveConflict? {
     guard input.state.featureLevel >= .recordsBackupOrigins, database.backups.run?.request.kind != .restore,
+      let stanza = database.backups.generation?.stanza,
       let conflict = readyPrimary(of: database, input)?.backup?.conflict
     else { return nil }
-    return conflict.stanza == database.backups.generation?.stanza ? conflict : nil
+    return conflict.stanza == stanza ? conflict : nil
   }
 
   private func next(of run: BackupRun, _ database: Database, _ input: ControllerInput) -> BackupChange? {

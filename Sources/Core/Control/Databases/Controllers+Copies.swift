@@ -59,7 +59,7 @@ extension Controllers {
   ) -> String? {
     let (database, name) = (copies.database, copies.name)
     guard !database.isPaused else { return nil }
-    guard let server = copies[primary]?.primary else {
+    guard let server = copies[primary, \.primary] ?? nil else {
       pass.note(
         .databaseNotWritable, "database \(name): its only server, on \(primary), is not up", subject: name,
         node: primary)
@@ -99,7 +99,7 @@ extension Controllers {
           + copies.takeover(on: secondary), subject: name, node: primary)
       return nil
     }
-    let (copying, server) = (input.state.nodes[secondary], copies[primary]?.primary)
+    let (copying, server) = (input.state.nodes[secondary], copies[primary, \.primary] ?? nil)
     if copying.map({ $0.availability == .drained }) ?? true { return .solo(primary: primary) }
     // A copy may take hours, so it continues as long as the primary's server still lists it.
     let isCopied =
@@ -125,7 +125,7 @@ extension Controllers {
   private mutating func isStalled(_ secondary: String, _ copies: DatabaseCopies, _ pass: inout ControllerPass)
     -> Bool
   {
-    guard let follower = copies[secondary]?.follower,
+    guard let follower = copies[secondary, \.follower] ?? nil,
       let end = copies.database.primary.flatMap({ copies[$0]?.primary?.position }), follower.received < end
     else { return false }
     let condition = Condition.secondaryStalled(

@@ -43,7 +43,7 @@ extension Controllers {
   mutating func mustReplaceDamaged(
     _ secondary: String, of copies: DatabaseCopies, _ primary: String, _ pass: inout ControllerPass
   ) -> Bool {
-    copies.database.specification.relaxAfter != nil && copies[secondary]?.health == .damaged
+    copies.database.specification.relaxAfter != nil && copies[secondary, \.health] == .damaged
       && copies[primary]?.health == .healthy
       && timers.hasHeld(.secondaryDamaged(database: copies.name), for: settings.databaseRestartWithin, &pass)
   }
@@ -54,11 +54,12 @@ extension Controllers {
   ) {
     let (database, name) = (copies.database, copies.name)
     guard let only = database.members.first, database.systemIdentifier != nil else { return }
+    let isLost = input.state.nodes[only, \.health] != .ready
+    guard isLost || database.condition == .failed || !copies.serves(on: only) else { return }
     let partner = database.mode.isPromotion ? nil : database.members.dropFirst().first
     let ownLack = copies.lack(of: only)
     let partnersLack = partner.flatMap { copies.lack(of: $0, as: .successor) }
     let isOnly = database.completeCopies == [only] || ownLack != nil || partnersLack != nil
-    let isLost = input.state.nodes[only, \.health] != .ready
     guard isOnly, isLost || !copies.serves(on: only) && (!database.isPaused || ownLack != nil) else {
       if database.condition == .failed { pass.propose(.databaseChange(name, .recovered)) }
       return

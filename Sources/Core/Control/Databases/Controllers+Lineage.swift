@@ -16,7 +16,7 @@ extension Controllers {
       let heard = copies.acknowledged, heard != database.lineage.acknowledged
     else { return }
     if let logged = database.lineage.acknowledged, logged.timeline == heard.timeline,
-      copies[primary]?.primary != nil,
+      copies[primary, { $0.primary != nil }] == true,
       input.silence(of: primary) < settings.nodeHeardWithin
     {
       let isIdle = heard.lsn.rawValue - logged.lsn.rawValue < Self.idleBytes

@@ -6,9 +6,10 @@ extension Controllers {
   ///
   /// `Database.Mode.maySucceed` and `DatabaseCopies.verdict` ensure that no commit is lost. This decides only the timing.
   mutating func decideDatabases(_ input: ControllerInput, _ pass: inout ControllerPass) {
-    flapDampers.removeAll { name, _ in !input.state.databases.has(name) }
-    outsideMoves.removeAll { name, _ in !input.state.databases.has(name) }
-    for (name, database) in input.state.databases {
+    let databases = input.state.databases
+    flapDampers.removeAll { name, _ in !databases.has(name) }
+    outsideMoves.removeAll { name, _ in !databases.has(name) }
+    for (name, database) in databases {
       if !flapDampers.has(name) { flapDampers[name] = FlapDamper() }
       flapDampers.update(name) { $0.observe(database, at: input.now) }
       decideParameters(of: database, input, &pass)
@@ -119,7 +120,7 @@ extension Controllers {
     }
     let alone = withoutSecondary(copies, primary, secondary, input, &pass)
     guard let isFollowed else { return alone }
-    let follows = isFollowed && copies[primary]?.primary?.standbySilence == nil
+    let follows = isFollowed && copies.standbySilence(at: primary) == nil
     return switch decideOutside(of: copies, primary, secondary, follows: follows, input, &pass) {
     case .none: alone
     case .wait: nil
@@ -174,7 +175,7 @@ extension Controllers {
   ) -> Database.Mode? {
     let (database, name) = (copies.database, copies.name)
     // Postgres lists a silent standby until `wal_sender_timeout`; commits have waited since its last reply.
-    let silence = copies[primary]?.primary?.standbySilence
+    let silence = copies.standbySilence(at: primary)
     guard
       silence != nil || copies.isFollowed(primary, by: secondary) == false || copies.awaitsComparison(primary)
     else { return nil }
@@ -200,6 +201,12 @@ extension Controllers {
       "database \(name): \(primary) waits \(wait.milliseconds / 1_000) s to compare its data with that of \(secondary)",
       subject: name, node: secondary)
     return nil
+  }
+}
+
+extension DatabaseCopies {
+  fileprivate func standbySilence(at primary: String) -> Duration? {
+    self[primary, \.primary]??.standbySilence
   }
 }
 

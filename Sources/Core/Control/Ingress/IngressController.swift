@@ -11,12 +11,15 @@ extension Controllers {
   private static let takenWithin = Duration.seconds(4)
 
   mutating func decideIngresses(_ input: ControllerInput, _ pass: inout ControllerPass) {
-    unsteadyIngresses.removeAll { input.state.ingresses[$0, \.failovers] ?? 0 == 0 }
-    guard !input.state.ingresses.isEmpty else { return }
-    let evidence = input.reports.filter { node, _ in input.hasHeard(node) }.map {
-      ServingJudge.Evidence($1, silence: input.silence(of: $0))
+    let ingresses = input.state.ingresses
+    unsteadyIngresses.removeAll { ingresses[$0, \.failovers] ?? 0 == 0 }
+    guard !ingresses.isEmpty else { return }
+    var evidence: [ServingJudge.Evidence] = []
+    evidence.reserveCapacity(input.reports.count)
+    for (node, report) in input.reports where input.hasHeard(node) {
+      evidence.append(ServingJudge.Evidence(report, silence: input.silence(of: node)))
     }
-    for (stack, ingress) in input.state.ingresses {
+    for (stack, ingress) in ingresses {
       let judge = ServingJudge(input.state, evidence, maximumAge: settings.nodeLostAfter, ingress: stack)
       // Both run in every pass, to keep their timers.
       let move = nextHolder(of: stack, ingress, judge, input, &pass)
@@ -51,13 +54,10 @@ extension Controllers {
     of stack: String, _ ingress: IngressState, _ judge: ServingJudge, _ input: ControllerInput,
     _ pass: inout ControllerPass
   ) -> IngressChange? {
-    let candidates = candidates(for: stack, besides: ingress.holder, judge, input)
-    let best = candidates.filter { $0.fitness.grade < .unable }.min {
-      $0.fitness.isBetter(than: $1.fitness) || !$1.fitness.isBetter(than: $0.fitness) && $0.rank < $1.rank
-    }
+    func others() -> [Candidate] { candidates(for: stack, besides: ingress.holder, judge, input) }
     guard let holder = ingress.holder else {
       let timer = Condition.ingressMayMove(stack: stack, generation: 0)
-      guard let best, !reports(on: stack, input).contains(where: \.isInUse),
+      guard let best = Self.best(of: others()), !reports(on: stack, input).contains(where: \.isInUse),
         timers.hasHeld(timer, for: Self.firstHolderAfter, &pass)
       else { return nil }
       return .assign(best.name, after: ingress.generation, reason: "", handover: nil)
@@ -76,6 +76,8 @@ extension Controllers {
     }
     let isLimited =
       ingress.rateLimitDelay(isUrgent: fitness.grade >= .degraded, at: input.wallClockMilliseconds) != nil
+    // No node is fitter than a fit holder.
+    let best = ServingFitness.fit.isBetter(than: fitness) ? Self.best(of: others()) : nil
     let fitter = best.flatMap { $0.fitness.isBetter(than: fitness) && mayMove(to: $0.name) ? $0 : nil }
     if let fitter {
       let reason = "\(holder) \(fitness.summary)"
@@ -90,12 +92,18 @@ extension Controllers {
     guard let requested = ingress.requestedHolder, mayMove(to: requested) else { return steady }
     if isLimited { return .decline(reason: "its rate limit allows no move now") }
     let offered =
-      candidates.first { $0.name == requested }?.fitness ?? ServingFitness(.unable, "cannot hold it")
+      others().first { $0.name == requested }?.fitness ?? ServingFitness(.unable, "cannot hold it")
     if !fitness.isBetter(than: offered), offered.grade < .returning {
       return assign(requested, "as requested")
     }
     return timers.hasHeld(.ingressRequested(stack: stack), for: Self.takenWithin, &pass)
       ? .decline(reason: "\(requested) \(offered.summary)") : steady
+  }
+
+  private static func best(of candidates: [Candidate]) -> Candidate? {
+    candidates.filter { $0.fitness.grade < .unable }.min {
+      $0.fitness.isBetter(than: $1.fitness) || !$1.fitness.isBetter(than: $0.fitness) && $0.rank < $1.rank
+    }
   }
 
   private func candidates(
@@ -104,7 +112,7 @@ extension Controllers {
     let services = input.state.publishers(ofStack: stack).map(\.name)
     let zone = holder.flatMap { input.state.nodes[$0, \.zone] }
     return input.state.ingressNodes(ofStack: stack).filter { $0.name != holder }.map { node in
-      let report = recentReport(of: node.name, input)
+      let report = recentReport(of: node.name, input, \.self)
       let hasTasks = services.allSatisfy { report?.serves($0) == true }
       // The holder's neighbours may be about to fall silent too.
       let flaws = [node.zone == zone, !hasTasks, !node.description.isManager]
@@ -132,7 +140,9 @@ extension Controllers {
     _ input: ControllerInput, _ pass: inout ControllerPass
   ) -> HolderCondition {
     // Only the manager is away, as in an upgrade.
-    let isHeard = reports(on: stack, input).contains { $0.hearsHolder && $0.generation == ingress.generation }
+    var isHeard: Bool {
+      reports(on: stack, input).contains { $0.hearsHolder && $0.generation == ingress.generation }
+    }
     let silence = input.silenceAsLeader(of: holder)
     guard silence < settings.databaseFailoverAfter, let node = input.state.nodes[holder] else {
       // The other guards hear it too if only its link to the leader is cut, and the primary may be at this end.
@@ -169,11 +179,14 @@ extension Controllers {
     return HolderCondition(fitness: fitness, patience: patience, isUnheld: !seen.isHeld)
   }
 
-  private func recentReport(of node: String, _ input: ControllerInput) -> Report? {
-    input.hasHeard(node) ? input.report(of: node, within: settings.databaseFailoverAfter) : nil
+  @inline(__always)
+  private func recentReport<Part>(of node: String, _ input: ControllerInput, _ part: (Report) -> Part)
+    -> Part?
+  {
+    input.hasHeard(node) ? input.report(of: node, within: settings.databaseFailoverAfter, part) : nil
   }
 
   func reports(on stack: String, _ input: ControllerInput) -> [IngressReport] {
-    input.reports.keys.compactMap { recentReport(of: $0, input)?.ingress(of: stack) }
+    input.reports.keys.compactMap { recentReport(of: $0, input, \.ingresses)?.first { $0.stack == stack } }
   }
 }

@@ -17,9 +17,10 @@ extension Controllers {
       if isRecordingOutages, job.runsAfterOutageOf != nil { continue }
       let plan = JobPlan(
         name: name, service: service, job: job, state: state, input: input, settings: settings)
-      for run in state.runs where run.phase == .running { plan.follow(run, &scheduler, &timers, &pass) }
+      let active = state.activeRuns
+      for run in active where run.phase == .running { plan.follow(run, &scheduler, &timers, &pass) }
       if plan.followSchedule(&pass) { continue }
-      if let run = state.runs.last(where: { $0.phase == .waiting }), !plan.isSettling(run) {
+      if let run = active.last(where: { $0.phase == .waiting }), !plan.isSettling(run) {
         plan.begin(run, heldBecause: hold(run, of: plan, &pass), &scheduler, &pass)
       }
       plan.coverNewNodes(&pass)
@@ -54,13 +55,15 @@ struct JobPlan {
 
   /// Returns whether a due time is being recorded; it may supersede the waiting run.
   func followSchedule(_ pass: inout ControllerPass) -> Bool {
-    guard (1...Schedule.endOfTime).contains(now) else { return false }
-    if state.needsAdvance(of: job, at: now) {
+    guard (1...Schedule.endOfTime).contains(now), let due = state.nextAdvance(of: job, at: now) else {
+      return false
+    }
+    if due <= now {
       propose(.advance(to: now), &pass)
       return true
     }
     // Passes are a second apart at most, so a jump of the wall clock is noticed.
-    if let due = state.nextDue(of: job, at: now), due <= now + 2 {
+    if due <= now + 2 {
       pass.wait(until: input.now + .milliseconds(Int(due * 1_000 - input.wallClockMilliseconds)))
     }
     return false

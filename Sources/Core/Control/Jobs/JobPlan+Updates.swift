@@ -6,7 +6,7 @@ extension ControllerInput {
   /// A job's service. An update command is confined to the node that has its service's data.
   func service(ofJob name: ServiceName) -> ServiceState? {
     var service = state.services[name]
-    if let node = state.updatedService(of: name).flatMap(state.pinnedNode(of:)) {
+    if let owner = state.updatedService(of: name), let node = state.pinnedNode(of: owner) {
       service?.specification.placement.constraints.append(
         Constraint(attribute: .id, isEqual: true, value: node))
     }

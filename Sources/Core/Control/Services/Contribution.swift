@@ -21,7 +21,7 @@ extension ServicePlan {
   mutating func assess(_ timers: inout Timers, _ pass: inout ControllerPass) {
     for place in places {
       for (task, standing) in place.tasks {
-        contributions[task.id] =
+        let contribution: Contribution =
           switch (standing, input.phase(of: task)) {
           case (.finished, _): .serves
           case (.lost, _): .unreachable
@@ -35,6 +35,7 @@ extension ServicePlan {
           case (_, .healthy?), (_, .preparing?), (_, nil):
             timers.hasHeld(.notServing(task.id), for: settings.nodeLostAfter, &pass) ? .nothing : .unknown
           }
+        if contribution != .serves { contributions[task.id] = contribution }
       }
     }
   }
@@ -43,10 +44,13 @@ extension ServicePlan {
     input.age(of: node) >= settings.nodeHeardWithin
   }
 
-  func contribution(of task: Task) -> Contribution { contributions[task.id] ?? .nothing }
+  /// For a task of one of the places, after `assess`.
+  func contribution(of task: Task) -> Contribution { contributions[task.id] ?? .serves }
 
   /// A place's contribution without the tasks that this pass removes.
   func contribution(of place: Place) -> Contribution {
-    place.tasks.filter { !remove.contains($0.task.id) }.map { contribution(of: $0.task) }.max() ?? .nothing
+    var best = Contribution.nothing
+    for (task, _) in place.tasks where !remove.contains(task.id) { best = max(best, contribution(of: task)) }
+    return best
   }
 }

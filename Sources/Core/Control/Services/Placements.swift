@@ -1,7 +1,7 @@
 import Cluster
 
 /// Which tasks are on which nodes, counted for the scheduler. No result depends on a dictionary's order.
-struct Placements {
+struct Placements: Sendable {
   struct Load: Equatable {
     var tasks = 0
     /// Reserved, not used.
@@ -16,17 +16,13 @@ struct Placements {
   private var resources: [ServiceName: Resources] = [:]
   private var attached: [String: Int] = [:]
 
-  init(_ state: State, _ index: TaskIndex) {
-    for (name, service) in state.services {
+  init(_ sources: TaskLayout.Sources) {
+    for (name, service) in zip(sources.serviceNames, sources.services) {
       let own = service.specification.template.resources
       if own.reservedMemoryBytes != 0 || own.reservedNanoCPUs != 0 { resources[name] = own }
     }
-    nodesByService = index.nodesByService
-    // Only sums come of this, so the order does not matter.
-    for (service, nodes) in nodesByService {
-      for node in nodes { count(1, of: service, on: node) }
-    }
-    for attachment in state.network?.attachments.values ?? [] { attached[attachment.node, default: 0] += 1 }
+    for task in sources.tasks where !task.isDone { add(task.service, on: task.node) }
+    for attachment in sources.attachments { attached[attachment.node, default: 0] += 1 }
   }
 
   func nodes(of service: ServiceName) -> [String] { nodesByService[service] ?? [] }
@@ -65,19 +61,19 @@ struct Placements {
 
 /// How many tasks of one service each zone, label value and node has.
 struct Spread {
-  private(set) var zones: [String: Int] = [:]
+  private(set) var zones = SortedMap<String, Int>()
   private(set) var labels: [(name: String, counts: [String?: Int])]
-  private(set) var nodes: [String: Int] = [:]
+  private(set) var nodes = SortedMap<String, Int>()
 
-  init(of hosts: [String], over names: [String], _ state: State) {
+  init(of hosts: [String], over names: [String], _ known: SortedMap<String, Node>) {
     labels = names.map { ($0, [:]) }
-    nodes.reserveCapacity(min(hosts.count, state.nodes.count))
+    nodes.reserveCapacity(min(hosts.count, known.count))
     for host in hosts {
-      guard let zone = state.nodes[host, \.zone] else { continue }
+      guard let zone = known[host, \.zone] else { continue }
       zones[zone, default: 0] += 1
       nodes[host, default: 0] += 1
       for place in labels.indices {
-        labels[place].counts[state.nodes[host]?.label(names[place]), default: 0] += 1
+        labels[place].counts[known[host]?.label(names[place]), default: 0] += 1
       }
     }
   }

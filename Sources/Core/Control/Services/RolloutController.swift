@@ -26,7 +26,9 @@ extension ServicePlan {
     guard rollout.isMoving else {
       return replaceOutdated(among: present, updated: updated, &timers, &pass)
     }
-    let abandoned = places.flatMap(\.tasks).filter { $0.standing.isAbandoned && !remove.contains($0.task.id) }
+    let abandoned = places.flatMap { place in
+      place.tasks.filter { $0.standing.isAbandoned && !remove.contains($0.task.id) }
+    }
     if case .abandoned(let message)? = abandoned.last?.standing,
       isBeyondTolerance(rollout.failures + newFailures + abandoned.count),
       abortRollout(rollout, because: message)
@@ -42,7 +44,7 @@ extension ServicePlan {
     }
     // No place can be updated.
     if present.isEmpty, !places.isEmpty, missing == 0 { return }
-    if updated == present.count, isQuiet, places.count >= input.state.desiredTasks(of: service) {
+    if updated == present.count, isQuiet, places.count >= input.desiredTasks(of: service) {
       // Watch the last ones for a while before the update counts as a success.
       if timers.hasHeld(
         .rolloutComplete(name, to: rollout.to), for: places.isEmpty ? .zero : policy.monitor, &pass)
@@ -90,7 +92,7 @@ extension ServicePlan {
   }
 
   private var awaitedImage: String? {
-    input.state.featureLevel >= .prefetchesImages ? input.state.awaitedImage(of: name) : nil
+    input.state.featureLevel >= .prefetchesImages ? input.awaitedImage(of: name) : nil
   }
 
   /// Up to `limit` places whose tasks may stop now. Their successors must fit on nodes that have the new
@@ -131,9 +133,11 @@ extension ServicePlan {
   ///   a single task always may.
   private mutating func missingImage(mayMove: Bool) -> String? {
     guard let image = awaitedImage else { return nil }
-    if mayMove || input.state.desiredTasks(of: service) == 1 {
+    let failing = input.reports.keys.filter { report(of: image, on: $0)?.failure != nil }
+    guard !failing.isEmpty else { return nil }
+    if mayMove || input.desiredTasks(of: service) == 1 {
       // Repeated in every pass, or the avoidance could expire while a slow predecessor stops.
-      for node in input.reports.keys where report(of: image, on: node)?.failure != nil { avoid(node) }
+      for node in failing { avoid(node) }
     }
     var seen: Set<String> = []
     for place in places where place.tasks[0].standing == .outdated {

@@ -6,7 +6,7 @@ extension Controllers {
   mutating func decideServices(_ input: ControllerInput, _ pass: inout ControllerPass) {
     // Shared by all services, so that capacity is not reserved twice in one pass.
     var scheduler = Scheduler(input, settings: settings, setbacks: setbacks)
-    for (name, deployed) in input.state.services where deployed.specification.job == nil {
+    for (name, deployed) in input.state.services where !deployed.isJob {
       guard !input.state.isStoppedForRestore(stack: name.stack), input.state.volumeHold(on: name) == nil,
         let service = deployed.admitted
       else { continue }
@@ -38,7 +38,7 @@ struct ServicePlan {
   let settings: ControlSettings
   var places: [Place]
   var scheduler: Scheduler
-  /// By task.
+  /// By task. Those that serve are left out.
   var contributions = SortedMap<TaskID, Contribution>()
   /// Invariant: existing tasks of this service.
   var remove: [TaskID] = []
@@ -110,17 +110,17 @@ struct ServicePlan {
 
   /// Asserts the invariants of the finished plan.
   func checkAssignments(_ pass: inout ControllerPass) {
-    guard pass.checksAssertions else { return }
-    let state = input.state
+    guard pass.checksAssertions, !isQuiet else { return }
     for task in remove {
-      pass.check(state.tasks[task, \.service] == name, "a service removes only its own, existing tasks")
+      pass.check(input.state.tasks[task, \.service] == name, "a service removes only its own, existing tasks")
     }
     for task in add {
       pass.check(
-        state.nodes[task.node, \.takesTasks] == true, "a task goes to an active, ready node with an engine")
+        input.state.nodes[task.node, \.takesTasks] == true,
+        "a task goes to an active, ready node with an engine")
       pass.check(service.template(of: task.revision) != nil, "a task's revision has a template")
       pass.check(
-        state.pinnedNode(of: name) ?? task.node == task.node, "a pinned service's task goes to its data")
+        input.pinnedNode(of: name) ?? task.node == task.node, "a pinned service's task goes to its data")
       pass.check(task.slot >= 1 && task.attempt >= 0, "slots count from 1, and attempts from 0")
       pass.check(
         scheduler.takenPort(of: name, service, on: task.node) == nil,
@@ -156,14 +156,14 @@ extension ServicePlan {
   private func over(
     succeeded: Bool, since level: FeatureLevel, _ timers: inout Timers, _ pass: inout ControllerPass
   ) -> [TaskID] {
-    guard input.state.featureLevel >= level, service.specification.isOver(succeeded: succeeded) else {
-      return []
-    }
-    return places.flatMap(\.tasks).map(\.task).filter { task in
-      guard !task.isDone, case .ended(succeeded, _)? = input.phase(of: task), !isSilent(task.node) else {
-        return false
+    guard input.state.featureLevel >= level, service.isOver(succeeded: succeeded) else { return [] }
+    var over: [TaskID] = []
+    for place in places {
+      for (task, _) in place.tasks where !task.isDone {
+        guard case .ended(succeeded, _)? = input.index.phase(of: task), !isSilent(task.node) else { continue }
+        if timers.hasHeld(.done(task.id), for: settings.doneAfter, &pass) { over.append(task.id) }
       }
-      return timers.hasHeld(.done(task.id), for: settings.doneAfter, &pass)
-    }.map(\.id)
+    }
+    return over
   }
 }

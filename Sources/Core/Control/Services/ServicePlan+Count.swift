@@ -28,7 +28,7 @@ extension ServicePlan {
     let survivor = survivingSlot
     while places.count > desired {
       let surplus = places.indices.filter { places[$0].slot != survivor }
-      guard let least = surplus.max(by: { surplusRank(places[$0]) < surplusRank(places[$1]) }) else {
+      guard let least = surplus.map({ ($0, surplusRank(places[$0])) }).max(by: { $0.1 < $1.1 })?.0 else {
         return
       }
       let place = places.remove(at: least)
@@ -48,10 +48,10 @@ extension ServicePlan {
     func zone(_ place: Place) -> String? {
       place.tasks.last.flatMap { input.state.nodes[$0.task.node, \.zone] }
     }
-    let newest = place.tasks.last
+    let (newest, own) = (place.tasks.last, zone(place))
     return (
       -contribution(of: place).rawValue, newest?.standing == .leaving ? 1 : 0,
-      places.count { zone($0) == zone(place) }, newest?.task.revision == service.revision ? 0 : 1, place.slot
+      places.count { zone($0) == own }, newest?.task.revision == service.revision ? 0 : 1, place.slot
     )
   }
 
@@ -60,8 +60,9 @@ extension ServicePlan {
 
   private mutating func addMissing(_ missing: Int, _ pass: inout ControllerPass) {
     // Use the previous revision only while one of its tasks remains.
-    let isKept = places.contains { $0.tasks.contains { $0.task.revision == revisionOfNewPlaces } }
-    let revision = isKept ? revisionOfNewPlaces : service.revision
+    let preferred = revisionOfNewPlaces
+    let isKept = places.contains { $0.tasks.contains { $0.task.revision == preferred } }
+    let revision = isKept ? preferred : service.revision
     var slot = 0
     for _ in 0..<min(missing, Self.startsAtOnce) {
       repeat { slot += 1 } while places.contains { $0.slot == slot }

@@ -8,7 +8,7 @@ extension ServicePlan {
     // Replacing a surplus task of a pinned service would start a second writer on its volumes.
     let survivor = survivingSlot
     for place in places where survivor == nil || place.slot == survivor {
-      guard let newest = place.tasks.last else { continue }
+      let newest = place.tasks[place.tasks.count - 1]
       // Time on a lost node counts as healthy: a reboot is not a failure of a task that had run for months.
       if !newest.standing.isFailed { _ = timers.duration(of: .healthy(newest.task.id)) }
       // The exception is a task that had failed before the node was lost.
@@ -162,7 +162,7 @@ extension ServicePlan {
   }
 
   private func staysForVisitors(_ entry: (task: Task, standing: Standing)) -> Bool {
-    entry.standing == .leaving && input.state.isNeededByVisitors(entry.task)
+    entry.standing == .leaving && input.isNeededByVisitors(entry.task)
   }
 
   /// A task of such a service may have begun its work, so only a new revision takes its place. A server has no
@@ -269,7 +269,7 @@ extension ServicePlan {
   }
 
   /// How many places are to be filled yet.
-  var missing: Int { max(0, input.state.desiredTasks(of: service) - places.count) }
+  var missing: Int { max(0, input.desiredTasks(of: service) - places.count) }
 
   /// The revision for an added place: the previous one while a rollout is paused.
   var revisionOfNewPlaces: UInt64 {

@@ -5,24 +5,25 @@ extension ServicePlan {
   /// Moves one task at a time, start-first, to a zone that has two fewer, once the target node has been
   /// available for a while. Tasks that run to completion stay, because they would have to start over.
   mutating func rebalance(_ timers: inout Timers, _ pass: inout ControllerPass) {
-    guard isQuiet, service.specification.mode != .global, !service.specification.isOver(succeeded: true),
-      service.rollout?.isMoving != true
+    guard isQuiet, places.count > 1, service.specification.mode != .global,
+      !service.isOver(succeeded: true), service.rollout?.isMoving != true
     else { return }
     // A closure that captures the plan copies it for each call.
-    let nodes = input.state.nodes
+    let (nodes, places, zones) = (input.state.nodes, places, input.index.layout.zones)
     func zone(of node: String) -> String? { nodes[node, \.zone] }
-    let zones = places.map { zone(of: $0.tasks[0].task.node) ?? "" }
-    var totals = SortedMap<String, Int>()
-    for zone in zones where !totals.has(zone) { totals[zone] = zones.count { $0 == zone } }
+    // A task outside these zones is not settled.
+    let zoneOfPlace = places.compactMap { zone(of: $0.tasks[0].task.node).flatMap(zones.firstIndex(of:)) }
+    let totals = zones.indices.map { zone in zoneOfPlace.count { $0 == zone } }
     // Trying a placement is the expensive part, and mostly no zone has two fewer.
-    guard let most = totals.values.max(), input.index.zones.contains(where: { most - (totals[$0] ?? 0) >= 2 })
+    guard zoneOfPlace.count == places.count, let most = totals.max(),
+      totals.contains(where: { most - $0 >= 2 })
     else { return }
-    let counts = zones.map { totals[$0] ?? 0 }
+    let counts = zoneOfPlace.map { totals[$0] }
     guard
       let fullest = places.indices.max(by: { (counts[$0], places[$0].slot) < (counts[$1], places[$1].slot) })
     else { return }
     let task = places[fullest].tasks[0].task
-    guard places.allSatisfy({ $0.tasks.count == 1 && isSettled($0.tasks[0]) }) else { return }
+    for place in places where place.tasks.count > 1 || !isSettled(place.tasks[0]) { return }
     var trial = scheduler
     trial.release(task)
     guard case .success(let node) = trial.place(name, service), zone(of: node) != zone(of: task.node) else {

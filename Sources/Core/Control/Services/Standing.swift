@@ -71,7 +71,6 @@ extension ControllerInput {
       break
     }
     if state.nodes[task.node, \.takesTasks] != true { return .leaving }
-    // Most services have no constraints, and checking them copies the node.
     let constraints = service.specification.placement.constraints
     if !constraints.isEmpty, state.nodes[task.node, { $0.satisfies(constraints) }] != true { return .leaving }
     if let pinned = state.pinnedNode(of: task.service), pinned != task.node { return .leaving }
@@ -93,8 +92,10 @@ extension ControllerInput {
   /// A service's filled places, by slot (and node).
   func places(of name: ServiceName, _ service: ServiceState) -> [Place] {
     let isGlobal = service.specification.mode == .global
+    let tasks = index.tasks(of: name)
     var places: [Place] = []
-    for task in index.tasks(of: name) {
+    places.reserveCapacity(tasks.count)
+    for task in tasks {
       let entry = (task: task, standing: standing(of: task, in: service))
       // The tasks come by slot.
       let last = places.last?.slot == task.slot ? places.count - 1 : nil

@@ -7,8 +7,8 @@ extension Controllers {
 
   /// Begins the volumes' backups and drills that are due, and moves runs and moves on when a node has done its part.
   mutating func decideVolumes(_ input: ControllerInput, _ pass: inout ControllerPass) {
-    let state = input.state
-    for volume in state.volumes.values where volume.specification.backup != nil {
+    guard input.state.hasVolumeData else { return }
+    for volume in input.state.volumes.values where volume.specification.backup != nil {
       if let run = volume.backups.run {
         if let outcome = end(of: run, volume, input, &pass) {
           pass.propose(.volume(.endStep(run.stepID, outcome)))
@@ -17,10 +17,10 @@ extension Controllers {
         pass.propose(.volume(.backup(volume.name, .begin(BackupRequest(kind)))))
       }
     }
-    for move in state.volumeMoves.values where move.phase != .ended {
+    for move in input.state.volumeMoves.values where move.phase != .ended {
       if let outcome = end(of: move, input, &pass) { pass.propose(.volume(.endStep(move.stepID, outcome))) }
     }
-    for copy in state.staleCopies.values {
+    for copy in input.state.staleCopies.values {
       guard let outcome = outcome(of: copy.stepID, on: copy.node, input), outcome.verdict == .succeeded else {
         continue
       }
@@ -29,7 +29,7 @@ extension Controllers {
   }
 
   private func outcome(of step: String, on node: String, _ input: ControllerInput) -> BackupOutcome? {
-    input.report(of: node, within: settings.nodeHeardWithin)?.volumeSteps.first { $0.id == step }?.outcome
+    input.report(of: node, within: settings.nodeHeardWithin, \.volumeSteps)?.first { $0.id == step }?.outcome
   }
 
   /// A manager that returns in time does the work again.
@@ -94,15 +94,14 @@ extension Controllers {
 
   /// The node on which a backup could begin now.
   func readyHolder(of volume: VolumeState, _ input: ControllerInput) -> String? {
-    let state = input.state
-    guard !volume.awaitsRestore, !state.heldStacks.contains(volume.stack),
-      state.movedService(using: volume) == nil,
-      let node = state.holder(of: volume), state.nodes[node, \.health] == .ready,
-      input.report(of: node, within: settings.nodeHeardWithin)?.lacksEngine == false,
-      state.obstacle(toStoppingWritersOf: volume, on: node) == nil
+    guard !volume.awaitsRestore, !input.state.heldStacks.contains(volume.stack),
+      input.state.movedService(using: volume) == nil,
+      let node = input.state.holder(of: volume), input.state.nodes[node, \.health] == .ready,
+      input.report(of: node, within: settings.nodeHeardWithin, \.lacksEngine) == false,
+      input.state.obstacle(toStoppingWritersOf: volume, on: node) == nil
     else { return nil }
     // Docker creates the volume with the first container, and a command needs one that runs.
-    let isStarting = state.users(of: [volume.specification.source], writing: true).contains { name in
+    let isStarting = input.state.users(of: [volume.specification.source], writing: true).contains { name in
       input.index.tasks(of: name).contains { [nil, .preparing].contains(input.phase(of: $0)) }
     }
     return isStarting ? nil : node
