@@ -47,6 +47,9 @@ struct DatabaseProxy {
   /// Has a server for each position, which is up while that position's role fits the address.
   func roleBackend(_ address: Address) -> String { "roles:\(route.name):\(address)" }
 
+  /// Has the peer as its server, which is up while the peer answers.
+  func roleBackend(of peer: ServiceRouting.Peer) -> String { "roles:\(route.name):peer:\(peer.name)" }
+
   var committed: Roles {
     func position(_ name: String?) -> Int { servers.first { $0.server.name == name }?.position ?? 0 }
     return Roles(

@@ -81,6 +81,30 @@ struct DatabaseAddressTests {
     }
   }
 
+  @Test("a peer that lacks the database keeps its last roles, and counts as reachable until it falls silent")
+  func peerWithoutDatabase() async throws {
+    try await ProxyNode.run(2) { nodes in
+      try await commit(on: nodes[1], epoch: 2, primary: "b")
+      setRoles(on: nodes[0], epoch: 1, primary: "a")
+      try await nodes[0].publish([]) { $0.applicationProtocol = .http }
+      try await eventually("the node follows its peer") { try await nodes[0].connect(5432).ping() == "b" }
+      nodes[1].routing.databases = []
+      try await nodes[1].apply()
+      try await idle()
+      #expect(try await nodes[0].connect(5432).ping() == "b")
+
+      // A task may have moved to a reachable peer, so the router waits 600 ms for the next checks.
+      func waitsBeforeRefusing() async throws -> Bool {
+        let began = ContinuousClock.now
+        #expect(try await nodes[0].visit().request().status == 503)
+        return ContinuousClock.now - began > .milliseconds(500)
+      }
+      try await eventually("a request waits") { try await waitsBeforeRefusing() }
+      try nodes[1].fallSilent()
+      try await eventually("a request is refused at once") { try await !waitsBeforeRefusing() }
+    }
+  }
+
   @Test("a slow change keeps sessions to a primary that a peer has just named", arguments: [false, true])
   func overtakenChange(reloads: Bool) async throws {
     try await ProxyNode.run(2) { nodes in

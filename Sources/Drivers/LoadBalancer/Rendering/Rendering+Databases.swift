@@ -67,11 +67,12 @@ extension Rendering {
     }
   }
 
+  /// A peer that lacks the database answers 404 without the header: it is reachable, and the variable stays.
   private func rolesCheck(_ database: DatabaseProxy, at peer: ServiceRouting.Peer) -> String {
-    section("backend roles:\(database.route.name):peer:\(peer.name)") {
+    section("backend \(database.roleBackend(of: peer))") {
       "option httpchk"
       "http-check send meth GET uri /\(database.id)"
-      "http-check expect status 200"
+      "http-check expect status 200,404"
       // `res.hdr_val` keeps only 32 bits.
       "http-check set-var(\(database.variable(of: peer))) res.hdr(\(Self.rolesHeader)),add(0)"
       "server \(peer.name) \(peer.gateway):\(GatewayPort.status) \(Self.peerCheck)"

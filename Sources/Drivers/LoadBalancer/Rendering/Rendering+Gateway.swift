@@ -84,11 +84,13 @@ extension Rendering {
     }
   }
 
-  /// Counts the peers that answer at all.
+  /// Counts the peers that answer at all. Where a database's roles are read from them, that check serves both.
   func reachablePeers(_ routing: ServiceRouting) -> String {
-    section("backend tercet:reachable") {
+    let database = balancing.databases.first
+    return section("backend tercet:reachable") {
       for peer in routing.peers {
-        "server \(peer.name) \(peer.gateway):\(GatewayPort.status) \(Self.peerCheck)"
+        let check = database.map { "track \($0.roleBackend(of: peer))/\(peer.name)" } ?? Self.peerCheck
+        "server \(peer.name) \(peer.gateway):\(GatewayPort.status) \(check)"
       }
     }
   }
