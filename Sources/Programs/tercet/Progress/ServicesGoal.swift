@@ -1,4 +1,5 @@
 import APIDocuments
+import Cluster
 
 /// Services that have converged to their desired state.
 struct ServicesGoal: Goal {
