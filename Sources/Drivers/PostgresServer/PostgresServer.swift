@@ -88,7 +88,9 @@ public final class PostgresServer: Sendable {
       shared.report = report
       shared.additions = added
     }
-    watch(Directory.names(in: configuration.dataDirectory).filter { isDatabaseDirectory($0) })
+    for name in Directory.names(in: configuration.dataDirectory) where isDatabaseDirectory(name) {
+      _ = watched(name)
+    }
     reportMissingTools()
     // Start observing the databases that are already known.
     added.yield()
