@@ -75,7 +75,8 @@ struct VolumeBackup: Sendable {
     if !made.hasFiles, written(in: catalog).last?.hasFiles == true { throw emptiness }
     guard pass == .first else {
       let test = GrownFiles.test(sinceMilliseconds: made.startedMilliseconds)
-      return try await finish(made, catalog, changed: find(test, in: directory.path))
+      // `find` fails if a service deletes a directory meanwhile.
+      return try await finish(made, catalog, changed: try? await find(test, in: directory.path))
     }
     try await workspace.write(made.note, to: "first")
     // Without a message the run goes on to its stop.
@@ -263,7 +264,8 @@ struct VolumeBackup: Sendable {
 
   // MARK: After the copy
 
-  private func finish(_ copy: Copy, _ known: VolumeCatalog, changed: [String]) async throws -> BackupOutcome {
+  private func finish(_ copy: Copy, _ known: VolumeCatalog, changed: [String]?) async throws -> BackupOutcome
+  {
     var catalog = known
     if !catalog.backups.contains(where: { $0.copy == copy.id }) {
       let backup = VolumeCatalog.Backup(

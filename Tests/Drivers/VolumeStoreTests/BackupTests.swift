@@ -198,6 +198,34 @@ struct BackupTests {
     }
   }
 
+  @Test("a large file whose name is not UTF-8 is not mistaken for another entry")
+  func oddName() async throws {
+    try await Node.with { node in
+      try node.shell(
+        #"n=$(printf 'a\377'); truncate -s 1M $n; touch -d tomorrow $n; mkfifo $(printf 'a\357\277\275')"#)
+      #expect(try await node.backUp().verdict == .succeeded)
+      let job = try node.job(.drill)
+      #expect(try await node.perform(.restore(job), token: job.run.token).verdict == .succeeded)
+    }
+  }
+
+  @Test("a backup succeeds while directories come and go")
+  func vanishingDirectories() async throws {
+    try await Node.with { node in
+      try node.shell("echo 1 > file")
+      // It ends with the volume.
+      try node.shell(
+        "timeout 120 sh -c 'while [ -e file ]; do seq -f d%g/e 200 | xargs mkdir -p; rm -r d*; done' >&- 2>&- &"
+      )
+      for _ in 1...3 {
+        let outcome = try await node.backUp()
+        #expect(outcome.verdict == .succeeded, "\(outcome.message)")
+      }
+      try node.shell("rm file")
+      try await eventually("the directories are gone") { try node.shell("sleep 0.5; ls").isEmpty }
+    }
+  }
+
   @Test("data from a snapshot is not backed up over later backups")
   func reverted() async throws {
     try await Node.with { node in
