@@ -25,6 +25,13 @@ struct DatabaseAddressTests {
     ]
   }
 
+  /// A task may have moved to a reachable peer, so the router waits 600 ms for the next checks.
+  private func waitsBeforeRefusing(_ node: ProxyNode) async throws -> Bool {
+    let began = ContinuousClock.now
+    #expect(try await node.visit().request().status == 503)
+    return ContinuousClock.now - began > .milliseconds(500)
+  }
+
   @Test("a failover closes the sessions of all workers and holds new ones until there is a primary")
   func failover() async throws {
     try await ProxyNode.run(1) { nodes in
@@ -93,15 +100,25 @@ struct DatabaseAddressTests {
       try await idle()
       #expect(try await nodes[0].connect(5432).ping() == "b")
 
-      // A task may have moved to a reachable peer, so the router waits 600 ms for the next checks.
-      func waitsBeforeRefusing() async throws -> Bool {
-        let began = ContinuousClock.now
-        #expect(try await nodes[0].visit().request().status == 503)
-        return ContinuousClock.now - began > .milliseconds(500)
-      }
-      try await eventually("a request waits") { try await waitsBeforeRefusing() }
+      try await eventually("a request waits") { try await waitsBeforeRefusing(nodes[0]) }
       try nodes[1].fallSilent()
-      try await eventually("a request is refused at once") { try await !waitsBeforeRefusing() }
+      try await eventually("a request is refused at once") { try await !waitsBeforeRefusing(nodes[0]) }
+    }
+  }
+
+  @Test("a peer that falls silent in the middle of a check is unreachable before the check has failed")
+  func silenceDuringCheck() async throws {
+    try await ProxyNode.run(2) { nodes in
+      for node in nodes { try await commit(on: node, epoch: 1, primary: "a") }
+      try await nodes[0].publish([]) { $0.applicationProtocol = .http }
+      try await idle()
+      try await eventually("a request waits") { try await waitsBeforeRefusing(nodes[0]) }
+      try nodes[1].stopAnswering()
+      try await idle()
+      // The third check times out after 3.1 s at the earliest. A busy machine may delay a single request.
+      var waits = 0
+      for _ in 1...3 where try await waitsBeforeRefusing(nodes[0]) { waits += 1 }
+      #expect(waits < 3)
     }
   }
 

@@ -127,6 +127,12 @@ final class ProxyNode {
   func fallSilent() throws {
     try Self.nft("add rule ip tercet-test-\(network) silence ip daddr \(routing.gateway) drop")
   }
+
+  /// Lets connections to the gateway open, and drops their data.
+  func stopAnswering() throws {
+    try Self.nft(
+      "add rule ip tercet-test-\(network) silence ip daddr \(routing.gateway) tcp flags & psh == psh drop")
+  }
 }
 
 /// Stays idle for longer than any protocol detection and than the shortest configurable timeout.

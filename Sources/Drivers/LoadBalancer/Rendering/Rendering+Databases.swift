@@ -75,6 +75,7 @@ extension Rendering {
       "http-check expect status 200,404"
       // `res.hdr_val` keeps only 32 bits.
       "http-check set-var(\(database.variable(of: peer))) res.hdr(\(Self.rolesHeader)),add(0)"
+      Self.noteAnswer
       "server \(peer.name) \(peer.gateway):\(GatewayPort.status) \(Self.peerCheck)"
     }
   }

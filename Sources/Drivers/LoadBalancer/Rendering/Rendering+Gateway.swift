@@ -95,6 +95,16 @@ extension Rendering {
     }
   }
 
+  /// The end of a check that `reachablePeers` tracks.
+  static let noteAnswer = "http-check set-var(\(answerTime)) date(0,ms)"
+  private static let answerTime = "proc.peer_answered_at"
+
+  /// A peer that falls silent in the middle of an HTTP check stays up for 1.6 s, so the last answer's age counts too.
+  var hasReachablePeer: String {
+    let isRecent = balancing.databases.isEmpty ? "" : " !{ date(0,ms),sub(\(Self.answerTime)) gt 1100 }"
+    return "{ nbsrv(tercet:reachable) gt 0 }" + isRecent
+  }
+
   /// `transparent` permits an address that does not exist yet, as at boot.
   private func bind(_ routing: ServiceRouting, _ port: Int) -> String {
     "bind \(routing.gateway):\(port) transparent"

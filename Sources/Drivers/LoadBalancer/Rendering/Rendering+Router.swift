@@ -95,8 +95,7 @@ extension Rendering {
   @Lines private var waitForChecks: [String] {
     let wait = "tcp-request content set-var(txn.waited) bool(1) if"
     let hasPeers = balancing.frontends.contains { !$0.elsewhere.isEmpty }
-    let mayHaveMoved =
-      balancing.routing != nil ? "{ nbsrv(tercet:reachable) gt 0 }" : hasPeers ? "TRUE" : "FALSE"
+    let mayHaveMoved = balancing.routing != nil ? hasReachablePeer : hasPeers ? "TRUE" : "FALSE"
     "tcp-request inspect-delay 600ms"
     "\(wait) !local !zone !remote !published \(mayHaveMoved) WAIT_END"
     "\(wait) { var(txn.hops) -m int 2 } !local WAIT_END"
