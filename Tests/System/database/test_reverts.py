@@ -23,6 +23,8 @@ RELAX_AFTER = "2s"
 WAIT_SECONDS = {"a": 2, "b": 5}
 # After this long under writes, the managers' logs have a later position, and each knows that the others do.
 LOG_SECONDS = 3
+# The manual promises that the cluster records acknowledged commits within this time.
+RECORD_SECONDS = 1
 BEHIND, CONFLICT, COPY_FAILED = "database_copy_behind", "database_histories_conflict", "database_copy_failed"
 
 reverts = case(relax_after=RELAX_AFTER, shared=True)
@@ -44,7 +46,7 @@ def keys(drill):
     return {write.key for write in drill.inserts.writes()}
 
 
-def take_snapshot(drill, *zones, seconds=0):
+def take_snapshot(drill, *zones, seconds=RECORD_SECONDS):
     """Returns when commits that the snapshots lack have been acknowledged, for at least that long."""
     for zone in zones:
         lab.snapshot(zone)
@@ -125,7 +127,8 @@ def check_kept(zone, expected):
 @reverts
 def test_primary_reverted(drill):
     """After a power cut the primary's directory returns from a snapshot. The secondary's complete copy serves."""
-    take_snapshot(drill, "a")
+    # Both copies return, so their comparison shows the revert even if the cluster has no record of it.
+    take_snapshot(drill, "a", seconds=0)
     cut_power(drill, "a", "b")
     lab.revert("a", "database")
     drill.start("a")
@@ -160,7 +163,7 @@ def test_order_of_return(drill, role, what, order):
     """The reverted zone returns before the other, after it or with it, or is the only one that was down."""
     zone = ROLES[role]
     intact = lab.other(zone)
-    take_snapshot(drill, zone, seconds=LOG_SECONDS if what == "machine" else 0)
+    take_snapshot(drill, zone, seconds=LOG_SECONDS if what == "machine" else RECORD_SECONDS)
     cut_power(drill, *([zone] if order == "only" else "ab"))
     lab.revert(zone, what)
     since = time.monotonic()
