@@ -20,26 +20,21 @@ package struct Traffic: Sendable {
 extension LoadBalancer {
   package func traffic() async throws(LoadBalancerError) -> Traffic {
     // One connection, so both answers are from the same worker.
-    let lines = try await worker.ask("show info; show stat -1 2 -1").utf8.split(separator: UInt8(ascii: "\n"))
+    let answer = try await worker.ask("show info; show stat -1 2 -1")
     var traffic = Traffic()
-    var columns: [String: Int] = [:]
-    for line in lines {
-      if line.starts(with: "Pid: ".utf8) { traffic.process = String(Substring(line.dropFirst(5))) }
-      let fields = line.split(separator: UInt8(ascii: ","), omittingEmptySubsequences: false)
-      if line.starts(with: "# pxname,".utf8) {
-        for (index, name) in fields.enumerated() { columns[String(Substring(name))] = index }
+    let line = answer.utf8.split(separator: UInt8(ascii: "\n")).first { $0.starts(with: "Pid: ".utf8) }
+    if let line { traffic.process = String(Substring(line.dropFirst(5))) }
+    let names = [StatisticsTable.proxyColumn, "stot", "rtime"] + (1...5).map { "hrsp_\($0)xx" }
+    for values in StatisticsTable.values(of: names, in: answer) {
+      let name = values[0]
+      guard let route = Route.parse(backend: name), route.kind != .purger, route.tier == .local else {
+        continue
       }
-      let name = String(Substring(fields[0]))
-      guard !columns.isEmpty, let route = Route.parse(backend: name), route.kind != .purger,
-        route.tier == .local
-      else { continue }
-      func number(_ column: String) -> UInt64 {
-        columns[column].flatMap { $0 < fields.count ? UInt64(Substring(fields[$0])) : nil } ?? 0
-      }
+      func number(_ index: Int) -> UInt64 { UInt64(values[index]) ?? 0 }
       traffic.backends[name] = Traffic.Backend(
-        route: route.name, responses: (1...5).map { number("hrsp_\($0)xx") },
-        connections: name.hasSuffix(":\(Mode.tcp)") ? number("stot") : 0,
-        responseMilliseconds: Int(clamping: number("rtime")))
+        route: route.name, responses: (3...7).map(number),
+        connections: name.hasSuffix(":\(Mode.tcp)") ? number(1) : 0,
+        responseMilliseconds: Int(clamping: number(2)))
     }
     return traffic
   }

@@ -72,7 +72,7 @@ struct Route {
 
   /// The parts of a backend's name; nil if it does not belong to a route.
   static func parse(backend: String) -> (kind: Kind, name: String, tier: Tier)? {
-    let parts = backend.split(separator: ":").map(String.init)
+    let parts = backend.utf8.split(separator: UInt8(ascii: ":")).map { String(Substring($0)) }
     guard parts.count == 4, let kind = Kind(rawValue: parts[0]), let tier = Tier(rawValue: parts[2]) else {
       return nil
     }

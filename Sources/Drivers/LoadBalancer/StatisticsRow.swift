@@ -33,27 +33,20 @@ struct StatisticsRow {
     return route.name
   }
 
-  /// Reads comma-separated values under a line of names.
   static func read(_ answer: String, from socket: String) throws(LoadBalancerError) -> [StatisticsRow] {
-    let lines = answer.utf8.split(separator: UInt8(ascii: "\n")).map {
-      $0.split(separator: UInt8(ascii: ","), omittingEmptySubsequences: false)
-    }
-    guard let head = lines.first, answer.hasPrefix("# pxname,") else {
+    guard answer.hasPrefix(StatisticsTable.proxyColumn + ",") else {
       throw .unexpectedAnswer(socket: socket, answer)
     }
-    var columns: [String: Int] = [:]
-    for (index, name) in head.enumerated() { columns[String(Substring(name))] = index }
-    return lines.dropFirst().map { line in
-      func text(_ name: String) -> String {
-        guard let index = columns[name], index < line.count else { return "" }
-        return String(Substring(line[index]))
-      }
-      func number(_ name: String) -> Int { Int(text(name)) ?? 0 }
+    let names = [
+      StatisticsTable.proxyColumn, "svname", "status", "check_status", "addr", "scur", "qcur", "stot",
+      "lastchg",
+    ]
+    return StatisticsTable.values(of: names, in: answer).map { values in
+      func number(_ index: Int) -> Int { Int(values[index]) ?? 0 }
       return StatisticsRow(
-        proxy: text("# pxname"), name: text("svname"), status: text("status"),
-        checkStatus: text("check_status"),
-        endpoint: text("addr"), currentSessions: number("scur"), queuedSessions: number("qcur"),
-        totalSessions: number("stot"), secondsSinceChange: number("lastchg"))
+        proxy: values[0], name: values[1], status: values[2], checkStatus: values[3], endpoint: values[4],
+        currentSessions: number(5), queuedSessions: number(6), totalSessions: number(7),
+        secondsSinceChange: number(8))
     }
   }
 }
