@@ -70,6 +70,17 @@ package final class Connection {
       ? PQsendQuery(handle, text)
       : PQsendQueryParams(handle, text, Int32(values.count), nil, pointers, nil, nil, 0)
     guard sent == 1 else { throw failure() }
+    return try result(before: deadline)
+  }
+
+  /// Runs a statement that `PREPARE` has named. Unlike with `EXECUTE`, the server has nothing to parse.
+  func query(prepared name: String, within limit: Duration) throws -> [Row] {
+    let deadline = ContinuousClock.now + limit
+    guard PQsendQueryPrepared(handle, name, 0, nil, nil, nil, 0) == 1 else { throw failure() }
+    return try result(before: deadline)
+  }
+
+  private func result(before deadline: ContinuousClock.Instant) throws -> [Row] {
     var rows: [Row] = []
     var problem: PostgresError?
     while true {

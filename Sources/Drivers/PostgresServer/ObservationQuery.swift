@@ -18,17 +18,20 @@ struct ServerState: Hashable, Sendable {
   /// segment (`RequestXLogStreaming`). If the fork is later in that segment, the standby receives the part
   /// before the fork, briefly counts as streaming (`WalSndLoop`), and reports a flush position beyond the
   /// sent one. Such a standby must not count.
+  ///
+  /// Starting the plan's nodes costs more than running them. So it calls functions instead of scanning them or their
+  /// views, and lists the sessions once.
   static let query = """
     SELECT pg_is_in_recovery(),
-      (SELECT system_identifier FROM pg_control_system()),
+      (pg_control_system()).system_identifier,
       CASE WHEN pg_is_in_recovery() THEN greatest(
-          (SELECT timeline_id FROM pg_control_checkpoint()),
-          (SELECT min_recovery_end_timeline FROM pg_control_recovery()),
-          (SELECT received_tli FROM pg_stat_wal_receiver))
+          (pg_control_checkpoint()).timeline_id,
+          (pg_control_recovery()).min_recovery_end_timeline,
+          (pg_stat_get_wal_receiver()).received_tli)
         ELSE ('x' || substr(pg_walfile_name(pg_current_wal_lsn()), 1, 8))::bit(32)::int END,
       CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_flush_lsn() END,
       greatest(pg_last_wal_receive_lsn(), pg_last_wal_replay_lsn()),
-      (SELECT status = 'streaming' FROM pg_stat_wal_receiver),
+      (pg_stat_get_wal_receiver()).status = 'streaming',
       current_setting('synchronous_standby_names'),
       current_setting('primary_conninfo'),
       name, streams, is_synchronous, flush_lsn, reply_time, pg_conf_load_time(),
@@ -36,11 +39,12 @@ struct ServerState: Hashable, Sendable {
         AND wal_status = 'lost'),
       CASE WHEN pg_is_in_recovery() THEN pg_is_wal_replay_paused() END, replay_lsn
     FROM (SELECT) AS one LEFT JOIN (
-      SELECT application_name, state = 'streaming' AND flush_lsn <= sent_lsn, sync_state IN ('sync', 'quorum'), flush_lsn,
-        reply_time, replay_lsn
-      FROM pg_stat_replication WHERE application_name LIKE 'tercet\\_%\\_%'
-      UNION SELECT application_name, false, false, NULL, NULL, NULL
-      FROM pg_stat_activity WHERE application_name = '\(Database.copyName)'
+      SELECT DISTINCT application_name, state = 'streaming' AND flush_lsn <= sent_lsn, sync_state IN ('sync', 'quorum'),
+        flush_lsn, reply_time, replay_lsn
+      FROM (SELECT pid, application_name FROM pg_stat_activity) AS session
+        LEFT JOIN pg_stat_get_wal_senders() AS sender
+        ON sender.pid = session.pid AND application_name <> '\(Database.copyName)'
+      WHERE application_name = '\(Database.copyName)' OR application_name LIKE 'tercet\\_%\\_%' AND sender.pid IS NOT NULL
     ) AS standbys (name, streams, is_synchronous, flush_lsn, reply_time, replay_lsn) ON true
     ORDER BY name
     """

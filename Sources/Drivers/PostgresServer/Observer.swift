@@ -281,16 +281,17 @@ actor Observer {
   )? {
     do {
       let present: Connection
-      // Planning the query costs the server more than running it, so each connection does that once.
-      var statement = "EXECUTE server_state"
+      let rows: [Connection.Row]
       if let connection, connection.server == server.identity {
         present = connection.connection
+        rows = try present.query(prepared: "server_state", within: .seconds(2))
       } else {
         present = try Connection(reading: server)
         connection = (server.identity, present)
-        statement = "PREPARE server_state AS \(ServerState.query); \(statement)"
+        // Planning the query costs the server more than running it, so each connection does that once.
+        rows = try present.query(
+          "PREPARE server_state AS \(ServerState.query); EXECUTE server_state", within: .seconds(2))
       }
-      let rows = try present.query(statement, within: .seconds(2))
       let state = try ServerState(rows) { directory.hasPassedBarrier($0, of: server) }
       let found = try audit.check(
         server, present, loadTime: state.configurationLoadTime, in: directory, against: settingsRecord)
