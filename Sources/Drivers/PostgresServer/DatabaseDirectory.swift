@@ -59,13 +59,15 @@ package struct DatabaseDirectory: Hashable, Sendable {
 
   // MARK: Requests
 
+  var requestFile: String { path + "/request" }
+
   /// The last `DatabaseRequest` that was carried out; 0 if none.
   var completedRequest: UInt64 {
-    DurableFile.text(path + "/request").flatMap { UInt64($0.filter { !$0.isNewline }) } ?? 0
+    DurableFile.text(requestFile).flatMap { UInt64($0.filter { !$0.isNewline }) } ?? 0
   }
 
   func record(completedRequest request: UInt64) throws {
-    try DurableFile.write("\(request)\n", to: path + "/request")
+    try DurableFile.write("\(request)\n", to: requestFile)
   }
 
   // MARK: The barrier

@@ -41,9 +41,11 @@ actor Observer {
   private var limitsReadAt: ContinuousClock.Instant?
   /// The server's upstream at the last observation.
   nonisolated let upstream = Mutex<DatabaseAction.Upstream?>(nil)
-  /// These two take thirty system calls to read, so routine observations reuse them for less than a second.
+  /// These two take thirty system calls to read, so routine observations reuse them for less than a second,
+  /// and only while their files are unchanged.
   private var records: DirectoryRecords?
   private var installed: (versions: [Int], until: ContinuousClock.Instant) = ([], .now)
+  private var installationFiles: FileStates?
   private nonisolated let bell = Bell()
 
   nonisolated var unownedExecutor: UnownedSerialExecutor { executor.asUnownedSerialExecutor() }
@@ -111,7 +113,9 @@ actor Observer {
   ///
   /// - Parameter isRoutine: no step has run since the last observation.
   func observe(isRoutine: Bool) async throws -> (seen: DatabaseObservation, number: UInt64) {
-    let readsAll = !isRoutine || .now >= installed.until
+    let hasNewPrograms = installationFiles?.areCurrent != true
+    if hasNewPrograms { installationFiles = configuration.installationFiles }
+    let readsAll = !isRoutine || hasNewPrograms || .now >= installed.until
     if readsAll {
       var versions = configuration.knownMajorVersions ?? []
       if versions.isEmpty { versions = await configuration.installations().keys.sorted() }
@@ -193,7 +197,7 @@ actor Observer {
   }
 
   private func currentRecords(under server: ServerProcess?) -> DirectoryRecords {
-    if let records, records.isCurrent(in: directory, server: server) { return records }
+    if let records, records.isCurrent(under: server) { return records }
     let read = DirectoryRecords(directory, server: server)
     records = read
     return read

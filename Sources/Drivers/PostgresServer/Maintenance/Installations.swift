@@ -26,6 +26,25 @@ extension PostgresServer.Configuration {
     return found.sorted()
   }
 
+  /// The files of which one changes whenever `installations` does: each directory that a wildcard lists, and each place
+  /// where a program is or may appear.
+  package var installationFiles: FileStates {
+    var files = FileStates([binaries + "/postgres"])
+    for pattern in otherBinaries {
+      var paths = [""]
+      for name in pattern.split(separator: "/") {
+        if name.contains(where: { "*?[".contains($0) }) {
+          files.add(paths.map { $0 + "/" })
+          paths = paths.flatMap { Self.directories(matching: "\($0)/\(name)") }
+        } else {
+          paths = paths.map { "\($0)/\(name)" }
+        }
+      }
+      files.add(paths.map { $0 + "/postgres" })
+    }
+    return files
+  }
+
   /// The programs of a major version; those of `binaries` for nil.
   func tools(version: Int?) async throws -> Tools {
     let owner = try Tools.owner(user: user)
