@@ -47,10 +47,10 @@ public struct RequestLedger: Hashable, Sendable {
   public static let capacity = 10_000
 
   /// In the order they were applied.
-  private(set) var order: Deque<RequestID> = []
-  /// Looked up by key only, never iterated.
+  package private(set) var order: Deque<RequestID> = []
+  /// Its order differs between managers, and must decide nothing.
   /// Invariant: one for each request in `order`, and at most `capacity`.
-  private var answers: [RequestID: Answer] = [:]
+  package private(set) var answers: [RequestID: Answer] = [:]
 
   public init() {}
 
@@ -67,11 +67,13 @@ public struct RequestLedger: Hashable, Sendable {
 
 extension State {
   /// A copy without the parts that purges change: the index, the history's lists, the ledger, the purge queue and the
-  /// caches. Keeping it does not make the next entry copy a long list.
+  /// caches. Keeping it does not make the next entry copy a long list. It also lacks the services, which are large
+  /// and change less often than the rest.
   package var stableParts: State {
     var copy = self
     (copy.history.intents, copy.history.purges, copy.requests) = ([], [], RequestLedger())
     (copy.appliedIndex, copy.purges, copy.caches) = (0, PurgeQueue(), SortedMap())
+    copy.services = SortedMap()
     return copy
   }
 }

@@ -1,8 +1,8 @@
 public import Cluster
-import Raft
+package import Raft
 
 extension ClusterView {
-  /// The input of a node's `DrainStatus`.
+  /// The input of a node's `DrainStatus`. `Manager.DrainSource` must hold everything that it reads.
   public func drainInput(of node: String) -> DrainInput {
     var input = DrainInput(
       node: node, isDrained: state.nodes[node, \.availability] == .drained,
@@ -38,6 +38,36 @@ extension ClusterView {
       received.age <= maximumReportAge || state.nodes[node, \.health] == .ready
     else { return [] }
     return received.report.tasks.filter { !$0.phase.hasEnded && !state.tasks.has($0.task) }.map(\.name)
+  }
+}
+
+extension Manager {
+  /// The parts of a view that `drainInput` reads for everything but the ingresses. Views with equal sources give the
+  /// same input, and comparing two sources costs far less than making one view.
+  package struct DrainSource: Equatable, Sendable {
+    fileprivate struct Reported: Equatable, Sendable {
+      let node: String
+      let tasks: [TaskReport]
+      let isFresh: Bool
+    }
+
+    fileprivate let state: StateExcerpt.Parts
+    fileprivate let leader: NodeID?
+    fileprivate let roster: [Peer]
+    fileprivate let membership: Membership
+    fileprivate let reports: [Reported]
+  }
+
+  @inline(never)  // See `anchor`.
+  package func drainSource(at now: Instant) -> DrainSource {
+    let (nodes, received, maximumAge) = (reporting.reports.keys, reporting.reports.values, maximumReportAge)
+    let reports = nodes.indices.map {
+      DrainSource.Reported(
+        node: nodes[$0], tasks: received[$0].tasks, isFresh: reportAge(of: nodes[$0], at: now) <= maximumAge)
+    }
+    return DrainSource(
+      state: StateExcerpt.Parts(of: state), leader: raft.leader,
+      roster: managers.roster, membership: raft.membership, reports: reports)
   }
 }
 

@@ -114,19 +114,26 @@ extension Manager {
         address: state.managers.joined[peer.id]?.member.address)
     }
     let received = reporting.reports.map { name, report in
-      let age = name == configuration.node.name ? Duration.zero : now - (contact.heard[name] ?? .origin)
-      return ClusterView.ReceivedReport(report: report, age: age)
+      ClusterView.ReceivedReport(report: report, age: reportAge(of: name, at: now))
     }
     var view = ClusterView(
       node: configuration.node.name,
       leadership: Leadership(term: raft.term, leader: raft.leader, isLeader: raft.isLeader),
       commitIndex: raft.commitIndex, managers: statuses, state: state, reports: received,
-      // A node at rest reports now and then only.
-      maximumReportAge: max(configuration.control.nodeLostAfter, configuration.reportInterval * 2),
+      maximumReportAge: maximumReportAge,
       isCurrent: contact.hasBeenCurrent && takesPart, unconfirmedFor: now - contact.confirmedAt,
       wallClockMilliseconds: wallClockMilliseconds)
     view.cacheAges = reconciler.caches.ages(at: now)
     view.isBalancing = reconciler.isBalancing
     return view
+  }
+
+  package func reportAge(of node: String, at now: Instant) -> Duration {
+    node == configuration.node.name ? .zero : now - (contact.heard[node] ?? .origin)
+  }
+
+  /// A node at rest reports now and then only.
+  var maximumReportAge: Duration {
+    max(configuration.control.nodeLostAfter, configuration.reportInterval * 2)
   }
 }

@@ -14,15 +14,31 @@ struct EqualStatesTests {
     "the history's beginning": { $0.history.purges.removeFirst() },
     "the history's end": { $0.history.purges.removeLast() },
     "the ledger": { $0.requests.record(RequestID(high: 9, low: 9), .init(index: 1, outcome: .accepted)) },
+    "an answer's index": { $0.requests = ledger(index: 2) },
+    "an answer's outcome": { $0.requests = ledger(outcome: .unchanged) },
+    "the ledger's order": { $0.requests = ledger(order: [2, 1]) },
+    "a service": { $0.services.update(ExampleStack.web) { $0.specification.mode = .replicated(9) } },
     "an old batch": { $0.purges.batches[0].purges = [] },
     "the purge queue's counts": { $0.purges.count += 1 },
     "the caches": { $0.caches = SortedMap() },
     "another field": { $0.heldStacks = ["other"] },
   ]
 
+  private static func ledger(order: [UInt64] = [1, 2], index: Index = 1, outcome: Outcome = .accepted)
+    -> RequestLedger
+  {
+    var ledger = RequestLedger()
+    for low in order { ledger.record(RequestID(high: 1, low: low), .init(index: index, outcome: outcome)) }
+    return ledger
+  }
+
   @Test("a difference is noticed in a part that was equal before", arguments: differences.keys.sorted())
   func notices(difference: String) throws {
-    var state = try #require(ClusterSimulation.settled(seed: 1).newestState)
+    var simulation = ClusterSimulation.settled(seed: 1)
+    let token = simulation.submit(.deploy(ExampleStack.stack(replicas: 4, hasAgents: true)), to: 0)
+    simulation.run(within: .seconds(5)) { $0.isAccepted(token) }
+    var state = try #require(simulation.newestState)
+    state.requests = Self.ledger()
     var rule = EqualStatesRule(machines: 3)
     for _ in 0..<History.purgeCapacity + 10 {
       state.appliedIndex += 1

@@ -1,3 +1,4 @@
+import Cluster
 import Manager
 import Raft
 import Testing
@@ -5,7 +6,7 @@ import WireFormat
 
 @testable import Simulation
 
-@Suite("The invariants' reading of frames")
+@Suite("The invariants' reading of frames and entries")
 struct SentMessageTests {
   private static let position = Position(index: 300, term: 2)
   private static let bodies: [Message.Body] = [
@@ -22,6 +23,15 @@ struct SentMessageTests {
   func everyKind(body: Message.Body, term: Term) {
     let message = Message(from: NodeID(1), to: NodeID(3), term: term, body: body)
     #expect(SentMessage(frame: PeerMessage.raft(message).encoded()) == SentMessage(message))
+  }
+
+  @Test("an entry counts if it has a request and is not shared", arguments: [false, true], [false, true])
+  func ownRequest(hasRequest: Bool, isShared: Bool) {
+    let proposal = Proposal(
+      request: hasRequest ? RequestID(high: 0, low: 0) : nil, origin: String(repeating: "o", count: 200),
+      wallClockMilliseconds: 1_780_000_000_000, intent: .scale(ExampleStack.web, replicas: 2),
+      isShared: isShared)
+    #expect(RequestRule.hasOwnRequest(proposal.encoded()) == (hasRequest && !isShared))
   }
 
   @Test("the frames of a run give the same as when they are decoded whole")

@@ -18,6 +18,8 @@ package struct AddressRule: Sendable {
   }
 
   private(set) var last: Allocation?
+  /// The network that `last` was taken from.
+  var network: ClusterNetwork?
 
   package init() {}
 
@@ -41,11 +43,23 @@ extension AddressRule.Allocation {
     return nil
   }
 
+  private enum Holder: CustomStringConvertible {
+    case service(ServiceName)
+    case task(TaskID)
+
+    var description: String {
+      switch self {
+      case .service(let name): "\(name)"
+      case .task(let task): "task \(task)"
+      }
+    }
+  }
+
   fileprivate var sharedAddress: String? {
-    let holders: [(String, IPAddress, IPPrefix?)] =
-      services.map { ("\($0)", $1, serviceRange) }
-      + tasks.map { ("task \($0)", $1.address, subnets[$1.node]) }
-    var seen: [IPAddress: String] = [:]
+    let holders: [(Holder, IPAddress, IPPrefix?)] =
+      services.map { (.service($0), $1, serviceRange) }
+      + tasks.map { (.task($0), $1.address, subnets[$1.node]) }
+    var seen = [IPAddress: Holder](minimumCapacity: holders.count)
     for (holder, address, subnet) in holders {
       guard let subnet, address > subnet.gateway, address < subnet[subnet.count - 1] else {
         return "\(holder) has \(address), which is not a host address of its subnet"

@@ -12,11 +12,13 @@ package struct CronRule: Sendable {
   /// The cursor when the job was first seen to follow its schedule.
   private var origin: Int64?
   private var last: JobState?
+  /// All jobs of the last state that was checked. Unchanged ones are equal in constant time.
+  var jobs: SortedMap<ServiceName, JobState>?
 
   package init() {}
 
   /// Called when a recovery has lost entries and the records in them. Started tasks are still remembered.
-  mutating func forgetRecords() { (records, origin, last) = (SortedMap(), nil, nil) }
+  mutating func forgetRecords() { (records, origin, last, jobs) = (SortedMap(), nil, nil, nil) }
 
   /// Records that an engine creates a container of the job; returns a violation, if any.
   package mutating func start(_ task: TaskID) -> String? {

@@ -5,18 +5,17 @@ extension RaftInvariants {
   /// A node has finished a step; its writes and messages must have been reported already.
   public mutating func stepped(_ raft: Raft) {
     guard let slot = slot(raft.id) else { return }
-    if case .halted = raft.role { return }
+    let isLeader = raft.isLeader
+    if !isLeader, case .halted = raft.role { return }
     checkOrder(raft, at: slot)
     if let broken = raft.brokenQueueBound { fail(.queueBounds, "\(raft.id) \(broken)", [raft.id]) }
-    if raft.isLeader { checkLeader(raft, at: slot) }
+    if isLeader { checkLeader(raft, at: slot) }
     if raft.term < known[slot].term {
       fail(.nothingGoesBack, "\(raft.id) goes back to term \(raft.term)", [raft.id], term: raft.term)
     }
     if raft.commitIndex != known[slot].commit { commitMoved(to: raft.commitIndex, at: slot) }
-    known[slot].term = raft.term
-    known[slot].isLeader = raft.isLeader
+    (known[slot].term, known[slot].isLeader, known[slot].removed) = (raft.term, isLeader, false)
     if known[slot].membershipsChanged { checkMembership(raft, at: slot) }
-    known[slot].removed = false
   }
 
   private mutating func checkOrder(_ raft: Raft, at slot: Int) {

@@ -27,7 +27,7 @@ struct SentMessage: Equatable, Sendable {
   /// Nil unless the frame holds a Raft message.
   init?(frame: [UInt8]) {
     guard PeerMessage.Kind(of: frame) == .raft else { return nil }
-    if let message = try? Self(skimming: frame) {
+    if let message = Self(skimming: frame) {
       self = message
     } else {
       guard case .raft(let message)? = try? PeerMessage(decoding: frame) else { return nil }
@@ -37,20 +37,18 @@ struct SentMessage: Equatable, Sendable {
 
   /// Reads a message without decoding its standing and its entries; nil for votes, which are rare, and for unknown kinds.
   /// The field numbers are those of `Message.describe`, where the body comes last.
-  private init?(skimming frame: [UInt8]) throws(WireError) {
-    var outer = WireReader(frame)
-    _ = try outer.next()
-    var fields = try outer.nested()
-    while let field = try fields.next() {
-      switch field {
-      case 1: from = NodeID(try fields.uint())
-      case 2: to = NodeID(try fields.uint())
-      case 3: term = try fields.uint()
-      case 4: try fields.skip()
+  private init?(skimming frame: [UInt8]) {
+    var fields = Skimmer(frame)
+    _ = fields.next()
+    while let field = fields.next() {
+      switch field.number {
+      case 1: from = NodeID(field.value)
+      case 2: to = NodeID(field.value)
+      case 3: term = field.value
+      case 4: fields.skipContent(of: field)
       case 10, 11, 14, 16...22: return
       case 15:
-        var acceptance = try fields.nested()
-        commitment = .entries(through: try acceptance.next() == 1 ? try acceptance.uint() : 0)
+        commitment = .entries(through: fields.next().flatMap { $0.number == 1 ? $0.value : nil } ?? 0)
         return
       default: return nil
       }

@@ -48,7 +48,7 @@ extension ClusterSimulation {
   }
 
   mutating func take(_ answer: Manager.Answer, for token: UInt64, at index: Int) {
-    guard calls[token] != nil else { return }
+    guard calls.has(token) else { return }
     checkIndex(of: answer, for: token, at: index)
     guard !machines[index].isUnanswered else { return }
     if calls[token]?.answer != nil {

@@ -30,22 +30,37 @@ extension ClusterSimulation {
 
   /// Compares each drain that a manager takes for finished with the machine itself.
   mutating func checkDrains(seenBy viewer: Int) {
-    guard isUpToDate(viewer), let state = machines[viewer].read({ $0.state }) else { return }
+    guard isUpToDate(viewer), let nodes = machines[viewer].read({ $0.state.nodes }) else { return }
     let local = machines[viewer].clock.local(at: now)
-    for index in machines.indices {
+    for index in machines.indices where nodes[machines[index].name, \.availability] == .drained {
       let node = machines[index].name
-      guard state.nodes[node, \.availability] == .drained else { continue }
-      let (role, running) = (role(of: index, in: state), runningWork(on: index, in: state))
-      // An idle machine passes whatever the manager says, and a view is expensive.
-      guard leader == index || role != nil || running != nil,
-        let view = machines[viewer].process?.manager.currentView(at: local), view.isConfirmed
-      else { continue }
-      let leads = leader == index && view.managers.count(where: \.isVoter) > 1
-      guard let work = leads ? "it leads" : role ?? (isObserved(index, in: view) ? running : nil),
-        DrainStatus(view.drainInput(of: node)).phase == .finished
-      else { continue }
-      violate(.drainedNodeIsIdle, "\(view.node) takes the drain of \(node) for finished, but \(work)")
+      if !machines[viewer].repeatsUnfinishedDrain(of: node, at: local) {
+        checkDrain(of: index, seenBy: viewer, at: local)
+      }
     }
+  }
+
+  private mutating func checkDrain(of index: Int, seenBy viewer: Int, at local: Instant) {
+    guard let state = machines[viewer].read({ $0.state }) else { return }
+    let node = machines[index].name
+    let (role, running) = (role(of: index, in: state), runningWork(on: index, in: state))
+    // An idle machine passes whatever the manager says, and a view is expensive.
+    guard leader == index || role != nil || running != nil,
+      let view = machines[viewer].process?.manager.currentView(at: local), view.isConfirmed
+    else { return }
+    let status = DrainStatus(view.drainInput(of: node))
+    guard status.phase == .finished else {
+      if !status.obstacles.allSatisfy(\.isOfIngress) {
+        let source = machines[viewer].process?.manager.currentDrainSource(at: local)
+        machines[viewer].unfinishedDrains[node] = source
+      }
+      return
+    }
+    let leads = leader == index && view.managers.count(where: \.isVoter) > 1
+    guard let work = leads ? "it leads" : role ?? (isObserved(index, in: view) ? running : nil) else {
+      return
+    }
+    violate(.drainedNodeIsIdle, "\(view.node) takes the drain of \(node) for finished, but \(work)")
   }
 
   /// Describes a role that would be lost with the machine; nil if there is none.
@@ -129,6 +144,34 @@ extension ClusterSimulation {
         status == nil || obstacles.allSatisfy { $0 == .leadershipTransfer || $0 == .election }
       guard now - start > Self.drainWithin + (isTransferring ? Self.transferWithin : .zero) else { continue }
       violate(.convergence, "a drain did not finish on \(node) in a healthy cluster: \(obstacles)")
+    }
+  }
+}
+
+extension Machine {
+  /// Whether its manager took the drain for unfinished before, and nothing has changed that this depends on.
+  fileprivate mutating func repeatsUnfinishedDrain(of node: String, at local: Instant) -> Bool {
+    guard unfinishedDrains.has(node), let source = process?.manager.currentDrainSource(at: local) else {
+      return false
+    }
+    let isSame = !unfinishedDrains[node].change(to: source)
+    // The newer of two equal sources shares more storage with the next.
+    unfinishedDrains[node] = isSame ? source : nil
+    return isSame
+  }
+}
+
+extension Manager {
+  /// Mutating only to avoid a copy of the manager, like `live`.
+  fileprivate mutating func currentDrainSource(at now: Instant) -> DrainSource { drainSource(at: now) }
+}
+
+extension DrainStatus.Obstacle {
+  /// `Manager.DrainSource` does not cover these.
+  fileprivate var isOfIngress: Bool {
+    switch self {
+    case .movingIngress, .noIngressSuccessor, .onlyIngressNode: true
+    default: false
     }
   }
 }

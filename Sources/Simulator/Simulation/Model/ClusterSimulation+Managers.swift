@@ -105,7 +105,7 @@ extension ClusterSimulation {
     }
     if losses.isActive { noteKnowledge(of: index) }
     carryOut(effects, of: index)
-    effects.removeAll(keepingCapacity: true)
+    while !effects.isEmpty { effects.removeLast() }
     swap(&effects, &spareEffects)
   }
 
@@ -159,11 +159,14 @@ extension ClusterSimulation {
     let flights = network.send(from: index, to: to, at: now)
     trace?.sent(now, from: index, to: to, arrives: flights.map { now + $0.first.delay }, frame)
     guard let (first, copy) = flights else { return }
-    let delivery = Delivery(
-      from: index, sender: machines[index].id, disk: machines[index].disk.incarnation,
-      to: to, addressee: peer, epoch: first.epoch, frame: frame)
-    schedule(.deliver(delivery), after: first.delay)
-    if let copy { schedule(.deliver(delivery), after: copy.delay) }
+    let (sender, disk) = (machines[index].id, machines[index].disk.incarnation)
+    func delivery() -> Event {
+      .deliver(
+        Delivery(
+          from: index, sender: sender, disk: disk, to: to, addressee: peer, epoch: first.epoch, frame: frame))
+    }
+    schedule(delivery(), after: first.delay)
+    if let copy { schedule(delivery(), after: copy.delay) }
   }
 
   /// A frame in flight. Managers identify each other by certificate, so a frame is never delivered to, or

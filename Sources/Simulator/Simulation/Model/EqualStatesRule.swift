@@ -8,6 +8,7 @@ import Raft
 struct EqualStatesRule: Sendable {
   private struct Summary: Equatable, Sendable {
     let stable: Indirect<State>
+    let services: SortedMap<ServiceName, ServiceState>
     let caches: SortedMap<String, Cache>
     let purges: PurgeQueue
     let digest: UInt64
@@ -15,22 +16,21 @@ struct EqualStatesRule: Sendable {
 
   /// A manager's last compared state. Its next one shares most arrays and strings with it, which are equal at once.
   private struct Last: Sendable {
-    /// Two equal values: the manager's own, and the one that the summaries hold.
-    var stable: (own: Indirect<State>, shared: Indirect<State>)?
+    var stable = SharedCopy<Indirect<State>>()
+    var services = SharedCopy<SortedMap<ServiceName, ServiceState>>()
     var intents = ListDigest<HistoryRecord>()
     var purges = ListDigest<HistoryRecord>()
     var batches = ListDigest<PurgeQueue.Batch>()
 
     mutating func summary(of state: State) -> Summary {
-      let own = Indirect(wrappedValue: state.stableParts)
-      let shared = stable.flatMap { $0.own == own ? $0.shared : nil } ?? own
-      stable = (own, shared)
       let digest = intents.digest(of: state.history.intents)
         .followed(by: purges.digest(of: state.history.purges))
         .followed(by: batches.digest(of: state.purges.batches))
-        .followed(by: UInt64(digestOf: state.requests))
+        .followed(by: state.requests.digest)
       return Summary(
-        stable: shared, caches: state.caches, purges: state.purges.withoutBatches, digest: digest)
+        stable: stable.copy(of: Indirect(wrappedValue: state.stableParts)),
+        services: services.copy(of: state.services), caches: state.caches,
+        purges: state.purges.withoutBatches, digest: digest)
     }
   }
 
@@ -49,7 +49,8 @@ struct EqualStatesRule: Sendable {
       return true
     }
     guard known == summary else { return false }
-    last[machine].stable?.shared = known.stable
+    last[machine].stable.share(known.stable)
+    last[machine].services.share(known.services)
     return true
   }
 
@@ -58,6 +59,22 @@ struct EqualStatesRule: Sendable {
 
   /// Forgets the states after an index, whose entries are lost.
   mutating func forget(after index: Index) { first = first.filter { $0.key <= index } }
+}
+
+/// Replaces a manager's unchanged value by an equal one that other managers' summaries hold, so that comparing the
+/// summaries takes constant time.
+private struct SharedCopy<Value: Equatable & Sendable>: Sendable {
+  /// Two equal values.
+  private var last: (own: Value, shared: Value)?
+
+  mutating func copy(of own: Value) -> Value {
+    let shared = last.flatMap { $0.own == own ? $0.shared : nil } ?? own
+    last = (own, shared)
+    return shared
+  }
+
+  /// - Parameter value: equal to the last copy.
+  mutating func share(_ value: Value) { last?.shared = value }
 }
 
 /// Digests successive versions of a list. It compares every element with the last version, and hashes only from the
@@ -91,6 +108,22 @@ private struct ListDigest<Element: Hashable & Sendable>: Sendable {
     }
     return length
   }
+}
+
+extension RequestLedger {
+  /// Covers the same as `hashValue`, at a fraction of its cost.
+  fileprivate var digest: UInt64 {
+    var sum: UInt64 = 0
+    for (request, answer) in answers {
+      let isUsual = answer == Answer(index: answer.index, outcome: .accepted)
+      sum &+= Chance.mix(request.digest.followed(by: isUsual ? answer.index : UInt64(digestOf: answer)))
+    }
+    return order.reduce(sum) { $0.followed(by: $1.digest) }
+  }
+}
+
+extension RequestID {
+  fileprivate var digest: UInt64 { high.followed(by: low) }
 }
 
 extension UInt64 {

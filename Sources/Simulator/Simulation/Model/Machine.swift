@@ -29,6 +29,8 @@ public struct Machine: Sendable {
   var refused: [NodeID] = []
   /// The observations that its drivers last reported.
   @Boxed var lastObservations = LastObservations()
+  /// By node: the source of a view in which its manager took the node's drain for unfinished.
+  @Boxed var unfinishedDrains = SmallMap<String, Manager.DrainSource>()
   /// The manager's next wake-up, and the number of that event: events with an earlier number are obsolete.
   var wake = Instant.never
   var wakeNumber: UInt64 = 0
@@ -108,9 +110,9 @@ public struct Machine: Sendable {
   var node: NodeDescription { configuration.node }
   public var manager: Manager? { process?.manager }
 
-  /// A part of its manager; nil while none runs. `manager` copies the whole, and so would inlining this.
-  @inline(never)
-  func read<Part>(_ part: (Manager) -> Part) -> Part? { process.map { part($0.manager) } }
+  /// A part of its manager; nil while none runs. `manager` copies the whole.
+  @inline(__always)
+  func read<Part>(_ part: (Manager) -> Part) -> Part? { process?.read(part) }
 }
 
 extension CacheModel {
@@ -124,6 +126,10 @@ struct Process: Sendable {
   @Boxed var drivers = DriverSettings()
   /// HAProxy ends it soon after the process has ended.
   @Boxed var hold = HoldModel()
+
+  /// Inlining this would copy the manager.
+  @inline(never)
+  fileprivate func read<Part>(_ part: (Manager) -> Part) -> Part { part(manager) }
 }
 
 /// The properties of a manager that the simulation reads after each step. They are cached because reading

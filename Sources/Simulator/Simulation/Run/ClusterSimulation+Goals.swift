@@ -34,8 +34,14 @@ extension ClusterSimulation {
   /// All machines but those whose disk was lost, which wait for an operator to set up a new manager, and those whose
   /// managers were removed.
   var taken: [Int] {
-    let removed = newest { $0.state.managers.removed } ?? []
-    return machines.indices.filter { !machines[$0].disk.isLost && !removed.contains(machines[$0].id) }
+    let removed = removedManagers
+    return machines.indices.filter { isTaken($0, despite: removed) }
+  }
+
+  var removedManagers: [NodeID] { newest { $0.state.managers.removed } ?? [] }
+
+  func isTaken(_ index: Int, despite removed: [NodeID]) -> Bool {
+    !machines[index].disk.isLost && !removed.contains(machines[index].id)
   }
 
   private var hasOnePrimary: Bool {

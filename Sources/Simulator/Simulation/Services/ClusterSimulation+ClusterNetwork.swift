@@ -25,7 +25,7 @@ extension ClusterSimulation {
 
   /// Checks a state that no manager had reached before.
   mutating func checkAddresses(in state: State) {
-    guard let network = state.network else { return }
+    guard let network = state.network, addresses.network.change(to: network) else { return }
     for (task, attachment) in addresses.last?.tasks ?? SortedMap() where !network.attachments.has(task) {
       checkRelease(of: task, on: attachment.node)
     }

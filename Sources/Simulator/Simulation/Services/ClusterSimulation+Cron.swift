@@ -37,7 +37,7 @@ extension ClusterSimulation {
   }
 
   mutating func checkCron(in state: State) {
-    guard let job = state.jobs[ExampleStack.cron] else { return }
+    guard cron.jobs.change(to: state.jobs), let job = state.jobs[ExampleStack.cron] else { return }
     if let text = cron.observe(job) { violate(.dueTimeRecorded, text) }
     for (counter, phase) in [
       (Scenario.Measure.Counter.cronMissed, JobRun.Phase.missed), (.cronSkipped, .skipped),

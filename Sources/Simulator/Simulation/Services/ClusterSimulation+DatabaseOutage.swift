@@ -67,9 +67,13 @@ extension ClusterSimulation {
   }
 
   func hasQuorum(_ leader: Int) -> Bool {
-    let members = taken
-    return isReachable(leader, from: leader)
-      && members.count { isReachable($0, from: leader) } * 2 > members.count
+    let removed = removedManagers
+    var (members, reached) = (0, 0)
+    for index in machines.indices where isTaken(index, despite: removed) {
+      members += 1
+      if isReachable(index, from: leader) { reached += 1 }
+    }
+    return reached * 2 > members && isReachable(leader, from: leader)
   }
 
   /// Acts as an operator after a revert, once all faults have ended: if the database keeps waiting, runs one of the

@@ -15,7 +15,7 @@ struct LossLedger: Sendable {
   /// Every row that was acknowledged, in any history.
   var acknowledged: Set<WriteAheadLog.Mark> = []
   /// By machine and the position that its primary showed: the last row that was acknowledged then.
-  var observed = SmallMap<Int, [LSN: Int]>()
+  var observed = SmallMap<Int, SortedMap<LSN, Int>>()
   /// By machine: the last row that its running manager has had a report of, and when it got it.
   var known = SmallMap<Int, [(row: Int, at: Instant)]>()
   /// The last row that the log must know of, and the one that it will if the leader goes on.
@@ -62,7 +62,7 @@ extension ClusterSimulation {
     else { return }
     // A standby that was reverted shows less than it had confirmed.
     guard shown >= wal(on: index).position(at: last.mark.count) else { return }
-    if !losses.observed.has(index) { losses.observed[index] = [:] }
+    if !losses.observed.has(index) { losses.observed[index] = SortedMap() }
     losses.observed[index]?[position] = last.mark.count
   }
 
@@ -114,15 +114,12 @@ extension ClusterSimulation {
   private mutating func noteUndetectable(seenBy leader: Int) {
     let local = machines[leader].clock.local(at: now)
     guard let last = acknowledgedRows[ExampleStack.database]?.mark,
-      let view = machines[leader].process?.manager.currentView(at: local),
-      let relaxAfter = view.state.databases[ExampleStack.database, \.specification.relaxAfter]
+      let databases = machines[leader].read({ $0.state.databases }),
+      let relaxAfter = databases[ExampleStack.database, \.specification.relaxAfter],
+      let recent = machines[leader].process?.manager.recentReports(at: local)
     else { return }
-    func report(of index: Int) -> Report? {
-      guard machines[index].process != nil else { return nil }
-      return view.reports.first {
-        $0.report.description.name == machines[index].name && $0.age < .milliseconds(500)
-      }?
-      .report
+    func report(of index: Int) -> [DatabaseObservation]? {
+      machines[index].process == nil ? nil : recent[machines[index].name]
     }
     let known = machines.indices.filter { report(of: $0) != nil }.reduce(losses.recorded) { known, index in
       let delay = index == leader ? .zero : Self.positionTravelsWithin
@@ -141,7 +138,7 @@ extension ClusterSimulation {
           && wal(on: $0).lastMark(in: losses.acknowledged).count > kept
           && !losses.givenUp.contains($0)
       }
-      let isComparable = holders.contains { report(of: $0)?.databases.first?.position != nil }
+      let isComparable = holders.contains { report(of: $0)?.first?.position != nil }
       let isBlind =
         copy.former.begins(with: last) && own.count >= known && report(of: index) != nil && !isComparable
       let since = isBlind ? copy.blindSince ?? now : nil
@@ -203,6 +200,15 @@ extension ClusterSimulation {
 extension Manager {
   /// Mutating only to avoid a copy of the manager, like `Manager.live`.
   fileprivate mutating func hasExampleDatabase() -> Bool { state.databases.has(ExampleStack.database) }
+
+  /// The databases in each node's report, unless that is old. Mutating for the same reason.
+  fileprivate mutating func recentReports(at now: Instant) -> SmallMap<String, [DatabaseObservation]> {
+    var recent = SmallMap<String, [DatabaseObservation]>()
+    for node in reporting.reports.keys where reportAge(of: node, at: now) < .milliseconds(500) {
+      recent[node] = reporting.reports[node, \.databases]
+    }
+    return recent
+  }
 
   /// Mutating for the same reason.
   fileprivate mutating func reportedPosition(of node: String) -> LSN? {
