@@ -2,7 +2,8 @@
 ///
 /// Each resource declares its kinds in its own directory.
 public struct ResourceID: Hashable, Comparable, Sendable, CustomStringConvertible {
-  public struct Kind: Hashable, Sendable {
+  /// A class, so that the reconciler's many look-ups copy and compare one reference. Each kind has one instance.
+  public final class Kind: Hashable, Sendable {
     /// A stable key for machines. It also sets the order of a node's problems.
     public let key: String
     /// The words for it in messages.
@@ -15,6 +16,10 @@ public struct ResourceID: Hashable, Comparable, Sendable, CustomStringConvertibl
       self.key = key
       self.label = label ?? key
     }
+
+    public static func == (left: Kind, right: Kind) -> Bool { left === right }
+
+    public func hash(into hasher: inout Hasher) { hasher.combine(key) }
   }
 
   public let kind: Kind
@@ -24,6 +29,6 @@ public struct ResourceID: Hashable, Comparable, Sendable, CustomStringConvertibl
   public var description: String { name.map { "\(kind.label) \($0)" } ?? kind.label }
 
   public static func < (left: Self, right: Self) -> Bool {
-    left.kind.key != right.kind.key ? left.kind.key < right.kind.key : left.name ?? "" < right.name ?? ""
+    left.kind != right.kind ? left.kind.key < right.kind.key : left.name ?? "" < right.name ?? ""
   }
 }

@@ -177,7 +177,7 @@ public struct BackupObservation: Hashable, Sendable {
 }
 
 extension ResourceID.Kind {
-  public static var backups: Self { Self("backups", failure: .backupFailed) }
+  public static let backups = ResourceID.Kind("backups", failure: .backupFailed)
 }
 
 extension ResourceID {

@@ -1,5 +1,5 @@
 extension ResourceID.Kind {
-  public static var cache: Self { Self("cache", failure: .purgeFailed) }
+  public static let cache = ResourceID.Kind("cache", failure: .purgeFailed)
 }
 
 extension ResourceID {

@@ -1,8 +1,7 @@
 extension ResourceID.Kind {
-  public static var database: Self { Self("database", failure: .databaseStepFailed) }
-  public static var databaseParameters: Self {
-    Self("databaseParameters", label: "parameters of database", failure: .databaseStepFailed)
-  }
+  public static let database = ResourceID.Kind("database", failure: .databaseStepFailed)
+  public static let databaseParameters = ResourceID.Kind(
+    "databaseParameters", label: "parameters of database", failure: .databaseStepFailed)
 }
 
 extension ResourceID {

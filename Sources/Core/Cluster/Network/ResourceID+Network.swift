@@ -1,5 +1,5 @@
 extension ResourceID.Kind {
-  public static var network: Self { Self("network", label: "cluster network", failure: .networkFailed) }
+  public static let network = ResourceID.Kind("network", label: "cluster network", failure: .networkFailed)
 }
 
 extension ResourceID {

@@ -1,6 +1,6 @@
 extension ResourceID.Kind {
-  public static var cluster: Self { Self("cluster", failure: .other) }
-  public static var manager: Self { Self("manager", failure: .other) }
+  public static let cluster = ResourceID.Kind("cluster", failure: .other)
+  public static let manager = ResourceID.Kind("manager", failure: .other)
 }
 
 extension ResourceID {

@@ -1,7 +1,7 @@
 extension ResourceID.Kind {
-  public static var balancer: Self { Self("balancer", failure: .balancerFailed) }
-  public static var container: Self { Self("container", failure: .containerFailed) }
-  public static var image: Self { Self("image", failure: .imagePullFailed) }
+  public static let balancer = ResourceID.Kind("balancer", failure: .balancerFailed)
+  public static let container = ResourceID.Kind("container", failure: .containerFailed)
+  public static let image = ResourceID.Kind("image", failure: .imagePullFailed)
 }
 
 extension ResourceID {

@@ -141,7 +141,7 @@ extension StaleCopy {
 }
 
 extension ResourceID.Kind {
-  public static var volumes: Self { Self("volumes", failure: .volumeFailed) }
+  public static let volumes = ResourceID.Kind("volumes", failure: .volumeFailed)
 }
 
 extension ResourceID {

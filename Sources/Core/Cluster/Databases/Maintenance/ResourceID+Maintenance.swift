@@ -1,19 +1,14 @@
 extension ResourceID.Kind {
-  public static var databaseCheckpoint: Self {
-    Self("databaseCheckpoint", label: "checkpoint of database", failure: .databaseStepFailed)
-  }
-  public static var databaseReaders: Self {
-    Self("databaseReaders", label: "readers of database", failure: .databaseStepFailed)
-  }
-  public static var databaseUpgrade: Self {
-    Self("databaseUpgrade", label: "upgrade of database", failure: .databaseStepFailed)
-  }
-  public static var databaseTables: Self {
-    Self("databaseTables", label: "tables of database", failure: .databaseStepFailed)
-  }
-  public static var databaseVacuum: Self {
-    Self("databaseVacuum", label: "vacuum of database", failure: .databaseStepFailed)
-  }
+  public static let databaseCheckpoint = ResourceID.Kind(
+    "databaseCheckpoint", label: "checkpoint of database", failure: .databaseStepFailed)
+  public static let databaseReaders = ResourceID.Kind(
+    "databaseReaders", label: "readers of database", failure: .databaseStepFailed)
+  public static let databaseUpgrade = ResourceID.Kind(
+    "databaseUpgrade", label: "upgrade of database", failure: .databaseStepFailed)
+  public static let databaseTables = ResourceID.Kind(
+    "databaseTables", label: "tables of database", failure: .databaseStepFailed)
+  public static let databaseVacuum = ResourceID.Kind(
+    "databaseVacuum", label: "vacuum of database", failure: .databaseStepFailed)
 }
 
 extension ResourceID {
