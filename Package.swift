@@ -336,7 +336,7 @@ let package = Package(
     tests("Control", ["Reconciler", "Cluster", "Raft"]),
     tests("Reconciler", ["ManagerSubject", "Manager", "Control", "Cluster", "Raft", "WireFormat"]),
     tests("Manager", ["ManagerSubject", "Control", "Cluster", "Raft", "WireFormat"]),
-    tests("Simulation", ["Manager", "Control", "Cluster", "Raft", "WireFormat", collections]),
+    tests("Simulation", ["Manager", "Reconciler", "Control", "Cluster", "Raft", "WireFormat", collections]),
     tests("StackFile", ["Mutation", "WireFormat", "Cluster", "Raft"]),
     tests(
       "Monitoring", ["MonitoringLabels", "APIDocuments", "Cluster", httpClient, nio, nioHTTP1, nioPosix]),

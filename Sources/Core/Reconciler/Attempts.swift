@@ -78,7 +78,7 @@ struct Attempts: Sendable {
   func failureCount(of action: Action) -> Int { failures[action.retryKey]?.count ?? 0 }
 
   /// Whether an action on the target is under way.
-  func isUnderWay(_ target: Action.Target) -> Bool { newest[target] != nil }
+  func isUnderWay(_ target: Action.Target) -> Bool { newest.has(target) }
 
   /// Whether an action on the target would only wait for the one under way, so that it need not be prepared.
   func isBusy(_ target: Action.Target) -> Bool {

@@ -14,11 +14,8 @@ struct Memo<Input: Equatable & Sendable, Output: Sendable>: Sendable {
 
   private var entry: Entry?
 
-  /// Nil unless the last result is for this argument.
-  func known(for input: Input) -> Output? {
-    guard let entry, entry.input == input else { return nil }
-    return entry.output
-  }
+  /// The last result, whose parts the next one may reuse.
+  var last: Output? { entry?.output }
 
   mutating func value(for input: Input, _ derive: (Input) -> Output) -> Output {
     if let entry, entry.input == input { return entry.output }

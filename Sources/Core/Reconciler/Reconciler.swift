@@ -24,7 +24,7 @@ package struct Reconciler: Sendable {
 
   /// As the drivers were last told.
   private var driverSettings = DriverSettings()
-  private var excerpts = Memo<StateExcerpt.Parts, StateExcerpt>()
+  private var lastExcerpt: StateExcerpt?
   private var nextID: ActionID = 1
   package private(set) var nextPass = Instant.never
   private let anchor = Anchor()
@@ -57,9 +57,8 @@ package struct Reconciler: Sendable {
     _ state: State, others: [Report], wasAway: Bool, isCatchingUp: Bool, mayBeStale: Bool = false,
     at now: Instant
   ) -> [(ActionID, Action)] {
-    let excerpt = excerpts.value(for: StateExcerpt.Parts(of: state), StateExcerpt.init)
-    let pass = Pass(
-      excerpt: excerpt, others: others, facts: facts, wasAway: wasAway, isCatchingUp: isCatchingUp,
+    var pass = Pass(
+      excerpt: excerpt(of: state), others: others, facts: facts, wasAway: wasAway, isCatchingUp: isCatchingUp,
       mayBeStale: mayBeStale,
       now: now)
     var batch = ActionBatch(nextID: nextID, nextPass: now + .seconds(1))
@@ -71,21 +70,27 @@ package struct Reconciler: Sendable {
     network.run(pass, state, into: &batch)
     services.run(pass, state, into: &batch)
     volumes.run(pass, state, into: &batch)
-    runDatabases(pass, state, into: &batch)
+    runDatabases(&pass, state, into: &batch)
     caches.run(pass, state, into: &batch)
     (nextID, nextPass) = (batch.nextID, batch.nextPass)
     return batch.actions
   }
 
+  private mutating func excerpt(of state: State) -> StateExcerpt {
+    if let lastExcerpt, lastExcerpt.matches(state) { return lastExcerpt }
+    let excerpt = StateExcerpt(of: state)
+    lastExcerpt = excerpt
+    return excerpt
+  }
+
   /// A planned stop waits for this node's own hold, and that follows the stop.
-  private mutating func runDatabases(_ pass: Pass, _ state: State, into batch: inout ActionBatch) {
+  private mutating func runDatabases(_ pass: inout Pass, _ state: State, into batch: inout ActionBatch) {
     let (plan, report) = (holds.plan, holds.report)
     let balancing = pass.facts.isBalancerDown ? nil : pass.facts.balancing
-    var pass = pass
     holds.update(pass, state, stops: report.stops, balancing: balancing)
     (pass.facts.holds, pass.facts.outside) = (holds.report, outside)
     databases.run(pass, state, into: &batch)
-    holds.update(pass, state, stops: databases.plannedStops.values.map(\.stop), balancing: balancing)
+    holds.revise(pass, state, stops: databases.plannedStops.values.map(\.stop), balancing: balancing)
     if holds.plan != plan || holds.report != report { hasHoldNews = true }
     if !holds.report.isEmpty { batch.nextPass = min(batch.nextPass, pass.now + .milliseconds(100)) }
   }
@@ -164,7 +169,7 @@ package struct Reconciler: Sendable {
   /// Takes another node's report. Returns whether a pass is due.
   package mutating func hear(_ report: Report, _ state: State) -> Bool { databases.hear(report, state) }
 
-  package func fill(_ report: inout Report, _ state: State) {
+  package mutating func fill(_ report: inout Report, _ state: State) {
     let facts = facts
     var problems = Problems()
     caches.contribute(to: &report, &problems, state, facts)

@@ -16,7 +16,7 @@ protocol ResourceReconciler: Sendable {
   mutating func plan(_ pass: Pass, _ state: State, _ desired: inout [Action])
   /// Called with this resource's own actions only.
   mutating func didEnd(_ action: Action, _ result: ActionResult, at now: Instant)
-  func fill(_ report: inout Report, _ state: State, _ facts: LocalFacts)
+  mutating func fill(_ report: inout Report, _ state: State, _ facts: LocalFacts)
 
   // MARK: With defaults
 
@@ -66,7 +66,9 @@ extension ResourceReconciler {
     return Reconciler.Ending(concernsCachesAlone: false, event: event)
   }
 
-  func contribute(to report: inout Report, _ all: inout Problems, _ state: State, _ facts: LocalFacts) {
+  mutating func contribute(
+    to report: inout Report, _ all: inout Problems, _ state: State, _ facts: LocalFacts
+  ) {
     fill(&report, state, facts)
     all.add(outages, attempts, others: problems)
   }

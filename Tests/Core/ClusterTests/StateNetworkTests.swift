@@ -118,6 +118,32 @@ final class StateNetworkTests {
     #expect(draining.services.map(\.clients) == [[near], [near], [near]])
   }
 
+  @Test("name tables that are kept between plans give the names of new ones")
+  func keptNames() throws {
+    activate()
+    var stack = shop()
+    stack.services[0].template.hostname = "Shared"
+    replica.accept(.deploy(stack))
+    var kept = NameTables()
+    for round in 0..<12 {
+      #expect(run(1 + round % 2, on: round % 3 == 1 ? "b" : "a") == .accepted)
+      if round % 3 == 2 {
+        let gone = replica.state.tasks.keys[round / 3]
+        replica.accept(.assign(remove: [gone], add: []))
+        if round % 2 == 0 { replica.accept(.network(.release([gone]))) }
+      }
+      var planner = try #require(NetworkPlanner(for: "a", in: replica.state))
+      planner.health = network.attachments.keys.indices.map { ($0 + round) % 3 == 0 ? .down : .healthy }
+      var fresh = NameTables()
+      let (plan, expected) = (planner.plan(reusing: &kept), planner.plan(reusing: &fresh))
+      #expect(plan == expected)
+      let view = try #require(plan?.views.first)
+      let addresses = replica.state.tasks.keys.compactMap { network.attachments[$0]?.address }
+      #expect(view.records["shared"] == addresses)
+      #expect(view.pointers.keys == addresses.sorted())
+    }
+  }
+
   @Test("new fields need feature level 7, and survive the log and a snapshot")
   func coding() throws {
     var stack = withDatabase(shop())

@@ -7,7 +7,6 @@ package struct NetworkPlanner: Equatable, Sendable {
     let services: SortedMap<ServiceName, ServiceState>
     let tasks: SortedMap<TaskID, Task>
     let oneOffs: SortedMap<TaskID, Task>
-    let removedWorkers: [String]
     let providedNames: [ServiceName]
     let providedServices: [ProvidedService]
   }
@@ -22,26 +21,27 @@ package struct NetworkPlanner: Equatable, Sendable {
   @Indirect private var state: Parts
   @Indirect private var network: ClusterNetwork
   private let node: String
+  /// Nil if the node has no part in the network.
+  @Indirect package private(set) var topology: NetworkPlan.Topology?
   /// Of each of the network's attachments, in their order.
   package var health: [Health] = []
 
   /// Nil without a cluster network.
-  package init?(for node: String, in state: State) {
+  package init?(for node: String, in state: borrowing State) {
     guard let network = state.network else { return nil }
     let provided = state.providedServices
-    var removedWorkers: [String] = []
-    for name in network.nodes.keys where state.isRemovedWorker(name) { removedWorkers.append(name) }
     self.state = Parts(
       nodes: state.nodes, services: state.services, tasks: state.tasks, oneOffs: state.oneOffs,
-      removedWorkers: removedWorkers, providedNames: provided.map { $0.name },
+      providedNames: provided.map { $0.name },
       providedServices: provided.map { $0.service })
     self.network = network
     self.node = node
+    topology = state.topology(of: network, for: node)
   }
 
   /// Anything with a service address.
   private struct Target {
-    var owner: ServiceNames.Owner
+    var owner: NameTable.Owner
     var address: IPAddress
     /// The addresses of the healthy tasks; nil for a provided service.
     var tasks: [IPAddress]?
@@ -52,21 +52,14 @@ package struct NetworkPlanner: Equatable, Sendable {
   }
 
   /// - Parameter names: only saves work; the plan does not depend on it.
-  package func plan(reusing names: inout ServiceNames) -> NetworkPlan? {
-    guard network.nodes.has(node) else { return nil }
-    let hosts = network.nodes.compactMap { name, pool -> NetworkPlan.Host? in
-      guard !state.removedWorkers.contains(name) else { return nil }
-      return state.nodes[name, \.description.address].map {
-        NetworkPlan.Host(name: name, address: $0, subnet: pool.subnet, publicKey: network.publicKeys[name])
-      }
-    }
-    guard let own = hosts.first(where: { $0.name == node }) else { return nil }
+  package func plan(reusing names: inout NameTables) -> NetworkPlan? {
+    guard let topology else { return nil }
     let local = network.attachments.filter { $1.node == node }
     let clients = local.map(\.1)
     let targets = targets
     // Most services of a stack have the same networks, and so the same clients.
     var admitted: (stack: String, networks: [String], clients: [IPAddress])?
-    func admittedClients(of owner: ServiceNames.Owner) -> [IPAddress] {
+    func admittedClients(of owner: NameTable.Owner) -> [IPAddress] {
       if let admitted, admitted.stack == owner.name.stack, admitted.networks == owner.networks {
         return admitted.clients
       }
@@ -76,11 +69,7 @@ package struct NetworkPlanner: Equatable, Sendable {
     }
     let unchecked = servicesWithUnattachedTasks
     return NetworkPlan(
-      topology: .init(
-        settings: network.settings, range: network.range, serviceRange: network.servicePool.subnet,
-        local: own,
-        peers: hosts.filter { $0.name != node }, encryption: network.encryption,
-        otherNodes: state.nodes.filter { !network.nodes.has($0.0) }.map(\.1.description.address)),
+      topology: topology,
       tasks: local.map(\.0), segments: segments(of: clients),
       services: targets.map {
         .init(
@@ -90,8 +79,10 @@ package struct NetworkPlanner: Equatable, Sendable {
       },
       datagramPorts: targets.flatMap(datagramPorts),
       views: views(of: clients, targets, &names),
-      clientsWithNameServers: local.filter { id, _ in fromTemplate(of: id, \.nameServers.isEmpty) == false }
-        .map(\.1.address),
+      clientsWithNameServers: local.filter { id, _ in
+        fromTemplate(of: id, { $0.nameServers.isEmpty }) == false
+      }
+      .map(\.1.address),
       isolatedClients: local.filter { isIsolated($0, $1) }.map(\.1.address))
   }
 
@@ -102,7 +93,7 @@ package struct NetworkPlanner: Equatable, Sendable {
       return false
     }
     let ports =
-      fromTemplate(of: id, \.ports) ?? state.services[attachment.service, \.specification.template.ports]
+      fromTemplate(of: id, { $0.ports }) ?? state.services[attachment.service, \.specification.template.ports]
     return ports?.contains { $0.mode == .balanced } != true
   }
 
@@ -128,7 +119,7 @@ package struct NetworkPlanner: Equatable, Sendable {
       for task in tasks {
         for other in task.networks where !networks.contains(other) { networks.append(other) }
       }
-      let owner = ServiceNames.Owner(
+      let owner = NameTable.Owner(
         name: name, networks: networks, aliases: endpoint?.aliases ?? [],
         resolvesToTasks: endpoint?.resolvesToTasks ?? false)
       targets.append(
@@ -138,7 +129,7 @@ package struct NetworkPlanner: Equatable, Sendable {
     }
     for (name, service) in zip(state.providedNames, state.providedServices) {
       guard let address = network.serviceAddresses[name] else { continue }
-      let owner = ServiceNames.Owner(name: name, networks: service.networks, aliases: service.aliases)
+      let owner = NameTable.Owner(name: name, networks: service.networks, aliases: service.aliases)
       targets.append(Target(owner: owner, address: address))
     }
     return targets
@@ -171,7 +162,7 @@ package struct NetworkPlanner: Equatable, Sendable {
     return ports.filter(\.isForwarded).map { port in
       var listeners: [(task: NetworkAttachment, port: Int)] = []
       for (id, task) in network.attachments where target.candidates.contains(task) {
-        let own = (fromTemplate(of: id, \.ports) ?? ports).first(where: port.isSameListener)
+        let own = (fromTemplate(of: id, { $0.ports }) ?? ports).first(where: port.isSameListener)
         if let own { listeners.append((task, own.target)) }
       }
       let near = nearest(listeners.map { $0.task })
@@ -197,106 +188,86 @@ package struct NetworkPlanner: Equatable, Sendable {
   /// A part of a task's template, which is too large to copy.
   @inline(__always)
   private func fromTemplate<Part>(of id: TaskID, _ part: (TaskTemplate) -> Part) -> Part? {
-    guard let task = state.tasks[id] ?? state.oneOffs[id],
-      let revisions = state.services[task.service, \.revisions],
-      let revision = revisions.first(where: { $0.number == task.revision })
-    else { return nil }
-    return part(revision.template)
+    guard let task = state.tasks[id] ?? state.oneOffs[id] else { return nil }
+    return revision(of: task)?.fromTemplate(part)
+  }
+
+  private func revision(of task: Task) -> ServiceState.Revision? {
+    state.services[task.service, \.revisions]?.first { $0.number == task.revision }
   }
 
   // MARK: Names
 
-  private typealias HostName = (name: String, attachment: NetworkAttachment)
-
-  private func views(of clients: [NetworkAttachment], _ targets: [Target], _ names: inout ServiceNames)
+  private func views(of clients: [NetworkAttachment], _ targets: [Target], _ names: inout NameTables)
     -> [NetworkPlan.NameView]
   {
     guard !clients.isEmpty else { return [] }
-    var views: [(sample: NetworkAttachment, view: NetworkPlan.NameView)] = []
-    let (hostNames, owners) = (hostNames, targets.map(\.owner))
+    var samples: [NetworkAttachment] = []
+    var views: [NetworkPlan.NameView] = []
+    let (hosts, owners) = (hosts, targets.map(\.owner))
     let addresses = targets.map { target in
       let own = [target.address]
-      return (own: own, tasks: target.tasks ?? own)
+      return NameTable.Addresses(service: own, tasks: target.tasks ?? own)
     }
     for client in clients {
-      if let known = views.firstIndex(where: { $0.sample.seesSameNames(as: client) }) {
-        views[known].view.clients.append(client.address)
-        continue
+      if let known = samples.firstIndex(where: client.seesSameNames) {
+        views[known].clients.append(client.address)
+      } else {
+        samples.append(client)
+        views.append(names.view(for: client, owners, addresses, hosts))
       }
-      let services = names.entries(of: owners, for: client).mapValues { entry in
-        var resolved = NameEntry<IPAddress>(precedence: entry.precedence)
-        for answer in entry.answers {
-          let (known, more) = (
-            resolved.answers, answer.listsTasks ? addresses[answer.owner].tasks : addresses[answer.owner].own
-          )
-          resolved.answers = known.isEmpty ? more : known + more.filter { !known.contains($0) }
-        }
-        return resolved
-      }
-      let entries = services.merging(hosts(for: client, hostNames)) {
-        $0.precedence < $1.precedence ? $0 : $1
-      }
-      let view = NetworkPlan.NameView(
-        clients: [client.address], records: entries.mapValues(\.answers),
-        pointers: pointers(for: client, hostNames))
-      views.append((client, view))
     }
-    return views.map(\.view)
+    return views
   }
 
-  /// The container name and `hostname` of each task.
-  private var hostNames: [HostName] {
-    var names: [HostName] = []
-    names.reserveCapacity(network.attachments.count)
+  /// By task.
+  private var hosts: [NameTable.Host] {
+    var hosts: [NameTable.Host] = []
+    hosts.reserveCapacity(network.attachments.count)
     for (id, attachment) in network.attachments {
       guard let task = state.tasks[id], !task.isDone else { continue }
-      names.append((task.containerName, attachment))
-      if let hostname = hostname(of: task) { names.append((hostname, attachment)) }
+      hosts.append(NameTable.Host(task: task, attachment: attachment, hostname: hostname(of: task)))
     }
-    return names
+    return hosts
   }
 
   private func hostname(of task: Task) -> String? {
-    guard fromTemplate(of: task.id, { $0.hostname != nil }) == true, let host = state.nodes[task.node] else {
-      return nil
-    }
+    guard let revision = revision(of: task), revision.fromTemplate({ $0.hostname != nil }),
+      let host = state.nodes[task.node]
+    else { return nil }
     let labels = state.services[task.service, \.specification.labels] ?? []
-    return fromTemplate(of: task.id) { $0.filled(for: task, on: host.description, serviceLabels: labels) }?
-      .hostname
-  }
-
-  private func hosts(for client: NetworkAttachment, _ hostNames: [HostName])
-    -> SortedMap<String, NameEntry<IPAddress>>
-  {
-    var table = NameTable<IPAddress>()
-    for (name, task) in hostNames {
-      let shared =
-        task.networks == client.networks ? task.networks : task.networks.filter(client.networks.contains)
-      guard !shared.isEmpty else { continue }
-      table.add(
-        name, on: shared, task.address, as: task.service.stack == client.service.stack ? .ownHost : .host)
+    return revision.fromTemplate {
+      $0.filled(for: task, on: host.description, serviceLabels: labels).hostname
     }
-    return table.entries
-  }
-
-  /// `CONTAINER.NETWORK`, as in Docker. A task's container name precedes its `hostname`.
-  private func pointers(for client: NetworkAttachment, _ hostNames: [HostName]) -> SortedMap<
-    IPAddress, String
-  > {
-    var pointers = SortedMap<IPAddress, String>()
-    pointers.reserveCapacity(hostNames.count)
-    for (name, task) in hostNames.sorted(by: { $0.attachment.address < $1.attachment.address }) {
-      guard !pointers.has(task.address), let shared = task.networks.first(where: client.networks.contains)
-      else {
-        continue
-      }
-      pointers[task.address] = canonicalHostName(name + "." + shared)
-    }
-    return pointers
   }
 }
 
+extension ServiceState.Revision {
+  /// Reading the template of a local value would copy it.
+  @inline(never)
+  fileprivate func fromTemplate<Part>(_ part: (TaskTemplate) -> Part) -> Part { part(template) }
+}
+
 extension State {
+  fileprivate func topology(of network: ClusterNetwork, for node: String) -> NetworkPlan.Topology? {
+    var own: NetworkPlan.Host?
+    var peers: [NetworkPlan.Host] = []
+    for (name, pool) in network.nodes {
+      guard !isRemovedWorker(name), let address = nodes[name, \.description.address] else { continue }
+      let host = NetworkPlan.Host(
+        name: name, address: address, subnet: pool.subnet, publicKey: network.publicKeys[name])
+      if name == node { own = host } else { peers.append(host) }
+    }
+    guard let own else { return nil }
+    var topology = NetworkPlan.Topology(
+      settings: network.settings, range: network.range, serviceRange: network.servicePool.subnet, local: own,
+      peers: peers, encryption: network.encryption)
+    for place in nodes.keys.indices where !network.nodes.has(nodes.keys[place]) {
+      topology.otherNodes.append(nodes.values[place].description.address)
+    }
+    return topology
+  }
+
   /// A node's part of the cluster network; nil if it has none.
   ///
   /// - Parameter isHealthy: whether an attached task may get traffic.
@@ -313,7 +284,7 @@ extension State {
     planner.health = network.attachments.map {
       isHealthy($0, $1) ? .healthy : mayServe($0, $1) ? .uncertain : .down
     }
-    var names = ServiceNames()
+    var names = NameTables()
     return planner.plan(reusing: &names)
   }
 }

@@ -34,9 +34,7 @@ extension TaskLaunch {
 
 extension State {
   /// Whether a service's tasks run to completion, so that starting one again would repeat its work.
-  public func startsOnce(_ name: ServiceName) -> Bool {
-    isJob(name) || services[name, { $0.specification.isOver(succeeded: true) }] == true
-  }
+  public func startsOnce(_ name: ServiceName) -> Bool { services[name, \.startsOnce] == true }
 
   /// Nil if the task's revision or node is unknown.
   public func launch(of task: Task, cluster: String) -> TaskLaunch? {
@@ -66,4 +64,9 @@ extension State {
     launch.startsOnce = !task.isOneOff && startsOnce(task.service)
     return launch
   }
+}
+
+extension ServiceState {
+  /// See `State.startsOnce`.
+  public var startsOnce: Bool { isJob || isOver(succeeded: true) }
 }

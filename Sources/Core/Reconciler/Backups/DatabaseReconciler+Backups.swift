@@ -5,8 +5,7 @@ extension DatabaseReconciler {
   func reconcileBackups(_ state: State, others: [Report], _ desired: inout [Action]) {
     guard state.nodes[node, \.description.runsDatabases] == true else { return }
     var plan = BackupPlan()
-    for name in state.databases.keys where state.databases[name, \.hasBackupWork] == true {
-      guard let database = state.databases[name] else { continue }
+    for (name, database) in state.databases where database.hasBackupWork {
       if database.specification.backup != nil || database.backups.run != nil { plan.databases.append(name) }
       if let spool = database.spoolWork(on: node) { plan.spools.append(spool) }
       if let proof = database.repositoryWork(on: node, others: others) { plan.repositories.append(proof) }
@@ -27,7 +26,10 @@ extension DatabaseReconciler {
 
 extension Database {
   fileprivate var hasBackupWork: Bool {
-    specification.backup != nil || backups.run != nil || backups.seed != nil
+    // `!= nil` would copy each several times.
+    if case .some = specification.backup { return true }
+    if case .some = backups.run { return true }
+    return if case .some = backups.seed { true } else { false }
   }
 
   fileprivate func work(for run: BackupRun, in state: State) -> BackupWork {

@@ -98,7 +98,9 @@ package struct CacheReconciler: Sendable {
       let cache = state.caches.values[place]
       // Purges that arrive meanwhile form the next batch.
       guard !attempts.isUnderWay(.cache(cache.name)) else { continue }
-      if let due = attempts.retryTime(of: Action.retryKey(ofCache: cache.name)), due > now {
+      if attempts.hasFailures, let due = attempts.retryTime(of: Action.retryKey(ofCache: cache.name)),
+        due > now
+      {
         nextCachePass = min(nextCachePass, due)
         continue
       }
@@ -249,9 +251,9 @@ package struct CacheReconciler: Sendable {
         return nil
       }
       let purger = state.httpPurger(of: cache)
-      guard let port = purger?.port ?? state.services[service, \.specification.cachePort] ?? nil,
-        let container = containers.first(where: { $0.task == id }), container.condition == .running,
-        let address = container.address
+      guard let port = purger?.port ?? state.services[service, \.labelledCachePort] ?? nil,
+        let place = containers.place(of: id), case .running = containers[place].condition,
+        let address = containers[place].address
       else { return nil }
       return CacheEndpoint(cache: cache.name, host: address, port: port, sites: purger?.sites)
     }
@@ -263,10 +265,15 @@ extension State {
   fileprivate func httpPurger(of cache: Cache) -> Purger? {
     guard !purgers.isEmpty, let id = cache.task, let name = tasks[id, \.service],
       let purger = purgers[name.stack],
-      purger.cache == name.service, services[name, { $0.specification.cachePort == nil }] == true
+      purger.cache == name.service, services[name, { $0.labelledCachePort == nil }] == true
     else { return nil }
     return purger
   }
+}
+
+extension ServiceState {
+  /// Reading it from the specification of a local value would copy the specification.
+  fileprivate var labelledCachePort: Int? { specification.cachePort }
 }
 
 extension [Purge] {

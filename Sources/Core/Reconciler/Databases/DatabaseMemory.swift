@@ -70,6 +70,13 @@ struct DatabaseMemory: Hashable, Sendable {
     @Indirect var specification: DatabaseSpecification
     var isPrimary: Bool
     var at: Instant
+
+    func fulfills(_ assignment: DatabaseAssignment) -> Bool { _specification == assignment.specification }
+
+    /// Takes the assignment's copy of an equal specification, so that further comparisons take constant time.
+    mutating func share(with assignment: DatabaseAssignment) {
+      if fulfills(assignment) { _specification = assignment.specification }
+    }
   }
 
   /// Every step writes the server's files from its specification, and a failed step may have done so too.

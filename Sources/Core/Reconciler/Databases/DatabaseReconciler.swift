@@ -19,6 +19,7 @@ struct DatabaseReconciler: Sendable {
   var events: [ClusterEvent] = []
   var attempts = Attempts()
   var outages = Outages()
+  private var assignments = Memo<SortedMap<String, Database>, SortedMap<String, DatabaseAssignment>>()
   private let anchor = Anchor()
 
   init(node: String) { self.node = node }
@@ -41,14 +42,17 @@ struct DatabaseReconciler: Sendable {
         attempts.forgetFailures(of: .databaseParameters(name))
       }
     }
-    for database in state.databases.values {
+    let assignments = assignments.value(for: state.databases) { [node] databases in
+      databases.mapValues { DatabaseAssignment(of: $0, on: node) }
+    }
+    for (database, assignment) in zip(state.databases.values, assignments.values) {
       let name = database.specification.name
       guard let seen = databases[name], state.removedDatabases[name]?.isPresent(in: seen) != true else {
         continue
       }
       if database.isValidated(on: own) { validateParameters(of: database, &desired) }
       if maintain(database, seen, state, at: now, &desired) { continue }
-      if let action = reconcile(database, seen, state, others: others, at: now) {
+      if let action = reconcile(database, assignment, seen, state, others: others, at: now) {
         desired.append(.database(action))
       }
     }
@@ -65,10 +69,11 @@ struct DatabaseReconciler: Sendable {
   }
 
   private mutating func reconcile(
-    _ database: Database, _ seen: DatabaseObservation, _ state: State, others: [Report], at now: Instant
+    _ database: Database, _ assignment: DatabaseAssignment, _ seen: DatabaseObservation, _ state: State,
+    others: [Report], at now: Instant
   ) -> DatabaseAction? {
     let name = database.specification.name
-    let turn = update(database, seen, state, others: others, at: now)
+    let turn = update(database, assignment, seen, state, others: others, at: now)
     let stop = turn.stop
     // A standby may take no connections without its primary, and is promoted all the same.
     let isToTakeOver =
@@ -105,7 +110,8 @@ struct DatabaseReconciler: Sendable {
 
   /// Brings the database's memory up to date with the log and the other nodes' reports.
   private mutating func update(
-    _ database: Database, _ seen: DatabaseObservation, _ state: State, others: [Report], at now: Instant
+    _ database: Database, _ assignment: DatabaseAssignment, _ seen: DatabaseObservation, _ state: State,
+    others: [Report], at now: Instant
   ) -> DatabaseTurn {
     let name = database.specification.name
     var memory = databaseMemories[name] ?? DatabaseMemory()
@@ -126,7 +132,8 @@ struct DatabaseReconciler: Sendable {
     }
     // A step of a later epoch cancels an abandoned stop.
     if attempts.isStopping(name, before: database.epoch) { memory.configured = nil }
-    if database.primary == node, seen.primary != nil { memory.proof = .given }
+    memory.configured?.share(with: assignment)
+    if database.primary == node, seen.isPrimary { memory.proof = .given }
     if let primary = database.primary, primary != node {
       if memory.joining.notePrimary(isHeard: copies[primary, \.epoch] != nil, at: now) {
         attempts.forgetFailures(of: .database(name))
@@ -141,13 +148,13 @@ struct DatabaseReconciler: Sendable {
     let isUnproven = memory.proof != .given
     memory.unprovenSince = isUnproven ? memory.unprovenSince ?? now : nil
     memory.awaitsReport = isUnproven && database.members.contains(node)
-    databaseMemories[name] = memory
+    databaseMemories[name, default: DatabaseMemory()] = memory
     var own = seen
-    own.isUnproven = isUnproven
+    if own.isUnproven != isUnproven { own.isUnproven = isUnproven }
     copies.add(own, on: node)
     return DatabaseTurn(
       node: node, copies: copies, seen: seen, memory: memory, nodes: state.nodes, now: now,
-      duty: database.duty(of: node))
+      assignment: assignment)
   }
 
   func action(_ step: DatabaseAction.Step, of database: Database, _ state: State) -> DatabaseAction {
@@ -237,11 +244,14 @@ struct DatabaseReconciler: Sendable {
   private func amend(_ reported: inout DatabaseObservation, _ state: State) {
     let name = reported.database
     let memory = databaseMemories[name] ?? DatabaseMemory()
-    reported.isUnproven = memory.proof != .given && state.featureLevel >= .recordsCommitPositions
-    reported.verdict = memory.verdict
+    // Each assignment copies the observation.
+    let isUnproven = memory.proof != .given && state.featureLevel >= .recordsCommitPositions
+    if reported.isUnproven != isUnproven { reported.isUnproven = isUnproven }
+    if reported.verdict != memory.verdict { reported.verdict = memory.verdict }
     if let warning = stopWarnings[name] { reported.warnings.append(warning.message) }
-    reported.maintenance.verdict = memory.maintenance.verdict
-    reported.maintenance.vacuumed = memory.maintenance.vacuumed
+    let (verdict, vacuumed) = (memory.maintenance.verdict, memory.maintenance.vacuumed)
+    if reported.maintenance.verdict != verdict { reported.maintenance.verdict = verdict }
+    if reported.maintenance.vacuumed != vacuumed { reported.maintenance.vacuumed = vacuumed }
     guard var server = reported.primary, server.synchronousStandby != nil else { return }
     let isCertain = memory.synchrony.isCertain(of: server)
     if !isCertain { server.synchronousStandby = "" }
@@ -249,7 +259,7 @@ struct DatabaseReconciler: Sendable {
     if case .sync? = state.databases[name, \.mode] {
       server.awaitsStandby = !isCertain && !memory.synchrony.hasCaughtUp
     }
-    reported.primary = server
+    if reported.primary != server { reported.primary = server }
   }
 
   func fill(_ report: inout Report, _ state: State, _ facts: LocalFacts) {

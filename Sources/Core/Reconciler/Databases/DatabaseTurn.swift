@@ -17,8 +17,9 @@ struct DatabaseTurn {
   let memory: DatabaseMemory
   let nodes: SortedMap<String, Node>
   let now: Instant
-  let duty: Database.Duty
+  let assignment: DatabaseAssignment
 
+  var duty: Database.Duty { assignment.duty }
   private var database: Database { _read { yield copies.database } }
 
   /// The operator's request, if it is this node's turn.
@@ -40,13 +41,13 @@ struct DatabaseTurn {
 
   var stop: Stop? {
     // A server may be too hung or too busy to say that it is a primary.
-    let actsAsPrimary = seen.primary != nil || seen.isBusy && seen.contents?.role == .primary
+    let actsAsPrimary = seen.isPrimary || seen.isBusy && seen.contents?.role == .primary
     if actsAsPrimary, database.mode != .waiting, !database.mayServe(on: node) { return .unentitled }
-    if seen.primary != nil, case .wait(.behind) = copies.verdict(on: node, as: .primary) {
+    if seen.isPrimary, case .wait(.behind) = copies.verdict(on: node, as: .primary) {
       return .unentitled
     }
     if seen.server != .stopped, copies.mustYield(node, seen) { return .unentitled }
-    if duty == .withdraw, seen.primary == nil,
+    if duty == .withdraw, !seen.isPrimary,
       seen.server != .stopped || seen.epoch < database.epoch
     {
       return .withdrawn
@@ -78,7 +79,7 @@ struct DatabaseTurn {
       return seen.primary == nil && mayServe ? .promote : nil
     case .handOver(let target):
       // The leader abandons the switchover on the same report.
-      if copies[target, \.allowsSwitchover] == false, seen.primary != nil { return nil }
+      if copies[target, \.allowsSwitchover] == false, seen.isPrimary { return nil }
       return seen.server == .stopped ? nil : .stop
     case .standDown:
       return seen.server == .stopped ? nil : .stop
@@ -134,7 +135,7 @@ struct DatabaseTurn {
   private func asSecondary(of primary: String, mayCopy: Bool) -> DatabaseAction.Step? {
     guard let address = nodes[primary, \.description.address] else { return nil }
     let upstream = DatabaseAction.Upstream(
-      address: address, port: database.specification.port, standbyName: database.standbyName(of: node))
+      address: address, port: database.specification.port, standbyName: assignment.standbyName)
     switch verdictAsSecondary {
     case .wait(.conflict): return nil
     case .wait where mayCopy: return nil
@@ -154,8 +155,8 @@ struct DatabaseTurn {
 
   /// When nothing else is to be done: the specification may have changed since the server was last told.
   private func configuring(following upstream: DatabaseAction.Upstream?) -> DatabaseAction.Step? {
-    guard upstream != nil || seen.primary != nil else { return nil }
-    if let last = memory.configured, database.isEffective(last.specification),
+    guard upstream != nil || seen.isPrimary else { return nil }
+    if let last = memory.configured, last.fulfills(assignment),
       last.isPrimary == (upstream == nil), !seen.needsConfiguration || now - last.at < Self.reconfigureAfter
     {
       return nil
@@ -164,9 +165,7 @@ struct DatabaseTurn {
   }
 }
 
-extension Database {
-  /// Whether it equals `effectiveSpecification`, which is a large copy.
-  fileprivate func isEffective(_ other: DatabaseSpecification) -> Bool {
-    specification.backup == nil ? other == specification : other == effectiveSpecification
-  }
+extension DatabaseObservation {
+  /// Unlike `primary != nil`, it copies nothing.
+  var isPrimary: Bool { if case .primary = server { true } else { false } }
 }

@@ -64,7 +64,7 @@ struct NetworkReconciler: Sendable {
   private(set) var linkProblems: [Problem] = []
   private var planners = Memo<StateExcerpt, NetworkPlanner?>()
   private var plans = Memo<NetworkPlanner, NetworkPlan?>()
-  private var serviceNames = ServiceNames()
+  private var names = NameTables()
   private let anchor = Anchor()
 
   init(node: String) { self.node = node }
@@ -87,14 +87,17 @@ struct NetworkReconciler: Sendable {
       network.reportedTasks[others[place].description.name] = others[place].tasks
     }
     network.reportedTasks.removeAll { [nodes = state.nodes] name, _ in !nodes.has(name) }
+    network.problem = nil
+    if let topology = planner?.topology {
+      network.problem = diagnose(topology, state, others: others, at: pass.now)
+    }
+    guard !attempts.isBusy(.network) else { return }
     var plan: NetworkPlan?
     if var planner {
       planner.health = health(state, others: others, pass.facts)
-      plan = plans.stableValue(for: planner) { $0.plan(reusing: &serviceNames) }
+      plan = plans.stableValue(for: planner) { $0.plan(reusing: &names) }
     }
     if plan != network.applied || network.needsRepair { desired.append(.network(plan)) }
-    network.problem = nil
-    if let plan { network.problem = diagnose(plan.topology, state, others: others, at: pass.now) }
   }
 
   /// Of each attached task. Until this process has seen or heard otherwise a task counts as healthy: a restart must not

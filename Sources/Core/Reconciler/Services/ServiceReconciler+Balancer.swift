@@ -5,7 +5,9 @@ import Raft
 
 extension ServiceReconciler {
   mutating func balance(_ excerpt: StateExcerpt, with needed: Orphans, _ desired: inout [Action]) {
-    guard excerpt.state.nodes[node, \.description.runsBalancer] == true else { return }
+    guard excerpt.state.nodes[node, \.description.runsBalancer] == true, !attempts.isBusy(.balancer) else {
+      return
+    }
     let planner = BalancingPlanner(
       node: node, excerpt: excerpt,
       containers: healthyContainers.stableValue(for: containers ?? []) { $0.filter(\.isHealthy) },
@@ -18,7 +20,7 @@ extension ServiceReconciler {
       next = balancing
       next.routing?.databases = databases
     }
-    if next != balancing || attempts.retryTime(of: Action.balancerRetryKey) != nil {
+    if next != balancing || attempts.hasFailures && attempts.retryTime(of: Action.balancerRetryKey) != nil {
       desired.append(.balance(next))
     }
   }
@@ -39,8 +41,12 @@ extension Balancing {
 
   func contains(_ task: TaskID) -> Bool {
     let prefix = "\(task)_"
-    return frontends.contains { $0.servers.contains { $0.name.hasPrefix(prefix) } }
-      || routing?.services.contains { $0.servers.contains { $0.name.hasPrefix(prefix) } } == true
+    func isAmong(_ servers: [Server]) -> Bool {
+      servers.indices.contains { servers[$0].name.hasPrefix(prefix) }
+    }
+    if frontends.indices.contains(where: { isAmong(frontends[$0].servers) }) { return true }
+    let routes = routing?.services ?? []
+    return routes.indices.contains { isAmong(routes[$0].servers) }
   }
 }
 

@@ -18,16 +18,19 @@ extension ServiceReconciler {
     for own in tasks {
       guard let imageKey = own.imageKey else { continue }
       gracePeriods[own.id] = own.stopGracePeriod
-      let condition = containers.firstIndex { $0.task == own.id }.map { containers[$0].condition }
-      if condition != nil { images[imageKey] = now }
-      if holdsBack(job: own.task, containers, state, at: now) { continue }
+      let place = containers.place(of: own.id)
+      if place != nil { images[imageKey] = now }
+      if own.startsOnce, holdsBack(job: own.task, containers, state, at: now) { continue }
       // An exited container stays until the leader replaces its task. A done task needs no container.
-      guard condition == nil || condition == .created, !launchFailures.has(own.id), !own.task.isDone,
+      guard place.map({ containers[$0].isUnstarted }) ?? true, !launchFailures.has(own.id), !own.task.isDone,
         !attempts.isBusy(.container(own.containerName)), mayLaunch(own.task, among: tasks, state, facts)
       else { continue }
       if let launch = state.launch(of: own.task, cluster: cluster) { desired.append(.runTask(launch)) }
     }
-    for container in containers.filter({ container in !tasks.contains { $0.id == container.task } }) {
+    for place in containers.indices {
+      let task = containers[place].task
+      guard !tasks.contains(where: { $0.id == task }) else { continue }
+      let container = containers[place]
       if needed.values.contains(where: { $0.contains(container) }) {
         leavingSince[container.task] = nil
         drained[container.task] = nil
@@ -66,8 +69,10 @@ extension ServiceReconciler {
   /// applied configuration, or one that is in flight or failed. The wait is bounded, so that a broken load
   /// balancer cannot keep an orphan forever.
   private mutating func mayHaveTraffic(_ task: TaskID, at now: Instant) -> Bool {
-    let mayHaveBeenAdded = attempts.balancing?.contains(task) == true || perhapsBalanced.contains(task)
-    guard balancing.map({ $0.contains(task) }) ?? true || mayHaveBeenAdded else { return false }
+    guard
+      balancing?.contains(task) ?? true || attempts.balancing?.contains(task) == true
+        || perhapsBalanced.contains(task)
+    else { return false }
     let since = leavingSince[task] ?? now
     leavingSince[task] = since
     return now - since < Self.balancerPatience
@@ -125,70 +130,38 @@ extension ServiceReconciler {
 
   /// Reports every container of the node, orphans included. While the engine is unreachable, tasks keep their
   /// last observed state.
-  func taskReports(_ state: State) -> [TaskReport] {
-    let (tasks, known) = (ownTasks(state), containers ?? lastContainers ?? [])
-    var reports: [TaskReport] = []
-    reports.reserveCapacity(max(tasks.count, known.count))
-    for own in tasks {
-      let container =
-        known.firstIndex { $0.task == own.id }.map { known[$0] } ?? startedJobs[own.id, \.container]
-      var report = TaskReport(task: own.id, name: own.containerName, phase: phase(of: own, container, state))
-      if container?.isHealthy == true { report.closedPorts = closedPorts.overdue[own.id] ?? [] }
-      if state.featureLevel >= .reportsContainers { report.container = container?.container ?? "" }
-      reports.append(report)
-    }
-    for container in (containers ?? []).filter({ !state.tasks.has($0.task) }) {
+  mutating func taskReports(_ state: State) -> [TaskReport] {
+    let reporter = TaskReporter(
+      tasks: ownTasks(state), containers: containers ?? lastContainers ?? [], startedJobs: startedJobs,
+      launchFailures: launchFailures, closedPorts: closedPorts.overdue,
+      namesContainers: state.featureLevel >= .reportsContainers,
+      runsBalancer: state.nodes[node, \.description.runsBalancer] == true,
+      attached: state.network?.attachments.keys ?? [], serving: balancer?.serving,
+      tolerated: closedPorts.tolerated)
+    var reports = ownReports.stableValue(for: reporter, \.reports)
+    guard let containers else { return reports }
+    let count = reports.count
+    for place in containers.indices where !state.tasks.has(containers[place].task) {
+      let container = containers[place]
       // An orphan behind an unreachable load balancer does not count as serving.
       let serves = servesOn(container, state) && !isUnavailable("balancer")
       let phase: TaskReport.Phase =
         serves ? .serving : container.hasExited ? .ended(succeeded: false, message: "") : .starting
       reports.append(TaskReport(task: container.task, name: container.name, phase: phase))
     }
-    if reports.count > tasks.count { reports.sort { $0.task < $1.task } }
+    if reports.count > count { reports.sort { $0.task < $1.task } }
     return reports
-  }
-
-  private func phase(of own: OwnTask, _ container: ContainerObservation?, _ state: State) -> TaskReport.Phase
-  {
-    let task = own.task
-    if task.isDone, !(container?.hasExited ?? false) || !task.hasFailed {
-      return .ended(succeeded: !task.hasFailed, message: "")
-    }
-    // The engine may have started it and then lost the connection, so the container's state takes precedence.
-    let wasStarted = container.map { $0.condition != .created } ?? false
-    if let message = launchFailures[task.id], !wasStarted {
-      return .ended(succeeded: false, message: message)
-    }
-    guard let container else { return .preparing }
-    switch container.condition {
-    case .created: return .preparing
-    case .exited(let code, let outOfMemory, let message):
-      let why = outOfMemory ? "out of memory" : message.isEmpty ? "ended with code \(code)" : message
-      return .ended(succeeded: code == 0 && !outOfMemory, message: why)
-    case .running:
-      switch container.health {
-      case .starting: return .starting
-      case .unhealthy: return .unhealthy
-      case .healthy, .unchecked: return isServing(own, state) ? .serving : .healthy
-      }
-    }
-  }
-
-  /// Whether traffic reaches the task: every server that stands for it in the load balancer is up, or is
-  /// no longer waited for.
-  private func isServing(_ own: OwnTask, _ state: State) -> Bool {
-    guard state.nodes[node, \.description.runsBalancer] == true, let servers = own.publishedServers else {
-      return true
-    }
-    let serving = balancer?.serving
-    if state.network?.attachments.has(own.id) == true, serving?.contains(own.server) != true { return false }
-    return servers.allSatisfy { server in
-      serving.map { $0.contains(server) || closedPorts.tolerated.contains(server) } == true
-    }
   }
 }
 
+extension [ContainerObservation] {
+  /// Unlike `first(where:)`, it copies no observation.
+  func place(of task: TaskID) -> Int? { indices.first { self[$0].task == task } }
+}
+
 extension ContainerObservation {
+  var isUnstarted: Bool { if case .created = condition { true } else { false } }
+
   /// Corrects an observation after an engine restart. The engine restarts the health check of a container
   /// that kept running (moby/moby#47051), so a healthy one stays healthy until the first result. A container
   /// that ended with the engine counts as failed even with code 0, at the risk of repeating a job that

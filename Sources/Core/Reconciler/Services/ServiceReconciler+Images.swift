@@ -8,7 +8,7 @@ extension ServiceReconciler {
   /// tasks serve, and those of services that this node may have to take over.
   mutating func fetchImages(_ excerpt: StateExcerpt, _ desired: inout [Action]) {
     guard containers != nil, excerpt.state.nodes[node, \.takesTasks] == true else { return }
-    let needed = neededImages.value(for: excerpt) { [node] in NeededImages(on: node, $0.state) }
+    let needed = neededImages.value(for: excerpt) { [node] in NeededImages(on: node, $0) }
     for key in fetched.keys where !needed.awaited.has(key) && !needed.standby.has(key) {
       fetched[key] = nil
       attempts.forgetFailures(of: .image(key))
@@ -24,11 +24,13 @@ extension ServiceReconciler {
 }
 
 /// The images of the services that fit a node, by key; each once.
-struct NeededImages: Sendable {
+struct NeededImages: Equatable, Sendable {
   private(set) var awaited = SortedMap<String, ImageRequest>()
   private(set) var standby = SortedMap<String, ImageRequest>()
 
-  init(on node: String, _ state: State) {
+  init(on node: String, _ excerpt: StateExcerpt) { collect(on: node, excerpt.state) }
+
+  private mutating func collect(on node: String, _ state: State) {
     for name in state.services.keys {
       let isAwaited = state.awaitedImage(of: name) != nil
       guard isAwaited || state.prefetchesImage(of: name, on: node),

@@ -13,7 +13,7 @@ extension ServiceReconciler {
   /// A listing of the engine may be older than a start.
   private static let missingJobPatience = Duration.seconds(10)
 
-  /// Notes a job's container, and returns whether the task must not be started.
+  /// Notes the container of a task that starts once, and returns whether the task must not be started.
   ///
   /// A container that is removed before the log has its result, as by `docker system prune` on a node that is cut off,
   /// must not be created again. The driver remembers across restarts the containers that it started with
@@ -23,7 +23,6 @@ extension ServiceReconciler {
   )
     -> Bool
   {
-    guard !task.isDone, state.startsOnce(task.service) else { return false }
     if let container = containers.first(where: { $0.task == task.id }) {
       if container.condition != .created {
         startedJobs[task.id] = StartedJob(container: container, seen: now)

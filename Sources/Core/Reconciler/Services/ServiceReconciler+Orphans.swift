@@ -27,7 +27,7 @@ extension ServiceReconciler {
       guard !state.tasks.has(task), !orphans.has(task) else { continue }
       orphans[task] = wasAway || isFirstPass ? .retained(since: now) : .abandoned
     }
-    orphans.removeAll { task, _ in !containers.contains { $0.task == task } }
+    orphans.removeAll { task, _ in containers.place(of: task) == nil }
   }
 
   /// Excludes a pause of the process, or a suspension of the machine, from the timeouts.
@@ -60,14 +60,15 @@ extension ServiceReconciler {
     var needed = Orphans()
     guard let containers, orphans.values.contains(where: { $0 != .abandoned }) else { return needed }
     let own = taskReports(state)
-    let reports = own + others.flatMap(\.tasks)
-    let here = own.filter { !state.tasks.has($0.task) && $0.phase == .serving }
     let elsewhere = retainedElsewhere(state, others, isCatchingUp: isCatchingUp)
     let retained = containers.filter { isRetained($0, at: now) }
-    for (name, service) in state.services where retained.contains(where: { name.named($0.name) }) {
-      let working = reports.compactMap { report in
-        report.phase.doesItsWork(in: service.specification) ? state.tasks[report.task] : nil
-      }.filter { $0.service == name }
+    let here = own.filter { !state.tasks.has($0.task) && $0.phase == .serving }
+    for name in state.services.keys where retained.contains(where: { name.named($0.name) }) {
+      guard let service = state.services[name] else { continue }
+      var working = state.workingTasks(in: own, of: name, service)
+      for place in others.indices {
+        working += state.workingTasks(in: others[place].tasks, of: name, service)
+      }
       let missing = emptyPlaces(of: service, besides: working, state)
       guard missing > 0 || isCatchingUp else { continue }
       // Only the newest orphans in the cluster stay: every node computes the same list and keeps its own.
@@ -109,7 +110,8 @@ extension ServiceReconciler {
     var retained: [TaskReport] = []
     var known = SortedMap<TaskID, Index>()
     for report in others {
-      for task in report.tasks where !state.tasks.has(task.task) {
+      for place in report.tasks.indices where !state.tasks.has(report.tasks[place].task) {
+        let task = report.tasks[place]
         let since = undesiredElsewhere[task.task] ?? state.appliedIndex
         known[task.task] = since
         if task.phase == .serving, report.appliedIndex >= since {
@@ -133,13 +135,12 @@ extension ServiceReconciler {
       !attempts.isUnderWay(.container(container.name)), drained[container.task] != .awaitingRemoval,
       let runsBalancer = state.nodes[node, \.description.runsBalancer],
       let name = state.services.keys.first(where: { $0.named(container.name) }),
-      let service = state.services[name],
+      let ports = state.services[name, \.specification.template.ports],
       // A cache that the log does not know gets no purges, and a port of the node has one owner.
       !state.isCache(name), !isDetached(container, state),
       !state.predatesRestore(container.task, ofStack: name.stack),
-      container.task.placedAt >= service.stoppedAt
+      container.task.placedAt >= state.services[name, \.stoppedAt] ?? 0
     else { return false }
-    let ports = service.specification.template.ports
     guard !ports.contains(where: { $0.mode == .host }) else { return false }
     let balanced = ports.filter(\.isProxied)
     guard runsBalancer, !balanced.isEmpty else { return true }
@@ -165,8 +166,20 @@ enum Orphan: Hashable, Sendable {
   case retained(since: Instant)
 }
 
+extension State {
+  fileprivate func workingTasks(in reports: [TaskReport], of name: ServiceName, _ service: ServiceState)
+    -> [Task]
+  {
+    var working: [Task] = []
+    for place in reports.indices where reports[place].phase.doesItsWork(in: service) {
+      if let task = tasks[reports[place].task], task.service == name { working.append(task) }
+    }
+    return working
+  }
+}
+
 extension TaskReport.Phase {
-  fileprivate func doesItsWork(in service: Service) -> Bool {
+  fileprivate func doesItsWork(in service: ServiceState) -> Bool {
     switch self {
     case .serving: true
     case .ended(let succeeded, _): service.isOver(succeeded: succeeded)
@@ -177,7 +190,7 @@ extension TaskReport.Phase {
 
 extension Balancing {
   fileprivate func has(_ server: String) -> Bool {
-    frontends.contains { $0.servers.contains { $0.name == server } }
+    frontends.indices.contains { frontends[$0].servers.contains { $0.name == server } }
   }
 }
 
@@ -188,8 +201,15 @@ extension ContainerObservation {
 extension ServiceName {
   /// Whether a container is named after the service, its slot and its task: it was made for one of its tasks.
   func named(_ container: String) -> Bool {
-    let prefix = "\(stack)_\(service)."
-    return container.hasPrefix(prefix)
-      && container.utf8.dropFirst(prefix.utf8.count).count { $0 == UInt8(ascii: ".") } == 1
+    let underscore = stack.utf8.count
+    let dot = underscore + 1 + service.utf8.count
+    var container = container
+    return container.withUTF8 { bytes in
+      guard bytes.count > dot, bytes[underscore] == UInt8(ascii: "_"), bytes[dot] == UInt8(ascii: ".") else {
+        return false
+      }
+      return bytes[(underscore + 1)..<dot].elementsEqual(service.utf8) && bytes.starts(with: stack.utf8)
+        && bytes[(dot + 1)...].count { $0 == UInt8(ascii: ".") } == 1
+    }
   }
 }

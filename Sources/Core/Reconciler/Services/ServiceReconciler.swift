@@ -45,6 +45,7 @@ struct ServiceReconciler: Sendable {
   private var ownTaskLists = Memo<OwnTask.Source, [OwnTask]>()
   var healthyContainers = Memo<[ContainerObservation], [ContainerObservation]>()
   var balancings = Memo<BalancingPlanner, Balancing>()
+  var ownReports = Memo<TaskReporter, [TaskReport]>()
   var neededImages = Memo<StateExcerpt, NeededImages>()
 
   var attempts = Attempts()
@@ -58,15 +59,17 @@ struct ServiceReconciler: Sendable {
   func isUnavailable(_ service: String) -> Bool { outages.reasons.has(service) }
 
   /// By identity. A report may precede the first pass on its state.
-  func ownTasks(_ state: State) -> [OwnTask] {
+  mutating func ownTasks(_ state: State) -> [OwnTask] {
     let source = OwnTask.Source(node: node, services: state.services, tasks: state.tasks)
-    return ownTaskLists.known(for: source) ?? source.ownTasks
+    return ownTaskLists.stableValue(for: source) { [known = ownTaskLists.last] in
+      $0.ownTasks(reusing: known ?? [])
+    }
   }
 
   /// Drops the memory of removed tasks, whose actions never recur.
   mutating func forgetTasks(besides tasks: [OwnTask], _ containers: [ContainerObservation]) {
     func isGone(_ task: TaskID) -> Bool {
-      !tasks.contains { $0.id == task } && !containers.contains { $0.task == task }
+      !tasks.contains { $0.id == task } && containers.place(of: task) == nil
     }
     launchFailures.removeAll { task, _ in isGone(task) }
     gracePeriods.removeAll { task, _ in isGone(task) }
@@ -135,8 +138,7 @@ extension ServiceReconciler: ResourceReconciler {
 
   mutating func plan(_ pass: Pass, _ state: State, _ desired: inout [Action]) {
     let now = pass.now
-    let tasks = ownTaskLists.value(
-      for: OwnTask.Source(node: node, services: state.services, tasks: state.tasks), \.ownTasks)
+    let tasks = ownTasks(state)
     forgetFaults(state, at: now)
     noteOrphans(state, wasAway: pass.wasAway, at: now)
     noteClosedPorts(pass, state)
@@ -199,11 +201,14 @@ extension ServiceReconciler: ResourceReconciler {
     }
   }
 
-  func fill(_ report: inout Report, _ state: State, _ facts: LocalFacts) {
+  mutating func fill(_ report: inout Report, _ state: State, _ facts: LocalFacts) {
     report.tasks = taskReports(state)
     report.images = fetched.values
     let frontends = balancing?.frontends ?? []
-    report.challenges = frontends.filter { !$0.challenges.isEmpty }.flatMap(\.challenges).map(\.digest)
+    report.challenges = []
+    for place in frontends.indices where !frontends[place].challenges.isEmpty {
+      report.challenges += frontends[place].challenges.map(\.digest)
+    }
     if state.featureLevel >= .skipsUnknownFields {
       (report.refusedImages, report.oneOffs) = (faults.keys, oneOffs)
     }

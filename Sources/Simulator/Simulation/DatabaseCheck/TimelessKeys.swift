@@ -10,6 +10,8 @@ struct TimelessKeys: Sendable {
   private static let ignored: Set<String> = [
     // Numbers of actions, deadlines that the search does not use, constants and texts.
     "newest", "nextPass", "settings", "anchor", "diagnostics",
+    // Derived from the state.
+    "assignments",
     // These only pace a rejoining node, and the correction of settings, which nothing in the search alters.
     "flapDampers", "apartSince", "judgedAt", "at",
   ]

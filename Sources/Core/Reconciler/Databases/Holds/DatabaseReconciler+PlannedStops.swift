@@ -30,7 +30,7 @@ extension DatabaseReconciler {
     plannedStops.removeAll { [known = state.databases, databases] name, _ in
       !known.has(name) || !databases.has(name)
     }
-    stopWarnings.removeAll { _, warning in warning.until <= pass.now }
+    stopWarnings.removeAll { [now = pass.now] _, warning in warning.until <= now }
     guard state.holdsRequests else {
       plannedStops = SortedMap()
       return

@@ -37,10 +37,23 @@ struct RequestHolds: Sendable {
   /// - Parameter stops: those of this node's own servers.
   /// - Parameter balancing: the configuration in force; nil while the load balancer does not answer.
   mutating func update(_ pass: Pass, _ state: State, stops: [PlannedStop], balancing: Balancing?) {
+    if updateHolds(pass, state, stops: stops, balancing) { makePlan(pass, state, balancing) }
+  }
+
+  /// Follows an `update` in the same pass, when only the own stops can have changed.
+  mutating func revise(_ pass: Pass, _ state: State, stops: [PlannedStop], balancing: Balancing?) {
+    let before = holds
+    if updateHolds(pass, state, stops: stops, balancing), holds != before { makePlan(pass, state, balancing) }
+  }
+
+  /// Returns false if there is nothing to hold, and was not before.
+  private mutating func updateHolds(
+    _ pass: Pass, _ state: State, stops: [PlannedStop], _ balancing: Balancing?
+  ) -> Bool {
     report.stops = stops
     guard !holds.isEmpty || !stops.isEmpty || pass.others.contains(where: { !$0.holds.stops.isEmpty }),
       state.nodes[node, \.description.runsBalancer] == true
-    else { return }
+    else { return false }
     for other in pass.others { follow(other.holds.stops, of: other.description.name, state, at: pass.now) }
     follow(stops, of: node, state, at: pass.now)
     for (name, hold) in holds {
@@ -50,7 +63,7 @@ struct RequestHolds: Sendable {
         holds[name] = nil
       }
     }
-    makePlan(pass, state, balancing)
+    return true
   }
 
   private mutating func follow(_ stops: [PlannedStop], of announcer: String, _ state: State, at now: Instant)

@@ -1,0 +1,16 @@
+import Cluster
+
+/// The log's demands on one database's server on this node, as every pass needs them.
+struct DatabaseAssignment: Hashable, Sendable {
+  let duty: Database.Duty
+  /// The name under which this node's server connects as a standby.
+  let standbyName: String
+  /// `Database.effectiveSpecification`.
+  let specification: Indirect<DatabaseSpecification>
+
+  init(of database: Database, on node: String) {
+    duty = database.duty(of: node)
+    standbyName = database.standbyName(of: node)
+    specification = Indirect(wrappedValue: database.effectiveSpecification)
+  }
+}
