@@ -51,7 +51,12 @@ extension Manager {
       let isFresh: Bool
     }
 
-    fileprivate let state: StateExcerpt.Parts
+    fileprivate let nodes: SortedMap<String, Node>
+    fileprivate let services: SortedMap<ServiceName, ServiceState>
+    fileprivate let tasks: SortedMap<TaskID, Task>
+    fileprivate let databases: SortedMap<String, Database>
+    /// One for each service.
+    fileprivate let pinnedNodes: [String?]
     fileprivate let leader: NodeID?
     fileprivate let roster: [Peer]
     fileprivate let membership: Membership
@@ -66,7 +71,8 @@ extension Manager {
         node: nodes[$0], tasks: received[$0].tasks, isFresh: reportAge(of: nodes[$0], at: now) <= maximumAge)
     }
     return DrainSource(
-      state: StateExcerpt.Parts(of: state), leader: raft.leader,
+      nodes: state.nodes, services: state.services, tasks: state.tasks, databases: state.databases,
+      pinnedNodes: state.services.keys.map { state.pinnedNode(of: $0) }, leader: raft.leader,
       roster: managers.roster, membership: raft.membership, reports: reports)
   }
 }
