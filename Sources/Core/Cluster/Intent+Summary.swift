@@ -8,7 +8,7 @@ extension Intent {
   /// In Unicode scalars.
   public static let maximumSummaryLength = 200
 
-  static func summary(of purges: [Purge]) -> String {
+  static func summary(purging purges: [Purge]) -> String {
     var (addresses, bans, keys) = (0, 0, 0)
     for purge in purges {
       switch purge {
@@ -17,18 +17,21 @@ extension Intent {
       case .key: keys += 1
       }
     }
-    if addresses == purges.count { return counted(addresses, "address", "addresses") }
+    if addresses == purges.count {
+      return addresses == 1 ? "purge 1 address" : "purge \(addresses) addresses"
+    }
     let parts = [
       (addresses, "address", "addresses"), (bans, "ban", "bans"), (keys, "key", "keys"),
     ].filter { $0.0 > 0 }.map { counted($0, $1, $2) }
-    return parts.joined(separator: " and ")
+    return "purge " + parts.joined(separator: " and ")
   }
 
   static func summary(removing removed: [TaskID], adding added: [Assignment]) -> String {
-    var parts: [String] = []
-    if !added.isEmpty { parts.append("run " + added.list { "\($0.service).\($0.slot) on \($0.node)" }) }
-    if !removed.isEmpty { parts.append("stop " + removed.list(\.description)) }
-    return parts.isEmpty ? "assign nothing" : parts.joined(separator: "; ")
+    guard !added.isEmpty || !removed.isEmpty else { return "assign nothing" }
+    var text = ""
+    if !added.isEmpty { text = added.list(after: "run ") { "\($0.service).\($0.slot) on \($0.node)" } }
+    if !removed.isEmpty { text += removed.list(after: added.isEmpty ? "stop " : "; stop ", \.description) }
+    return text
   }
 }
 
@@ -67,10 +70,14 @@ private func counted(_ count: Int, _ one: String, _ many: String) -> String {
 
 extension Array {
   /// Lists the first elements, and the number of the others.
-  func list(_ words: (Element) -> String) -> String {
+  func list(after start: String = "", _ words: (Element) -> String) -> String {
     let shown = 8
-    let rest = count > shown ? [" and \(count - shown) more"] : []
-    return prefix(shown).map(words).joined(separator: ", ") + rest.joined()
+    var text = start
+    for place in indices.prefix(shown) {
+      if place > 0 { text += ", " }
+      text += words(self[place])
+    }
+    return count > shown ? text + " and \(count - shown) more" : text
   }
 }
 

@@ -54,3 +54,8 @@ public struct Report: Hashable, Sendable {
     lacksEngine = false
   }
 }
+
+extension Report {
+  /// Whether the node's committed description is the reported one.
+  package func describes(_ node: Node) -> Bool { node.hasDescription(_description) }
+}

@@ -32,12 +32,17 @@ public struct ServiceName: Hashable, Comparable, Sendable, CustomStringConvertib
 /// or `.`, the first a letter or digit. This is Docker's rule, so a name can be part of a container's or a
 /// directory's name.
 public func isValidName(_ text: String) -> Bool {
-  let bytes = Array(text.utf8)
+  let bytes = text.utf8
   guard let first = bytes.first, first.isAlphanumeric, bytes.count <= 63 else { return false }
-  return bytes.allSatisfy { $0.isAlphanumeric || "-_.".utf8.contains($0) }
+  return bytes.allSatisfy(\.isNameCharacter)
 }
 
 extension UInt8 {
+  /// Whether a name may have it after its first character.
+  var isNameCharacter: Bool {
+    isAlphanumeric || self == UInt8(ascii: "-") || self == UInt8(ascii: "_") || self == UInt8(ascii: ".")
+  }
+
   /// An ASCII letter or digit.
   var isAlphanumeric: Bool {
     switch self {

@@ -8,7 +8,7 @@ struct InvariantTests {
   /// The violations after an entry that did this to `State.populated`.
   private func violations(after breach: Breach) -> [String] {
     var state = State.populated
-    let old = state.baseline
+    let old = State.Baseline(state)
     state.skip(state.appliedIndex + 1)
     breach.commit(&state)
     var violated: [String] = []
@@ -41,7 +41,7 @@ struct InvariantTests {
     for breach in breaches {
       var state = State.populated
       breach.commit(&state)
-      state.checkInvariants(after: State.populated.baseline, isIgnored: true) { evaluated.insert("\($1)") }
+      state.checkInvariants(after: State.Baseline(.populated), isIgnored: true) { evaluated.insert("\($1)") }
     }
     #expect(evaluated.symmetricDifference(breaches.map(\.invariant)) == [])
   }

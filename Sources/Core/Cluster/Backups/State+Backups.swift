@@ -127,7 +127,9 @@ extension State {
         }
       default: break
       }
-      if let backups = databases[name]?.followingBackups(isHistoryBroken: isHistoryBroken, time: time) {
+      if databases[name, \.usesBackups] == true,
+        let backups = databases[name]?.followingBackups(isHistoryBroken: isHistoryBroken, time: time)
+      {
         databases.update(name) { $0.backups = backups }
       }
       openRestoredData(of: name, time: time)
@@ -139,6 +141,15 @@ extension State {
 }
 
 extension Database {
+  /// Whether it has backup settings, a run or a generation. Otherwise there is nothing to begin, move on or close.
+  public var usesBackups: Bool {
+    if case .none = specification.backup, case .none = backups.run, case .none = backups.generation {
+      false
+    } else {
+      true
+    }
+  }
+
   fileprivate func followingBackups(isHistoryBroken: Bool, time: Int64) -> Backups? {
     let hasOtherData = backups.generation.map { $0.systemIdentifier != systemIdentifier } ?? false
     return backups.following(

@@ -12,7 +12,7 @@ extension State {
   /// Whether an in-place restore keeps the stack's tasks stopped. Their caches would be ahead of the restored data.
   public func isStoppedForRestore(stack: String) -> Bool {
     let all = databases.values
-    return all.indices.contains { all[$0].stack == stack && all[$0].backups.stopsStack }
+    return all.indices.contains { all[$0].stack == stack && all[$0].stopsStack }
   }
 
   /// Whether a task was placed before an in-place restore stopped its stack.
@@ -155,6 +155,8 @@ extension State {
   }
 }
 
-extension Backups {
-  fileprivate var stopsStack: Bool { run?.phase == .stopping || seed?.isInPlace == true }
+extension Database {
+  fileprivate var stopsStack: Bool {
+    if case .stopping? = backups.run?.phase { true } else { backups.seed?.isInPlace == true }
+  }
 }

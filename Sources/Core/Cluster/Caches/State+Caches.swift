@@ -71,7 +71,7 @@ extension State {
 
   /// Whether a service's tasks are caches: by its label, or because its stack's purger names it.
   public func isCache(_ name: ServiceName) -> Bool {
-    services[name, { $0.specification.cachePort != nil }] == true
+    services[name, \.specification.labels].flatMap(Service.cachePort(in:)) != nil
       || purgers[name.stack, \.cache] == name.service
   }
 
@@ -85,6 +85,7 @@ extension State {
   mutating func setServiceCaches(at index: Index) {
     let labelled = cacheServices
     let desired = labelled.isEmpty ? [] : tasks.values.filter { !$0.isDone && labelled.contains($0.service) }
+    if desired.isEmpty, caches.values.indices.allSatisfy({ caches.values[$0].task == nil }) { return }
     let known = caches.values.compactMap(\.task).sorted()
     guard desired.map(\.id) != known else { return }
     caches.removeAll { _, cache in

@@ -24,7 +24,7 @@ public struct ObjectRecord: Hashable, Sendable {
     /// See `Edit.document`. It may hold passwords.
     public var text: String
     /// The service that the text stood for, if something else has changed it since.
-    public var service: Service?
+    @Indirect public var service: Service?
   }
 
   /// The index of the entry that last wrote or changed the object.
@@ -34,7 +34,7 @@ public struct ObjectRecord: Hashable, Sendable {
   public var updatedMilliseconds: Int64 = 0
   public var document: Document?
   /// A service before its last change. Nil after an automatic rollback, as in Swarm.
-  public var previous: Service?
+  @Indirect public var previous: Service?
   public var previousDocument: Document?
   /// `docker stack deploy` has changed the service's secrets and is about to write the service. As in Swarm, that is
   /// one change, so `previous` stays.

@@ -67,41 +67,10 @@ extension State {
 
   /// Keeps `objectRecords` in step with the objects, whichever intent changed those.
   mutating func recordObjects(since old: Objects, _ proposal: Proposal, _ outcome: Outcome) {
-    var edit: Edit?
-    if case .edit(let own) = proposal.intent,
-      outcome == .accepted || own.document != nil && !outcome.isRefused
-    {
-      edit = own
-    }
-    let written = edit?.object
-    let document = edit?.document.map { ObjectRecord.Document(text: $0) }
-    var deployingStack: String?
-    // Only `docker stack deploy` gives a secret a document.
-    if case .secret(_, let stack, _)? = edit?.change, document != nil { deployingStack = stack }
-    let time = proposal.wallClockMilliseconds
-    if edit != nil || services != old.services {
-      for name in old.services.keys where !services.has(name) { forget(.service(name)) }
-      for (name, new) in services {
-        let (known, isWritten) = (old.services[name], written == .service(name))
-        guard isWritten || known != new else { continue }
-        guard isWritten || known?.revision != new.revision || known?.specification != new.specification else {
-          continue
-        }
-        touch(.service(name), isNew: known == nil, at: time) {
-          let (earlier, isOfDeploy) = ($0, deployingStack == name.stack)
-          if isWritten {
-            ($0.previous, $0.previousDocument, $0.document) = (known?.specification, $0.document, document)
-          } else if let known, known.specification != new.specification {
-            $0.follow(from: known.specification, to: new)
-          }
-          if earlier.awaitsWrite, isOfDeploy || isWritten && edit?.isRollback == false {
-            ($0.previous, $0.previousDocument) = (earlier.previous, earlier.previousDocument)
-          }
-          $0.awaitsWrite = isOfDeploy
-        }
-      }
-    }
-    if edit != nil || secrets != old.secrets {
+    let (write, time) = (Write(proposal.intent, outcome), proposal.wallClockMilliseconds)
+    let (written, document) = (write?.object, write?.document)
+    if written != nil || services != old.services { recordServices(since: old.services, write, at: time) }
+    if written != nil || secrets != old.secrets {
       for id in old.secrets.keys where secrets[id]?.current == nil { forget(.secret(id)) }
       for (id, new) in secrets where new.current != nil {
         let (known, isWritten) = (old.secrets[id]?.current, written == .secret(id))
@@ -122,15 +91,62 @@ extension State {
     touch(.network(name), isNew: true, at: time) { $0.document = document }
   }
 
+  private mutating func recordServices(
+    since old: SortedMap<ServiceName, ServiceState>, _ write: Write?, at time: Int64
+  ) {
+    for name in old.keys where !services.has(name) { forget(.service(name)) }
+    for (name, new) in services {
+      let (known, isWritten) = (old[name, \.sharedSpecification], write?.object == .service(name))
+      let isChanged = known != new.sharedSpecification
+      guard isWritten || isChanged || old[name, \.revision] != new.revision else { continue }
+      touch(.service(name), isNew: known == nil, at: time) {
+        let (earlier, isOfDeploy) = ($0, write?.deployingStack == name.stack)
+        if isWritten {
+          ($0.previous, $0.previousDocument, $0.document) = (
+            known?.wrappedValue, $0.document, write?.document
+          )
+        } else if let known, isChanged {
+          $0.follow(from: known.wrappedValue, to: new)
+        }
+        if earlier.awaitsWrite, isOfDeploy || isWritten && write?.isRollback == false {
+          ($0.previous, $0.previousDocument) = (earlier.previous, earlier.previousDocument)
+        }
+        $0.awaitsWrite = isOfDeploy
+      }
+    }
+  }
+
   private mutating func forget(_ object: ObjectName) { objectRecords[object.key] = nil }
 
   private mutating func touch(
     _ object: ObjectName, isNew: Bool, at time: Int64, _ change: (inout ObjectRecord) -> Void
   ) {
-    var record = objectRecords[object.key] ?? ObjectRecord(createdMilliseconds: isNew ? time : 0)
-    (record.version, record.updatedMilliseconds) = (appliedIndex, time)
-    change(&record)
-    objectRecords[object.key] = record
+    let key = object.key
+    if !objectRecords.has(key) { objectRecords[key] = ObjectRecord(createdMilliseconds: isNew ? time : 0) }
+    let version = appliedIndex
+    objectRecords.update(key) { record in
+      (record.version, record.updatedMilliseconds) = (version, time)
+      change(&record)
+    }
+  }
+}
+
+/// The parts of an edit that its object's record needs.
+private struct Write {
+  let object: ObjectName
+  let document: ObjectRecord.Document?
+  let isRollback: Bool
+  /// The stack that `docker stack deploy` is deploying. No other client gives a secret a document.
+  let deployingStack: String?
+
+  /// Nil unless the intent is an edit that has written its object.
+  init?(_ intent: Intent, _ outcome: Outcome) {
+    guard case .edit(let edit) = intent, outcome == .accepted || edit.document != nil && !outcome.isRefused
+    else { return nil }
+    (object, isRollback) = (edit.object, edit.isRollback)
+    document = edit.document.map { ObjectRecord.Document(text: $0) }
+    deployingStack =
+      if case .secret(_, let stack, _) = edit.change, edit.document != nil { stack } else { nil }
   }
 }
 
@@ -140,8 +156,8 @@ extension ObjectRecord {
     let replaced = document
     if new.specification == previous {
       document = previousDocument
-    } else {
-      let basis = replaced?.service ?? old
+    } else if let replaced {
+      let basis = replaced.service ?? old
       document?.service = basis == new.specification ? nil : basis
     }
     (previous, previousDocument) = (old, replaced)

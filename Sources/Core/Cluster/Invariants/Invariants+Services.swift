@@ -14,8 +14,10 @@ extension State {
 
   func checkVersionTransition(from old: State, _ check: InvariantCheck) {
     guard old.featureLevel >= .recordsObjects else { return }
-    for (name, service) in services where old.services[name] != service {
-      guard let known = old.services[name, \.specification], known != service.specification else { continue }
+    for (name, service) in services {
+      guard let known = old.services[name, \.sharedSpecification], known != service.sharedSpecification else {
+        continue
+      }
       check(
         version(ofService: name) ?? 0 > old.version(ofService: name) ?? 0,
         "a change of a service raises its version")
@@ -42,15 +44,12 @@ extension ServiceState {
       check((0...Service.maximumReplicas).contains(count), "a service's replicas stay within their limit")
     }
     check(revisions.lazy.map(\.number).ascends(), "a service's revisions are sorted, each number once")
-    check(
-      template(of: revision) == specification.template, "the revision in force has the service's template")
+    check(hasCurrentTemplate, "the revision in force has the service's template")
     check(
       keeps(previousRevision ?? revision) && keeps(rollbackRevision ?? revision),
       "a revision to roll back to is kept")
     check(rollout?.to ?? revision == revision, "a rollout leads to the revision in force")
   }
-
-  fileprivate func keeps(_ revision: UInt64) -> Bool { revisions.contains { $0.number == revision } }
 }
 
 // MARK: Tasks

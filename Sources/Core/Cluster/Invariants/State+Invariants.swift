@@ -15,7 +15,7 @@ extension State {
   public mutating func applyAndCheck(_ proposal: Proposal, at index: Index) -> (
     applied: Applied, violatedInvariants: [String]
   ) {
-    let old = baseline
+    let old = Baseline(self)
     let applied = apply(proposal, at: index)
     let isIgnored = applied.isRepeated || applied.outcome.isRefused
     return (applied, Self.violations { checkInvariants(after: old, isIgnored: isIgnored, $0) })
@@ -24,15 +24,15 @@ extension State {
   /// The state before an entry.
   struct Baseline {
     /// Without the long lists, which the entry would otherwise have to copy before it appends to them.
-    var state: State
+    let state: State
     /// See `PurgeQueue.oldestBatches`.
     let oldestBatches: [Index]
-  }
 
-  var baseline: Baseline {
-    var old = Baseline(state: self, oldestBatches: purges.oldestBatches)
-    (old.state.history, old.state.requests, old.state.purges.batches) = (History(), RequestLedger(), [])
-    return old
+    init(_ original: consuming State) {
+      oldestBatches = original.purges.oldestBatches
+      (original.history, original.requests, original.purges.batches) = (History(), RequestLedger(), [])
+      state = original
+    }
   }
 
   func checkInvariants(_ check: InvariantCheck) {
@@ -40,7 +40,7 @@ extension State {
   }
 
   /// - Parameters:
-  ///   - old: the `baseline` from before the last entry.
+  ///   - old: the baseline from before the last entry.
   ///   - isIgnored: whether that entry was refused or repeated.
   func checkInvariants(after old: Baseline, isIgnored: Bool, _ check: InvariantCheck) {
     checkTransition(from: old.state, isIgnored: isIgnored, check)
@@ -128,7 +128,7 @@ private struct ChangedParts {
       || old.volumeMoves != new.volumeMoves
     databases = old.databases != new.databases || old.removedDatabases != new.removedDatabases
     secrets = old.secrets != new.secrets || old.certificates != new.certificates
-    network = old.network != new.network
+    network = old.sharedNetwork != new.sharedNetwork
     ingresses = old.ingresses != new.ingresses
     cacheMembers = !old.caches.values.elementsEqual(new.caches.values) {
       $0.name == $1.name && $0.node == $1.node && $0.task == $1.task

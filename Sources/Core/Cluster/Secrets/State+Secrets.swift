@@ -257,12 +257,13 @@ extension State {
   /// Drops the versions that are neither current, nor staged, nor mounted by a revision that is kept.
   mutating func forgetUnusedSecrets(time: Int64) {
     for secret in secrets.values where secret.versions.contains(where: { $0.version != secret.current }) {
-      var rest = secret
-      rest.versions = secret.versions.filter { version in
+      func isKept(_ version: StoredSecret.Version) -> Bool {
         let isStaged = version.stagedMilliseconds.map { time &- $0 < Self.stagingMilliseconds } ?? false
         return version.version == secret.current || isStaged || isMounted(version.version, of: secret.id)
       }
-      guard rest.versions.count < secret.versions.count else { continue }
+      guard !secret.versions.allSatisfy(isKept) else { continue }
+      var rest = secret
+      rest.versions = secret.versions.filter(isKept)
       secrets[secret.id] = rest.versions.isEmpty ? nil : rest
     }
   }

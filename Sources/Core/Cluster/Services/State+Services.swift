@@ -259,11 +259,11 @@ extension State {
   /// Replaces tasks atomically. A decision based on an outdated state is refused, and the controller decides
   /// again.
   mutating func assign(remove: [TaskID], add: [Assignment], at index: Index) -> Outcome {
-    guard remove.allSatisfy({ tasks[$0] != nil }) else {
+    guard remove.allSatisfy({ tasks.has($0) }) else {
       return .refused(reason: "a task to be removed is gone already")
     }
     for assignment in add {
-      guard let service = services[assignment.service], service.template(of: assignment.revision) != nil
+      guard let service = services[assignment.service], service.keeps(assignment.revision)
       else {
         return .refused(reason: "\(assignment.service) has no revision \(assignment.revision) any more")
       }
@@ -295,7 +295,7 @@ extension State {
   }
 
   mutating func finish(_ done: [TaskID], hasFailed: Bool) -> Outcome {
-    guard done.allSatisfy({ tasks[$0] != nil }) else {
+    guard done.allSatisfy({ tasks.has($0) }) else {
       return .refused(reason: "a task that is done is gone already")
     }
     let unfinished = done.filter { tasks[$0]?.isDone == false }
@@ -305,11 +305,16 @@ extension State {
 
   private mutating func forgetUnusedRevisions() {
     for (name, service) in services where service.revisions.count > 2 {
-      let unused = service.revisions.map(\.number).filter { number in
-        func runs(_ task: Task) -> Bool { task.revision == number && task.service == name }
-        return number != service.revision && number != service.previousRevision
-          && number != service.rollbackRevision && !tasks.values.contains(where: runs)
-          && !oneOffs.values.contains(where: runs)
+      var unused: [UInt64] = []
+      for revision in service.revisions {
+        let number = revision.number
+        func runs(_ all: [Task]) -> Bool {
+          all.indices.contains { all[$0].revision == number && all[$0].service == name }
+        }
+        let isKept =
+          number == service.revision || number == service.previousRevision
+          || number == service.rollbackRevision
+        if !isKept, !runs(tasks.values), !runs(oneOffs.values) { unused.append(number) }
       }
       guard !unused.isEmpty else { continue }
       services.update(name) { service in service.revisions.removeAll { unused.contains($0.number) } }

@@ -23,8 +23,8 @@ public struct SecretID: Hashable, Comparable, Codable, Sendable, CustomStringCon
 
   /// Why the name is invalid; nil if it is valid. It is long enough for a stack's name, `_` and a key.
   public var error: String? {
-    let isValid = name.utf8.count <= 127 && isValidName(String(name.prefix(1)))
-    guard isValid, name.allSatisfy({ isValidName("a\($0)") }) else {
+    let bytes = name.utf8
+    guard bytes.count <= 127, bytes.first?.isAlphanumeric == true, bytes.allSatisfy(\.isNameCharacter) else {
       return
         "a \(kind.rawValue)'s name has 1 to 127 letters, digits, `-`, `_` or `.`, the first a letter or digit"
     }
