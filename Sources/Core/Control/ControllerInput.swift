@@ -25,10 +25,8 @@ public struct ControllerInput: Sendable {
   public var leader = ""
   /// Whether the pass evaluates its assertions: see `Controllers.failedAssertion`.
   public var checksAssertions = false
-  /// Nodes whose container engine has been away for so long that their tasks count as lost.
-  var engineless: [String] = []
   /// Built at the start of a pass.
-  var index = TaskIndex()
+  var index = TaskIndex.empty
 
   public init(
     state: State, reports: SortedMap<String, Report>, heard: SortedMap<String, Instant>,
@@ -65,14 +63,11 @@ public struct ControllerInput: Sendable {
     silence(of: node) < limit ? reports[node, part] : nil
   }
 
-  /// A task's last reported phase; nil if its node has not reported it. A done task stays ended. The message
-  /// omits the container's output, because decisions quote it in the log.
-  func phase(of task: Task) -> TaskReport.Phase? {
-    if task.isDone { return .ended(succeeded: !task.hasFailed, message: "") }
-    let phase = index.phase(of: task)
-    guard case .ended(let succeeded, let message)? = phase else { return phase }
-    return .ended(succeeded: succeeded, message: ContainerObservation.withoutOutput(message))
-  }
+  /// See `TaskIndex.engineless`.
+  var engineless: [String] { index.engineless }
+
+  /// See `TaskIndex.phase(of:)`.
+  func phase(of task: Task) -> TaskReport.Phase? { index.phase(of: task) }
 
   /// The copies on the nodes that were heard within `limit`. Positions stay true when a report is old.
   func copies(of database: Database, within limit: Duration) -> DatabaseCopies {

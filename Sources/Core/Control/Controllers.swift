@@ -25,7 +25,7 @@ public struct Controllers: Hashable, Sendable {
   var outsideMoves = SortedMap<String, OutsideMoves>()
   /// The stacks whose ingress was about to move again after a failover.
   var unsteadyIngresses: [String] = []
-  private var layouts = TaskLayoutCache()
+  var taskCache = TaskCache()
 
   public init(settings: ControlSettings = ControlSettings()) {
     self.settings = settings
@@ -37,12 +37,14 @@ public struct Controllers: Hashable, Sendable {
     timers.begin(at: input.now)
     var pass = ControllerPass(nextPass: input.now + .seconds(1))
     pass.checksAssertions = input.checksAssertions
-    var input = input
-    input.index = TaskIndex(layouts.layout(for: input.taskSources), input.reports)
-    input.engineless = input.reports.keys.filter { node in
-      input.reports[node, \.lacksEngine] == true
-        && timers.hasHeld(.engineAway(node: node), for: settings.engineAwayWithin, &pass)
+    var engineless: [String] = []
+    for (place, node) in input.reports.keys.enumerated() where input.reports.values[place].lacksEngine {
+      if timers.hasHeld(.engineAway(node: node), for: settings.engineAwayWithin, &pass) {
+        engineless.append(node)
+      }
     }
+    var input = input
+    input.index = taskCache.index(for: input, engineless: engineless)
     decideNodes(input, &pass)
     // The other controllers run only once the nodes' records are up to date.
     if pass.intents.isEmpty {

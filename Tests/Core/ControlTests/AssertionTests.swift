@@ -29,7 +29,7 @@ struct AssertionTests {
     var input = ControllerInput(
       state: scene.state, reports: SortedMap(), heard: SortedMap(), listeningSince: .origin,
       leadingSince: .origin, now: scene.now)
-    input.index = TaskIndex(TaskLayout(input.taskSources), input.reports)
+    input.index = TaskIndex(of: input.state)
     self.input = input
   }
 
@@ -54,11 +54,10 @@ struct AssertionTests {
 
   @Test("each invariant of the scheduler and of a plan is reported", arguments: mistakes.indices)
   mutating func scheduler(place: Int) throws {
-    let service = try #require(input.state.services[Self.web])
+    let survey = try #require(ServiceSurvey(of: Self.web, in: input.index, pinnedTo: "a1"))
     let scheduler = Scheduler(input, settings: ControlSettings(), setbacks: Setbacks())
-    var plan = ServicePlan(
-      name: Self.web, service: service, input: input, settings: ControlSettings(), scheduler: scheduler)
-    let isPlaced = plan.start(slot: 1, on: "a1", revision: service.revision, &pass)
+    var plan = ServicePlan(survey, input: input, settings: ControlSettings(), scheduler: scheduler)
+    let isPlaced = plan.start(slot: 1, on: "a1", revision: survey.service.revision, &pass)
     try #require(isPlaced)
     Self.mistakes[place].make(&plan)
     plan.checkAssignments(&pass)

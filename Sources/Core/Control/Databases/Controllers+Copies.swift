@@ -118,7 +118,8 @@ extension Controllers {
     }
     // Commits may wait for it already.
     guard server?.synchronousStandby != nil || copies.awaitsComparison(primary) else { return nil }
-    return withoutSecondary(copies, primary, secondary, input, &pass)
+    let isFollowed = copies.isFollowed(primary, by: secondary)
+    return withoutSecondary(copies, primary, secondary, isFollowed: isFollowed, input, &pass)
   }
 
   /// Whether a running standby that is behind has neither received nor replayed anything for a while.

@@ -86,7 +86,10 @@ extension Controllers {
     _ pass: inout ControllerPass
   ) -> Database.Mode? {
     let (database, name) = (copies.database, copies.name)
-    guard !database.isPaused else { return withoutSecondary(copies, primary, secondary, input, &pass) }
+    let isFollowed = copies.isFollowed(primary, by: secondary)
+    guard !database.isPaused else {
+      return withoutSecondary(copies, primary, secondary, isFollowed: isFollowed, input, &pass)
+    }
     let failure = failure(of: primary, copies, secondary, input, &pass)
     let isLost = failure == .primaryLost || failure == .primaryManagerLost
     if isLost, hasDoubts(copies, primary, secondary, &pass) { return nil }
@@ -108,7 +111,6 @@ extension Controllers {
     guard input.silenceAsLeader(of: primary) < settings.databaseFailoverAfter else { return nil }
     if database.isInDoubt, copies.areInStep(primary, secondary) { return database.mode }
     if mustReplaceDamaged(secondary, of: copies, primary, &pass) { return .solo(primary: primary) }
-    let isFollowed = copies.isFollowed(primary, by: secondary)
     // A drained primary switches over, provided that the secondary can take over.
     if input.state.nodes[primary, \.availability] == .drained,
       input.silence(of: secondary) < settings.nodeLostAfter,
@@ -118,7 +120,7 @@ extension Controllers {
     {
       return .switching(from: primary, to: secondary)
     }
-    let alone = withoutSecondary(copies, primary, secondary, input, &pass)
+    let alone = withoutSecondary(copies, primary, secondary, isFollowed: isFollowed, input, &pass)
     guard let isFollowed else { return alone }
     let follows = isFollowed && copies.standbySilence(at: primary) == nil
     return switch decideOutside(of: copies, primary, secondary, follows: follows, input, &pass) {
@@ -169,16 +171,16 @@ extension Controllers {
     return false
   }
 
+  /// - Parameter isFollowed: see `DatabaseCopies.isFollowed(_:by:)`.
   mutating func withoutSecondary(
-    _ copies: DatabaseCopies, _ primary: String, _ secondary: String, _ input: ControllerInput,
+    _ copies: DatabaseCopies, _ primary: String, _ secondary: String, isFollowed: Bool?,
+    _ input: ControllerInput,
     _ pass: inout ControllerPass
   ) -> Database.Mode? {
     let (database, name) = (copies.database, copies.name)
     // Postgres lists a silent standby until `wal_sender_timeout`; commits have waited since its last reply.
     let silence = copies.standbySilence(at: primary)
-    guard
-      silence != nil || copies.isFollowed(primary, by: secondary) == false || copies.awaitsComparison(primary)
-    else { return nil }
+    guard silence != nil || isFollowed == false || copies.awaitsComparison(primary) else { return nil }
     guard let patience = database.specification.relaxAfter else {
       let isEmpty = copies[secondary]?.data == .absent
       pass.note(

@@ -7,7 +7,7 @@ extension Controllers {
     let reports = input.reports.values
     for (place, name) in input.reports.keys.enumerated() {
       let (known, guardKey) = (input.state.nodes[name], reports[place].guardKey)
-      if let known, guardKey.isEmpty, known.description == reports[place].description { continue }
+      if let known, guardKey.isEmpty, reports[place].describes(known) { continue }
       let description = input.state.description(from: reports[place].description, guardKey: guardKey)
       if let known, known.description == description { continue }
       // A report from before a loss is stale, even if this manager has only just begun to listen.
@@ -55,10 +55,10 @@ extension Controllers {
   /// Drains a node whose machine shuts down, and activates it when its next process reports.
   private mutating func followShutdown(of node: Node, _ input: ControllerInput, _ pass: inout ControllerPass)
   {
-    guard input.state.featureLevel >= .drainsAtShutdown, input.hasHeard(node.name),
+    guard input.state.featureLevel >= .drainsAtShutdown,
       let isShuttingDown = input.reports[node.name, \.isShuttingDown],
       isShuttingDown ? node.availability == .active : node.isDrainedForShutdown == true,
-      mayRecordChange(of: node.name, input, &pass)
+      input.hasHeard(node.name), mayRecordChange(of: node.name, input, &pass)
     else { return }
     pass.propose(.shutdown(node: node.name, isShuttingDown: isShuttingDown))
   }

@@ -20,22 +20,25 @@ extension ServicePlan {
   /// while.
   mutating func assess(_ timers: inout Timers, _ pass: inout ControllerPass) {
     for place in places {
-      for (task, standing) in place.tasks {
+      for entry in place.tasks {
         let contribution: Contribution =
-          switch (standing, input.phase(of: task)) {
+          switch (entry.standing, entry.phase) {
           case (.finished, _): .serves
           case (.lost, _): .unreachable
           case (_, .unhealthy?), (_, .ended?): .nothing
           // Without a report from its node the task is unknown, however long that lasts.
-          case (_, nil) where !input.reports.has(task.node): .unknown
+          case (_, nil) where !input.reports.has(entry.task.node): .unknown
           // A silent node's report is stale: the task may have started or stopped serving.
-          case _ where isSilent(task.node): .unknown
+          case _ where isSilent(entry.task.node): .unknown
           case (_, .serving?): .serves
           case (_, .starting?): .starting
           case (_, .healthy?), (_, .preparing?), (_, nil):
-            timers.hasHeld(.notServing(task.id), for: settings.nodeLostAfter, &pass) ? .nothing : .unknown
+            timers.hasHeld(.notServing(entry.task.id), for: settings.nodeLostAfter, &pass)
+              ? .nothing : .unknown
           }
-        if contribution != .serves { contributions[task.id] = contribution }
+        guard contribution != .serves else { continue }
+        if contributions.isEmpty { contributions = (0..<survey.taskCount).map { _ in .serves } }
+        contributions[entry.position] = contribution
       }
     }
   }
@@ -44,13 +47,17 @@ extension ServicePlan {
     input.age(of: node) >= settings.nodeHeardWithin
   }
 
-  /// For a task of one of the places, after `assess`.
-  func contribution(of task: Task) -> Contribution { contributions[task.id] ?? .serves }
+  /// Valid after `assess`.
+  func contribution(of entry: Place.Entry) -> Contribution {
+    contributions.isEmpty ? .serves : contributions[entry.position]
+  }
 
   /// A place's contribution without the tasks that this pass removes.
   func contribution(of place: Place) -> Contribution {
     var best = Contribution.nothing
-    for (task, _) in place.tasks where !remove.contains(task.id) { best = max(best, contribution(of: task)) }
+    for entry in place.tasks where !remove.contains(entry.task.id) {
+      best = max(best, contribution(of: entry))
+    }
     return best
   }
 }

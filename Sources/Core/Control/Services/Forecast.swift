@@ -28,7 +28,7 @@ public struct Forecast {
     var input = ControllerInput(
       state: state, reports: SortedMap(), heard: SortedMap(), listeningSince: .origin, leadingSince: .origin,
       now: .origin)
-    input.index = TaskIndex(TaskLayout(input.taskSources), input.reports)
+    input.index = TaskIndex(of: state)
     scheduler = Scheduler(input, settings: ControlSettings(), setbacks: Setbacks())
     services = state.services.filter { $0.0.stack == stack }.map { (name: $0.0, service: $0.1) }
     for task in state.tasks.values where task.service.stack == stack { scheduler.release(task) }

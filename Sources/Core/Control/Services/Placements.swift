@@ -1,8 +1,8 @@
 import Cluster
 
-/// Which tasks are on which nodes, counted for the scheduler. No result depends on a dictionary's order.
+/// Which tasks are on which nodes, counted for the scheduler.
 struct Placements: Sendable {
-  struct Load: Equatable {
+  struct Load: Hashable {
     var tasks = 0
     /// Reserved, not used.
     var memoryBytes: Int64 = 0
@@ -10,14 +10,16 @@ struct Placements: Sendable {
   }
 
   /// In the order of their placement.
-  private var nodesByService: [ServiceName: [String]] = [:]
+  private var nodesByService = SortedMap<ServiceName, [String]>()
   /// Invariant: the sums over `nodesByService`.
-  var loads: [String: Load] = [:]
-  private var resources: [ServiceName: Resources] = [:]
-  private var attached: [String: Int] = [:]
+  var loads = SortedMap<String, Load>()
+  private var resources = SortedMap<ServiceName, Resources>()
+  private var attached = SortedMap<String, Int>()
 
   init(_ sources: TaskLayout.Sources) {
-    for (name, service) in zip(sources.serviceNames, sources.services) {
+    loads.reserveCapacity(sources.nodes.count)
+    nodesByService.reserveCapacity(sources.services.count)
+    for (name, service) in sources.services {
       let own = service.specification.template.resources
       if own.reservedMemoryBytes != 0 || own.reservedNanoCPUs != 0 { resources[name] = own }
     }
@@ -47,15 +49,17 @@ struct Placements: Sendable {
 
   mutating func remove(_ service: ServiceName, on node: String) {
     guard let place = nodesByService[service]?.firstIndex(of: node) else { return }
-    nodesByService[service]?.remove(at: place)
+    nodesByService.update(service) { $0.remove(at: place) }
     count(-1, of: service, on: node)
   }
 
   private mutating func count(_ change: Int, of service: ServiceName, on node: String) {
     loads[node, default: Load()].tasks += change
     guard !resources.isEmpty, let reserved = resources[service] else { return }
-    loads[node]?.memoryBytes &+= Int64(change) &* reserved.reservedMemoryBytes
-    loads[node]?.nanoCPUs &+= Int64(change) &* reserved.reservedNanoCPUs
+    loads.update(node) { load in
+      load.memoryBytes &+= Int64(change) &* reserved.reservedMemoryBytes
+      load.nanoCPUs &+= Int64(change) &* reserved.reservedNanoCPUs
+    }
   }
 }
 

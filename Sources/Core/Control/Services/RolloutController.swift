@@ -11,27 +11,16 @@ extension ServicePlan {
         return
       }
     }
-    // A place that waits for a lost node or for capacity does not block the rollout. One that is about to
-    // start elsewhere does, and so does a takeover from a leaving task: capacity is checked only after that.
-    let present = places.filter { place in
-      !place.tasks.allSatisfy { $0.standing == .lost || $0.standing == .leaving }
-        || add.contains { $0.slot == place.slot }
-        || place.tasks.dropLast().contains { $0.standing == .leaving }
-    }
-    let updated = present.count { place in
-      place.tasks.allSatisfy {
-        $0.standing.isServing && contribution(of: $0.task) == .serves || $0.standing.isAbandoned
-      }
+    var (present, updated) = (0, 0)
+    for place in places where isPresent(place) {
+      present += 1
+      if isUpdated(place) { updated += 1 }
     }
     guard rollout.isMoving else {
       return replaceOutdated(among: present, updated: updated, &timers, &pass)
     }
-    let abandoned = places.flatMap { place in
-      place.tasks.filter { $0.standing.isAbandoned && !remove.contains($0.task.id) }
-    }
-    if case .abandoned(let message)? = abandoned.last?.standing,
-      isBeyondTolerance(rollout.failures + newFailures + abandoned.count),
-      abortRollout(rollout, because: message)
+    if let abandoned, isBeyondTolerance(rollout.failures + newFailures + abandoned.count),
+      abortRollout(rollout, because: abandoned.lastMessage)
     {
       return
     }
@@ -43,8 +32,8 @@ extension ServicePlan {
       return
     }
     // No place can be updated.
-    if present.isEmpty, !places.isEmpty, missing == 0 { return }
-    if updated == present.count, isQuiet, places.count >= input.desiredTasks(of: service) {
+    if present == 0, !places.isEmpty, missing == 0 { return }
+    if updated == present, isQuiet, places.count >= input.desiredTasks(of: service) {
       // Watch the last ones for a while before the update counts as a success.
       if timers.hasHeld(
         .rolloutComplete(name, to: rollout.to), for: places.isEmpty ? .zero : policy.monitor, &pass)
@@ -62,6 +51,32 @@ extension ServicePlan {
     replaceOutdated(among: present, updated: updated, &timers, &pass)
   }
 
+  /// A place that waits for a lost node or for capacity does not block the rollout. One that is about to
+  /// start elsewhere does, and so does a takeover from a leaving task: capacity is checked only after that.
+  private func isPresent(_ place: Place) -> Bool {
+    !place.tasks.allSatisfy { $0.standing == .lost || $0.standing == .leaving }
+      || add.contains { $0.slot == place.slot }
+      || place.tasks.dropLast().contains { $0.standing == .leaving }
+  }
+
+  private func isUpdated(_ place: Place) -> Bool {
+    place.tasks.allSatisfy {
+      $0.standing.isServing && contribution(of: $0) == .serves || $0.standing.isAbandoned
+    }
+  }
+
+  /// The abandoned tasks that this pass keeps; nil if there are none.
+  private var abandoned: (count: Int, lastMessage: String)? {
+    var found: (count: Int, lastMessage: String)?
+    for place in places {
+      for entry in place.tasks {
+        guard case .abandoned(let message) = entry.standing, !remove.contains(entry.task.id) else { continue }
+        found = ((found?.count ?? 0) + 1, message)
+      }
+    }
+    return found
+  }
+
   /// Whether outdated tasks remain after the rollout: their node was lost, and no other had capacity.
   private var hasStragglers: Bool {
     switch service.rollout?.phase {
@@ -72,21 +87,28 @@ extension ServicePlan {
 
   /// Starts replacing as many places as the parallelism allows.
   private mutating func replaceOutdated(
-    among places: [Place], updated: Int, _ timers: inout Timers, _ pass: inout ControllerPass
+    among present: Int, updated: Int, _ timers: inout Timers, _ pass: inout ControllerPass
   ) {
-    let outdated = places.filter { $0.tasks.count == 1 && $0.tasks[0].standing == .outdated }
-    // A task that an earlier rollout has just started gets no traffic. It is replaced at once, and counts as
-    // missing until its successor serves.
-    let idle = outdated.filter { [.nothing, .starting].contains(contribution(of: $0)) }
-    let serving = outdated.filter { contribution(of: $0) == .serves }
-    let inProgress = places.count + missing - serving.count - updated
+    var (idle, serving) = (0, 0)
+    for place in places where place.isOutdated {
+      switch contribution(of: place) {
+      case .nothing, .starting:
+        // A task that an earlier rollout has just started gets no traffic. It is replaced at once, and counts as
+        // missing until its successor serves.
+        guard replace(place, &pass) else { return }
+        idle += 1
+      case .serves: serving += 1
+      case .unreachable, .unknown: break
+      }
+    }
+    let inProgress = present + missing - serving - updated
     let limit = policy.parallelism == 0 ? Int.max : policy.parallelism
-    for place in idle { guard replace(place, &pass) else { return } }
-    guard !serving.isEmpty, inProgress < limit else { return }
+    guard serving > 0, inProgress < limit else { return }
     if updated > 0, !timers.hasHeld(.rolloutMayGoOn(name, updated: updated), for: policy.delay, &pass) {
       return
     }
-    for place in prepared(serving, besides: missing + idle.count, atMost: limit - inProgress, &pass) {
+    let candidates = places.filter { $0.isOutdated && contribution(of: $0) == .serves }
+    for place in prepared(candidates, besides: missing + idle, atMost: limit - inProgress, &pass) {
       guard replace(place, &pass) else { return }
     }
   }
@@ -132,7 +154,7 @@ extension ServicePlan {
   /// - Parameter mayMove: whether a place may move to a node that has the image. The place of a service with
   ///   a single task always may.
   private mutating func missingImage(mayMove: Bool) -> String? {
-    guard let image = awaitedImage else { return nil }
+    guard input.hasImageFailures, let image = awaitedImage else { return nil }
     let failing = input.reports.keys.filter { report(of: image, on: $0)?.failure != nil }
     guard !failing.isEmpty else { return nil }
     if mayMove || input.desiredTasks(of: service) == 1 {
@@ -171,7 +193,7 @@ extension ServicePlan {
   private mutating func replace(_ place: Place, _ pass: inout ControllerPass) -> Bool {
     let task = place.tasks[0].task
     // An ended task need not wait for its successor.
-    if case .ended? = input.phase(of: task) {
+    if case .ended? = place.tasks[0].phase {
       drop(task)
     } else if policy.order == .stopFirst {
       drop(task)
@@ -202,5 +224,16 @@ extension ServicePlan {
     // The next pass decides again, under the new phase.
     discardAssignments()
     return true
+  }
+}
+
+extension ControllerInput {
+  /// Whether any node reports that it cannot pull an image.
+  fileprivate var hasImageFailures: Bool {
+    let all = reports.values
+    return all.indices.contains { place in
+      let images = all[place].images
+      return images.indices.contains { images[$0].failure != nil }
+    }
   }
 }

@@ -6,13 +6,13 @@ extension Controllers {
   mutating func decideServices(_ input: ControllerInput, _ pass: inout ControllerPass) {
     // Shared by all services, so that capacity is not reserved twice in one pass.
     var scheduler = Scheduler(input, settings: settings, setbacks: setbacks)
-    for (name, deployed) in input.state.services where !deployed.isJob {
+    for (position, name) in input.state.services.keys.enumerated()
+    where !input.state.services.values[position].isJob {
       guard !input.state.isStoppedForRestore(stack: name.stack), input.state.volumeHold(on: name) == nil,
-        let service = deployed.admitted
+        let survey = taskCache.survey(at: position, pinnedTo: input.pinnedNode(of: name))
       else { continue }
       // A second reference would make the plan's first change copy the scheduler's tables.
-      var plan = ServicePlan(
-        name: name, service: service, input: input, settings: settings, scheduler: consume scheduler)
+      var plan = ServicePlan(survey, input: input, settings: settings, scheduler: consume scheduler)
       plan.assess(&timers, &pass)
       plan.recordFinishedTasks(&timers, &pass)
       plan.settlePlaces(&timers, &pass)
@@ -20,8 +20,7 @@ extension Controllers {
       plan.advanceRollout(&timers, &pass)
       plan.rebalance(&timers, &pass)
       plan.checkAssignments(&pass)
-      for intent in plan.intents { pass.propose(intent) }
-      scheduler = plan.scheduler
+      scheduler = plan.finish(&pass)
     }
     decideJobs(input, &scheduler, &pass)
     scheduler.checkCounts(&pass)
@@ -30,16 +29,17 @@ extension Controllers {
   }
 }
 
-/// The decisions of one pass for one service.
-struct ServicePlan {
+/// The decisions of one pass for one service. If it could be copied, many of its methods would copy it.
+struct ServicePlan: ~Copyable {
+  let survey: ServiceSurvey
   let name: ServiceName
   let service: ServiceState
   let input: ControllerInput
   let settings: ControlSettings
   var places: [Place]
   var scheduler: Scheduler
-  /// By task. Those that serve are left out.
-  var contributions = SortedMap<TaskID, Contribution>()
+  /// By `Place.Entry.position`; empty if all tasks serve.
+  var contributions: [Contribution] = []
   /// Invariant: existing tasks of this service.
   var remove: [TaskID] = []
   /// Invariant: each has a slot and a kept revision. Its node takes tasks, has the service's data if that is
@@ -52,25 +52,24 @@ struct ServicePlan {
   private let anchor = Anchor()
 
   init(
-    name: ServiceName, service: ServiceState, input: ControllerInput, settings: ControlSettings,
-    scheduler: Scheduler
+    _ survey: ServiceSurvey, input: ControllerInput, settings: ControlSettings, scheduler: consuming Scheduler
   ) {
-    self.name = name
-    self.service = service
+    self.survey = survey
+    name = survey.name
+    service = survey.service
     self.input = input
     self.settings = settings
-    places = input.places(of: name, service)
+    places = survey.places
     self.scheduler = scheduler
   }
 
-  /// The policy by which tasks are replaced at present.
-  var policy: UpdatePolicy { service.replacement }
+  var policy: UpdatePolicy { survey.policy }
 
-  /// All decisions, to be proposed together.
-  var intents: [Intent] {
-    var intents = events.map { Intent.rollout(name, revision: service.revision, $0) }
-    if !remove.isEmpty || !add.isEmpty { intents.append(.assign(remove: remove, add: add)) }
-    return intents
+  /// Proposes all decisions together, and returns the scheduler for the next plan.
+  consuming func finish(_ pass: inout ControllerPass) -> Scheduler {
+    for event in events { pass.propose(.rollout(name, revision: service.revision, event)) }
+    if !remove.isEmpty || !add.isEmpty { pass.propose(.assign(remove: remove, add: add)) }
+    return scheduler
   }
 
   /// Whether this pass leaves the service's tasks as they are.
@@ -159,9 +158,9 @@ extension ServicePlan {
     guard input.state.featureLevel >= level, service.isOver(succeeded: succeeded) else { return [] }
     var over: [TaskID] = []
     for place in places {
-      for (task, _) in place.tasks where !task.isDone {
-        guard case .ended(succeeded, _)? = input.index.phase(of: task), !isSilent(task.node) else { continue }
-        if timers.hasHeld(.done(task.id), for: settings.doneAfter, &pass) { over.append(task.id) }
+      for entry in place.tasks where !entry.task.isDone {
+        guard case .ended(succeeded, _)? = entry.phase, !isSilent(entry.task.node) else { continue }
+        if timers.hasHeld(.done(entry.task.id), for: settings.doneAfter, &pass) { over.append(entry.task.id) }
       }
     }
     return over

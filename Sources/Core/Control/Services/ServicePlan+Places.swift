@@ -12,7 +12,7 @@ extension ServicePlan {
       // Time on a lost node counts as healthy: a reboot is not a failure of a task that had run for months.
       if !newest.standing.isFailed { _ = timers.duration(of: .healthy(newest.task.id)) }
       // The exception is a task that had failed before the node was lost.
-      if newest.standing == .lost, hadFailed(newest.task) {
+      if newest.standing == .lost, hadFailed(newest) {
         _ = timers.duration(of: .failed(newest.task.id))
       }
       if isLeavingData(place) {
@@ -20,14 +20,14 @@ extension ServicePlan {
       } else if place.tasks.count > 1 {
         settleTakeover(place, newest, &timers, &pass)
       } else {
-        settle(newest.task, newest.standing, in: place, &timers, &pass)
+        settle(newest, in: place, &timers, &pass)
       }
     }
   }
 
   /// Whether the node's last report showed the task as ended or unhealthy.
-  private func hadFailed(_ task: Task) -> Bool {
-    switch input.phase(of: task) {
+  private func hadFailed(_ entry: Place.Entry) -> Bool {
+    switch entry.phase {
     case .ended?, .unhealthy?: true
     case .serving?, .healthy?, .starting?, .preparing?, nil: false
     }
@@ -35,7 +35,7 @@ extension ServicePlan {
 
   /// The newest task takes over from the older ones once it serves.
   private mutating func settleTakeover(
-    _ place: Place, _ newest: (task: Task, standing: Standing), _ timers: inout Timers,
+    _ place: Place, _ newest: Place.Entry, _ timers: inout Timers,
     _ pass: inout ControllerPass
   ) {
     let older = place.tasks.dropLast()
@@ -50,7 +50,7 @@ extension ServicePlan {
     // Remove a paused rollout's task if it gets no traffic: the place may have to move with its old revision.
     if service.rollout?.isPaused == true, newest.task.revision == service.revision,
       older.contains(where: { $0.task.revision != service.revision }),
-      contribution(of: newest.task) == .nothing
+      contribution(of: newest) == .nothing
     {
       return drop(newest.task)
     }
@@ -58,7 +58,7 @@ extension ServicePlan {
     let moves =
       newest.standing == .outdated && service.rollout?.isMoving != true
       && !older.contains(where: \.standing.isGood)
-    let serves = (newest.standing.isServing || moves) && contribution(of: newest.task) == .serves
+    let serves = (newest.standing.isServing || moves) && contribution(of: newest) == .serves
     switch newest.standing {
     case _ where serves:
       for old in older where !staysForVisitors(old) { drop(old.task) }
@@ -99,18 +99,18 @@ extension ServicePlan {
     case .leaving where place.node != nil:
       for entry in place.tasks where !staysForVisitors(entry) { drop(entry.task) }
     case .lost, .leaving, .outdated, .finished:
-      giveBack(place, newest.task, to: older, &pass)
+      giveBack(place, newest, to: older, &pass)
     }
   }
 
   /// Handles a successor that is itself no longer desired. The place returns to an older task, unless only
   /// the successor serves.
   private mutating func giveBack(
-    _ place: Place, _ newest: Task, to older: ArraySlice<(task: Task, standing: Standing)>,
+    _ place: Place, _ newest: Place.Entry, to older: ArraySlice<Place.Entry>,
     _ pass: inout ControllerPass
   ) {
     let holders = older.filter(\.standing.holds)
-    if holders.contains(where: { contribution(of: $0.task) == .serves }) { return drop(newest) }
+    if holders.contains(where: { contribution(of: $0) == .serves }) { return drop(newest.task) }
     switch contribution(of: newest) {
     case .serves:
       for old in older where !old.standing.isGood { drop(old.task) }
@@ -118,15 +118,16 @@ extension ServicePlan {
       break
     case .unreachable, .starting, .nothing:
       if !holders.isEmpty || start(slot: place.slot, on: place.node, revision: service.revision, &pass) {
-        drop(newest)
+        drop(newest.task)
       }
     }
   }
 
   private mutating func settle(
-    _ task: Task, _ standing: Standing, in place: Place, _ timers: inout Timers, _ pass: inout ControllerPass
+    _ entry: Place.Entry, in place: Place, _ timers: inout Timers, _ pass: inout ControllerPass
   ) {
-    switch standing {
+    var task: Task { entry.task }
+    switch entry.standing {
     case .good, .finished, .abandoned, .outdated:
       break
     case .failed(let message):
@@ -150,7 +151,7 @@ extension ServicePlan {
       let isDrained = input.state.nodes[task.node, \.availability] == .drained
       if isNeverRestarted, isDrained, !hasNewRevision(for: task) { return }
       if place.node != nil {
-        if !staysForVisitors((task, standing)) { drop(task) }
+        if !staysForVisitors(entry) { drop(task) }
       } else {
         scheduler.release(task)
         let isMoving = service.rollout?.isMoving == true
@@ -161,7 +162,7 @@ extension ServicePlan {
     }
   }
 
-  private func staysForVisitors(_ entry: (task: Task, standing: Standing)) -> Bool {
+  private func staysForVisitors(_ entry: Place.Entry) -> Bool {
     entry.standing == .leaving && input.isNeededByVisitors(entry.task)
   }
 

@@ -8,7 +8,6 @@ extension ServicePlan {
     guard isQuiet, places.count > 1, service.specification.mode != .global,
       !service.isOver(succeeded: true), service.rollout?.isMoving != true
     else { return }
-    // A closure that captures the plan copies it for each call.
     let (nodes, places, zones) = (input.state.nodes, places, input.index.layout.zones)
     func zone(of node: String) -> String? { nodes[node, \.zone] }
     // A task outside these zones is not settled.
@@ -38,8 +37,8 @@ extension ServicePlan {
   }
 
   /// Whether a task is known to serve and may stay. An old revision may stay while a rollout is paused.
-  private func isSettled(_ entry: (task: Task, standing: Standing)) -> Bool {
+  private func isSettled(_ entry: Place.Entry) -> Bool {
     entry.standing == .good(serving: true)
-      || (entry.standing == .outdated && contribution(of: entry.task) == .serves)
+      || (entry.standing == .outdated && contribution(of: entry) == .serves)
   }
 }

@@ -41,17 +41,18 @@ enum Standing: Hashable {
   }
 }
 
-extension ControllerInput {
-  func standing(of task: Task, in service: ServiceState) -> Standing {
+extension TaskIndex {
+  /// - Parameter pinned: see `State.pinnedNode(of:)`.
+  func standing(of task: Task, in service: ServiceState, pinnedTo pinned: String?) -> Standing {
     // A done task does not depend on its node's health.
     if task.isDone, service.specification.isOver(succeeded: !task.hasFailed) {
       guard task.revision == service.revision else { return .outdated }
       return task.hasFailed ? .abandoned(message: "it failed") : .finished
     }
-    guard state.nodes[task.node, \.health] == .ready, !engineless.contains(task.node) else {
+    guard layout.nodes[task.node, \.health] == .ready, !engineless.contains(task.node) else {
       // A global task cannot move, so on a drained node it is removed rather than awaited.
       let isLeft =
-        service.specification.mode == .global && state.nodes[task.node, \.availability] == .drained
+        service.specification.mode == .global && layout.nodes[task.node, \.availability] == .drained
       return isLeft ? .leaving : .lost
     }
     let phase = phase(of: task)
@@ -70,43 +71,20 @@ extension ControllerInput {
     case .serving?, .healthy?, .starting?, .preparing?, nil:
       break
     }
-    if state.nodes[task.node, \.takesTasks] != true { return .leaving }
+    if layout.nodes[task.node, \.takesTasks] != true { return .leaving }
     let constraints = service.specification.placement.constraints
-    if !constraints.isEmpty, state.nodes[task.node, { $0.satisfies(constraints) }] != true { return .leaving }
-    if let pinned = state.pinnedNode(of: task.service), pinned != task.node { return .leaving }
+    if !constraints.isEmpty, layout.nodes[task.node, { $0.satisfies(constraints) }] != true {
+      return .leaving
+    }
+    if let pinned, pinned != task.node { return .leaving }
     if task.revision != service.revision { return .outdated }
     return .good(serving: phase == .serving)
   }
 }
 
-/// The tasks that fill one place of a service: one, or two while one takes over from the other.
-struct Place {
-  var slot: Int
-  /// A global service's place is a node.
-  var node: String?
-  /// By age, the newest last; never empty.
-  var tasks: [(task: Task, standing: Standing)]
-}
-
 extension ControllerInput {
-  /// A service's filled places, by slot (and node).
-  func places(of name: ServiceName, _ service: ServiceState) -> [Place] {
-    let isGlobal = service.specification.mode == .global
-    let tasks = index.tasks(of: name)
-    var places: [Place] = []
-    places.reserveCapacity(tasks.count)
-    for task in tasks {
-      let entry = (task: task, standing: standing(of: task, in: service))
-      // The tasks come by slot.
-      let last = places.last?.slot == task.slot ? places.count - 1 : nil
-      let known = isGlobal ? places.firstIndex { $0.slot == task.slot && $0.node == task.node } : last
-      if let known {
-        places[known].tasks.append(entry)
-      } else {
-        places.append(Place(slot: task.slot, node: isGlobal ? task.node : nil, tasks: [entry]))
-      }
-    }
-    return places
+  func standing(of task: Task, in service: ServiceState) -> Standing {
+    index.standing(of: task, in: service, pinnedTo: state.pinnedNode(of: task.service))
   }
 
   /// Whether an orphaned container of a slot still runs, on `fixed` or on any node. A stop-first service

@@ -1,21 +1,23 @@
 import Cluster
 
 /// The tasks and their reports, arranged so that a pass takes time in proportion to their number.
-struct TaskIndex: Sendable {
+final class TaskIndex: Sendable {
+  static let empty = TaskIndex(.empty, reported: SortedMap(), engineless: [])
+
   let layout: TaskLayout
-  /// As reported by each task's own node; by `TaskLayout.positions`.
-  private var phases: [TaskReport.Phase?] = []
+  /// Nodes whose container engine has been away for so long that their tasks count as lost.
+  let engineless: [String]
   /// The running containers without a task.
-  private(set) var orphans: [(node: String, container: String)] = []
+  let orphans: [(node: String, container: String)]
+  /// As reported by each task's own node; by `TaskLayout.positions`.
+  private let phases: [TaskReport.Phase?]
 
-  init() { layout = .empty }
-
-  init(_ layout: TaskLayout, _ reports: SortedMap<String, Report>) {
-    self.layout = layout
+  /// - Parameter reported: the tasks of each node's last report.
+  init(_ layout: TaskLayout, reported: SortedMap<String, [TaskReport]>, engineless: [String]) {
     let (tasks, positions) = (layout.tasks, layout.positions)
-    phases = Array(repeating: nil, count: tasks.count)
-    for (place, node) in reports.keys.enumerated() {
-      let seen = reports.values[place].tasks
+    var phases: [TaskReport.Phase?] = tasks.map { _ in nil }
+    var orphans: [(node: String, container: String)] = []
+    for (node, seen) in reported {
       for index in seen.indices {
         if let position = positions[seen[index].task] {
           if tasks[position].node == node { phases[position] = seen[index].phase }
@@ -24,10 +26,23 @@ struct TaskIndex: Sendable {
         }
       }
     }
+    (self.layout, self.engineless, self.orphans, self.phases) = (layout, engineless, orphans, phases)
+  }
+
+  /// An index in which no node has reported.
+  convenience init(of state: State) {
+    self.init(TaskLayout(TaskLayout.Sources(of: state)), reported: SortedMap(), engineless: [])
   }
 
   /// By slot, then identity.
   func tasks(of service: ServiceName) -> [Task] { layout.tasksByService[service] ?? [] }
 
-  func phase(of task: Task) -> TaskReport.Phase? { layout.positions[task.id].flatMap { phases[$0] } }
+  /// A task's last reported phase; nil if its node has not reported it. A done task stays ended. The message
+  /// omits the container's output, because decisions quote it in the log.
+  func phase(of task: Task) -> TaskReport.Phase? {
+    if task.isDone { return .ended(succeeded: !task.hasFailed, message: "") }
+    let phase = layout.positions[task.id].flatMap { phases[$0] }
+    guard case .ended(let succeeded, let message)? = phase else { return phase }
+    return .ended(succeeded: succeeded, message: ContainerObservation.withoutOutput(message))
+  }
 }

@@ -5,14 +5,15 @@ final class TaskLayout: Sendable {
   /// Everything that a layout is derived from. Parts that no entry has touched compare in constant time.
   struct Sources: Equatable, Sendable {
     var tasks: [Task] = []
-    var serviceNames: [ServiceName] = []
-    var services: [ServiceState] = []
-    var nodes: [Node] = []
+    var services = SortedMap<ServiceName, ServiceState>()
+    var nodes = SortedMap<String, Node>()
     var attachments: [NetworkAttachment] = []
   }
 
   static let empty = TaskLayout(Sources())
 
+  let services: SortedMap<ServiceName, ServiceState>
+  let nodes: SortedMap<String, Node>
   /// By identity.
   let tasks: [Task]
   /// Each task's position in `tasks`.
@@ -24,7 +25,7 @@ final class TaskLayout: Sendable {
   let placements: Placements
 
   init(_ sources: Sources) {
-    tasks = sources.tasks
+    (services, nodes, tasks) = (sources.services, sources.nodes, sources.tasks)
     var positions = SortedMap<TaskID, Int>()
     positions.reserveCapacity(tasks.count)
     var tasksByService = SortedMap<ServiceName, [Task]>()
@@ -34,33 +35,22 @@ final class TaskLayout: Sendable {
     }
     tasksByService.updateAll { tasks in tasks.sort { ($0.slot, $0.id) < ($1.slot, $1.id) } }
     var zones: [String] = []
-    for node in sources.nodes where node.takesTasks && !zones.contains(node.zone) { zones.append(node.zone) }
+    for node in sources.nodes.values where node.takesTasks && !zones.contains(node.zone) {
+      zones.append(node.zone)
+    }
     (self.positions, self.tasksByService, self.zones) = (positions, tasksByService, zones)
     placements = Placements(sources)
   }
 }
 
-extension ControllerInput {
-  var taskSources: TaskLayout.Sources {
-    TaskLayout.Sources(
-      tasks: state.tasks.values, serviceNames: state.services.keys, services: state.services.values,
-      nodes: state.nodes.values, attachments: state.network?.attachments.values ?? [])
+extension TaskLayout.Sources {
+  init(of state: borrowing State) {
+    self.init(
+      tasks: state.tasks.values, services: state.services, nodes: state.nodes,
+      attachments: state.network?.attachments.values ?? [])
   }
 }
 
-/// Keeps the last layout. It is no part of its owner's value, so equality, hashing and reflection ignore it.
-struct TaskLayoutCache: Hashable, Sendable, CustomReflectable {
-  private var sources = TaskLayout.Sources()
-  private var layout = TaskLayout.empty
-
-  mutating func layout(for sources: TaskLayout.Sources) -> TaskLayout {
-    if sources != self.sources { layout = TaskLayout(sources) }
-    // Equal ones may have new storage, which the next pass compares faster.
-    self.sources = sources
-    return layout
-  }
-
-  static func == (left: Self, right: Self) -> Bool { true }
-  func hash(into hasher: inout Hasher) {}
-  var customMirror: Mirror { Mirror(self, children: [:]) }
+extension ControllerInput {
+  var taskSources: TaskLayout.Sources { TaskLayout.Sources(of: state) }
 }

@@ -7,10 +7,10 @@ extension ServicePlan {
   /// the data. Nil if there is no such choice to make.
   var survivingSlot: Int? {
     guard places.count > 1, service.specification.mode == .replicated(1),
-      let node = input.pinnedNode(of: name)
+      let node = survey.pinnedNode
     else { return nil }
     func rank(_ place: Place) -> (Int, Int) {
-      let local = place.tasks.filter { $0.task.node == node }.map { contribution(of: $0.task).rawValue }
+      let local = place.tasks.filter { $0.task.node == node }.map { contribution(of: $0).rawValue }
       return (local.max() ?? -1, -place.slot)
     }
     return places.max { rank($0) < rank($1) }?.slot
@@ -18,7 +18,7 @@ extension ServicePlan {
 
   /// Whether a move away from the data was under way when the service became pinned.
   func isLeavingData(_ place: Place) -> Bool {
-    guard place.tasks.count > 1, let node = input.pinnedNode(of: name) else { return false }
+    guard place.tasks.count > 1, let node = survey.pinnedNode else { return false }
     return place.tasks.last?.task.node != node && place.tasks.contains { $0.task.node == node }
   }
 }

@@ -1,0 +1,63 @@
+import Cluster
+
+/// The facts about one service and its tasks that do not depend on the time, so that passes can share them.
+final class ServiceSurvey: Sendable {
+  let name: ServiceName
+  /// See `ServiceState.admitted`.
+  let service: ServiceState
+  let pinnedNode: String?
+  /// The policy by which tasks are replaced at present.
+  let policy: UpdatePolicy
+  /// The filled places, by slot (and node).
+  let places: [Place]
+  let taskCount: Int
+
+  /// Nil if the service may have no task.
+  init?(of name: ServiceName, in index: TaskIndex, pinnedTo pinnedNode: String?) {
+    guard let service = index.layout.services[name]?.admitted else { return nil }
+    let isGlobal = service.specification.mode == .global
+    let tasks = index.tasks(of: name)
+    var places: [Place] = []
+    places.reserveCapacity(tasks.count)
+    for (position, task) in tasks.enumerated() {
+      let entry = Place.Entry(
+        task, at: position, phase: index.phase(of: task),
+        standing: index.standing(of: task, in: service, pinnedTo: pinnedNode))
+      // The tasks come by slot.
+      let last = places.last?.slot == task.slot ? places.count - 1 : nil
+      let known = isGlobal ? places.firstIndex { $0.slot == task.slot && $0.node == task.node } : last
+      if let known {
+        places[known].tasks.append(entry)
+      } else {
+        places.append(Place(slot: task.slot, node: isGlobal ? task.node : nil, tasks: [entry]))
+      }
+    }
+    (self.name, self.service, self.pinnedNode) = (name, service, pinnedNode)
+    (policy, self.places, taskCount) = (service.replacement, places, tasks.count)
+  }
+}
+
+/// The tasks that fill one place of a service: one, or two while one takes over from the other.
+struct Place {
+  /// A class, so that the many loops over a service's tasks copy nothing.
+  final class Entry: Sendable {
+    let task: Task
+    /// Among the service's tasks.
+    let position: Int
+    let phase: TaskReport.Phase?
+    let standing: Standing
+
+    init(_ task: Task, at position: Int, phase: TaskReport.Phase?, standing: Standing) {
+      (self.task, self.position, self.phase, self.standing) = (task, position, phase, standing)
+    }
+  }
+
+  var slot: Int
+  /// A global service's place is a node.
+  var node: String?
+  /// By age, the newest last; never empty.
+  var tasks: [Entry]
+
+  /// Whether its task runs an older revision, and has no successor yet.
+  var isOutdated: Bool { tasks.count == 1 && tasks[0].standing == .outdated }
+}

@@ -1,0 +1,55 @@
+import Cluster
+
+/// Keeps the layout, the index and the services' surveys between passes, each with the arguments that it was built
+/// from. Most passes follow a change of something else.
+///
+/// It is not part of its owner's value, so equality, hashing and reflection ignore it.
+struct TaskCache: Hashable, Sendable, CustomReflectable {
+  private var sources = TaskLayout.Sources()
+  private var reported = SortedMap<String, [TaskReport]>()
+  private var index = TaskIndex.empty
+  /// By position in `sources.services`.
+  /// Invariant: each was built from `index`.
+  private var surveys: [ServiceSurvey?] = []
+
+  mutating func index(for input: ControllerInput, engineless: [String]) -> TaskIndex {
+    let new = input.taskSources
+    let layout = new == sources ? index.layout : TaskLayout(new)
+    // Equal ones may have new storage, which the next pass compares faster.
+    sources = new
+    if updateReported(from: input.reports) || layout !== index.layout || engineless != index.engineless {
+      index = TaskIndex(layout, reported: reported, engineless: engineless)
+      surveys.removeAll(keepingCapacity: true)
+      for _ in 0..<new.services.count { surveys.append(nil) }
+    }
+    return index
+  }
+
+  /// The survey of the service at a position in the last input's state; nil if the service may have no task.
+  mutating func survey(at position: Int, pinnedTo node: String?) -> ServiceSurvey? {
+    if let known = surveys[position], known.pinnedNode == node { return known }
+    let survey = ServiceSurvey(of: sources.services.keys[position], in: index, pinnedTo: node)
+    surveys[position] = survey
+    return survey
+  }
+
+  /// Returns whether the reported tasks have changed.
+  private mutating func updateReported(from reports: SortedMap<String, Report>) -> Bool {
+    guard reported.keys == reports.keys else {
+      reported = reports.mapValues(\.tasks)
+      return true
+    }
+    var (place, hasChanged) = (0, false)
+    reported.updateAll { known in
+      let tasks = reports.values[place].tasks
+      hasChanged = hasChanged || known != tasks
+      known = tasks
+      place += 1
+    }
+    return hasChanged
+  }
+
+  static func == (left: Self, right: Self) -> Bool { true }
+  func hash(into hasher: inout Hasher) {}
+  var customMirror: Mirror { Mirror(self, children: [:]) }
+}
