@@ -8,7 +8,7 @@
 public struct WireCoder: ~Copyable {
   public let isReading: Bool
   /// Whether the tag of the next field is read ahead: in the first pass, until an error.
-  private var readsAhead = false
+  private(set) var readsAhead = false
   /// For a `WireValue` that writes itself.
   public var writer = WireWriter()
   @usableFromInline var reader: WireReader
@@ -33,6 +33,42 @@ public struct WireCoder: ~Copyable {
   }
 }
 
+// MARK: Descriptions without a type
+
+extension WireCoder {
+  /// The record that a description writes.
+  @inlinable
+  public static func encode(_ describe: (inout WireCoder) -> Void) -> [UInt8] {
+    var coder = WireCoder()
+    describe(&coder)
+    return coder.writer.bytes
+  }
+
+  /// Runs only the first pass over a record. False if that fails, which leaves open whether the record is valid.
+  @inlinable
+  public static func readInOrder(_ bytes: [UInt8], _ describe: (inout WireCoder) -> Void) -> Bool {
+    var coder = WireCoder(reading: WireReader(bytes))
+    describe(&coder)
+    return coder.hasReadAll
+  }
+
+  @usableFromInline var hasReadAll: Bool { readsAhead && reader.pending == 0 }
+
+  /// A required record that is described in place.
+  @inlinable
+  public mutating func record(_ number: Int, _ describe: (inout WireCoder) -> Void) {
+    guard isReading else {
+      let start = writer.beginRecord(number)
+      describe(&self)
+      return writer.setLength(ofRecordAt: start)
+    }
+    var cursor = 0
+    guard find(number, from: &cursor), let outer = enterRecord() else { return lacks(field: number) }
+    describe(&self)
+    leaveRecord(for: outer)
+  }
+}
+
 // MARK: Descriptions
 
 // The functions for fields are never inlined: one copy for each type keeps some 200 descriptions small.
@@ -42,6 +78,22 @@ extension WireCoder {
   @inlinable @inline(never)
   public mutating func field<Value: WireField>(_ number: Int, _ value: inout Value) {
     guard isReading else { return value.write(field: number, to: &self) }
+    value.read(field: number, from: &self)
+  }
+
+  /// The same for the most frequent type, in one call.
+  @inline(never)
+  public mutating func field(_ number: Int, _ value: inout UInt64) {
+    guard isReading else { return writer.field(number, value) }
+    guard readsAhead else { return readAny(number, &value) }
+    guard let found = reader.pendingNumber == number ? reader.readShortNumber(atMost: .max) : 0 else {
+      return readAny(number, &value)
+    }
+    value = found
+  }
+
+  @inline(never)
+  private mutating func readAny(_ number: Int, _ value: inout UInt64) {
     value.read(field: number, from: &self)
   }
 
@@ -142,7 +194,7 @@ extension WireCoder {
   }
 
   /// Whether the record has fields that the description has not asked for so far.
-  public var hasUnreadFields: Bool { nextUnread != nil }
+  public var hasUnreadFields: Bool { mutating get { nextUnread != nil } }
 }
 
 // MARK: Reading
@@ -159,6 +211,12 @@ extension WireCoder {
       fail(error)
       return nil
     }
+  }
+
+  /// Reads the number in the field that was found, if that is quick. Nil, with no change, otherwise.
+  @inline(__always)
+  mutating func readShortNumber(atMost most: UInt64 = .max) -> UInt64? {
+    readsAhead ? reader.readShortNumber(atMost: most) : nil
   }
 
   /// Of a field that occurs more than once, the last counts.
@@ -223,16 +281,18 @@ extension WireCoder {
     return false
   }
 
-  /// The number of the innermost record's first unread field.
+  /// The number of the innermost record's first unread field. A getter that is not mutating would copy the coder.
   @usableFromInline
   var nextUnread: Int? {
-    guard index == nil else { return indexedUnread }
-    return reader.pending == 0 ? nil : reader.pendingNumber
+    mutating get {
+      guard index == nil else { return indexedUnread() }
+      return reader.pending == 0 ? nil : reader.pendingNumber
+    }
   }
 
   /// Apart, because it copies the index.
   @inline(never)
-  private var indexedUnread: Int? { index?.nextUnread }
+  private mutating func indexedUnread() -> Int? { index?.nextUnread }
 
   /// Opens the field that was found as a record, and returns where the enclosing one ends.
   @usableFromInline

@@ -2,7 +2,7 @@
 /// `WireError`. Only data whose order of fields matters is read with it directly; other types are a `WireRecord`.
 public struct WireReader: Sendable {
   private let bytes: [UInt8]
-  private var position = 0
+  @usableFromInline private(set) var position = 0
   /// The end of the record that is being read.
   var limit: Int
   /// The tag of the field whose value is read next; 0 if there is none.
@@ -139,9 +139,47 @@ public struct WireReader: Sendable {
   mutating func readShortTag() -> Bool {
     guard position < limit else { return true }
     let byte = Int(bytes[position])
-    guard byte >= 1 << 3, byte & 0b1000_0101 == 0 else { return false }
+    guard Self.isShortTag(byte) else { return false }
     (pending, position) = (byte, position + 1)
     return true
+  }
+
+  @inline(__always)
+  private static func isShortTag(_ byte: Int) -> Bool { byte >= 1 << 3 && byte & 0b1000_0101 == 0 }
+
+  /// The same as `uint` and `readShortTag`. Nil, with no change, unless the number has at most two bytes and both
+  /// succeed.
+  @inline(__always)
+  mutating func readShortNumber(atMost most: UInt64) -> UInt64? {
+    guard pending != 0, pending & 7 == WireType.varint.rawValue, position < limit else { return nil }
+    var (value, next, tag) = (UInt64(bytes[position]), position &+ 1, 0)
+    if value >= 0x80 {
+      guard next < limit, bytes[next] < 0x80 else { return nil }
+      (value, next) = (value & 0x7f | UInt64(bytes[next]) << 7, next &+ 1)
+    }
+    guard value <= most else { return nil }
+    if next < limit {
+      (tag, next) = (Int(bytes[next]), next &+ 1)
+      guard Self.isShortTag(tag) else { return nil }
+    }
+    (pending, position) = (tag, next)
+    return value
+  }
+
+  /// Passes over the span's bytes as its reader did. False, with no change, unless they are next.
+  @usableFromInline
+  mutating func skip(_ span: borrowing WireSpan) -> Bool {
+    let end = position + span.bytes.count
+    guard pending == span.tags.before, span.tags.after == 0 ? end == limit : end <= limit,
+      bytes.span.extracting(position..<end).bytes.hasSameBytes(as: span.bytes.span.bytes)
+    else { return false }
+    (pending, position) = (span.tags.after, end)
+    return true
+  }
+
+  /// Replaces `target` with the bytes read since `start`.
+  func copy(from start: Int, into target: inout [UInt8]) {
+    target.replaceSubrange(target.indices, with: bytes[start..<position])
   }
 
   /// The same as `enter`. False, with no change, unless the pending field's length is one valid byte.
@@ -232,6 +270,26 @@ public struct WireReader: Sendable {
       throw .malformed("tag", tag)
     }
     return Int(tag)
+  }
+}
+
+extension RawSpan {
+  /// Compares eight bytes at a time. Both have the same length, and each load checks its bounds.
+  fileprivate func hasSameBytes(as other: RawSpan) -> Bool {
+    var offset = 0
+    while offset &+ 8 <= byteCount {
+      guard load(UInt64.self, at: offset) == other.load(UInt64.self, at: offset) else { return false }
+      offset &+= 8
+    }
+    while offset < byteCount {
+      guard load(UInt8.self, at: offset) == other.load(UInt8.self, at: offset) else { return false }
+      offset &+= 1
+    }
+    return true
+  }
+
+  private func load<Number: BitwiseCopyable>(_ type: Number.Type, at offset: Int) -> Number {
+    unsafeLoadUnaligned(fromByteOffset: offset, as: type)
   }
 }
 

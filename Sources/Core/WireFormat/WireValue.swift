@@ -159,6 +159,11 @@ extension UInt64: WireValue {
   public func write(value number: Int, to coder: inout WireCoder) { coder.writer.present(number, self) }
 
   public static func readValue(from coder: inout WireCoder) -> Self? {
+    coder.readShortNumber() ?? readLong(from: &coder)
+  }
+
+  @inline(never)
+  private static func readLong(from coder: inout WireCoder) -> Self? {
     coder.read { reader throws(WireError) in try reader.uint() }
   }
 
@@ -202,6 +207,11 @@ extension Bool: WireValue {
   }
 
   public static func readValue(from coder: inout WireCoder) -> Self? {
+    coder.readShortNumber(atMost: 1).map { $0 == 1 } ?? readLong(from: &coder)
+  }
+
+  @inline(never)
+  private static func readLong(from coder: inout WireCoder) -> Self? {
     coder.read { reader throws(WireError) in try reader.bool() }
   }
 }

@@ -13,7 +13,7 @@
 public struct WireWriter: ~Copyable {
   /// The first `count` bytes are written. An array's checks would cost more than writing a field does.
   private var storage = UnsafeMutableBufferPointer<UInt8>(start: nil, count: 0)
-  private var count = 0
+  @usableFromInline private(set) var count = 0
 
   public init() {}
 
@@ -109,6 +109,17 @@ public struct WireWriter: ~Copyable {
     }
   }
 
+  /// Adds whole fields that were written before.
+  mutating func append(_ fields: [UInt8]) {
+    makeRoom(for: fields.count)
+    count = storage[count...].initialize(fromContentsOf: fields)
+  }
+
+  /// Replaces `target` with the bytes written since `start`.
+  func copy(from start: Int, into target: inout [UInt8]) {
+    target.replaceSubrange(target.indices, with: storage.extracting(start..<count))
+  }
+
   /// Returns where the record's fields begin.
   @usableFromInline
   mutating func beginRecord(_ number: Int) -> Int {
@@ -144,6 +155,19 @@ public struct WireWriter: ~Copyable {
   /// A tag and the varint that follows it.
   @inline(__always)
   private mutating func begin(_ number: Int, _ type: WireType, with value: UInt64) {
+    // Most tags take one byte, and most values one or two. This path calls nothing, so it saves no registers.
+    guard number > 0, number < 16, value < 1 << 14, storage.count &- count >= 3 else {
+      return beginLong(number, type, with: value)
+    }
+    let (storage, start, isShort) = (storage, count, value < 0x80)
+    storage[start] = UInt8(truncatingIfNeeded: number << 3 | type.rawValue)
+    storage[start &+ 1] = UInt8(truncatingIfNeeded: isShort ? value : value | 0x80)
+    storage[start &+ 2] = UInt8(truncatingIfNeeded: value >> 7)
+    count = start &+ (isShort ? 2 : 3)
+  }
+
+  @inline(never)
+  private mutating func beginLong(_ number: Int, _ type: WireType, with value: UInt64) {
     precondition(number > 0, "a field's number is positive")
     makeRoom(for: 20)
     count = put(value, at: put(UInt64(number) << 3 | UInt64(type.rawValue), at: count))

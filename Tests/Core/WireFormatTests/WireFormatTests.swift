@@ -18,6 +18,23 @@ struct WireFormatTests {
     #expect(writer.bytes == [0x0a] + length.bytes + content)
   }
 
+  @Test("a memo spares the description of a field that is the same as last time")
+  func memo() {
+    var (written, read, runs) = (WireMemo<[String]>(), WireMemo<[String]>(), 0)
+    func describe(_ names: inout [String], to coder: inout WireCoder, memo: inout WireMemo<[String]>) {
+      coder.field(1, &names, memo: &memo) {
+        runs += 1
+        $0.field(1, &$1)
+      }
+    }
+    for (names, expectedRuns) in [(["a"], 2), (["a"], 2), (["a", "b"], 4), (["a"], 6), (["a"], 6)] {
+      var (given, found) = (names, [String]())
+      let bytes = WireCoder.encode { describe(&given, to: &$0, memo: &written) }
+      let isRead = WireCoder.readInOrder(bytes) { describe(&found, to: &$0, memo: &read) }
+      #expect(isRead && found == names && runs == expectedRuns)
+    }
+  }
+
   @Test("records inside records keep their own lengths")
   func nestedRecords() throws {
     let text = String(repeating: "x", count: 120)
