@@ -5,19 +5,41 @@ public import WireFormat
 // unreadable, its node would count as lost.
 
 extension Report: WireRecord {
-  public static let blank = Self(description: .blank, process: 0, sequence: 0, appliedIndex: 0)
+  /// The large fields of one node's last report. Most of them are the same in its next one.
+  package struct Memos: Sendable {
+    fileprivate var description = WireMemo<Indirect<NodeDescription>>()
+    fileprivate var tasks = WireMemo<[TaskReport]>()
+    fileprivate var databases = WireMemo<[DatabaseObservation]>()
+    fileprivate var caches = WireMemo<[CacheReport]>()
+    fileprivate var messages = WireMemo<[String]>()
+    fileprivate var network = WireMemo<NetworkReport?>()
+    fileprivate var ingresses = WireMemo<[IngressReport]>()
+    fileprivate var tags = WireMemo<[ProblemTag]>()
 
-  public mutating func describe(to coder: inout WireCoder) {
-    // These two are `Indirect`: writing must not assign them, which would allocate.
-    var (description, network) = (description, network)
-    coder.field(1, &description, required: "a report's node")
+    package init() {}
+  }
+
+  private static let blankDescription = Indirect(wrappedValue: NodeDescription.blank)
+
+  public static var blank: Self { Self(sharing: blankDescription, process: 0, sequence: 0, appliedIndex: 0) }
+
+  package mutating func describe(to coder: inout WireCoder, memos: inout Memos) {
+    // A copy, because writing would replace the shared description.
+    var description = sharedDescription
+    coder.field(1, &description, memo: &memos.description) {
+      $0.field(1, &$1.wrappedValue, required: "a report's node")
+    }
     coder.field(2, &sequence)
     coder.field(3, &appliedIndex)
-    coder.field(4, &tasks)
-    coder.field(5, &databases)
+    coder.field(4, &tasks, memo: &memos.tasks) { coder, tasks in
+      coder.field(4, &tasks)
+      if coder.isReading { tasks.sort { $0.task < $1.task } }
+    }
+    coder.field(5, &databases, memo: &memos.databases)
     coder.field(130, &acknowledged)
-    coder.field(6, &caches)
-    let messages = coder.value(7, problems.map(\.message))
+    coder.field(6, &caches, memo: &memos.caches)
+    var (messages, tags) = (problems.map(\.message), problems.tags)
+    coder.field(7, &messages, memo: &memos.messages)
     coder.field(8, &process)
     coder.field(9, &images)
     coder.field(40, &challenges)
@@ -25,19 +47,23 @@ extension Report: WireRecord {
     oneOffs = coder.value(121, oneOffs.map(\.rawValue)).map { TaskID($0) }
     coder.field(10, &lacksEngine)
     coder.field(135, &volumeSteps)
-    coder.field(11, &network)
+    coder.field(11, &network, memo: &memos.network)
     coder.field(58, &outside)
-    coder.field(105, &ingresses)
+    coder.field(105, &ingresses, memo: &memos.ingresses)
     coder.field(50, &guardKey)
     coder.field(30, boxed: &unheard)
     coder.field(64, &isShuttingDown)
-    let tags = coder.value(74, problems.tags)
+    coder.field(74, &tags, memo: &memos.tags)
     coder.field(100, &holds, unless: .blank)
     coder.skipUnknownFields()
     guard coder.isReading else { return }
-    (self.description, self.network) = (description, network)
-    tasks.sort { $0.task < $1.task }
+    sharedDescription = description
     problems = [Problem](messages: messages, tags: tags)
+  }
+
+  public mutating func describe(to coder: inout WireCoder) {
+    var memos = Memos()
+    describe(to: &coder, memos: &memos)
   }
 }
 

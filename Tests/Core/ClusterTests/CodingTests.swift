@@ -77,6 +77,47 @@ struct CodingTests {
     }
   }
 
+  @Test("memos change neither the bytes of a report nor the result of reading any bytes")
+  func memos() throws {
+    var generator = SplitMix64(seed: 3)
+    var (written, read) = (Report.Memos(), Report.Memos())
+    var report = Report.blank
+    for seed in 0..<60 as Range<UInt64> {
+      var random = RandomValues(seed: seed, style: seed.isMultiple(of: 4) ? .full : .any)
+      let other = random.report()
+      switch seed % 6 {
+      case 0: report = other
+      case 1: report.sequence = other.sequence
+      case 2: report.tasks = Array(report.tasks.dropLast())
+      case 3: report.databases += other.databases
+      case 4: (report.caches, report.network) = ([], other.network)
+      default: (report.description, report.problems) = (other.description, other.problems)
+      }
+      let bytes = WireCoder.encode { report.describe(to: &$0, memos: &written) }
+      #expect(bytes == report.encoded(), "seed \(seed)")
+      let cut = Array(bytes.prefix(.random(in: 0..<bytes.count, using: &generator)))
+      for input in [bytes, bytes, mutated(bytes, &generator), bytes, cut, bytes] {
+        var (plain, remembered) = (Report.blank, Report.blank)
+        let isRead = WireCoder.readInOrder(input) { remembered.describe(to: &$0, memos: &read) }
+        #expect(isRead == WireCoder.readInOrder(input) { plain.describe(to: &$0) }, "from \(input)")
+        #expect(isRead || input != bytes, "seed \(seed)")
+        if isRead { #expect(try remembered == Report(decoding: input), "from \(input)") }
+      }
+    }
+  }
+
+  @Test("changing a report leaves its copies alone")
+  func copies() throws {
+    var random = RandomValues(seed: 1, style: .full)
+    let report = random.report()
+    let bytes = report.encoded()
+    var copy = report
+    copy.databases[0].epoch &+= 1
+    #expect(copy != report && report.encoded() == bytes)
+    copy.databases[0].epoch &-= 1
+    #expect(Set([copy, report]).count == 1)
+  }
+
   private func expectEqualPasses<Value: WireRecord & Equatable>(_ value: Value, _ generator: inout SplitMix64)
     throws
   {

@@ -22,7 +22,7 @@ public struct Problem: Hashable, Sendable {
 }
 
 /// A problem apart from its message, which a report carries in the field that older programs read.
-struct ProblemTag: WireRecord {
+struct ProblemTag: WireRecord, Equatable {
   static let blank = Self(Problem(.other, ""))
 
   var code = ProblemCode.other
