@@ -8,7 +8,7 @@ extension Manager {
     /// The cluster's identity, fixed when the cluster is created.
     public var cluster: String
     public var id: NodeID
-    public var node: NodeDescription
+    @Indirect public var node: NodeDescription
     /// All managers in the configuration file, this one included. The log takes precedence.
     public var managers: [Peer]
     /// Whether this manager joins an existing cluster: it waits to be added, and never founds one.
@@ -48,6 +48,9 @@ extension Manager {
       self.raft = raft
       self.control = control
     }
+
+    /// `node` as one reference.
+    var sharedNode: Indirect<NodeDescription> { _node }
 
     /// How many bytes early the first snapshot under load is taken. This staggers the managers' snapshots, so
     /// that a majority of disks is free while one is busy.

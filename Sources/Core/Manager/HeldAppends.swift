@@ -39,6 +39,7 @@ struct HeldAppends: Sendable {
   /// When the last purges were committed, and the first of those that had no pause between them.
   private var purges = (first: Instant.origin, last: Instant.origin)
 
+  var isEmpty: Bool { held.isEmpty }
   var nextDeadline: Instant { held.isEmpty ? .never : held[0].since + Self.longestWait }
 
   mutating func noteRequest(from peer: NodeID, at now: Instant) {
@@ -54,7 +55,8 @@ struct HeldAppends: Sendable {
     return gap < Self.streamGap && now - purges.first >= length
   }
 
-  /// Takes every outgoing message, and either holds it or passes it to `send`.
+  /// Takes an outgoing message, and either holds it or passes it to `send`. A message may bypass this only while none
+  /// is held.
   ///
   /// - Parameter spare: if the message follows from a commit in a stream, the managers that lacked the entry;
   ///   otherwise nil.

@@ -62,16 +62,16 @@ extension Manager {
   /// The number of a local action, unique within the process.
   public typealias ActionID = UInt64
 
-  /// The actions that a manager asks its host to carry out.
+  /// The actions that a manager asks its host to carry out. Most are frames, so the larger cases are indirect.
   public enum Effect: Sendable {
     /// To the log store; answered by `Input.stored` or `.writeFailed`.
-    case write(Write)
+    indirect case write(Write)
     /// A frame to another manager; it may get lost.
     case send(to: NodeID, [UInt8])
     /// To a client.
-    case answer(UInt64, Answer)
+    indirect case answer(UInt64, Answer)
     /// To a local driver; answered by `Input.finished`.
-    case perform(ActionID, Action)
+    indirect case perform(ActionID, Action)
     /// To the local drivers, whenever the settings change.
     indirect case configureDrivers(DriverSettings)
     /// The addresses of workers and joined managers, and the removed identities.

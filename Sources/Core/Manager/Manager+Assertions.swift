@@ -28,7 +28,9 @@ extension Manager {
   /// The invariants that connect the manager's parts. They hold at the end of each step.
   func checkParts(into effects: inout [Effect]) {
     guard configuration.checksAssertions, takesPart else { return }
-    check((leading != nil) == raft.isLeader, "the controllers exist only while Raft leads", into: &effects)
+    // `leading != nil` would copy it.
+    let awaited = leading?.decidedThrough
+    check((awaited != nil) == raft.isLeader, "the controllers exist only while Raft leads", into: &effects)
     check(state.appliedIndex <= raft.commitIndex, "only committed entries are applied", into: &effects)
     check(
       raft.snapshotPosition.index <= state.appliedIndex, "the state includes the log's snapshot",
@@ -36,7 +38,7 @@ extension Manager {
     check(
       state.featureLevel <= configuration.featureLevel, "a manager halts at a feature level that it lacks",
       into: &effects)
-    if let awaited = leading?.decidedThrough, awaited != 0 {
+    if let awaited, awaited != 0 {
       check(
         state.appliedIndex < awaited && awaited <= raft.lastPosition.index,
         "an awaited decision is in the log and not yet applied", into: &effects)

@@ -12,7 +12,7 @@ extension Manager {
 
   /// The disk by which a manager is known; a frame from another one is not taken.
   func knownDisk(of manager: NodeID) -> Incarnation? {
-    state.managers.joined[manager]?.disk ?? raft.admission?[manager]
+    (state.managers.joined[manager, \.disk] ?? nil) ?? raft.admission?[manager]
       ?? managers.acquaintances.introduced[manager]?.disk
   }
 
@@ -133,9 +133,16 @@ extension Manager {
     needsHandshake ? managers.acquaintances.nextHandshake : .never
   }
 
+  @inline(never)  // See `anchor`.
   private var needsHandshake: Bool {
-    guard let admission = raft.admission else { return !others.isEmpty }
-    return others.contains { admission[$0.id] == nil || isExcluded($0.id) }
+    // This runs twice in each step, so it calls and copies nothing.
+    let excludesAny = !state.managers.excluded.isEmpty || raft.admission?.excluded.isEmpty == false
+    for place in managers.roster.indices where managers.roster[place].id != configuration.id {
+      let id = managers.roster[place].id
+      if raft.admission?.others.contains(where: { $0.node == id }) != true { return true }
+      if excludesAny, isExcluded(id) { return true }
+    }
+    return false
   }
 
   mutating func sendHandshakes(at now: Instant, into effects: inout [Effect]) {

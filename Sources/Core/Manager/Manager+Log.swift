@@ -21,23 +21,33 @@ extension Manager {
   mutating func stepRaft(
     _ input: Raft.Input, isDecision: Bool = false, at now: Instant, into effects: inout [Effect]
   ) -> Refusal? {
-    var raftEffects: [Raft.Effect] = []
+    // Handling an effect may step Raft again.
+    var raftEffects = exchange(&spareRaftEffects, with: [])
     raft.step(input, at: now, into: &raftEffects)
-    return handle(raftEffects, isDecision: isDecision, at: now, into: &effects)
+    let refusal = handle(&raftEffects, isDecision: isDecision, at: now, into: &effects)
+    spareRaftEffects = raftEffects
+    return refusal
   }
 
+  /// Leaves `raftEffects` empty, with its capacity.
   @discardableResult
   mutating func handle(
-    _ raftEffects: [Raft.Effect], isDecision: Bool = false, at now: Instant, into effects: inout [Effect]
+    _ raftEffects: inout [Raft.Effect], isDecision: Bool = false, at now: Instant,
+    into effects: inout [Effect]
   ) -> Refusal? {
     var refusal: Refusal?
     var spare: [NodeID]?
-    for effect in raftEffects {
-      switch effect {
+    for place in raftEffects.indices {
+      // Moves the effect out of the array, which is cheaper than a copy.
+      switch exchange(&raftEffects[place], with: .apply([])) {
       case .write(let write):
         effects.append(.write(write))
       case .send(let message):
-        contact.heldAppends.pass(message, spare: spare, at: now) { effects.append(.raft($0)) }
+        if spare == nil, contact.heldAppends.isEmpty {
+          effects.append(.raft(message))
+        } else {
+          contact.heldAppends.pass(message, spare: spare, at: now) { effects.append(.raft($0)) }
+        }
       case .apply(let entries):
         apply(entries, at: now, into: &effects)
         spare = spareManagers(after: entries, at: now)
@@ -59,6 +69,8 @@ extension Manager {
         halt(reason, into: &effects)
       }
     }
+    // Cheaper than `removeAll`, which is not specialised.
+    while !raftEffects.isEmpty { raftEffects.removeLast() }
     if needsSnapshot { snapshot(at: now, into: &effects) }
     return refusal
   }
@@ -191,7 +203,10 @@ extension Manager {
 
 extension Manager.Effect {
   /// Sends a message of Raft's.
-  static func raft(_ message: Message) -> Self { .send(to: message.to, PeerMessage.frame(message)) }
+  static func raft(_ message: consuming Message) -> Self {
+    let peer = message.to
+    return .send(to: peer, PeerMessage.frame(message))
+  }
 }
 
 extension Intent {

@@ -39,6 +39,7 @@ extension Manager {
     }
     managers.workers = state.access.workers
     managers.roster = latest
+    reportFrames = ReportFrames()
     managers.refused = removed
     effects.append(
       .managers(joined: members + managers.workers.values, removed: removed + state.access.removedWorkers))
@@ -99,8 +100,10 @@ extension Manager {
     managers.membershipProblem = nil
     let gone = state.managers.removed
     // This runs after every step of the leader, and rarely has work to do.
+    guard
+      state.managers.change?.index != nil || !gone.isEmpty && gone.contains(where: raft.membership.isMember)
+    else { return }
     let membership = raft.membership
-    guard gone.contains(where: membership.isMember) || state.managers.change != nil else { return }
     let desired = Membership(
       voters: membership.voters.filter { !gone.contains($0) },
       learners: membership.learners.filter { !gone.contains($0) })

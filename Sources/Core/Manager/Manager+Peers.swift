@@ -26,25 +26,24 @@ extension Manager {
     var commands: [[UInt8]] = []
     // Any frame may quarantine or halt this manager; the rest are then dropped.
     for frame in frames where takesPart {
+      let kind = PeerMessage.Kind(of: frame)
+      if kind == .raft, let message = PeerMessage.message(in: frame) {
+        receive(message, from: peer, at: now, into: &effects)
+        continue
+      }
+      if kind == .report, let report = reportFrames.decode(frame, from: peer) {
+        receive(report, from: sender, at: now, into: &effects)
+        continue
+      }
       do {
         switch try PeerMessage(decoding: frame) {
-        case .raft(let message):
-          if message.from == peer, message.to == configuration.id {
-            stepRaft(.message(message), at: now, into: &effects)
-          }
+        case .raft(let message): receive(message, from: peer, at: now, into: &effects)
         case .propose(let proposed): commands += proposed
         case .overloaded(let refused):
           for request in refused {
             for token in clients.requests.remove(request) { effects.append(.answer(token, .overloaded)) }
           }
-        case .report(let report):
-          take(report, from: sender, at: now)
-          let last = reporting.reports[sender.name] {
-            Identity.LastReport(process: $0.process, sequence: $0.sequence)
-          }
-          if let last, last.sequence > report.sequence {
-            introduce(to: peer, wantsAnswer: false, lastReport: last, into: &effects)
-          }
+        case .report(let report): receive(report, from: sender, at: now, into: &effects)
         case .identity(let identity): take(identity, from: sender, disk: disk, at: now, into: &effects)
         case .understands(let level): contact.levels[peer] = .init(level: level, lastHeard: now)
         // The sender is already known.
@@ -58,6 +57,25 @@ extension Manager {
       }
     }
     if !commands.isEmpty, takesPart { appendForwarded(commands, from: peer, at: now, into: &effects) }
+  }
+
+  private mutating func receive(
+    _ message: consuming Message, from peer: NodeID, at now: Instant, into effects: inout [Effect]
+  ) {
+    guard message.from == peer, message.to == configuration.id else { return }
+    stepRaft(.message(message), at: now, into: &effects)
+  }
+
+  private mutating func receive(
+    _ report: Report, from sender: Peer, at now: Instant, into effects: inout [Effect]
+  ) {
+    take(report, from: sender, at: now)
+    let last = reporting.reports[sender.name] {
+      Identity.LastReport(process: $0.process, sequence: $0.sequence)
+    }
+    if let last, last.sequence > report.sequence {
+      introduce(to: sender.id, wantsAnswer: false, lastReport: last, into: &effects)
+    }
   }
 
   /// Appends commands that another manager forwarded. If this one no longer leads they are dropped, and the
@@ -89,9 +107,10 @@ extension Manager {
   mutating func take(_ report: Report, from sender: Peer, at now: Instant) {
     guard report.description.name == sender.name else { return }
     // A new process may be another version. It announces its level after its first report.
-    if reporting.reports[sender.name, \.process] != report.process { contact.levels[sender.id] = nil }
+    let known = reporting.reports[sender.name]
+    if known?.process != report.process { contact.levels[sender.id] = nil }
     if reconciler.hear(report, state) { changes.needsPass = true }
-    if let known = reporting.reports[sender.name] {
+    if let known {
       // Ignore a delayed report of the same process. After a restart the sequence starts over.
       let isOlder = report.sequence <= known.sequence && report.process == known.process
       if isOlder { return }
@@ -112,14 +131,15 @@ extension Manager {
 
   /// The reports of other nodes that were heard recently. A dead node that is not yet marked lost must not
   /// justify stopping containers here. The leader uses the same limit.
+  @inline(never)  // See `anchor`.
   func freshReports(at now: Instant) -> [Report] {
     let limit = configuration.control.nodeHeardWithin
-    return reporting.reports.keys.compactMap { name in
-      guard name != configuration.node.name, let last = contact.heard[name], now - last < limit else {
-        return nil
-      }
-      return reporting.reports[name]
+    var fresh: [Report] = []
+    fresh.reserveCapacity(reporting.reports.count)
+    for (name, report) in reporting.reports where name != configuration.node.name {
+      if let last = contact.heard[name], now - last < limit { fresh.append(report) }
     }
+    return fresh
   }
 
   /// See `Report.unheard`. After a start or a pause of this process, the silence may be its own.
@@ -133,7 +153,7 @@ extension Manager {
     for peer in others where peer.name != configuration.node.name && !silent.contains(peer.name) {
       if now - (contact.heard[peer.name] ?? .origin) >= control.nodeHeardWithin { silent.append(peer.name) }
     }
-    return silent.sorted()
+    return silent.count > 1 ? silent.sorted() : silent
   }
 
   /// Drops the last report of a forgotten node, unless the node is still heard.
@@ -148,7 +168,7 @@ extension Manager {
   /// Sends this node's report to all managers: at once after a change, otherwise periodically.
   mutating func report(at now: Instant, into effects: inout [Effect]) {
     var report = Report(
-      description: configuration.node, process: clients.requests.process,
+      sharing: configuration.sharedNode, process: clients.requests.process,
       sequence: reporting.reportSequence + 1,
       appliedIndex: state.appliedIndex)
     reconciler.fill(&report, state)
@@ -163,22 +183,24 @@ extension Manager {
     if state.featureLevel < .skipsUnknownFields { report.problems = report.problems.map(\.withoutCode) }
     let isChange = reporting.sentReport.map { !$0.saysTheSame(as: report) } ?? true
     guard isChange || now >= reporting.nextReport else { return }
+    let frame = reportFrames.encode(&report)
     reporting.reportSequence += 1
     reporting.nextReport = now + configuration.reportInterval
     reporting.sentReport = report
     reporting.reports[configuration.node.name] = report
     contact.heard[configuration.node.name] = now
     if isChange { changes.needsPass = true }
-    var frames = [PeerMessage.frame(report)]
+    var announcement: [UInt8]?
     if configuration.featureLevel > .first, now >= reporting.nextLevelAnnouncement {
       // The interval is shorter than that of reports: a manager that stops announcing its level counts as an
       // older program.
       reporting.nextLevelAnnouncement =
         now + Duration(nanoseconds: configuration.reportInterval.nanoseconds / 2)
-      frames.append(PeerMessage.understands(configuration.featureLevel).encoded())
+      announcement = PeerMessage.understands(configuration.featureLevel).encoded()
     }
     for peer in others {
-      for frame in frames { effects.append(.send(to: peer.id, frame)) }
+      effects.append(.send(to: peer.id, frame))
+      if let announcement { effects.append(.send(to: peer.id, announcement)) }
     }
   }
 }

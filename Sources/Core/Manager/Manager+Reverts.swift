@@ -19,6 +19,7 @@ extension Manager {
       contact.hasBeenCurrent = false
       renewProcessIdentity(salt: raft.revertCount)
     }
+    guard raft.knowsOfReverts || !managers.reverted.isEmpty else { return }
     for place in managers.roster.indices {
       let id = managers.roster[place].id
       let isReverted = raft.revert(of: id) != nil

@@ -20,6 +20,9 @@ public struct Manager: Sendable {
   var managers: KnownManagers
   var contact: Contact
   package var reporting: Reporting
+  var reportFrames = ReportFrames()
+  /// Always empty. It keeps its capacity for Raft's next step.
+  var spareRaftEffects: [Raft.Effect] = []
   /// Nil unless this manager leads.
   var leading: Leading?
   var leaderBackoff = LeaderBackoff()
@@ -60,7 +63,7 @@ public struct Manager: Sendable {
   public mutating func start(at now: Instant, into effects: inout [Effect]) {
     var raftEffects: [Raft.Effect] = []
     raft.start(into: &raftEffects)
-    handle(raftEffects, at: now, into: &effects)
+    handle(&raftEffects, at: now, into: &effects)
     quarantineIfWithdrawn(into: &effects)
     beAdmittedIfAllAgree(at: now, into: &effects)
     finish(at: now, into: &effects)
@@ -118,12 +121,8 @@ public struct Manager: Sendable {
     if haltReason != nil { return .never }
     if managers.acquaintances.refusal != nil { return nextHandshake }
     var deadline = min(raft.nextDeadline, reporting.nextReport, contact.heldAppends.nextDeadline)
-    deadline = min(
-      deadline, clients.requests.nextDeadline(hasLeader: raft.leader != nil),
-      clients.barriers.lazy.map(\.deadline).min() ?? .never
-    )
+    if !clients.isIdle { deadline = min(deadline, clients.nextDeadline(hasLeader: raft.leader != nil)) }
     deadline = min(deadline, reconciler.nextPass, reconciler.caches.nextCachePass)
-    deadline = min(deadline, clients.purges.nextDeadline(isUnderWay: clients.requests.purgeEntry != nil))
     deadline = min(deadline, nextHandshake, nextIntroduction, nextWorkerPass)
     if raft.isLeader, raft.isCurrent, let nextPass = leading?.nextPass {
       deadline = min(deadline, max(nextPass, leaderBackoff.decideAfter))
@@ -192,10 +191,14 @@ public struct Manager: Sendable {
       reconciler.caches.reckonCaches(with: state.purges, at: now)
     }
     if snapshots.isRestDue(configuration, at: now) { snapshot(at: now, into: &effects) }
-    endLongWaits(at: now, into: &effects)
-    flushPurges(at: now, into: &effects)
-    serveWaiting(at: now, into: &effects)
-    while let message = contact.heldAppends.takeDue(at: now) { effects.append(.raft(message)) }
+    if !clients.isIdle {
+      endLongWaits(at: now, into: &effects)
+      flushPurges(at: now, into: &effects)
+      serveWaiting(at: now, into: &effects)
+    }
+    while !contact.heldAppends.isEmpty, let message = contact.heldAppends.takeDue(at: now) {
+      effects.append(.raft(message))
+    }
     if changes.needsPass || now >= reconciler.nextPass {
       reconcile(at: now, into: &effects)
     } else if reconciler.caches.cachesNeedPass || now >= reconciler.caches.nextCachePass,

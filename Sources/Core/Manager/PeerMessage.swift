@@ -29,17 +29,41 @@ extension PeerMessage {
       self.init(rawValue: tag >> 3)
     }
   }
+}
 
-  /// The same as `raft(message).encoded()`, with fewer copies.
-  static func frame(_ message: Message) -> [UInt8] { frame(.raft, message) }
+/// Raft's messages and reports are most of the frames. These functions code them in place, without a `PeerMessage`.
+extension PeerMessage {
+  /// The same as `raft(message).encoded()`.
+  package static func frame(_ message: consuming Message) -> [UInt8] {
+    frame(.raft) { message.describe(to: &$0) }
+  }
 
-  /// The same as `report(report).encoded()`, with fewer copies.
-  static func frame(_ report: Report) -> [UInt8] { frame(.report, report) }
+  /// The same as `report(report).encoded()`. The report does not change.
+  package static func frame(_ report: inout Report, memos: inout Report.Memos) -> [UInt8] {
+    frame(.report) { report.describe(to: &$0, memos: &memos) }
+  }
 
-  private static func frame(_ kind: Kind, _ payload: some WireEncodable) -> [UInt8] {
-    var writer = WireWriter()
-    writer.field(Int(kind.rawValue), payload)
-    return writer.bytes
+  /// Nil leaves the frame to `init(decoding:)`: it is of another kind, malformed, or from another version.
+  package static func message(in frame: [UInt8]) -> Message? {
+    var message = Message.blank
+    guard read(frame, .raft, { message.describe(to: &$0) }) else { return nil }
+    return consume message
+  }
+
+  /// Nil leaves the frame to `init(decoding:)`.
+  package static func report(in frame: [UInt8], memos: inout Report.Memos) -> Report? {
+    var report = Report.blank
+    return read(frame, .report) { report.describe(to: &$0, memos: &memos) } ? report : nil
+  }
+
+  @inline(__always)
+  private static func frame(_ kind: Kind, _ describe: (inout WireCoder) -> Void) -> [UInt8] {
+    WireCoder.encode { $0.record(Int(kind.rawValue), describe) }
+  }
+
+  @inline(__always)
+  private static func read(_ frame: [UInt8], _ kind: Kind, _ describe: (inout WireCoder) -> Void) -> Bool {
+    WireCoder.readInOrder(frame) { $0.record(Int(kind.rawValue), describe) }
   }
 }
 

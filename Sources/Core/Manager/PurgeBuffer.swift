@@ -39,6 +39,7 @@ struct PurgeBuffer: Sendable {
   }
 
   var isEmpty: Bool { waiting.isEmpty }
+  var isIdle: Bool { isEmpty && underWay == nil }
   var isFull: Bool { count >= Self.capacity || bytes >= Self.maximumBytes }
 
   /// Whether the limits are exceeded even without the newest request.

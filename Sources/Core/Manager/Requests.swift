@@ -36,6 +36,7 @@ struct Requests: Sendable {
 
   init(nonce: UInt64) { process = nonce }
 
+  var isEmpty: Bool { order.isEmpty }
   var isFull: Bool { bytes >= Self.maximumBytes }
   /// Whether the order, the byte count and the purge entry fit the pending requests. It takes constant time.
   var isConsistent: Bool {

@@ -31,7 +31,7 @@ public struct Message: Hashable, Sendable {
     /// The log does not contain the entry at `previous`. `hint` is the last place where it may agree: the
     /// highest at or before `previous` whose term is not above that of the append (5.3, fast back-up).
     case appendRejected(previous: Index, hint: Position, round: UInt64)
-    case snapshotChunk(SnapshotChunk)
+    indirect case snapshotChunk(SnapshotChunk)
     /// The first `count` bytes of the snapshot at `position` are there.
     case snapshotReceived(position: Position, count: UInt64)
     /// The receiver is to start an election at once (thesis 3.10).

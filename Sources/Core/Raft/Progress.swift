@@ -5,7 +5,7 @@ struct Progress: Hashable, Sendable {
     case probing(isPaused: Bool)
     /// Appends are sent one after the other without waiting.
     case replicating(InFlightWindow)
-    case sendingSnapshot(SnapshotTransfer)
+    indirect case sendingSnapshot(SnapshotTransfer)
   }
 
   let id: NodeID

@@ -17,6 +17,9 @@ extension Raft {
   /// The stage of a reverted member, this node included; nil if it is not known to be reverted.
   public func revert(of node: NodeID) -> Revert? { node == id ? watch.revert : watch.reverted[node] }
 
+  /// Whether any member is known to be reverted.
+  package var knowsOfReverts: Bool { watch.revert != nil || !watch.reverted.members.isEmpty }
+
   /// How often this node has learned that it was reverted.
   public var revertCount: UInt64 { watch.own.generation }
 

@@ -47,8 +47,8 @@ public struct Raft: Hashable, Sendable {
   var now: Instant
   /// The effects of the current step so far; empty between steps.
   var output: [Effect] = []
-  /// The last leadership that was announced.
-  var announced: Leadership
+  /// The leadership at the end of the last step.
+  @usableFromInline var announced: Leadership
   private let anchor = Anchor()
 
   /// A node as it was on disk. `start` must be called before the first `step`.
@@ -144,19 +144,28 @@ public struct Raft: Hashable, Sendable {
   /// One write for all changes of the step. It goes first: the disk is the slowest.
   private mutating func finishStep(into effects: inout [Effect]) {
     exchangeStandings()
-    if let write = writes.flush(last: log.last.index, commit: commitIndex, at: now) {
-      if watch.isOn { watch.noteIssued(write) }
-      effects.append(.write(write))
-    }
-    let leadership = Leadership(term: term, leader: leader, isLeader: isLeader)
+    let leadership = currentLeadership
     if leadership != announced {
       announced = leadership
-      effects.append(.leadership(leadership))
+      output.insert(.leadership(leadership), at: 0)
+    }
+    if let write = writes.flush(last: log.last.index, commit: commitIndex, at: now) {
+      if watch.isOn { watch.noteIssued(write) }
+      output.insert(.write(write), at: 0)
     }
     guard !output.isEmpty else { return }
+    // A caller that reuses its array saves both an allocation.
     if effects.isEmpty { return swap(&effects, &output) }
     effects.append(contentsOf: output)
     output.removeAll(keepingCapacity: true)
+  }
+
+  private var currentLeadership: Leadership {
+    switch state {
+    case .following(let following): Leadership(term: term, leader: following.leader, isLeader: false)
+    case .leading: Leadership(term: term, leader: id, isLeader: true)
+    case .campaigning, .halted: Leadership(term: term, leader: nil, isLeader: false)
+    }
   }
 
   private mutating func writesCompleted(through id: WriteID) {
@@ -184,7 +193,7 @@ extension Raft {
   static let limit: UInt64 = 1 << 62
 
   /// Sends a message in the current term, as soon as term and vote are on disk.
-  mutating func send(_ body: Message.Body, to node: NodeID) {
+  mutating func send(_ body: consuming Message.Body, to node: NodeID) {
     var message = Message(from: id, to: node, term: term, body: body)
     if writes.hardStateIsDurable {
       stamp(&message)

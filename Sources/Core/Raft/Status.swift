@@ -40,17 +40,9 @@ extension Raft {
   public var term: Term { hardState.term }
 
   /// Who leads in the current term, if known.
-  public var leader: NodeID? {
-    switch state {
-    case .following(let following): following.leader
-    case .leading: id
-    case .campaigning, .halted: nil
-    }
-  }
+  @inlinable public var leader: NodeID? { announced.leader }
 
-  public var isLeader: Bool {
-    if case .leading = state { true } else { false }
-  }
+  @inlinable public var isLeader: Bool { announced.isLeader }
 
   /// The end of the log, committed or not, durable or not.
   public var lastPosition: Position { log.last }

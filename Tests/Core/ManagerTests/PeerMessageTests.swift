@@ -102,6 +102,26 @@ struct PeerMessageTests {
     #expect(refused > 100)
   }
 
+  @Test("frames that are coded in place agree with the description")
+  func inPlace() {
+    var (written, read) = (Report.Memos(), Report.Memos())
+    for (message, _) in Self.messages {
+      let frame = message.encoded()
+      if case .raft(let message) = message {
+        #expect(PeerMessage.frame(message) == frame && PeerMessage.message(in: frame) == message)
+      } else if case .report(var report) = message {
+        #expect(PeerMessage.frame(&report, memos: &written) == frame)
+        #expect(PeerMessage.report(in: frame, memos: &read) == report)
+      }
+    }
+    for bytes in Self.foreign + Self.messages.map({ $0.0.encoded() + $0.0.encoded() }) {
+      let found =
+        PeerMessage.message(in: bytes).map(PeerMessage.raft)
+        ?? PeerMessage.report(in: bytes, memos: &read).map(PeerMessage.report)
+      if let found { #expect((try? PeerMessage(decoding: bytes)) == found, "from \(bytes)") }
+    }
+  }
+
   @Test("a manager lives on whatever frames another sends it", arguments: [1, 3])
   func hostileFrames(managers: Int) {
     var subject = managers == 1 ? Subject.leading() : Subject()

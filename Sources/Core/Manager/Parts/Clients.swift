@@ -13,6 +13,16 @@ struct Clients: Sendable {
 
   init(nonce: UInt64) { requests = Requests(nonce: nonce) }
 
+  /// Nothing waits, and no entry of purges has just ended.
+  var isIdle: Bool { requests.isEmpty && purges.isIdle && barriers.isEmpty }
+
+  func nextDeadline(hasLeader: Bool) -> Instant {
+    min(
+      requests.nextDeadline(hasLeader: hasLeader),
+      purges.nextDeadline(isUnderWay: requests.purgeEntry != nil),
+      barriers.lazy.map(\.deadline).min() ?? .never)
+  }
+
   /// The token under which a worker's request waits.
   mutating func relay(_ request: RequestID, of worker: NodeID) -> UInt64 {
     lastRelayToken += 1
