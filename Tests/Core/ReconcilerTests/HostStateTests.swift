@@ -36,6 +36,7 @@ struct HostStateTests {
 
   private var problems: [ProblemCode] {
     var report = Report(description: Self.node, process: 1, sequence: 1, appliedIndex: 0)
+    var reconciler = reconciler
     reconciler.fill(&report, state)
     return report.problems.map(\.code)
   }
