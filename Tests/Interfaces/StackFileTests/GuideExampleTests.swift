@@ -9,7 +9,7 @@ struct GuideExampleTests {
   func examples() throws {
     let guide = Repository.url("deploy/docs/guide")
     let surroundings = StackFile.Surroundings(
-      variables: { _ in "change-me" }, readFile: { _ in nil }, directory: nil)
+      variables: { $0 == "TZDIR" ? nil : "change-me" }, readFile: { _ in nil }, directory: nil)
     var count = 0
     for page in try FileManager.default.contentsOfDirectory(atPath: guide.path) {
       let blocks = try String(contentsOf: guide.appending(path: page), encoding: .utf8)
