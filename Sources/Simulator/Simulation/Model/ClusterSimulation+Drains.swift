@@ -30,7 +30,7 @@ extension ClusterSimulation {
 
   /// Compares each drain that a manager takes for finished with the machine itself.
   mutating func checkDrains(seenBy viewer: Int) {
-    guard isUpToDate(viewer), let nodes = machines[viewer].read({ $0.state.nodes }) else { return }
+    guard isUpToDate(viewer), let nodes = machines[viewer].process?.read({ $0.state.nodes }) else { return }
     let local = machines[viewer].clock.local(at: now)
     for index in machines.indices where nodes[machines[index].name, \.availability] == .drained {
       let node = machines[index].name
@@ -41,7 +41,7 @@ extension ClusterSimulation {
   }
 
   private mutating func checkDrain(of index: Int, seenBy viewer: Int, at local: Instant) {
-    guard let state = machines[viewer].read({ $0.state }) else { return }
+    guard let state = machines[viewer].process?.read({ $0.state }) else { return }
     let node = machines[index].name
     let (role, running) = (role(of: index, in: state), runningWork(on: index, in: state))
     // An idle machine passes whatever the manager says, and a view is expensive.
@@ -95,7 +95,7 @@ extension ClusterSimulation {
   private func isObserved(_ index: Int, in view: ClusterView) -> Bool {
     let machine = machines[index]
     guard let seen = view.reports.first(where: { $0.report.description.name == machine.name }),
-      seen.age <= view.maximumReportAge, let reports = machine.read({ $0.reporting.reports }),
+      seen.age <= view.maximumReportAge, let reports = machine.process?.read({ $0.reporting.reports }),
       let own = reports[machine.name]
     else { return false }
     return seen.report.process == own.process && seen.report.tasks == own.tasks && !machine.isPaused

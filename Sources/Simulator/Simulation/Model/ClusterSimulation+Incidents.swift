@@ -442,7 +442,7 @@ extension ClusterSimulation {
 
 extension Machine {
   /// Whether its manager has halted, which ends the process.
-  var hasHalted: Bool { read { $0.haltReason != nil } == true }
+  var hasHalted: Bool { process?.read { $0.haltReason != nil } == true }
 
   /// Whether the fault would change the disk or end the manager.
   fileprivate func isAffected(by fault: DiskFault) -> Bool {

@@ -13,11 +13,11 @@ extension ClusterSimulation {
       machine(named: name).map { [$0] } ?? machines(.zone(name))
     case .leader: leader.map { [$0] } ?? []
     case .follower:
-      machines.indices.first { machines[$0].read { $0.isLeader } == false }.map { [$0] } ?? []
+      machines.indices.first { machines[$0].process?.read { $0.isLeader } == false }.map { [$0] } ?? []
     case .primary: databaseMembers.first.map { [$0] } ?? []
     case .secondary: databaseMembers.dropFirst().first.map { [$0] } ?? []
     case .lastKilled: lastKilled
-    case .witness: machines.indices.filter { !machines[$0].node.runsContainers }
+    case .witness: machines.indices.filter { !machines[$0].configuration.node.runsContainers }
     case .lost: machines.indices.first { machines[$0].disk.isLost }.map { [$0] } ?? []
     }
   }
@@ -31,7 +31,7 @@ extension ClusterSimulation {
   @inline(__always)
   func newest<Part>(_ part: (Manager) -> Part) -> Part? {
     guard let index = newestMachine else { return nil }
-    return machines[index].read(part)
+    return machines[index].process?.read(part)
   }
 
   var newestDatabases: SortedMap<String, Database>? { newest { $0.state.databases } }

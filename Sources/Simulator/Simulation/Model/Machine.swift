@@ -109,10 +109,6 @@ public struct Machine: Sendable {
 
   var node: NodeDescription { configuration.node }
   public var manager: Manager? { process?.manager }
-
-  /// A part of its manager; nil while none runs. `manager` copies the whole.
-  @inline(__always)
-  func read<Part>(_ part: (Manager) -> Part) -> Part? { process?.read(part) }
 }
 
 extension CacheModel {
@@ -127,9 +123,9 @@ struct Process: Sendable {
   /// HAProxy ends it soon after the process has ended.
   @Boxed var hold = HoldModel()
 
-  /// Inlining this would copy the manager.
+  /// A part of the manager. Inlining this would copy the manager, and a method of `Machine` the machine.
   @inline(never)
-  fileprivate func read<Part>(_ part: (Manager) -> Part) -> Part { part(manager) }
+  func read<Part>(_ part: (Manager) -> Part) -> Part { part(manager) }
 }
 
 /// The properties of a manager that the simulation reads after each step. They are cached because reading

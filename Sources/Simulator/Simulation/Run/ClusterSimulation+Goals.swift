@@ -21,14 +21,14 @@ extension ClusterSimulation {
   }
 
   private var hasAllApplied: Bool {
-    let applied = taken.map { machines[$0].read { $0.state.appliedIndex } }
+    let applied = taken.map { machines[$0].process?.read { $0.state.appliedIndex } }
     return applied.allSatisfy { $0 != nil && $0 == applied[0] }
   }
 
   private var hasOneLeader: Bool {
     guard let leader else { return false }
     let id = machines[leader].id
-    return taken.allSatisfy { machines[$0].read { $0.raft.leader == id } == true }
+    return taken.allSatisfy { machines[$0].process?.read { $0.raft.leader == id } == true }
   }
 
   /// All machines but those whose disk was lost, which wait for an operator to set up a new manager, and those whose

@@ -20,18 +20,19 @@ extension ClusterSimulation {
   func value(of measure: Scenario.Measure, since start: Counters) -> UInt64 {
     switch measure {
     case .applied(let target):
-      machines(target).first.flatMap { machines[$0].read { $0.state.appliedIndex } } ?? 0
+      machines(target).first.flatMap { machines[$0].process?.read { $0.state.appliedIndex } } ?? 0
     case .unsynced(let target): UInt64(machines(target).map { machines[$0].disk.waiting.count }.max() ?? 0)
     case .unsyncedVotes(let target):
       UInt64(machines(target).map { machines[$0].disk.waitingVotes }.max() ?? 0)
     case .unflushed(let target):
       UInt64(machines(target).flatMap { machines[$0].databases.values.map(\.unflushed) }.max() ?? 0)
     case .transferring(let target):
-      UInt64(machines(target).count { machines[$0].read { $0.raft.isTransferring } == true })
+      UInt64(machines(target).count { machines[$0].process?.read { $0.raft.isTransferring } == true })
     case .tasks(let target): UInt64(machines(target).reduce(0) { $0 + machines[$1].containers.running.count })
     case .volumes(let target): UInt64(machines(target).count { machines[$0].hasVolume })
     case .unjoined(let target): UInt64(machines(target).reduce(0) { $0 + machines[$1].containers.unjoined })
-    case .counter(.terms): machines.indices.compactMap { machines[$0].read { $0.raft.term } }.max() ?? 0
+    case .counter(.terms):
+      machines.indices.compactMap { machines[$0].process?.read { $0.raft.term } }.max() ?? 0
     case .counter(.lostMessages): UInt64(network.lost)
     case .counter(let counter): counters[counter] &- start[counter]
     }

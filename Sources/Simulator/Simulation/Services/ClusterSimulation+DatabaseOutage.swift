@@ -18,7 +18,7 @@ extension ClusterSimulation {
     outage.nextCheck = now + .seconds(1)
     let name = ExampleStack.database
     guard !machines.indices.contains(where: { takesWrites(name, on: $0) }), let leader,
-      let state = machines[leader].read({ $0.state }), state.featureLevel >= .abandonsPromotions,
+      let state = machines[leader].process?.read({ $0.state }), state.featureLevel >= .abandonsPromotions,
       let database = state.databases[name], hasQuorum(leader),
       machines.indices.contains(where: {
         hasIntactCopy(of: database, on: $0) && isReachable($0, from: leader)
@@ -59,7 +59,7 @@ extension ClusterSimulation {
 
   /// Whether a machine's manager runs, and is neither paused nor halted.
   func isAwake(_ index: Int) -> Bool {
-    !machines[index].isPaused && machines[index].read { $0.haltReason == nil } == true
+    !machines[index].isPaused && machines[index].process?.read { $0.haltReason == nil } == true
   }
 
   private func isReachable(_ index: Int, from leader: Int) -> Bool {

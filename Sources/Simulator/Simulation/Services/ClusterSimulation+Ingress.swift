@@ -197,7 +197,7 @@ extension ClusterSimulation {
   private func couldNameHolder(_ leader: Int) -> Bool {
     let sound = taken.filter { isSound($0, withLeader: leader) }
     return sound.contains(leader) && sound.count * 2 > machines.count
-      && sound.contains { machines[$0].node.runsBalancer && !machines[$0].balancer.isDown }
+      && sound.contains { machines[$0].configuration.node.runsBalancer && !machines[$0].balancer.isDown }
   }
 
   func isSound(_ index: Int, withLeader leader: Int) -> Bool {

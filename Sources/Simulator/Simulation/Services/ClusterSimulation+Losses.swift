@@ -114,7 +114,7 @@ extension ClusterSimulation {
   private mutating func noteUndetectable(seenBy leader: Int) {
     let local = machines[leader].clock.local(at: now)
     guard let last = acknowledgedRows[ExampleStack.database]?.mark,
-      let databases = machines[leader].read({ $0.state.databases }),
+      let databases = machines[leader].process?.read({ $0.state.databases }),
       let relaxAfter = databases[ExampleStack.database, \.specification.relaxAfter],
       let recent = machines[leader].process?.manager.recentReports(at: local)
     else { return }

@@ -215,7 +215,9 @@ extension ClusterSimulation {
   /// pass that is delayed for longer than a cache's position is held back (65 s; here 1 s) is lost with its
   /// manager.
   private mutating func overtakeFetches(_ action: CacheAction, of cache: CacheModel, on index: Int) {
-    guard machines[index].read({ $0.state.featureLevel >= .skipsUnknownFields }) == true else { return }
+    guard machines[index].process?.read({ $0.state.featureLevel >= .skipsUnknownFields }) == true else {
+      return
+    }
     let (paths, through) = forgotten(by: action.step)
     for path in paths {
       guard let edition = cache.version(of: path) else { continue }
@@ -246,7 +248,8 @@ extension ClusterSimulation {
   /// ends with it.
   mutating func passAgain(_ action: CacheAction, behind previous: Index, on index: Int, life: Int) {
     // A container takes its cache with it.
-    let isThere = action.cache == machines[index].node.cache || machines[index].contained.has(action.cache)
+    let isThere =
+      action.cache == machines[index].configuration.node.cache || machines[index].contained.has(action.cache)
     guard isAlive(index, life), isThere else { return }
     guard machines[index].isReachable(cache: action.cache), !machines[index].isPaused else {
       schedule(
@@ -274,14 +277,14 @@ extension ClusterSimulation {
     let databases = machines[index].process?.drivers.databases ?? []
     for name in databases { resumeStreaming(of: name, standby: index) }
     let (runsContainers, runsDatabases) = (
-      machines[index].node.runsContainers, machines[index].node.runsDatabases
+      machines[index].configuration.node.runsContainers, machines[index].configuration.node.runsDatabases
     )
     guard runsContainers || runsDatabases, machines[index].process != nil else { return }
     if runsContainers { observeContainers(on: index) }
     observeCaches(on: index)
     observeHold(on: index)
     observeVolumes(on: index)
-    if machines[index].node.runsBalancer { observeBalancer(on: index) }
+    if machines[index].configuration.node.runsBalancer { observeBalancer(on: index) }
     for name in databases where runsDatabases {
       let seen = observation(of: name, on: index)
       if losses.isActive { noteObserved(seen, on: index) }
@@ -307,7 +310,7 @@ extension ClusterSimulation {
   /// The driver asks the node's own cache, and those in containers that its manager has told it of.
   private mutating func observeCaches(on index: Int) {
     let life = machines[index].life
-    if let cache = machines[index].node.cache {
+    if let cache = machines[index].configuration.node.cache {
       let instance = machines[index].cache.instance
       let seen = CacheObservation(
         cache: cache, isReachable: machines[index].cache.isReachable,
