@@ -30,7 +30,7 @@ struct Scripts {
     #expect(walk.status == 1)
     #expect(
       walk.errors == "install: no mirror\n"
-        + "quickstart: what is missing could not be installed; the message is above\n")
+        + "quickstart: the missing packages could not be installed; the message is above\n")
     #expect(!walk.output.contains("ok:") && !walk.output.contains("was started"), "\(walk.output)")
   }
 
