@@ -213,16 +213,21 @@ struct BackupTests {
   func vanishingDirectories() async throws {
     try await Node.with { node in
       try node.shell("echo 1 > file")
-      // It ends with the volume.
-      try node.shell(
-        "timeout 120 sh -c 'while [ -e file ]; do seq -f d%g/e 200 | xargs mkdir -p; rm -r d*; done' >&- 2>&- &"
-      )
-      for _ in 1...3 {
-        let outcome = try await node.backUp()
-        #expect(outcome.verdict == .succeeded, "\(outcome.message)")
+      try await withThrowingDiscardingTaskGroup { group in
+        group.addTask {
+          while !_Concurrency.Task.isCancelled {
+            let paths = (1...200).map { "\(node.data)/d\($0)" }
+            for path in paths { mkdir(path, 0o700) }
+            for path in paths { rmdir(path) }
+            await _Concurrency.Task.yield()
+          }
+        }
+        defer { group.cancelAll() }
+        for _ in 1...3 {
+          let outcome = try await node.backUp()
+          #expect(outcome.verdict == .succeeded, "\(outcome.message)")
+        }
       }
-      try node.shell("rm file")
-      try await eventually("the directories are gone") { try node.shell("sleep 0.5; ls").isEmpty }
     }
   }
 
