@@ -75,8 +75,7 @@ struct VolumeBackup: Sendable {
     if !made.hasFiles, written(in: catalog).last?.hasFiles == true { throw emptiness }
     guard pass == .first else {
       let test = GrownFiles.test(sinceMilliseconds: made.startedMilliseconds)
-      // `find` fails if a service deletes a directory meanwhile.
-      return try await finish(made, catalog, changed: try? await find(test, in: directory.path))
+      return try await finish(made, catalog, changed: find(test, in: directory.path))
     }
     try await workspace.write(made.note, to: "first")
     // Without a message the run goes on to its stop.
@@ -254,8 +253,17 @@ struct VolumeBackup: Sendable {
   private func find(_ test: [String], in path: String) async throws -> [String] {
     var program = workspace.program("find", ".", "-ignore_readdir_race", "-mindepth", "1")
     program.command += test
-    let output = try await program.reading(path).output(toDo: "read \(path)")
-    return output.split(separator: 0).map { String(decoding: $0, as: UTF8.self) }
+    let output = Collected()
+    // Despite the option, findutils before 4.11 fails on a directory that a service deletes meanwhile.
+    let ending = try await program.reading(path).run(
+      errorLine: { line in
+        guard line.hasPrefix("find: "), !line.hasSuffix(": No such file or directory") else { return }
+        throw VolumeError("cannot read \(path): \(line.prefix(300))")
+      }, output: { output.append($0) })
+    guard ending.code == 0 || ending.code == 1 && ending.message.hasPrefix("find: ") else {
+      throw VolumeError("cannot read \(path): \(ending.message)")
+    }
+    return output.bytes.split(separator: 0).map { String(decoding: $0, as: UTF8.self) }
   }
 
   private static func pattern(matching path: String) -> String {
@@ -264,8 +272,7 @@ struct VolumeBackup: Sendable {
 
   // MARK: After the copy
 
-  private func finish(_ copy: Copy, _ known: VolumeCatalog, changed: [String]?) async throws -> BackupOutcome
-  {
+  private func finish(_ copy: Copy, _ known: VolumeCatalog, changed: [String]) async throws -> BackupOutcome {
     var catalog = known
     if !catalog.backups.contains(where: { $0.copy == copy.id }) {
       let backup = VolumeCatalog.Backup(
