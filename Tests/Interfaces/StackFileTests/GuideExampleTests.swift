@@ -9,7 +9,11 @@ struct GuideExampleTests {
   func examples() throws {
     let guide = Repository.url("deploy/docs/guide")
     let surroundings = StackFile.Surroundings(
-      variables: { $0 == "TZDIR" ? nil : "change-me" }, readFile: { _ in nil }, directory: nil)
+      variables: { $0 == "TZDIR" ? nil : "change-me" },
+      readFile: {
+        $0.hasPrefix("/usr/share/zoneinfo/")
+          ? FileManager.default.contents(atPath: $0).map { Array($0) } : nil
+      }, directory: nil)
     var count = 0
     for page in try FileManager.default.contentsOfDirectory(atPath: guide.path) {
       let blocks = try String(contentsOf: guide.appending(path: page), encoding: .utf8)
