@@ -252,6 +252,18 @@ struct DatabaseTests {
     #expect(scene.reconcile(after: .milliseconds(50)).modes == [Self.promoting])
   }
 
+  @Test("after a pause of the leader, a secondary is not promoted before it is heard again")
+  func silentDuringPause() {
+    var scene = synchronous()
+    scene.silence("b")
+    scene.pass(.seconds(1))
+    scene.listeningSince = scene.now
+    scene.databases["a"]?.health = .hung
+    #expect(scene.reconcile(after: .milliseconds(100)).modes == [])
+    scene.speak("b")
+    #expect(scene.reconcile(after: .milliseconds(50)).modes == [Self.promoting])
+  }
+
   @Test("without a secondary that is there and follows, nobody takes over")
   func noSecondary() {
     for server in [DatabaseObservation.Server.stopped, .busy(.unknown), nil] {

@@ -164,10 +164,10 @@ extension Controllers {
 
   /// Whether a node was heard very recently. A secondary that fell silent together with the primary must not
   /// be promoted: that cannot be undone, and a primary that returns alone would have to wait for it.
+  /// A pause of this manager excuses the silence, but is no sign of life.
   func isHeard(_ node: String, _ input: ControllerInput, _ pass: inout ControllerPass) -> Bool {
-    let silence = input.silence(of: node)
-    if silence.nanoseconds < settings.databaseFailoverAfter.nanoseconds / 2 { return true }
-    if silence < settings.nodeLostAfter { pass.wait(until: input.now + .milliseconds(50)) }
+    if input.age(of: node).nanoseconds < settings.databaseFailoverAfter.nanoseconds / 2 { return true }
+    if input.silence(of: node) < settings.nodeLostAfter { pass.wait(until: input.now + .milliseconds(50)) }
     return false
   }
 
