@@ -6,7 +6,7 @@ internal import Foundation
 /// large a size, and a restore appends zero bytes. Only `restic dump` gives the content's length. It reads the whole
 /// file, so a backup names the files that need it.
 struct GrownFiles: Sendable {
-  /// Such as `./filestorage/Data.fs`; nil if there were too many.
+  /// Such as `./filestorage/Data.fs`; nil if any file may have.
   private let names: Set<String>?
   private let startedSeconds: Int64
 
@@ -19,8 +19,9 @@ struct GrownFiles: Sendable {
     large + ["-newerct", "@\(start / 1_000 - 2)", "-print0"]
   }
 
-  static func tag(naming names: [String]) -> String {
-    let list = names.map { Data($0.utf8).base64EncodedString() }.joined(separator: ":")
+  /// - Parameter names: nil if they are unknown.
+  static func tag(naming names: [String]?) -> String {
+    let list = names?.map { Data($0.utf8).base64EncodedString() }.joined(separator: ":") ?? "*"
     return "\(tagName)=\(list.utf8.count <= 16_384 ? list : "*")"
   }
 

@@ -75,7 +75,8 @@ struct VolumeBackup: Sendable {
     if !made.hasFiles, written(in: catalog).last?.hasFiles == true { throw emptiness }
     guard pass == .first else {
       let test = GrownFiles.test(sinceMilliseconds: made.startedMilliseconds)
-      return try await finish(made, catalog, changed: find(test, in: directory.path))
+      // The copy is complete, even if a service's changes make this search fail.
+      return try await finish(made, catalog, changed: try? await find(test, in: directory.path))
     }
     try await workspace.write(made.note, to: "first")
     // Without a message the run goes on to its stop.
@@ -254,10 +255,9 @@ struct VolumeBackup: Sendable {
     var program = workspace.program("find", ".", "-ignore_readdir_race", "-mindepth", "1")
     program.command += test
     let output = Collected()
-    // Despite the option, findutils before 4.11 fails on a directory that a service deletes meanwhile.
     let ending = try await program.reading(path).run(
       errorLine: { line in
-        guard line.hasPrefix("find: "), !line.hasSuffix(": No such file or directory") else { return }
+        guard line.hasPrefix("find: "), !FindError.concernsVanishedEntry(line) else { return }
         throw VolumeError("cannot read \(path): \(line.prefix(300))")
       }, output: { output.append($0) })
     guard ending.code == 0 || ending.code == 1 && ending.message.hasPrefix("find: ") else {
@@ -272,7 +272,8 @@ struct VolumeBackup: Sendable {
 
   // MARK: After the copy
 
-  private func finish(_ copy: Copy, _ known: VolumeCatalog, changed: [String]) async throws -> BackupOutcome {
+  private func finish(_ copy: Copy, _ known: VolumeCatalog, changed: [String]?) async throws -> BackupOutcome
+  {
     var catalog = known
     if !catalog.backups.contains(where: { $0.copy == copy.id }) {
       let backup = VolumeCatalog.Backup(

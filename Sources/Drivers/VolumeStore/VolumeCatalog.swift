@@ -11,7 +11,7 @@ internal import Foundation
 /// | `parts` | `2` on the `files` of a pass that has a `filestorage` too |
 /// | `root` | Owner, group and mode of the volume's directory |
 /// | `label`, `ended`, `content`, `bytes`, `added` | Added last. A pass without them is no backup |
-/// | `changed` | Added with those: the names of the `GrownFiles` in Base64, joined by colons, or `*` for many |
+/// | `changed` | Added with those: the names of the `GrownFiles` in Base64, joined by colons, or `*` for any |
 /// | `drill` | `passed` |
 public struct VolumeCatalog: Sendable {
   struct Snapshot: Decodable, Sendable {

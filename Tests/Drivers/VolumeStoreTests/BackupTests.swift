@@ -209,7 +209,7 @@ struct BackupTests {
     }
   }
 
-  @Test("a backup succeeds while directories come and go")
+  @Test("a backup succeeds while directories come, become links and go")
   func vanishingDirectories() async throws {
     try await Node.with { node in
       try node.shell("echo 1 > file")
@@ -218,7 +218,8 @@ struct BackupTests {
           while !_Concurrency.Task.isCancelled {
             let paths = (1...200).map { "\(node.data)/d\($0)" }
             for path in paths { mkdir(path, 0o700) }
-            for path in paths { rmdir(path) }
+            for path in paths { (_, _) = (rmdir(path), symlink("file", path)) }
+            for path in paths { unlink(path) }
             await _Concurrency.Task.yield()
           }
         }
