@@ -222,3 +222,18 @@ def test_worker_with_wireguard():
     with noticed(raw_table("b"), "no task address on b", "raw table"):
         wait_until("b alone takes no visitors", lambda: serving() == "a", seconds=10)
         check(fetch("e", 7480, "/serving")[0] == 200, "e is not blamed")
+
+
+@pytest.mark.full
+def test_checks_do_not_fill_conntrack():
+    """The kernel keeps a closed connection for 120 s and a reset one for 10 s. Docker reads them all for each task."""
+
+    def entries(port, state):
+        source = f"--orig-src {lab.address('b')}" if port == 8080 else ""
+        listing = f"conntrack -L -p tcp --dport {port} --state {state} {source} 2>/dev/null"
+        return len(lab.run("exec", "a", "sh", "-c", listing).splitlines())
+
+    lab.run("exec", "a", "sh", "-c", "conntrack -F 2>/dev/null")
+    for port in 7452, 8080:
+        within(10, f"checks of port {port} end with a reset", lambda port=port: entries(port, "CLOSE") >= 12)
+        check(entries(port, "TIME_WAIT") == 0, "none with an orderly close")

@@ -71,7 +71,7 @@ extension Rendering {
   private func rolesCheck(_ database: DatabaseProxy, at peer: ServiceRouting.Peer) -> String {
     section("backend \(database.roleBackend(of: peer))") {
       "option httpchk"
-      "http-check send meth GET uri /\(database.id)"
+      Self.peerRequest("/\(database.id)")
       "http-check expect status 200,404"
       // `res.hdr_val` keeps only 32 bits.
       "http-check set-var(\(database.variable(of: peer))) res.hdr(\(Self.rolesHeader)),add(0)"

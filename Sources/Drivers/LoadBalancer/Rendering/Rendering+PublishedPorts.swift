@@ -107,7 +107,7 @@ extension Rendering {
       // A node without servers of its own answers 503. One of an older version has its site answer, which may take
       // a while.
       "option httpchk"
-      "http-check send meth GET uri \(Self.monitorPath) hdr \(Self.hopHeader) 1/\(token)"
+      Self.peerRequest(Self.monitorPath) + " hdr \(Self.hopHeader) 1/\(token)"
       "http-check expect ! status 503"
       "timeout check 5s"
       for node in route.elsewhere { "\(server(node)) check inter 250ms fastinter 50ms rise 1 fall 2" }

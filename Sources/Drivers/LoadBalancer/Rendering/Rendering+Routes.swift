@@ -6,6 +6,12 @@ extension Rendering {
   /// The interval also limits a check's time to connect, so a silent peer is down after 1.1 s at most.
   static let peerCheck = "check inter 250ms fastinter 50ms rise 1 fall 3"
 
+  /// The request of a check of another node. With keep-alive the check ends by a reset, which conntrack forgets after
+  /// 10 s. After an orderly close it would keep each check for 120 s: a thousand entries for each route and peer.
+  static func peerRequest(_ path: String) -> String {
+    "http-check send meth GET uri \(path) hdr connection keep-alive"
+  }
+
   var routes: [Route] {
     balancing.taskRoutes
       + (balancing.routing?.purgers ?? []).map { Route($0, socket: configuration.purgerSocket) }
@@ -51,7 +57,7 @@ extension Rendering {
     let tcp = backend(of: route, tier, .tcp) {
       "option httpchk"
       "http-check disable-on-404"
-      "http-check send meth GET uri /routes/\(route.id)" + loadReport(of: route, to: tier)
+      Self.peerRequest("/routes/\(route.id)") + loadReport(of: route, to: tier)
       for peer in peers { "\(server(peer)) \(Self.peerCheck) port \(GatewayPort.status)" }
     }
     let http = backend(of: route, tier, .http) {
