@@ -27,6 +27,8 @@ struct ResolverConfiguration: Equatable {
   }
 
   /// With its default `so-sndbuf`, Debian 13's Unbound asks for `CAP_NET_ADMIN`, which its AppArmor profile denies.
+  /// Its queries leave from Linux's ephemeral ports, as the host's own do. By default it would also take ports that
+  /// services publish, and each reload stalls while it shuffles them all.
   private static func options(_ topology: NetworkPlan.Topology) -> String {
     """
     # Written by tercetd, which overwrites it.
@@ -36,6 +38,8 @@ struct ResolverConfiguration: Equatable {
       interface: \(topology.local.subnet.gateway)@\(ClusterNetwork.resolverPort)
       so-reuseport: no
       so-sndbuf: 0
+      outgoing-port-avoid: 0-32767
+      outgoing-port-avoid: 61000-65535
       chroot: ""
       pidfile: ""
       verbosity: 0

@@ -51,6 +51,22 @@ struct NameTests {
     }
   }
 
+  @Test("the resolver's queries take no port outside the ephemeral range, where services publish theirs")
+  func sourcePorts() async throws {
+    try await Machine.run {
+      try await startUpstream()
+      var site = try Site()
+      try site.deploy("shop", [service("app")])
+      try await site.apply()
+      let app = try await site.start("shop", "app")
+      for number in 1...20 { #expect(try await app.lookUp("host\(number).example.app") == "NXDOMAIN") }
+      let ports = try await shell(
+        "conntrack -L -p udp --orig-dst 127.0.0.1 2>/dev/null | grep -Po 'sport=\\K\\d+(?= dport=53 )'"
+      ).split(separator: "\n").compactMap { Int($0) }
+      #expect(ports.count >= 19 && ports.allSatisfy { (32_768...60_999).contains($0) }, "\(ports)")
+    }
+  }
+
   @Test("outside names resolve through a stub at the address of systemd-resolved")
   func localStub() async throws {
     try await Machine.run {
