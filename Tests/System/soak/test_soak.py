@@ -48,7 +48,7 @@ def test_rule_finds_a_leak():
 
 
 @pytest.mark.lab(BusyShop(), reusable=False)
-def test_a_year_of_work(capsys):
+def test_a_year_of_work():
     """Memory, open files, threads, processes, rules, HAProxy's old workers and disk use level off."""
     check(ROUNDS >= 4, "TERCET_SOAK_ROUNDS gives each quarter a round")
     workload, samples, first_managers, began = Workload(), [], managers(), time.monotonic()
@@ -60,10 +60,9 @@ def test_a_year_of_work(capsys):
             samples.append(footprint.measure())
             check(managers() == first_managers, "no manager has restarted")
     finally:
-        with capsys.disabled():
-            counts = ", ".join(f"{count:,} {name}" for name, count in workload.counts.most_common())
-            print(f"\n{len(samples)} rounds in {(time.monotonic() - began) / 60:.0f} min: {counts}")
-            print(footprint.judge(samples)[0] if len(samples) >= 4 else "")
+        counts = ", ".join(f"{count:,} {name}" for name, count in workload.counts.most_common())
+        print(f"\n{len(samples)} rounds in {(time.monotonic() - began) / 60:.0f} min: {counts}")
+        print(footprint.judge(samples)[0] if len(samples) >= 4 else "")
     wait_until_healthy()
     if ROUNDS < FULL_ROUNDS:
         say("this was a trial, too short for a verdict")
