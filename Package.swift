@@ -417,8 +417,11 @@ if Context.environment["TERCET_OPTIMIZE"] == "yes" {
   // A release lets the linker drop unused public functions, and optimises for size except on the path of a purge.
   let fast = optimized + layers["Runtime"]! + ["ZoneEndpoint", "ServerSupport", "VarnishCache", "Support"]
   let droppable = ["-Xfrontend", "-internalize-at-link", "-Xfrontend", "-function-sections"]
+  // By default other modules cannot inline the core's accessors, and copy a whole value to call one.
+  let inlinable = ["-cross-module-optimization", "-Xllvm", "-cmo-function-size-limit=200"]
   for target in package.targets where target.swiftSettings != nil {
-    let flags = droppable + (fast.contains(target.name) ? [] : ["-Osize"])
+    var flags = droppable + (fast.contains(target.name) ? [] : ["-Osize"])
+    if layers["Core"]!.contains(target.name) { flags += inlinable }
     target.swiftSettings?.append(.unsafeFlags(flags, .when(configuration: .release)))
   }
 }
