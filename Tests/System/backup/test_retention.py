@@ -37,6 +37,8 @@ def test_proven_backup_is_kept(site):
     backup("create", "--full")
     check(good not in labels() and len(labels()) == 2, "it expires when a later one has passed")
     check(not list(site.repository.glob("*/archive/*/*/00000001*/*")), "and so does its WAL")
+    manifests = sorted(each.name.partition(".")[0] for each in site.repository.glob("*/backup/*/backup.history/*/*"))
+    check(manifests == sorted(labels()), f"no expired backup's manifest is left ({manifests})")
 
 
 @backed_up(retention=1)

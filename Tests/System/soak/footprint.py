@@ -85,7 +85,7 @@ def of_servers(zone, running):
 
 def measure():
     """By quantity and place."""
-    values = {(Quantity("backups", 8 * MIB, True), "repository"): disk_bytes(lab.DIRECTORY / "backups")}
+    values = {(Quantity("backups", MIB, True), "repository"): disk_bytes(lab.DIRECTORY / "backups")}
     for zone in "abc":
         running = usage.processes(zone)
         found = of_manager(zone, running) | (of_servers(zone, running) if zone in lab.DATA_ZONES else {})

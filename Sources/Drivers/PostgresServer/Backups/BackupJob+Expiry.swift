@@ -28,6 +28,8 @@ extension BackupJob {
         [
           "--stanza=" + stanza, "--set=" + label, "--repo1-retention-full-type=count",
           "--repo1-retention-full=\(kept)",
+          // By default it keeps the manifest of every backup for ever.
+          "--repo1-retention-history=0",
         ])
     }
     do {
