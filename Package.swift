@@ -329,7 +329,7 @@ let package = Package(
     testSupport("ManagerSubject", ["Manager", "Control", "Cluster", "Raft", "WireFormat"]),
     tests("WireFormat"),
     tests("Spelling"),
-    tests("Support", ["Guards", logging], in: "Runtime"),
+    tests("Support", ["Guards", "CMalloc", logging], in: "Runtime"),
     tests("LabRunner", ["Simulation", "Raft"]),
     tests("Raft", ["Simulation", "WireFormat"]),
     tests("Cluster", ["Mutation", "Raft", "WireFormat", collections]),

@@ -1,5 +1,6 @@
 package import Cluster
 internal import Foundation
+internal import Support
 
 /// The logins saved by `docker login`. They are read for each pull, because registry tokens change.
 package struct RegistryCredentials: Sendable {
@@ -18,7 +19,7 @@ package struct RegistryCredentials: Sendable {
 
   /// The header `X-Registry-Auth` for the image's registry; nil without a login for it.
   package func header(forImage image: String) -> String? {
-    guard let data = FileManager.default.contents(atPath: file),
+    guard let data = bytes(ofFile: file).map({ Data($0) }),
       let logins = try? JSONDecoder().decode(Configuration.self, from: data).auths
     else { return nil }
     let registry = Self.registry(ofImage: image)

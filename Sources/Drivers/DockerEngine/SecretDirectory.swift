@@ -39,8 +39,8 @@ struct SecretDirectory: Sendable {
     var contents: [[UInt8]] = []
     for path in (container.mounts ?? []).compactMap(\.source) where path.hasPrefix("\(root)/\(task)/") {
       if let number = path.split(separator: "/").last, configs.contains(number) { continue }
-      guard let data = FileManager.default.contents(atPath: path) else { return nil }
-      contents.append(Array(data))
+      guard let secret = bytes(ofFile: path) else { return nil }
+      contents.append(secret)
     }
     return contents
   }

@@ -18,7 +18,8 @@ package func withDeadline<Value: Sendable>(
   try await withThrowingTaskGroup(of: Value.self) { group in
     group.addTask(operation: body)
     group.addTask {
-      while let rest = pulse.rest(of: limit) { try await Task.sleep(for: rest) }
+      // A cancelled sleep keeps its task, about 5 kB, until it would have ended.
+      while let rest = pulse.rest(of: limit) { try await Task.sleep(for: min(rest, .seconds(5))) }
       throw timeoutError
     }
     defer { group.cancelAll() }

@@ -1,5 +1,6 @@
 import Cluster
 import Foundation
+import Support
 
 /// Docker's own firewall rules. It writes them when it starts, and never again.
 enum DockerRules {

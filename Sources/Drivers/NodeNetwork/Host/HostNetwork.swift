@@ -74,7 +74,7 @@ struct HostNetwork {
     }
     // With systemd-resolved the first file names only the local stub.
     let servers = ["/etc/resolv.conf", "/run/systemd/resolve/resolv.conf"]
-      .flatMap { ((try? String(contentsOfFile: $0, encoding: .utf8)) ?? "").split(separator: "\n") }
+      .flatMap { contents(of: $0).split(separator: "\n") }
       .filter { $0.hasPrefix("nameserver") }.flatMap(addresses)
     let peers = try await Tool.ss.run(["-Htn", "state", "established"]).split(separator: "\n").map(addresses)
       .filter { $0.count == 2 && !range.contains($0[0]) }.map { $0[1] }

@@ -1,5 +1,6 @@
 import Cluster
 import Foundation
+import Support
 
 /// One thing that Tercet has set on the host, or needs from it. Together they are the host's desired state.
 enum HostRequirement: Hashable, Sendable {

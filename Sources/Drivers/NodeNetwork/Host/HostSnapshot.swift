@@ -1,5 +1,6 @@
 import Cluster
 import Foundation
+import Support
 
 /// The host's state during one inspection. Each program runs when its answer is first needed, and only once.
 actor HostSnapshot {
@@ -104,9 +105,6 @@ actor HostSnapshot {
     return counts
   }
 }
-
-/// Empty if the file cannot be read.
-func contents(of path: String) -> String { String(decoding: bytes(ofFile: path), as: UTF8.self) }
 
 /// The processes of this network namespace whose command line meets a condition. A container's process may have the
 /// same command line.

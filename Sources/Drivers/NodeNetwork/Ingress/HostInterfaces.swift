@@ -1,5 +1,6 @@
 import Cluster
 import Glibc
+import Support
 
 /// The host's interfaces and their addresses, read without starting a program.
 struct HostInterfaces: Sendable {
@@ -88,16 +89,7 @@ struct HostInterfaces: Sendable {
 }
 
 /// The words of each line of a file; empty if it cannot be read.
-func lines(of path: String) -> [[String]] { lines(in: bytes(ofFile: path)[...]) }
-
-/// Empty if it cannot be read.
-func bytes(ofFile path: String) -> [UInt8] {
-  guard let file = try? Descriptor(open(path, O_RDONLY | O_CLOEXEC), from: "open") else { return [] }
-  var (bytes, chunk) = ([UInt8](), [UInt8](repeating: 0, count: 4_096))
-  while case let count = read(file.number, &chunk, 4_096), count > 0 { bytes += chunk[..<count] }
-  withExtendedLifetime(file) {}
-  return bytes
-}
+func lines(of path: String) -> [[String]] { lines(in: (bytes(ofFile: path) ?? [])[...]) }
 
 func lines(in bytes: ArraySlice<UInt8>) -> [[String]] {
   bytes.split(separator: 0x0A).map { line in

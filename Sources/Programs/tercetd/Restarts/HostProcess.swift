@@ -55,12 +55,12 @@ struct HostProcess: Sendable {
   }
 
   var parent: pid_t? {
-    let fields = Self.text("/proc/\(pid)/stat").split(separator: ")").last?.split(separator: " ")
+    let fields = contents(of: "/proc/\(pid)/stat").split(separator: ")").last?.split(separator: " ")
     return fields?.dropFirst().first.flatMap { pid_t($0) }
   }
 
   /// The systemd service that exists to run this program; nil if it was started in another way.
-  var unit: String? { Self.unit(of: program, controlGroups: Self.text("/proc/\(pid)/cgroup")) }
+  var unit: String? { Self.unit(of: program, controlGroups: contents(of: "/proc/\(pid)/cgroup")) }
 
   /// - Parameter controlGroups: in the format of `/proc/PID/cgroup`.
   static func unit(of program: Program, controlGroups: String) -> String? {
@@ -101,7 +101,7 @@ struct HostProcess: Sendable {
   }
 
   private static func arguments(of pid: pid_t) -> [String] {
-    text("/proc/\(pid)/cmdline").split(separator: "\0").map(String.init)
+    contents(of: "/proc/\(pid)/cmdline").split(separator: "\0").map(String.init)
   }
 
   /// Not Foundation's, which builds an error for each of the kernel's threads.
@@ -113,9 +113,5 @@ struct HostProcess: Sendable {
       start[count] = 0
       return String(cString: start)
     }
-  }
-
-  private static func text(_ path: String) -> String {
-    (try? String(contentsOfFile: path, encoding: .utf8)) ?? ""
   }
 }
