@@ -74,17 +74,14 @@ final class Node: Sendable {
     }
   }
 
-  /// Runs a script in the volume's directory, and returns its output.
+  /// Runs a script in the volume's directory, and returns its output. Foundation's `Process` would not see it end while
+  /// another test's server runs that has closed its inherited descriptors, as Varnish does.
   @discardableResult
   func shell(_ script: String) throws -> String {
-    let (process, pipe) = (Process(), Pipe())
-    process.executableURL = URL(fileURLWithPath: "/bin/sh")
-    process.arguments = ["-ec", "cd \(data); " + script]
-    process.standardOutput = pipe
-    try process.run()
-    let output = try pipe.fileHandleForReading.readToEnd() ?? Data()
-    process.waitUntilExit()
-    try #require(process.terminationStatus == 0, "\(script)")
+    let pipe = try #require(popen("set -e; cd \(data); " + script, "re"))
+    let output = try FileHandle(fileDescriptor: fileno(pipe)).readToEnd() ?? Data()
+    let status = pclose(pipe)
+    try #require(status == 0, "\(script)")
     return String(decoding: output, as: UTF8.self).trimmingCharacters(in: .newlines)
   }
 
