@@ -147,6 +147,17 @@ struct DatabaseCommandTests {
     #expect(await Self.progress(manager, goal) == .done)
   }
 
+  @Test("a promotion shows new warnings, but not the one about its target's last switchover")
+  func promotionWarnings() async {
+    let manager = FakeManager.withDatabase()
+    manager.updateServer(on: "a") { $0.warnings = ["stopped waiting"] }
+    manager.updateServer(on: "b") { $0.warnings = ["stopped waiting", "cannot start"] }
+    let goal = PromotionGoal(index: 1, database: "plone", target: "b", earlierWarnings: ["stopped waiting"])
+    let items = goal.items(in: ViewReader(await manager.view()).progress(ofStack: nil))
+    #expect(
+      items.dropFirst().map { "\($0.name): \($0.text)" } == ["  a: stopped waiting", "  b: cannot start"])
+  }
+
   @Test("reinit refuses the primary, and is done when the secondary is synchronous again")
   func reinit() async throws {
     let manager = FakeManager.withDatabase()

@@ -52,12 +52,14 @@ struct Promote: ClusterCommand {
     }
     let deadline = ContinuousClock.now + waiting.timeout.duration
     try await awaitReplay(client, until: deadline)
-    let target = try await promotableStatus(client)?.secondary ?? ""
+    let status = try await promotableStatus(client)
+    let target = status?.secondary ?? ""
+    let warnings = status?.servers.first { $0.node == target }?.warnings ?? []
     try await Change(client: client, cluster: cluster, waiting: waiting).make(
       .promote(database: database),
       interrupted: "the switchover of \(database) continues; see `tercet status`"
     ) {
-      PromotionGoal(index: $0.index, database: database, target: target)
+      PromotionGoal(index: $0.index, database: database, target: target, earlierWarnings: warnings)
     } repeats: {
       // The cluster abandons a switchover for which the secondary falls behind.
       try await awaitReplay(client, until: deadline)

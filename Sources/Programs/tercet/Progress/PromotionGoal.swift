@@ -6,6 +6,8 @@ struct PromotionGoal: Goal {
   let database: String
   /// The node that is to become the primary.
   let target: String
+  /// The target's warnings from before. One about its own last switchover would pass for the result of this one.
+  var earlierWarnings: [String] = []
 
   func progress(in report: ProgressReport) -> Progress {
     guard let status = report.databases.first(where: { $0.name == database }) else {
@@ -18,7 +20,11 @@ struct PromotionGoal: Goal {
 
   func items(in report: ProgressReport) -> [ProgressDisplay.Item] {
     report.databases.filter { $0.name == database }.flatMap { status in
-      [ProgressDisplay.Item(name: status.name, text: status.summary)] + status.warningItems
+      var status = status
+      for place in status.servers.indices where status.servers[place].node == target {
+        status.servers[place].warnings?.removeAll(where: earlierWarnings.contains)
+      }
+      return [ProgressDisplay.Item(name: status.name, text: status.summary)] + status.warningItems
     }
   }
 }
