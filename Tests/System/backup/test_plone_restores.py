@@ -142,6 +142,8 @@ def test_all_zones_wiped(running_lab):
     wait_until("the empty database has a primary", lambda: stack.database().get("primary"))
     tercet("backup", "ls", "plone")
     tercet("backup", "restore", "plone", "--in-place", "--confirm", "plone")
+    # Until this backup the status says that the new cluster writes nothing to the old one's repository.
+    tercet("backup", "create", "plone")
     wait_for_site()
     content.check()
     content.add("a")
