@@ -101,10 +101,16 @@ extension DockerEngine {
   package func pruneImages(
     retained: [(service: ServiceName, image: ImageRequest)], unusedFor retention: Duration
   ) async throws -> [StoredImage] {
+    try await inRetentionTurn { try await prune(retained: retained, unusedFor: retention) }
+  }
+
+  private func prune(retained: [(service: ServiceName, image: ImageRequest)], unusedFor retention: Duration)
+    async throws -> [StoredImage]
+  {
     let entries = await ledger.entries
     guard !entries.isEmpty else { return [] }
     // Releases the others. Pruning goes on if a full disk keeps an image from being protected.
-    try? await retainImages(retained.map(\.image))
+    try? await protect(retained.map(\.image))
     let stored = try await storedImages(retained: retained)
     await ledger.update(
       used: stored.filter(\.isUsed).map(\.details.id),

@@ -24,6 +24,8 @@ public final class DockerEngine: Sendable {
   let oneOffSessions = Mutex<Set<TaskID>>([])
   /// An image has arrived since `retainImages` last began.
   let hasNewImages = Mutex(false)
+  /// A call of `inRetentionTurn` is running.
+  let isRetaining = Atomic(false)
   /// The path of the Swarm API's socket, once this process serves it.
   let swarmSocket = Mutex<String?>(nil)
   /// The engine's own log settings; nil until they are read, and again when it restarts.
