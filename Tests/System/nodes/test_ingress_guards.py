@@ -86,8 +86,11 @@ def test_added_address_in_use():
         with outage_of_at_most(5):
             lab.cut(holder)
             check_moved(holder, standby)
+        check(is_reported(added), f"the new holder reports it: {conflicts()}")
         lab.run("heal")
-        check(is_reported(added) and not is_anywhere(added), "it is reported, and no node has it")
+        # The returning manager may answer before it has the others' reports.
+        within(5, "it is still reported", lambda: is_reported(added))
+        throughout(2, "no node has it", lambda: not is_anywhere(added))
     wait_until("the ingress is held", lambda: ingress()["held"], seconds=15)
     within(5, "the new address serves", lambda: visit(added) is None)
     lab.tercet(*deployment(INGRESS))
