@@ -18,7 +18,7 @@ public enum Invariant: String, Hashable, CaseIterable, Sendable {
   /// A leader commits by counting only in its own term (5.4.2).
   case ownTermCommit = "own-term-commit"
   /// Term, commit index and applied index never decrease while a process runs, and durable state survives a
-  /// restart.
+  /// restart. A restarted manager acts on no state that is older than one it has acted on.
   case nothingGoesBack = "nothing-goes-back"
   /// compacted ≤ snapshot ≤ applied ≤ committed ≤ last.
   case indicesInOrder = "indices-in-order"

@@ -121,6 +121,16 @@ extension ClusterSimulation {
     trace?.note(now, index, .leads(term: machines[index].status.term))
   }
 
+  /// A manager starts from its snapshot. Acting on that would undo what it has done since.
+  private mutating func checkStateIsNotOlder(on index: Int) {
+    let (applied, earlier) = (machines[index].status.appliedIndex, machines[index].disk.actedAt)
+    if applied < earlier {
+      violate(
+        .nothingGoesBack, "\(machines[index].name) acts on entry \(applied) after it has on entry \(earlier)")
+    }
+    machines[index].disk.actedAt = applied
+  }
+
   private mutating func carryOut(_ effects: [Manager.Effect], of index: Int) {
     let life = machines[index].life
     for effect in effects {
@@ -128,7 +138,9 @@ extension ClusterSimulation {
       case .write(let write): begin(write, on: index)
       case .send(let peer, let frame): send(frame, to: peer, from: index)
       case .answer(let token, let answer): take(answer, for: token, at: index)
-      case .perform(let id, let action): begin(action, id, on: index, life: life)
+      case .perform(let id, let action):
+        checkStateIsNotOlder(on: index)
+        begin(action, id, on: index, life: life)
       case .event(let event):
         // The trace already has each failed action.
         if event.kind != .actionFailed { trace?.note(now, index, .said(event.description)) }

@@ -21,6 +21,8 @@ struct Disk: Sendable {
   var busyUntil = Instant.origin
   private(set) var begun: UInt64 = 0
   private(set) var truncations = 0
+  /// The applied index at the manager's latest action. Only the checks read it.
+  var actedAt: Index = 0
 
   /// A new disk for the machine with this index.
   init(_ founding: Membership, machine: Int) {
@@ -53,7 +55,7 @@ struct Disk: Sendable {
   mutating func wipe(_ founding: Membership) {
     isUnrecognized = isUnrecognized || durable.admission != nil
     durable = .fresh(founding, admission: nil)
-    waiting = []
+    (waiting, actedAt) = ([], 0)
     isDamaged = false
     incarnation = incarnation.next
   }
@@ -65,7 +67,7 @@ struct Disk: Sendable {
   }
 
   /// An operator rewrites the log.
-  mutating func rewrite(_ log: Restored) { durable = log }
+  mutating func rewrite(_ log: Restored) { (durable, actedAt) = (log, 0) }
 
   /// The cluster was recovered without this disk.
   mutating func exclude() { isUnrecognized = true }
