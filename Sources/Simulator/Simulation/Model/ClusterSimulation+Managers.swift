@@ -126,7 +126,8 @@ extension ClusterSimulation {
     let (applied, earlier) = (machines[index].status.appliedIndex, machines[index].disk.actedAt)
     if applied < earlier {
       violate(
-        .nothingGoesBack, "\(machines[index].name) acts on entry \(applied) after it has on entry \(earlier)")
+        .nothingGoesBack,
+        "\(machines[index].name) acts on entry \(applied) after it acted on entry \(earlier)")
     }
     machines[index].disk.actedAt = applied
   }
