@@ -344,7 +344,7 @@ let package = Package(
     tests("StoreSimulation", ["LogStore", "Raft", "CSQLite"]),
     tests("ClusterAuthority", [x509, asn1, subprocess, system]),
     tests("Peers", ["Eventually", "ClusterAuthority", "Raft", nio, nioPosix, nioSSL, logging]),
-    tests("DockerEngine", ["Eventually", "Cluster", "Raft", logging]),
+    tests("DockerEngine", ["Eventually", "Cluster", "Raft", logging, nio]),
     tests(
       "SwarmAPI",
       [

@@ -101,22 +101,17 @@ extension DockerEngine {
   package func pruneImages(
     retained: [(service: ServiceName, image: ImageRequest)], unusedFor retention: Duration
   ) async throws -> [StoredImage] {
-    try await inRetentionTurn { try await prune(retained: retained, unusedFor: retention) }
-  }
-
-  private func prune(retained: [(service: ServiceName, image: ImageRequest)], unusedFor retention: Duration)
-    async throws -> [StoredImage]
-  {
+    // An image that arrives from here on is newer than `retained`, and stays.
     let entries = await ledger.entries
     guard !entries.isEmpty else { return [] }
     // Releases the others. Pruning goes on if a full disk keeps an image from being protected.
-    try? await protect(retained.map(\.image))
+    try? await retainImages(retained.map(\.image))
     let stored = try await storedImages(retained: retained)
     await ledger.update(
       used: stored.filter(\.isUsed).map(\.details.id),
       gone: entries.keys.filter { id in !stored.contains { $0.details.id == id } })
     var removed: [StoredImage] = []
-    for image in stored where image.isOwned && !image.isUsed {
+    for image in stored where image.isOwned && !image.isUsed && entries[image.details.id] != nil {
       guard let lastUsed = await ledger.entries[image.details.id]?.lastUsed,
         (Date().timeIntervalSince1970 - lastUsed) * 1_000 >= Double(retention.milliseconds),
         try await remove(image.details)

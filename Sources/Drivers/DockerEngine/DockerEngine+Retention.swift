@@ -16,18 +16,9 @@ extension DockerEngine {
   ///
   /// - Throws: the last failure, after all images were tried.
   package func retainImages(_ requests: [ImageRequest]) async throws {
-    try await inRetentionTurn { try await protect(requests) }
-  }
-
-  /// Runs one call at a time. To a second one, an image whose container the first is removing would look used.
-  func inRetentionTurn<Value>(_ body: () async throws -> Value) async throws -> Value {
+    // One call at a time: to a second one, an image whose container the first is removing would look used.
     try await waitUntil(every: .milliseconds(20)) { !isRetaining.exchange(true, ordering: .acquiring) }
     defer { isRetaining.store(false, ordering: .releasing) }
-    return try await body()
-  }
-
-  /// `retainImages` for a caller whose turn it is.
-  func protect(_ requests: [ImageRequest]) async throws {
     hasNewImages.withLock { $0 = false }
     let (images, requests) = (try await allImages(), Set(requests))
     let retained = images.filter { image in requests.contains { image.serves($0, on: node) } }

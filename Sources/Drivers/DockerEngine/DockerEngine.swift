@@ -24,7 +24,7 @@ public final class DockerEngine: Sendable {
   let oneOffSessions = Mutex<Set<TaskID>>([])
   /// An image has arrived since `retainImages` last began.
   let hasNewImages = Mutex(false)
-  /// A call of `inRetentionTurn` is running.
+  /// A call of `retainImages` is running.
   let isRetaining = Atomic(false)
   /// The path of the Swarm API's socket, once this process serves it.
   let swarmSocket = Mutex<String?>(nil)
