@@ -41,6 +41,12 @@ extension ThreeZones {
       // Started by the test, so that its exit code can be seen.
       async let daemon = Lab.attempt(
         in: .a, ["tercetd", "--configuration", "\(Lab.directory)/cluster/a/tercetd.yaml"])
+      // The cluster still counts as whole for a moment after a manager has stopped.
+      try await eventually("the new manager answers", within: .seconds(60)) {
+        try await Lab.attempt(
+          in: .a, ["curl", "--silent", "--max-time", "5", "http://\(Lab.Zone.a.address):7480/metrics"]
+        ).status == 0
+      }
       try await Cluster.whole()
 
       let (_, elapsed) = try await measured { try await Lab.run("stop", "a") }
