@@ -198,7 +198,7 @@ struct Restic: Sendable {
   func backUp(_ directory: String, arguments: [String], progress: @escaping @Sendable (String) -> Void)
     async throws -> Message
   {
-    let watch = Watch()
+    let (watch, began) = (Watch(), Date())
     let lines = Lines { line in
       guard let message = try? JSONDecoder().decode(Message.self, from: Data(line.utf8)) else { return }
       if let fraction = message.fraction {
@@ -214,9 +214,10 @@ struct Restic: Sendable {
     @Sendable func errorLine(_ line: String) throws {
       try checkRoom(line)
       guard let item = (try? JSONDecoder().decode(Message.self, from: Data(line.utf8)))?.item else { return }
-      // A file that a service deletes meanwhile is no loss.
+      // An entry that a service deletes or replaces meanwhile is no loss.
       let isGone = line.contains("no such file") || line.contains(#""Err":2}"#)
-      guard !isGone, DataDirectory.exists(item.hasPrefix("/") ? item : "\(directory)/\(item)") else { return }
+      let path = item.hasPrefix("/") ? item : "\(directory)/\(item)"
+      guard !isGone, !ReadError.concernsVanishedEntry(path, since: began) else { return }
       watch.seen.withLock { $0.unreadable = $0.unreadable ?? item }
     }
     let backup = program(["backup", "--json", "--host", "tercet"] + arguments).reading(directory)

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/falloc.h>
+#include <linux/stat.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/statfs.h>
@@ -17,6 +18,13 @@ int tercet_get_status(const char *path, tercet_file_status *result) {
   if (lstat(path, &status) < 0) return -1;
   *result = (tercet_file_status){status.st_uid, status.st_gid, status.st_mode & 07777, S_ISDIR(status.st_mode),
                                  status.st_size};
+  return 0;
+}
+
+int tercet_get_birth_time(const char *path, double *result) {
+  struct statx status;
+  if (syscall(SYS_statx, AT_FDCWD, path, AT_SYMLINK_NOFOLLOW, STATX_BTIME, &status) < 0) return -1;
+  *result = status.stx_mask & STATX_BTIME ? status.stx_btime.tv_sec + status.stx_btime.tv_nsec / 1e9 : 0;
   return 0;
 }
 

@@ -232,6 +232,19 @@ struct BackupTests {
     }
   }
 
+  @Test("a read error is excused for a deleted or replaced entry, but not for one that was only written to")
+  func excusedEntries() async throws {
+    try await Node.with { node in
+      try node.shell("echo 1 > written; mkdir deleted replaced")
+      let began = Date()
+      // File times come from a coarse clock.
+      try node.shell("sleep 0.05; echo 2 >> written; rmdir deleted replaced; ln -s written replaced")
+      let names = ["written", "deleted", "replaced", "replaced/child", String(repeating: "x", count: 300)]
+      let excused = names.filter { ReadError.concernsVanishedEntry("\(node.data)/\($0)", since: began) }
+      #expect(excused == ["deleted", "replaced", "replaced/child"])
+    }
+  }
+
   @Test("data from a snapshot is not backed up over later backups")
   func reverted() async throws {
     try await Node.with { node in

@@ -10,6 +10,9 @@ typedef struct {
 /* It follows no link. */
 int tercet_get_status(const char *path, tercet_file_status *result);
 
+/* In seconds since 1970, or 0 if the file system does not record it. It follows no link. */
+int tercet_get_birth_time(const char *path, double *result);
+
 /* The room for users other than root. */
 int tercet_get_free_bytes(const char *path, unsigned long long *result);
 
