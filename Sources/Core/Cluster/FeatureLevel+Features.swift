@@ -176,4 +176,11 @@ extension FeatureLevel {
   public static let probesAddresses = FeatureLevel(rawValue: 9)
   /// Volumes are backed up, restored and moved: `Stack.volumes`, `Intent.volume`.
   public static let managesVolumeData = FeatureLevel(rawValue: 9)
+
+  // MARK: Level 10
+
+  /// On an encrypted network, database connections take the tunnel, at whose end an older program has no rule for them.
+  public static let tunnelsDatabases = FeatureLevel(rawValue: 10)
+  /// The data path probe reports a database that rejects the node: `DataPathReport.Symptom.rejected`.
+  public static let reportsRejections = FeatureLevel(rawValue: 10)
 }
