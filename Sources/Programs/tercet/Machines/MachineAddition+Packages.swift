@@ -2,49 +2,7 @@ import APIClient
 import APIDocuments
 import Cluster
 
-// MARK: Ports and packages
-
 extension MachineAddition {
-  /// The shell is nil if this operator cannot log in there. Its part of the checks is then left out.
-  typealias Manager = (node: ClusterStatus.Node, shell: MachineShell?)
-
-  func managerShells() async -> [Manager] {
-    let user = options.destination.firstMatch(of: #/^(?:ssh://)?([^@/]+)@/#).map { String($0.1) } ?? "root"
-    var managers: [Manager] = []
-    for node in status?.nodes ?? [] where node.isWorker != true && node.health == .ready {
-      // This command's options are for the new machine, and for others only in the absence of better ones.
-      let fallback = known.nodes[node.name] == nil ? options.common.sshOption : []
-      let login = try? await known.connect(to: node, of: status?.cluster ?? "", user: user, options: fallback)
-      managers.append((node, login?.shell))
-    }
-    return managers
-  }
-
-  func peers(_ managers: [Manager]) async throws -> [PortCheck.Peer] {
-    var databasePorts: [String: Int] = [:]
-    for stack in Set((status?.databases ?? []).map(\.stack)) {
-      for database in try await client?.stack(named: stack)?.databases ?? [] {
-        databasePorts[database.name] = database.port
-      }
-    }
-    let others = managers.map { node, shell -> PortCheck.Peer in
-      var peer = PortCheck.Peer(
-        name: node.name, shell: shell, inbound: PortCheck.nodePorts, address: node.address,
-        outbound: PortCheck.nodePorts)
-      if runsTasks, let network = status?.network, network.nodes.contains(where: { $0.name == node.name }) {
-        peer.inbound.append("\(network.port)/udp")
-      }
-      for database in status?.databases ?? []
-      where database.primary == node.name && database.writable && runsTasks {
-        guard let port = databasePorts[database.name] else { continue }
-        peer.outbound.append("\(port)/tcp")
-        if runsDatabases, database.zones.contains(options.zone) { peer.inbound.append("\(port)/tcp") }
-      }
-      return peer
-    }
-    return [PortCheck.Peer(name: "this machine", shell: .local, inbound: [PortCheck.operators])] + others
-  }
-
   func install(beside managers: [Manager]) async throws {
     var clusters: PackageSource?
     for case let shell? in managers.map(\.shell) where clusters == nil {

@@ -1,0 +1,147 @@
+extension MachineScripts {
+  /// Prints an installed package as a file. The argument is its name.
+  static let repack = #"""
+    work=$(mktemp -d)
+    trap 'rm -rf "$work"' EXIT
+    mkdir -p "$work/root/DEBIAN"
+    dpkg-query --listfiles "$1" | while IFS= read -r path; do
+      # /lib is a link on a system with merged /usr. Minimal systems leave documents out.
+      if [ "$path" != /lib ] && { [ -L "$path" ] || [ -f "$path" ]; }; then
+        mkdir -p "$work/root${path%/*}"
+        cp --no-dereference --preserve=mode,timestamps "$path" "$work/root$path"
+      fi
+    done
+    dpkg-query --status "$1" | sed -e '/^Status:/d' -e '/^Config-Version:/d' -e '/^Conffiles:/d' -e '\,^ /etc/,d' \
+      >"$work/root/DEBIAN/control"
+    for part in conffiles md5sums postinst prerm postrm; do
+      [ ! -e "/var/lib/dpkg/info/$1.$part" ] || cp --preserve=mode "/var/lib/dpkg/info/$1.$part" "$work/root/DEBIAN/$part"
+    done
+    dpkg-deb --root-owner-group -Zgzip -z1 --build "$work/root" "$work/package.deb" >&2
+    cat "$work/package.deb"
+    """#
+
+  /// Stores the standard input. The argument is the package's name.
+  static let receive = #"""
+    mkdir -p /var/cache/tercet
+    cat >"/var/cache/tercet/$1.deb"
+    """#
+
+  /// apt writes to a file, so that it does not end with the connection.
+  private static let aptFunctions =
+    packageFunctions + #"""
+      export DEBIAN_FRONTEND=noninteractive NEEDRESTART_SUSPEND=1
+      log=/var/log/tercet-machine.log
+      logged() {
+        "$@" >"$log" 2>&1 </dev/null && return
+        { grep -E '^(E|W|dpkg):' "$log" || cat "$log"; } | tail -n 8 >&2
+        echo "The whole output is in $log." >&2
+        return 1
+      }
+      # apt completes a package whose dependencies are still missing.
+      finish_interrupted() { logged dpkg --force-confold --configure --pending 2>/dev/null || true; }
+      install_packages() {
+        logged apt-get install --yes --fix-broken --no-remove --no-install-recommends -o DPkg::Lock::Timeout=120 \
+          -o Dpkg::Options::=--force-confold "$@"
+      }
+
+      """#
+
+  /// Runs one of apt's programs with Tercet's repository as its only source.
+  private static let repositoryFunctions =
+    aptFunctions + #"""
+      work=/var/cache/tercet/apt
+      from_repository() {
+        "$@" -o "Dir::Etc::SourceList=$work/tercet.sources" -o Dir::Etc::SourceParts=- \
+          -o "Dir::State::Lists=$work/lists" -o "Dir::Cache=$work"
+      }
+
+      """#
+
+  /// Reads a repository, and prints its versions. The arguments are its URL and the extension of its key's file, which
+  /// is empty without one. The key is the standard input.
+  static let addRepository =
+    repositoryFunctions + #"""
+      rm -rf "$work"
+      mkdir -p "$work/lists/partial"
+      trust='Trusted: yes'
+      if [ -n "$2" ]; then
+        cat >"$work/key"
+        # A wrong key must not replace a valid one.
+        key=/etc/apt/keyrings/tercet-$(sha256sum <"$work/key" | cut -c 1-8).$2
+        install -D -m 644 "$work/key" "$key"
+        trust="Signed-By: $key"
+      fi
+      if [ "${1%%:*}" = https ] && [ -z "$(version_of ca-certificates)" ]; then
+        logged apt-get update
+        install_packages ca-certificates
+      fi
+      printf 'Types: deb\nURIs: %s\nSuites: ./\n%s\n' "$1" "$trust" >"$work/tercet.sources"
+      logged from_repository apt-get update --error-on=any
+      # A broken source would fail every later update, and an unsigned one could supply any package from then on.
+      [ -z "$2" ] || cp "$work/tercet.sources" /etc/apt/sources.list.d/
+      from_repository apt-cache madison tercetd | sed -n 's/^[^|]*| *\([^ ]*\) *|.*/version=\1/p'
+      """#
+
+  /// Stores a package of the repository that `addRepository` has read. The arguments are its name and version.
+  static let download =
+    repositoryFunctions + #"""
+      cd "$work"
+      rm -f ./*.deb
+      logged from_repository apt-get download "$1=$2"
+      mv "$1"_*.deb "/var/cache/tercet/$1.deb"
+      """#
+
+  /// The arguments are packages that are installed if they are missing, `--`, and Tercet's own for apt.
+  static let install =
+    aptFunctions + #"""
+      missing=
+      if grep -qs Y /sys/module/apparmor/parameters/enabled; then
+        case " $* " in *' docker.io '*) set -- apparmor "$@" ;; esac
+      fi
+      while [ "$1" != -- ]; do
+        [ -n "$(version_of "$1")" ] || missing="$missing $1"
+        shift
+      done
+      shift
+      [ -n "$missing$*" ] || exit 0
+      finish_interrupted
+      # Another source may be broken. If a package cannot be had, its installation says so.
+      logged apt-get update 2>/dev/null || true
+      case "$missing " in *' docker.io '*)
+        # Debian 13 has the client in a package of its own.
+        if apt-cache madison docker-cli 2>/dev/null | grep -q .; then missing="$missing docker-cli"; fi ;;
+      esac
+      case "$missing " in *' unbound '*) systemctl mask --quiet unbound.service unbound-resolvconf.service ;; esac
+      case $missing in *' postgresql'*)
+        # Debian's own cluster would take port 5432.
+        mkdir -p /etc/postgresql-common/createcluster.d
+        echo 'create_main_cluster = false' >/etc/postgresql-common/createcluster.d/tercet.conf ;;
+      esac
+      for package in $missing; do
+        case $package in postgresql-[0-9]*)
+          apt-cache madison "$package" | grep -q . || {
+            echo "the cluster runs $package, which apt lacks here; add https://wiki.postgresql.org/wiki/Apt" >&2
+            exit 1
+          } ;;
+        esac
+      done
+      install_packages --allow-downgrades $missing "$@"
+      rm -f /var/cache/tercet/tercet.deb /var/cache/tercet/tercetd.deb
+      """#
+
+  /// The arguments are Tercet's packages for apt. It ends when the installed daemon runs.
+  static let upgrade =
+    aptFunctions + #"""
+      finish_interrupted
+      [ $# = 0 ] || install_packages "$@"
+      rm -f /var/cache/tercet/tercet.deb /var/cache/tercet/tercetd.deb
+      is_current() { [ "/proc/$(systemctl show --value --property MainPID tercetd)/exe" -ef /usr/bin/tercetd ]; }
+      is_current || systemctl restart tercetd || true
+      is_current || {
+        echo 'tercetd does not start:' >&2
+        # The unit's own log ends with a line for each server that has outlived the daemon.
+        journalctl --no-pager --lines 8 --output cat --identifier tercetd >&2
+        exit 1
+      }
+      """#
+}
