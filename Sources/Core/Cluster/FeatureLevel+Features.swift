@@ -128,7 +128,7 @@ extension FeatureLevel {
   /// A job may have a time limit: `Job.timeLimit`.
   public static let limitsJobTime = FeatureLevel(rawValue: 8)
 
-  // MARK: Level 9
+  // MARK: Level 9, the release dd7e7e40
 
   /// The log records how far a database's acknowledged commits reach, and copies are compared with that.
   public static let recordsCommitPositions = FeatureLevel(rawValue: 9)

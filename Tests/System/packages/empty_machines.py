@@ -1,17 +1,50 @@
 """Three Debian 13 machines with only sshd, and a workstation with the client. `empty.sh` sets them up."""
 
 import shlex
+from contextlib import contextmanager
 
 from checks import check
 from machines import Machine, Machines
 
 
 class EmptyMachines(Machines):
-    """The workstation reaches them as a.example.org and so on, and has the packages in /root/packages."""
+    """The workstation reaches them as a.example.org and so on, and has the packages in /root/packages.
+
+    A machine's `address` is its public one. `router.sh` describes the network.
+    """
 
     def __init__(self, work):
         super().__init__(work)
-        self.workstation = Machine(self, "w", "10.202.0.10")
+        self.a.address, self.b.address, self.c.address = "192.0.2.11", "198.51.100.12", "203.0.113.13"
+        self.workstation = Machine(self, "w", "203.0.113.10")
+
+    def spare(self):
+        """Boots a fourth empty machine, d.example.org."""
+        self.step("empty-spare")
+        return Machine(self, "d", "203.0.113.14")
+
+    @contextmanager
+    def blocked(self, condition):
+        """The router drops the packets that meet a condition of nftables, in terms of public addresses."""
+        self.on_switch("nft", f"add rule inet provider blocked {condition} drop")
+        yield
+        self.on_switch("nft", "flush chain inet provider blocked")
+
+    def add_ipv6(self, machine):
+        """Gives the machine a routed IPv6 address, and its name an AAAA record. Returns the address."""
+        address, port = f"2001:db8::{machine.address.split('.')[-1]}", f"port-{machine.name}"
+        self.on_switch("sh", "-ec", f"ip address add fe80::1/64 dev {port} nodad; ip route add {address} dev {port}")
+        machine.shell(f"ip address add {address}/128 dev eth0 nodad; ip route add default via fe80::1 dev eth0")
+        self.command(f"sed -i '1i {address} {machine.name}.example.org' /etc/hosts")
+        return address
+
+    def add_private_link(self, machine):
+        """Connects the machine's eth1 to a private network without a router. Returns its address there."""
+        address = f"10.9.0.{machine.address.split('.')[-1]}"
+        peer = f"peer name eth1 netns {self.work}/{machine.name}.net"
+        self.on_switch("sh", "-ec", f"ip link add private-{machine.name} up master bridge type veth {peer}")
+        machine.shell(f"ip address add {address}/24 dev eth1; ip link set eth1 up")
+        return address
 
     def command(self, line, **options):
         """Runs a shell command in the workstation's /root, and returns both outputs."""

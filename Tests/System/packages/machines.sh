@@ -55,10 +55,17 @@ start_bridge() {
 
 # plug_in NAME ADDRESS
 plug_in() {
+  attach "$1"
+  nsenter --net="$work/bridge.net" ip link set "port-$1" master bridge
+  nsenter --net="$work/$1.net" ip address add "$2/24" dev eth0
+}
+
+# attach NAME: gives the machine its identity, and a link from its eth0 to port-NAME.
+attach() {
   touch "$work/$1.net"
   unshare --net="$work/$1.net" ip link set lo up
-  nsenter --net="$work/bridge.net" ip link add name "port-$1" up master bridge type veth peer name eth0 netns "$work/$1.net"
-  nsenter --net="$work/$1.net" sh -ec "ip address add $2/24 dev eth0; ip link set eth0 up"
+  nsenter --net="$work/bridge.net" ip link add name "port-$1" up type veth peer name eth0 netns "$work/$1.net"
+  nsenter --net="$work/$1.net" ip link set eth0 up
   echo "$1" >"$work/$1/etc/hostname"
   printf '127.0.0.1 localhost\n127.0.1.1 %s\n' "$1" >"$work/$1/etc/hosts"
   echo 'nameserver 127.0.0.1' >"$work/$1/etc/resolv.conf"
