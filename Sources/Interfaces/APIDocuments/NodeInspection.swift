@@ -15,10 +15,26 @@ public struct NodeInspection: Hashable, Codable, Sendable {
   public var programs: [ProgramVersion]?
   /// The programs that run replaced files, apart from Postgres. Missing like `programs`.
   public var restartsDue: [DueRestart]?
+  /// The programs that its duties may need, apart from the servers. Missing like `programs`.
+  public var helpers: [Helper]?
+  /// Those of them that the cluster uses now. Missing like `programs`.
+  public var needs: [ProgramNeed]?
   /// The following are empty unless the request has `probe=1`.
   public var disks: [NodeMonitoring.Disk] = []
   public var syncs: [Sync] = []
   public var links: [Link] = []
+
+  public struct Helper: Hashable, Codable, Sendable {
+    /// Such as `restic`.
+    public var name: String
+    public var isInstalled: Bool
+    /// Missing if it is unknown, or not checked.
+    public var version: String?
+
+    package init(_ program: HostProgram, isInstalled: Bool, version: String? = nil) {
+      (name, self.isInstalled, self.version) = (program.rawValue, isInstalled, version)
+    }
+  }
 
   public struct Sync: Hashable, Codable, Sendable {
     public var directory: String

@@ -1,35 +1,5 @@
 /// A program that a node manages, with the version that it runs now. Property names are the JSON keys.
 public struct ProgramVersion: Hashable, Codable, Sendable {
-  /// The programs, and the only definition of their tested versions.
-  package enum Program: String {
-    case docker, haproxy, varnish, postgres, pgbackrest, lego, restic
-
-    /// A version is compared by as many of its numbers as the bounds have.
-    fileprivate var tested: (oldest: [Int], newest: [Int]) {
-      switch self {
-      case .docker: ([20, 10], [28, 5])
-      case .haproxy: ([2, 6], [3, 2])
-      case .varnish: ([7, 1], [7, 7])
-      case .postgres: ([15], [18])
-      case .pgbackrest: ([2, 45], [2, 55])
-      case .lego: ([4, 9], [4, 35])
-      case .restic: ([0, 14], [0, 18])
-      }
-    }
-
-    fileprivate var title: String {
-      switch self {
-      case .docker: "Docker"
-      case .haproxy: "HAProxy"
-      case .varnish: "Varnish"
-      case .postgres: "Postgres"
-      case .pgbackrest: "pgBackRest"
-      case .lego: "lego"
-      case .restic: "restic"
-      }
-    }
-  }
-
   /// `docker`, `haproxy`, `varnish`, `postgres`, `pgbackrest`, `lego` or `restic`.
   public var name: String
   /// Its numbers, such as `20.10.24`; missing if there is an `error`.
@@ -48,26 +18,23 @@ public struct ProgramVersion: Hashable, Codable, Sendable {
   public var firewallBackend: String?
 
   /// - Parameter text: the program's own words; the first number in them begins the version.
-  package init(_ program: Program, text: String) {
+  package init(_ program: HostProgram, text: String) {
     let parts = text.drop { !$0.isNumber }.prefix { $0.isNumber || $0 == "." }.split(separator: ".")
-    let numbers = parts.compactMap { Int($0) }
     self.init(program, error: "its answer has no version number")
-    guard !numbers.isEmpty else { return }
-    let (oldest, newest) = program.tested
-    let compared = numbers.prefix(oldest.count)
-    error = nil
-    version = parts.joined(separator: ".")
-    isTested = !compared.lexicographicallyPrecedes(oldest) && !newest.lexicographicallyPrecedes(compared)
+    guard parts.contains(where: { Int($0) != nil }) else { return }
+    let found = parts.joined(separator: ".")
+    (error, version) = (nil, found)
+    isTested = program.row.tested.map { !Self.precedes(found, $0.oldest) && !Self.precedes($0.newest, found) }
   }
 
-  package init(_ program: Program, error: String) {
+  package init(_ program: HostProgram, error: String) {
     name = program.rawValue
     self.error = error
-    tested = "\(Self.text(program.tested.oldest)) to \(Self.text(program.tested.newest))"
+    tested = program.row.tested.map { "\($0.oldest) to \($0.newest)" } ?? "any"
   }
 
   /// - Parameter installed: the words of the program on the disk, if they are known.
-  package init(_ program: Program, text: String, installed: String?) {
+  package init(_ program: HostProgram, text: String, installed: String?) {
     self.init(program, text: text)
     let other = installed.flatMap { Self(program, text: $0).version }
     installedVersion = other == version ? nil : other
@@ -84,7 +51,7 @@ public struct ProgramVersion: Hashable, Codable, Sendable {
   }
 
   /// The name as its makers write it.
-  package var title: String { Program(rawValue: name)?.title ?? name }
+  package var title: String { HostProgram(rawValue: name)?.row.title ?? name }
 
   /// Such as `Docker 28.5.2 (containerd image store, iptables)`.
   package var summary: String {
@@ -97,5 +64,9 @@ public struct ProgramVersion: Hashable, Codable, Sendable {
     isTested == false ? "\(node) runs \(summary); Tercet is tested with \(tested)" : nil
   }
 
-  private static func text(_ numbers: [Int]) -> String { numbers.map(String.init).joined(separator: ".") }
+  /// Compares as many numbers as both have, so that `28.5.2` is neither before nor after `28.5`.
+  static func precedes(_ one: String, _ other: String) -> Bool {
+    func numbers(_ text: String) -> [Int] { text.split(separator: ".").compactMap { Int($0) } }
+    return zip(numbers(one), numbers(other)).first { $0.0 != $0.1 }.map { $0.0 < $0.1 } ?? false
+  }
 }

@@ -84,15 +84,3 @@ struct CertificateOrdering: ServiceLifecycle.Service {
     }
   }
 }
-
-extension ProgramVersion {
-  /// Empty unless this manager may have to order a certificate.
-  static func lego(in view: ClusterView) async -> [ProgramVersion] {
-    guard !view.isWorker,
-      view.state.certificates.values.contains(where: { $0.specification.directory != nil })
-    else { return [] }
-    do { return [ProgramVersion(.lego, text: try await Lego.version())] } catch {
-      return [ProgramVersion(.lego, error: "\(error)")]
-    }
-  }
-}

@@ -1,17 +1,19 @@
 import APIDocuments
 import DockerEngine
+import LegoClient
 import LoadBalancer
 import ManagerRuntime
 import PostgresServer
 import Support
 import VarnishCache
+import VolumeStore
 
 extension Drivers {
   /// Below the time for which a client waits for the whole answer.
   private static let versionLimit = Duration.seconds(3)
 
   /// Asks each managed program now, so that the answer follows an upgrade. A failure is part of the answer.
-  func programVersions(of processes: [HostProcess]) async -> [ProgramVersion] {
+  func programVersions(of processes: [HostProcess], isManager: Bool) async -> [ProgramVersion] {
     async let docker = Self.ask(.docker) {
       guard let engine = try await containers?.information() else { return [] }
       let installed = await processes.installedVersion(of: .dockerd, option: "--version")
@@ -39,13 +41,21 @@ extension Drivers {
     async let pgbackrest = Self.ask(.pgbackrest) {
       try await databases?.pgBackRestVersion().map { [ProgramVersion(.pgbackrest, text: $0)] } ?? []
     }
-    let answers = await [docker, haproxy, varnish, postgres, pgbackrest]
+    async let lego = Self.ask(.lego) {
+      guard isManager else { return [] }
+      return [ProgramVersion(.lego, text: try await Lego.version())]
+    }
+    async let restic = Self.ask(.restic) {
+      guard let volumes else { return [] }
+      return [ProgramVersion(.restic, text: try await volumes.resticVersion())]
+    }
+    let answers = await [docker, haproxy, varnish, postgres, pgbackrest, lego, restic]
     return answers.flatMap(\.self)
   }
 
   /// The question runs in a task of its own, because a driver may not notice a cancellation before its own timeout.
   private static func ask(
-    _ program: ProgramVersion.Program, _ question: @escaping @Sendable () async throws -> [ProgramVersion]
+    _ program: HostProgram, _ question: @escaping @Sendable () async throws -> [ProgramVersion]
   ) async -> [ProgramVersion] {
     let (answers, continuation) = AsyncStream<[ProgramVersion]>.makeStream()
     let asking = Task {

@@ -36,12 +36,7 @@ struct Inspector: Sendable {
     if view.isWorker || view.state.access.authorityKey != nil {
       result.renewalSeconds = view.state.access.certificateSeconds
     }
-    if programs {
-      let processes = await restarts.scan()
-      result.programs = await drivers.programVersions(of: processes) + ProgramVersion.lego(in: view)
-      result.programs? += await drivers.restic(in: view)
-      result.restartsDue = processes.dueRestarts
-    }
+    if programs { await addPrograms(to: &result, in: view) }
     if probes {
       result.disks = await monitor.monitoring().disks
       let directories =
@@ -59,6 +54,38 @@ struct Inspector: Sendable {
     let fields = read("/proc/1/stat").split(separator: ")").last?.split(separator: " ") ?? []
     return read("/proc/sys/kernel/random/boot_id").trimmingCharacters(in: .newlines) + "/"
       + (fields.dropFirst(19).first ?? "")
+  }
+
+  // MARK: Programs
+
+  private func addPrograms(to result: inout NodeInspection, in view: ClusterView) async {
+    let processes = await restarts.scan()
+    let versions = await drivers.programVersions(of: processes, isManager: !view.isWorker)
+    let own = HostProgram.all(
+      isManager: !view.isWorker, runsTasks: drivers.containers != nil,
+      runsDatabases: drivers.databases != nil,
+      runsCache: false)
+    // Only the network driver can tell whether the kernel needs wireguard-go, and it reports that itself.
+    let helpers = own.filter { $0.isHelper && $0 != .wireguardGo }.map { program in
+      let version = versions.first { $0.name == program.rawValue }?.version
+      return NodeInspection.Helper(
+        program, isInstalled: version != nil || Self.isOnSearchPath(program), version: version)
+    }
+    let node = view.state.nodes[configuration.name]?.description
+    let needs = (node.map { ProgramNeed.all(in: view.state, on: $0) } ?? []).filter { need in
+      helpers.contains { $0.name == need.program }
+    }
+    // Clients warn of every listed program whose version is unknown or untested.
+    let unused = Set([HostProgram.lego, .restic].map(\.rawValue)).subtracting(needs.map(\.program))
+    result.programs = versions.filter { !unused.contains($0.name) }
+    (result.helpers, result.needs) = (helpers, needs)
+    result.restartsDue = processes.dueRestarts
+  }
+
+  private static func isOnSearchPath(_ program: HostProgram) -> Bool {
+    guard let command = program.row.command else { return false }
+    let path = (ProcessInfo.processInfo.environment["PATH"] ?? "") + ":/usr/local/bin:/usr/sbin:/usr/bin"
+    return path.split(separator: ":").contains { access("\($0)/\(command)", X_OK) == 0 }
   }
 
   // MARK: Disks

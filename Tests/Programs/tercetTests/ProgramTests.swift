@@ -8,7 +8,7 @@ import Testing
 struct ProgramTests {
   @Test("a version is read from the program's own words, and compared with the tested range")
   func versions() {
-    let cases: [(ProgramVersion.Program, String, String, Bool)] = [
+    let cases: [(HostProgram, String, String, Bool)] = [
       (.docker, "20.10.24+dfsg1", "20.10.24", true), (.docker, "28.5.2", "28.5.2", true),
       (.docker, "19.03.15", "19.03.15", false), (.docker, "29.0.0-rc.1", "29.0.0", false),
       (.haproxy, "2.6.12-1+deb12u1", "2.6.12", true), (.haproxy, "3.2.26-1", "3.2.26", true),

@@ -8,7 +8,8 @@ struct PlanCommand: ClusterCommand {
     commandName: "plan",
     abstract: "Shows what a deployment would change, and changes nothing.",
     discussion: """
-      Also names the tasks that no node can take and, for each zone, the services that its loss would stop.
+      Also names the tasks that no node can take and, for each zone, the services that its loss would stop. \
+      Warns of nodes that lack a program that the stack needs.
 
       Exit codes: 0 nothing would change, 2 something would, 1 error.
 
@@ -28,10 +29,12 @@ struct PlanCommand: ClusterCommand {
   func run(with client: OperatorClient) async throws {
     let variables = try file.variables()
     let stack = try await file.read(variables: variables).fitted(toNetworkOf: client)
+    async let lacking = stack.programWarnings(client)
     let pinned = try await images.resolve(stack, client)
     let (desired, deployed) = (pinned.stack, pinned.deployed)
     let secrets = try await StackSecrets(of: desired, deployed: deployed, client)
     for obstacle in secrets.obstacles { StandardError.line("warning: \(obstacle)") }
+    for warning in await lacking { StandardError.line("warning: \(warning)") }
     var plan = Plan(from: deployed, to: secrets.resolved, variables: variables)
     plan.changes += secrets.changes
     plan.placement = try await client.forecast(for: secrets.planned)

@@ -3,19 +3,30 @@ import APIDocuments
 extension Checkup {
   /// The problems with the nodes' programs, and a line for each node that lists its other programs.
   var programs: ([Problem], [String]) {
-    let found = nodes.flatMap { node in (node.programs ?? []).flatMap { problems(with: $0, on: node.node) } }
+    let found = nodes.flatMap { node -> [Problem] in
+      let present = (node.programs ?? []).filter { !node.missingPrograms.map(\.rawValue).contains($0.name) }
+      return present.flatMap { problems(with: $0, on: node.node) }
+        + node.shortfalls(for: node.needs ?? []).map { shortfall -> Problem in
+          (.warning, shortfall.message, shortfall.remedy)
+        }
+    }
     let lines = nodes.compactMap { node -> String? in
       let others = (node.programs ?? []).filter { problems(with: $0, on: node.node).isEmpty }
       return others.isEmpty ? nil : "\(node.node): " + others.map(\.summary).joined(separator: ", ")
     }
     let all = found + dueRestarts
-    return (all, all.isEmpty && lines.isEmpty ? ["no node reports any"] : lines)
+    return (all, (all.isEmpty && lines.isEmpty ? ["no node reports any"] : lines) + unusedPrograms)
   }
 
-  private static let remedies = [
-    "lego": "install Debian's lego on every manager",
-    "restic": "install Debian's restic on every node with Docker",
-  ]
+  /// The programs that a node lacks, while nothing needs them.
+  private var unusedPrograms: [String] {
+    nodes.compactMap { node in
+      let needed = (node.needs ?? []).map(\.program)
+      let rows = node.missingPrograms.filter { !needed.contains($0.rawValue) }.map(\.row)
+      let list = rows.map { "\($0.title) for \($0.feature)" }.joined(separator: ", ")
+      return rows.isEmpty ? nil : "\(node.node) would need \(list); `tercet machine upgrade` installs that"
+    }
+  }
 
   private var dueRestarts: [Problem] {
     let programs = nodes.compactMap { node -> Problem? in
@@ -39,7 +50,8 @@ extension Checkup {
       problems.append(
         (
           .warning, "the version of \(program.title) on \(node) is unknown: \(error)",
-          Self.remedies[program.name] ?? "check that it runs, and its section in tercetd.yaml"
+          HostProgram(rawValue: program.name)?.isHelper == true
+            ? "check that it is installed, and runs" : "check that it runs, and its section in tercetd.yaml"
         ))
     }
     if let installed = program.installedVersion {
@@ -63,5 +75,11 @@ extension Checkup {
         ))
     }
     return problems
+  }
+}
+
+extension NodeInspection {
+  fileprivate var missingPrograms: [HostProgram] {
+    (helpers ?? []).filter { !$0.isInstalled }.compactMap { HostProgram(rawValue: $0.name) }
   }
 }

@@ -5,8 +5,12 @@ import Cluster
 extension MachineAddition {
   func install(beside managers: [Manager]) async throws {
     var clusters: PackageSource?
-    for case let shell? in managers.map(\.shell) where clusters == nil {
-      clusters = await .installed(on: shell)
+    for case let shell? in managers.map(\.shell) {
+      guard let found = await PackageSource.installed(on: shell) else { continue }
+      clusters = found
+      if case .installed(_, _, let architecture) = found, architecture == survey.facts["architecture"] {
+        break
+      }
     }
     var source = try options.packages.source() ?? clusters
     if source == nil { source = await .installed(on: .local) }
@@ -17,16 +21,21 @@ extension MachineAddition {
     }
     let offered = try await source.versions(for: machine, survey)
     let version = try Self.version(
-      among: offered, installedOnManager: clusters?.version, releases: managers.map(\.node.version))
-    let servers = try await servers()
+      among: offered, installedOnManager: clusters?.installedVersion, releases: managers.map(\.node.version))
+    let programs = HostProgram.all(
+      isManager: !options.worker, runsTasks: runsTasks, runsDatabases: runsDatabases,
+      runsCache: runsTasks && options.varnish
+    ).filter { $0 != .docker || !survey.hasDocker }
+    let postgres = await postgresPackages()
     if runsTasks, survey.hasDocker { say("keeping its Docker") }
     var own: [String] = []
     if survey.version != version {
       say("getting Tercet \(version)")
-      own = try await source.deliver(version, to: machine)
+      own = try await source.deliver(version, to: machine, survey)
     }
-    say("installing what it lacks of tercetd, \(servers.joined(separator: ", "))")
-    try await machine.change(MachineScripts.install, "installing packages", servers + ["--"] + own)
+    say("installing what it lacks of tercetd, \(programs.map(\.row.title).joined(separator: ", "))")
+    let requests = programs.map { $0.request(packages: $0 == .postgres ? postgres : nil) }
+    try await machine.change(MachineScripts.install, "installing packages", requests + ["--"] + own)
   }
 
   /// The version for a new node.
@@ -51,24 +60,15 @@ extension MachineAddition {
     return fitting
   }
 
-  /// Debian's packages for the node's role.
-  private func servers() async throws -> [String] {
-    var names = ["ca-certificates"] + (options.worker ? [] : ["lego"])
-    guard runsTasks else { return names }
-    names += (survey.hasDocker ? [] : ["docker.io"]) + ["haproxy", "unbound", "dns-root-data"]
-    names += ["conntrack", "iptables", "nftables"] + (options.varnish ? ["varnish", "varnish-modules"] : [])
-    guard runsDatabases else { return names }
-    // A secondary needs its primary's major version, which may not be the system's default.
+  /// A secondary needs its primary's major version, which may not be the system's default. Nil if any does.
+  private func postgresPackages() async -> [String]? {
+    guard runsDatabases, let client else { return nil }
     var majors: Set<Substring> = []
-    if let client {
-      for node in client.nodes where status?.databases.contains(where: { $0.primary == node.name }) == true {
-        let programs = try? await client.inspect(node, probes: false, programs: true).programs
-        majors.formUnion(
-          (programs ?? []).filter { $0.name == "postgres" }.compactMap { $0.version?.prefix { $0 != "." } })
-      }
+    for node in client.nodes where status?.databases.contains(where: { $0.primary == node.name }) == true {
+      let programs = try? await client.inspect(node, probes: false, programs: true).programs
+      majors.formUnion(
+        (programs ?? []).filter { $0.name == "postgres" }.compactMap { $0.version?.prefix { $0 != "." } })
     }
-    return names + (majors.isEmpty ? ["postgresql"] : majors.sorted().map { "postgresql-\($0)" }) + [
-      "pgbackrest"
-    ]
+    return majors.isEmpty ? nil : majors.sorted().map { "postgresql-\($0)" }
   }
 }

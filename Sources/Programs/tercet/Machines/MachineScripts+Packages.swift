@@ -91,15 +91,30 @@ extension MachineScripts {
       mv "$1"_*.deb "/var/cache/tercet/$1.deb"
       """#
 
-  /// The arguments are packages that are installed if they are missing, `--`, and Tercet's own for apt.
+  /// Prints the sections of a node's configuration.
+  static let sections = #"""
+    sed -n 's/^\([a-z]*\):.*/section=\1/p' /etc/tercet/tercetd.yaml
+    """#
+
+  /// The arguments are programs as `COMMAND=PACKAGE…`, `--`, and Tercet's own packages for apt. A program's missing
+  /// packages are installed, and printed, unless its command is found.
   static let install =
     aptFunctions + #"""
+      PATH=$PATH:/usr/local/bin:/usr/sbin
       missing=
       if grep -qs Y /sys/module/apparmor/parameters/enabled; then
-        case " $* " in *' docker.io '*) set -- apparmor "$@" ;; esac
+        case " $* " in *' =docker.io '*) set -- =apparmor "$@" ;; esac
       fi
+      has() {
+        if [ "$1" = wireguard-go ] && { [ -d /sys/module/wireguard ] || modprobe wireguard 2>/dev/null; }; then return 0; fi
+        # An interrupted installation has unpacked the command.
+        case $(dpkg-query -W -f '${db:Status-Status} ' $2 2>/dev/null) in *unpacked* | *half-*) return 1 ;; esac
+        [ -n "$1" ] && command -v "$1" >/dev/null
+      }
       while [ "$1" != -- ]; do
-        [ -n "$(version_of "$1")" ] || missing="$missing $1"
+        has "${1%%=*}" "${1#*=}" || for package in ${1#*=}; do
+          [ -n "$(version_of "$package")" ] || missing="$missing $package"
+        done
         shift
       done
       shift
@@ -126,6 +141,7 @@ extension MachineScripts {
         esac
       done
       install_packages --allow-downgrades $missing "$@"
+      for package in $missing; do echo "installed=$package"; done
       rm -f /var/cache/tercet/tercet.deb /var/cache/tercet/tercetd.deb
       """#
 

@@ -3,16 +3,26 @@ import APIDocuments
 import Cluster
 import Foundation
 
-/// Carries `tercet machine upgrade` out. A node that has the version is skipped, so a second run continues the first.
+/// Carries `tercet machine upgrade` out. A step that a node does not need is skipped, so a second run continues the first.
 struct MachineUpgrade {
   /// Property names are the JSON keys.
   struct Report: Encodable {
     var version: String
     /// In the order of the upgrade.
     var upgraded: [String] = []
+    /// By node, the packages of other programs that it lacked and has now.
+    var installed: [String: [String]] = [:]
+    /// The nodes on which apt could not install those.
+    var incomplete: [String] = []
 
     var text: String {
-      "every node runs Tercet \(version)" + (upgraded.isEmpty ? "; nothing had to change" : "")
+      let notes =
+        installed.sorted { $0.key < $1.key }.map { "\($0.key) got \($0.value.joined(separator: ", "))" }
+        + incomplete.map { "\($0) still lacks programs" }
+      return
+        (["every node runs Tercet \(version)"]
+        + (upgraded.isEmpty && notes.isEmpty ? ["nothing had to change"] : notes))
+        .joined(separator: "; ")
     }
   }
 
@@ -31,23 +41,31 @@ struct MachineUpgrade {
   func finish() async throws -> Report {
     var source = try options.packages.source()
     if source == nil { source = await .installed(on: .local) }
-    guard let source else { throw CommandFailure(.error, "name the new packages with --packages") }
     try await options.cluster.wait("the cluster is healthy", within: options.common.timeout) {
       try await client.status().obstaclesToMaintenance
     }
     let before = try await client.status(isCurrent: true)
     let targets = try await connect(before)
     var report = Report(version: try await version(from: source, for: targets))
+    if source == nil { options.cluster.say("without --packages, only missing programs are installed") }
     Interrupt.announce("the node finishes its present step; run the same command again to continue")
     for (place, target) in targets.enumerated() {
       do {
-        try await upgrade(target, to: report.version, from: source, before)
+        try await installPrograms(on: target, &report)
+        if let source { try await upgrade(target, to: report.version, from: source, before) }
       } catch let failure as CommandFailure {
         let rest = targets.dropFirst(place + 1).map(\.name).joined(separator: ", ")
         let note = "\nThe upgrade has stopped at \(target.name)" + (rest.isEmpty ? "" : ", before \(rest)")
         throw CommandFailure(failure.code, (failure.message ?? "") + note + ". Run it again to continue.")
       }
       if target.survey.version != report.version { report.upgraded.append(target.name) }
+    }
+    guard source != nil else {
+      if report.incomplete.isEmpty, !report.installed.isEmpty { return report }
+      throw CommandFailure(
+        .error,
+        report.incomplete.isEmpty
+          ? "no node lacks a program; name the new packages with --packages" : report.text)
     }
     if PackageSource.release(of: report.version) != Release.version {
       StandardError.line(
@@ -74,16 +92,45 @@ struct MachineUpgrade {
     return targets
   }
 
-  /// The newest that every node can get.
-  private func version(from source: PackageSource, for targets: [Target]) async throws -> String {
+  /// A node that cannot reach a mirror is upgraded all the same: it has worked without these programs.
+  private func installPrograms(on target: Target, _ report: inout Report) async throws {
+    let output = try await target.shell.change(MachineScripts.sections, "reading tercetd.yaml")
+    let sections = Facts(output).all("section")
+    let programs = HostProgram.all(
+      isManager: target.survey.facts["role"] != "worker", runsTasks: sections.contains("docker"),
+      runsDatabases: sections.contains("postgres"), runsCache: sections.contains("varnish"))
+    let requests = programs.filter(\.isHelper).map { $0.request() }
+    options.cluster.say("\(target.name): installing the programs that it lacks")
+    do {
+      let output = try await target.shell.change(
+        MachineScripts.install, "installing programs", requests + ["--"])
+      let packages = Facts(output).all("installed")
+      if !packages.isEmpty { report.installed[target.name] = packages }
+    } catch let failure as CommandFailure {
+      StandardError.line("tercet: warning: \(failure.message ?? target.name)")
+      report.incomplete.append(target.name)
+    }
+  }
+
+  /// The newest that every node can get; without a source, the one that they all have.
+  private func version(from source: PackageSource?, for targets: [Target]) async throws -> String {
+    guard let source else {
+      guard let version = targets.first?.survey.version, targets.allSatisfy({ $0.survey.version == version })
+      else { throw CommandFailure(.error, "name the new packages with --packages") }
+      return version
+    }
     var common: [String]?
+    var newest: [String] = []
     for target in targets {
       let offered = try await source.versions(for: target.shell, target.survey)
       common = common?.filter(offered.contains) ?? offered
+      newest.append("\(offered.first ?? "none") for \(target.name)")
     }
     guard let version = common?.first else {
       throw CommandFailure(
-        .error, "the repository offers the nodes different versions; run the command again")
+        .error,
+        "the packages differ in version: \(newest.joined(separator: ", ")); build each architecture's from one commit"
+      )
     }
     return version
   }
@@ -98,7 +145,7 @@ struct MachineUpgrade {
       "\(target.name): "
         + (isCurrent
           ? "has \(version)" : "upgrading from \(target.survey.version ?? "no package") to \(version)"))
-    let packages = isCurrent ? [] : try await source.deliver(version, to: target.shell)
+    let packages = isCurrent ? [] : try await source.deliver(version, to: target.shell, target.survey)
     try await target.shell.change(MachineScripts.upgrade, "upgrading", packages)
     try await options.cluster.wait(
       "\(target.name) is back", within: options.common.timeout, for: isCurrent ? .zero : Self.settle

@@ -4,7 +4,7 @@ import Foundation
 /// Where Tercet's two packages come from.
 enum PackageSource {
   /// The output of `deploy/package`.
-  case directory(String, version: String, architecture: String)
+  case directory(String, versionsByArchitecture: [String: String])
   /// The same on a web server. The key is nil if it is not signed.
   case repository(url: String, key: [UInt8]?)
   /// The packages that are installed on a machine.
@@ -21,24 +21,25 @@ enum PackageSource {
     }
   }
 
-  /// - Throws: `CommandFailure` unless it has one version of both packages.
+  /// - Throws: `CommandFailure` unless it has one version of both packages for each of its architectures.
   static func directory(at path: String) throws -> PackageSource {
     let files = (try? FileManager.default.contentsOfDirectory(atPath: path)) ?? []
     let builds = files.compactMap { $0.wholeMatch(of: #/tercetd_([^_]+)_([^_]+)\.deb/#) }
-    guard builds.count == 1, files.contains("tercet_\(builds[0].1)_\(builds[0].2).deb") else {
+    let versions = Dictionary(builds.map { (String($0.2), String($0.1)) }) { first, _ in first }
+    guard !builds.isEmpty, builds.count == versions.count,
+      versions.allSatisfy({ files.contains("tercet_\($0.value)_\($0.key).deb") })
+    else {
       throw CommandFailure(
         .error,
-        "\(path) must hold one tercet_*.deb and one tercetd_*.deb, as from `deploy/package --output \(path)`")
+        "\(path) must hold one tercet_*.deb and one tercetd_*.deb for each architecture, as from `deploy/package --output \(path)`"
+      )
     }
-    return .directory(path, version: String(builds[0].1), architecture: String(builds[0].2))
+    return .directory(path, versionsByArchitecture: versions)
   }
 
-  /// Nil for a repository, which may have several.
-  var version: String? {
-    switch self {
-    case .directory(_, let version, _), .installed(_, let version, _): version
-    case .repository: nil
-    }
+  /// Nil for the others, which may have several.
+  var installedVersion: String? {
+    if case .installed(_, let version, _) = self { version } else { nil }
   }
 
   /// A package's version without its build, as programs report it.
@@ -46,20 +47,19 @@ enum PackageSource {
 
   /// The versions that a machine can get, the newest first. A signed repository becomes one of its sources.
   func versions(for machine: MachineShell, _ survey: MachineSurvey) async throws -> [String] {
-    func check(_ architecture: String, of packages: String) throws {
-      guard survey.facts["architecture"] != architecture else { return }
+    func pick(from versions: [String: String], of packages: String) throws -> [String] {
+      let own = survey.facts["architecture"] ?? "?"
+      if let version = versions[own] { return [version] }
       throw CommandFailure(
         .error,
-        "\(machine.name) is \(survey.facts["architecture"] ?? "?"), and \(packages) are for \(architecture); name others with --packages"
-      )
+        "\(machine.name) is \(own), and \(packages) are for \(versions.keys.sorted().joined(separator: ", ")); run "
+          + "deploy/package on a machine of its kind, and name a directory with its packages in --packages")
     }
     switch self {
     case .installed(let shell, let version, let architecture):
-      try check(architecture, of: "the packages on \(shell.name)")
-      return [version]
-    case .directory(let path, let version, let architecture):
-      try check(architecture, of: "the packages in \(path)")
-      return [version]
+      return try pick(from: [architecture: version], of: "the packages on \(shell.name)")
+    case .directory(let path, let versions):
+      return try pick(from: versions, of: "the packages in \(path)")
     case .repository(let url, let key):
       let format = key.map { $0.starts(with: "-----BEGIN".utf8) ? "asc" : "gpg" } ?? ""
       let output = try await machine.change(
@@ -73,9 +73,10 @@ enum PackageSource {
   }
 
   /// Makes a version available on a machine, and returns apt's arguments for it.
-  func deliver(_ version: String, to machine: MachineShell) async throws -> [String] {
+  func deliver(_ version: String, to machine: MachineShell, _ survey: MachineSurvey) async throws -> [String]
+  {
     for name in Self.names {
-      if let bytes = try await file(of: name) {
+      if let bytes = try await file(of: name, version, for: survey.facts["architecture"] ?? "?") {
         try await machine.change(MachineScripts.receive, "copying the package \(name)", [name], input: bytes)
       } else {
         try await machine.change(MachineScripts.download, "fetching the package \(name)", [name, version])
@@ -85,11 +86,11 @@ enum PackageSource {
   }
 
   /// Nil if apt fetches it.
-  private func file(of name: String) async throws -> [UInt8]? {
+  func file(of name: String, _ version: String, for architecture: String) async throws -> [UInt8]? {
     switch self {
     case .repository:
       return nil
-    case .directory(let path, let version, let architecture):
+    case .directory(let path, _):
       let file = "\(path)/\(name)_\(version)_\(architecture).deb"
       guard let data = FileManager.default.contents(atPath: file) else {
         throw CommandFailure(.error, "\(file) cannot be read")

@@ -30,16 +30,6 @@ extension Drivers {
     }
   }
 
-  /// Every node with Docker may have to restore a volume.
-  func restic(in view: ClusterView) async -> [ProgramVersion] {
-    guard let volumes, view.state.volumes.values.contains(where: { $0.specification.backup != nil }) else {
-      return []
-    }
-    do { return [ProgramVersion(.restic, text: try await volumes.resticVersion())] } catch {
-      return [ProgramVersion(.restic, error: "\(error)")]
-    }
-  }
-
   /// Lets the volume driver send data to the other nodes' operator API.
   func connectVolumes(by nodes: NodeConnections) async {
     await volumes?.connect { node, transfer, send in

@@ -1,0 +1,87 @@
+package import Cluster
+
+/// A program that a stack or the cluster needs on each node with that program's duty. Property names are the JSON keys.
+public struct ProgramNeed: Hashable, Codable, Sendable {
+  /// As in `NodeInspection.Helper`.
+  public var program: String
+  /// Such as `the backups of database shop`.
+  public var feature: String
+  /// Missing if any version does.
+  public var minimumVersion: String?
+
+  package init(_ program: HostProgram, from minimumVersion: String? = nil, for feature: String) {
+    (self.program, self.feature, self.minimumVersion) = (program.rawValue, feature, minimumVersion)
+  }
+
+  /// A stack's needs in one zone, or in any for nil. Each node with Docker may have to restore a volume, and each
+  /// manager to order a certificate.
+  package static func all(of stack: Stack, inZone zone: String?) -> [Self] {
+    stack.databases.compactMap { of($0, inZone: zone) } + (stack.volumes ?? []).compactMap { of($0) }
+      + (stack.certificates ?? []).compactMap { of($0) }
+  }
+
+  /// The needs of all that is deployed, on one node.
+  package static func all(in state: State, on node: NodeDescription) -> [Self] {
+    var needs = state.databases.values.compactMap { of($0.specification, inZone: node.zone) }
+    needs += state.volumes.values.compactMap { of($0.specification) }
+    needs += state.certificates.values.compactMap { of($0.specification) }
+    guard let network = state.network, node.runsContainers else { return needs }
+    let programs: [HostProgram] = [.unbound, .nftables, .iptables, .conntrack]
+    return needs
+      + (programs + (network.encryption == .off ? [] : [.wireguard])).map {
+        Self($0, for: "the cluster network")
+      }
+  }
+
+  private static func of(_ database: DatabaseSpecification, inZone zone: String?) -> Self? {
+    guard let backup = database.backup, zone.map({ database.zones.contains($0) }) != false else { return nil }
+    // pgBackRest's config/load.c refused such a name, even with path style.
+    guard backup.bucket?.name.contains(".") != true else {
+      return Self(.pgbackrest, from: "2.58", for: "the dots in the bucket name of database \(database.name)")
+    }
+    return Self(.pgbackrest, for: "the backups of database \(database.name)")
+  }
+
+  private static func of(_ volume: VolumeSpecification) -> Self? {
+    volume.backup == nil ? nil : Self(.restic, for: "the backups of volume \(volume.name)")
+  }
+
+  private static func of(_ certificate: CertificateSpecification) -> Self? {
+    guard certificate.directory != nil else { return nil }
+    // Older versions call Hetzner's first DNS API, which is shut down.
+    guard certificate.dns?.provider != "hetzner" else {
+      return Self(.lego, from: "4.27", for: "the provider hetzner of certificate \(certificate.name)")
+    }
+    return Self(.lego, for: "the certificate \(certificate.name)")
+  }
+}
+
+extension NodeInspection {
+  /// One for each program that the node lacks or has too old. A node of an older version has none.
+  package func shortfalls(for needs: [ProgramNeed]) -> [(message: String, remedy: String)] {
+    (helpers ?? []).compactMap { helper -> (message: String, remedy: String)? in
+      let unmet = needs.filter { $0.program == helper.name && !helper.meets($0) }
+      guard let row = HostProgram(rawValue: helper.name)?.row, !unmet.isEmpty else { return nil }
+      guard let need = unmet.first(where: { $0.minimumVersion != nil }), let minimum = need.minimumVersion
+      else {
+        return (
+          "\(node) lacks \(row.title), which is needed for \(unmet.map(\.feature).joined(separator: ", "))",
+          "run `tercet machine upgrade`, or `apt install \(row.packages.joined(separator: " "))` there"
+        )
+      }
+      let has = helper.version.map { "has \(row.title) \($0)" } ?? "lacks \(row.title)"
+      return (
+        "\(node) \(has), and \(minimum) or later is needed for \(need.feature)",
+        "install that from its makers, as a package or in /usr/local/bin"
+      )
+    }
+  }
+}
+
+extension NodeInspection.Helper {
+  /// An unknown version is reported on its own.
+  fileprivate func meets(_ need: ProgramNeed) -> Bool {
+    guard let version, let minimum = need.minimumVersion else { return isInstalled }
+    return !ProgramVersion.precedes(version, minimum)
+  }
+}

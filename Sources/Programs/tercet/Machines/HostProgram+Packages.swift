@@ -1,0 +1,10 @@
+import APIDocuments
+
+extension HostProgram {
+  /// An argument of `MachineScripts.install`.
+  ///
+  /// - Parameter packages: in place of the table's.
+  func request(packages: [String]? = nil) -> String {
+    (row.command ?? "") + "=" + (packages ?? row.packages).joined(separator: " ")
+  }
+}
