@@ -50,6 +50,8 @@ package struct AccessRules: Hashable, Sendable {
     lines.append("host all postgres,\(replicationRole) all reject")
     lines.append("host all @\(FenceFile.name) all reject")
     lines += try clientNetworks.map { "host all all \(try Self.checked(network: $0)) scram-sha-256" }
+    // Behind NAT, the node's own connections do not come from its advertised address.
+    lines.append("host all all samehost scram-sha-256")
     return lines.joined(separator: "\n") + "\n"
   }
 

@@ -49,6 +49,8 @@ public struct DatabaseAction: Hashable, Sendable {
 
   /// The nodes that may connect for replication: names and addresses.
   public var members: [Member]
+  /// `State.ownNetworks`. They may connect whatever the specification's clients are.
+  public var ownNetworks: [IPPrefix] = []
 
   public struct Member: Hashable, Sendable {
     public var node: String

@@ -184,3 +184,13 @@ extension State {
 extension DatabaseSpecification {
   var providedServices: [ProvidedService] { service.map { [$0, $0.replica] } ?? [] }
 }
+
+// MARK: Database connections
+
+extension State {
+  /// The addresses from which the cluster's containers reach a database server: their own, and their nodes'.
+  public var ownNetworks: [IPPrefix] {
+    (network.map { [$0.range] } ?? [])
+      + nodes.values.compactMap { IPAddress($0.description.address) }.map { IPPrefix($0) }
+  }
+}

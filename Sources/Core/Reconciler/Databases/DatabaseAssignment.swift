@@ -7,8 +7,11 @@ struct DatabaseAssignment: Hashable, Sendable {
   let standbyName: String
   /// `Database.effectiveSpecification`.
   let specification: Indirect<DatabaseSpecification>
+  /// `State.ownNetworks`.
+  let ownNetworks: [IPPrefix]
 
-  init(of database: Database, on node: String) {
+  init(of database: Database, on node: String, ownNetworks: [IPPrefix]) {
+    self.ownNetworks = ownNetworks
     duty = database.duty(of: node)
     standbyName = database.standbyName(of: node)
     specification = Indirect(wrappedValue: database.effectiveSpecification)

@@ -68,10 +68,13 @@ struct DatabaseMemory: Hashable, Sendable {
 
   struct Configured: Hashable, Sendable {
     @Indirect var specification: DatabaseSpecification
+    var ownNetworks: [IPPrefix]
     var isPrimary: Bool
     var at: Instant
 
-    func fulfills(_ assignment: DatabaseAssignment) -> Bool { _specification == assignment.specification }
+    func fulfills(_ assignment: DatabaseAssignment) -> Bool {
+ _specification == assignment.specification && ownNetworks == assignment.ownNetworks
+}
 
     /// Takes the assignment's copy of an equal specification, so that further comparisons take constant time.
     mutating func share(with assignment: DatabaseAssignment) {
@@ -80,8 +83,8 @@ struct DatabaseMemory: Hashable, Sendable {
   }
 
   /// Every step writes the server's files from its specification, and a failed step may have done so too.
-  mutating func forgetConfiguration(unlessOf specification: DatabaseSpecification) {
-    if configured?.specification != specification { configured = nil }
+  mutating func forgetConfiguration(unlessOf action: DatabaseAction) {
+    if configured?.specification != action.specification || configured?.ownNetworks != action.ownNetworks { configured = nil }
   }
 }
 

@@ -44,7 +44,7 @@ extension DatabaseReconciler: ResourceReconciler {
   mutating func plan(_ pass: Pass, _ state: State, _ desired: inout [Action]) {
     planReplay(pass, state, &desired)
     planStops(pass, state, &desired)
-    reconcileDatabases(state, others: pass.others, at: pass.now, &desired)
+    reconcileDatabases(state, excerpt: pass.excerpt, others: pass.others, at: pass.now, &desired)
     reconcileBackups(state, others: pass.others, &desired)
   }
 

@@ -19,13 +19,13 @@ struct DatabaseReconciler: Sendable {
   var events: [ClusterEvent] = []
   var attempts = Attempts()
   var outages = Outages()
-  private var assignments = Memo<SortedMap<String, Database>, SortedMap<String, DatabaseAssignment>>()
+  private var assignments = Memo<StateExcerpt, SortedMap<String, DatabaseAssignment>>()
   private let anchor = Anchor()
 
   init(node: String) { self.node = node }
 
   mutating func reconcileDatabases(
-    _ state: State, others: [Report], at now: Instant, _ desired: inout [Action]
+    _ state: State, excerpt: StateExcerpt, others: [Report], at now: Instant, _ desired: inout [Action]
   ) {
     guard let own = state.nodes[node], own.description.runsDatabases else { return }
     for (name, removed) in state.removedDatabases {
@@ -42,8 +42,9 @@ struct DatabaseReconciler: Sendable {
         attempts.forgetFailures(of: .databaseParameters(name))
       }
     }
-    let assignments = assignments.value(for: state.databases) { [node] databases in
-      databases.mapValues { DatabaseAssignment(of: $0, on: node) }
+    let assignments = assignments.stableValue(for: excerpt) { [node] excerpt in
+      let networks = excerpt.state.ownNetworks
+      return excerpt.state.databases.mapValues { DatabaseAssignment(of: $0, on: node, ownNetworks: networks) }
     }
     for (database, assignment) in zip(state.databases.values, assignments.values) {
       let name = database.specification.name
@@ -165,6 +166,7 @@ struct DatabaseReconciler: Sendable {
       specification: database.effectiveSpecification, epoch: database.epoch,
       systemIdentifier: database.systemIdentifier, step: step, members: members)
     action.majorVersion = database.majorVersion
+    action.ownNetworks = state.ownNetworks
     return action
   }
 
@@ -190,7 +192,7 @@ struct DatabaseReconciler: Sendable {
     let name = action.specification.name
     var memory = databaseMemories[name] ?? DatabaseMemory()
     defer { databaseMemories[name] = memory }
-    memory.forgetConfiguration(unlessOf: action.specification)
+    memory.forgetConfiguration(unlessOf: action)
     if let reason = result.failure {
       // `problems` reports it, with the delay.
       if case .clone = action.step { attempts.forgetFailures(of: .database(name)) }
@@ -217,7 +219,7 @@ struct DatabaseReconciler: Sendable {
     case .follow: memory.joining.progress.didExamine()
     case .retire: memory = DatabaseMemory()
     case .configure(let upstream):
-      memory.configured = .init(specification: action.specification, isPrimary: upstream == nil, at: now)
+      memory.configured = .init(specification: action.specification, ownNetworks: action.ownNetworks, isPrimary: upstream == nil, at: now)
     case .initialize, .stop, .promote, .maintain: break
     }
   }
