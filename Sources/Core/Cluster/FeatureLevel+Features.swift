@@ -181,6 +181,6 @@ extension FeatureLevel {
 
   /// On an encrypted network, database connections take the tunnel, at whose end an older program has no rule for them.
   public static let tunnelsDatabases = FeatureLevel(rawValue: 10)
-  /// The data path probe reports a database that rejects the node: `DataPathReport.Symptom.rejected`.
-  public static let reportsRejections = FeatureLevel(rawValue: 10)
+  /// A cluster network begins with WireGuard.
+  public static let encryptsNewNetworks = FeatureLevel(rawValue: 10)
 }

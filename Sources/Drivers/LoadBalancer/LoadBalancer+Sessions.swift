@@ -15,6 +15,8 @@ extension LoadBalancer {
   private static let successorPatience = TimeAmount.seconds(1)
   /// Unlike in a planned stop, a slow read that is cut off cannot be repeated, so it gets more time.
   private static let lastTaskSlackSeconds = 3
+  /// Short database sessions end by themselves. A pooled one would stay outside the tunnel for ever.
+  private static let reroutingGrace = TimeAmount.seconds(2)
 
   /// Waits until a task whose servers were removed has no request or TCP session left, for `limit` at most.
   /// Other changes go on meanwhile.
@@ -77,15 +79,21 @@ extension LoadBalancer {
     return isDrained
   }
 
-  /// Closes the sessions that replaced workers have to a silent peer or to a database server that has lost its role.
+  /// Closes the sessions that replaced workers have to a silent peer or to a database server that has lost its role
+  /// or has another address.
   ///
   /// Those workers run no checks, so this has to be called regularly. The current worker closes its own sessions.
   public func closeStaleSessions() async throws(LoadBalancerError) {
     let old = try await master.oldWorkers()
-    guard old.contains(where: { !$0.busy.isEmpty }) else { return }
-    let statuses = Dictionary(try await worker.servers().map { ($0.place, $0.status) }) { first, _ in first }
+    let rows = old.contains { !$0.busy.isEmpty } ? try await worker.servers() : []
+    let current = Dictionary(rows.map { ($0.place, $0) }) { first, _ in first }
+    func isRerouted(_ row: StatisticsRow) -> Bool {
+      row.proxy.hasPrefix(DatabaseProxy.backendPrefix) && row.endpoint != current[row.place]?.endpoint
+    }
+    reroutedSince = old.contains { $0.busy.contains(where: isRerouted) } ? reroutedSince ?? .now() : nil
+    let isGraceOver = reroutedSince.map { .now() >= $0 + Self.reroutingGrace } == true
     for (worker, busy) in old {
-      let stale = busy.filter { $0.isStale(currentStatus: statuses[$0.place]) }
+      let stale = busy.filter { $0.isStale(currentStatus: current[$0.place]?.status) || isGraceOver && isRerouted($0) }
       guard !stale.isEmpty else { continue }
       do throws(LoadBalancerError) {
         try await worker.closeSessions(to: Set(stale.map(\.place)))

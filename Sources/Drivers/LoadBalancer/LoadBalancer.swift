@@ -19,6 +19,8 @@ public actor LoadBalancer {
   private let newToken = Int.random(in: 1 << 60 ... .max)
   /// The configuration that this process last applied.
   private var applied: Balancing?
+  /// Since when a replaced worker has had sessions to a former address of a database server.
+  var reroutedSince: NIODeadline?
 
   /// Does not connect until first use.
   public init(configuration: Configuration, group: any EventLoopGroup, logger: Logger) {

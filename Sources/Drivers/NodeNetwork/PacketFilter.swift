@@ -4,7 +4,7 @@ import Cluster
 struct PacketFilter {
   let plan: NetworkPlan
   let bridge = "\"\(ClusterNetwork.bridgeDevice)\""
-  private let tunnel = "\"\(ClusterNetwork.tunnelDevice)\""
+  let tunnel = "\"\(ClusterNetwork.tunnelDevice)\""
 
   /// The conntrack mark of a published UDP port's flows, and of a port check that has its answer.
   static let mark = ClusterNetwork.proxyPort
@@ -37,7 +37,7 @@ struct PacketFilter {
           chain("forward", "filter hook forward priority filter - 1", forward),
           chain("services", nil, portCheckTranslation + services),
           chain("published", nil, published),
-          chain("prerouting", "nat hook prerouting priority -101", toPublished + prerouting),
+          chain("prerouting", "nat hook prerouting priority -101", toPublished + databaseTranslation + prerouting),
           chain(
             "output", "nat hook output priority -101",
             toPublished + ["ip daddr \(topology.serviceRange) goto services"]),

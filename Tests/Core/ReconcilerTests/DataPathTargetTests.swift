@@ -21,6 +21,7 @@ struct DataPathTargetTests {
     try commit(.raise(.current))
     for name in ["a", "b"] { try commit(.register(Self.node(name))) }
     try commit(.network(.enable(NetworkSettings())))
+    try commit(.network(.encrypt(false)))
     try commit(.network(.activate(NetworkSettings())))
     var stack = Stack(name: "shop", services: [Service(name: "web", template: TaskTemplate(image: "web:1"))])
     stack.databases = [

@@ -20,6 +20,7 @@ struct Site {
       try commit(.register(node))
     }
     try commit(.network(.enable(settings)))
+    try commit(.network(.encrypt(false)))
     try commit(.network(.activate(settings)))
   }
 

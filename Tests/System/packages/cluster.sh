@@ -38,7 +38,7 @@ postmaster() { on "$1" sh -c 'head -n 1 /var/lib/tercet-postgres/shop/data/postm
 
 # Booted machines cannot reach the mirror, so apt gets its downloads before.
 start_machines() {
-  local servers='docker.io docker-cli haproxy unbound postgresql pgbackrest'
+  local servers='docker.io docker-cli haproxy unbound postgresql pgbackrest wireguard-tools wireguard-go'
   need_packages
   new_machine c
   [[ $(release_of "$work/c") != bookworm ]] || servers=${servers/ docker-cli/}

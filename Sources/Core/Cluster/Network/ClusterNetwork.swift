@@ -2,7 +2,7 @@
 public struct NetworkSettings: Hashable, Codable, Sendable {
   /// In CIDR form. It is divided into 64 blocks: one for service addresses, and one for each node.
   public var range: String
-  /// The UDP port of VXLAN between nodes.
+  /// The UDP port of the tunnel between nodes.
   public var port: Int
   /// The containers' MTU. The links between nodes need 50 bytes more.
   public var mtu: Int

@@ -72,6 +72,10 @@ public struct NetworkPlan: Hashable, Sendable {
   public var clientsWithNameServers: [IPAddress]
   /// Containers without a way out: they reach their networks' members, and resolve only their names.
   public var isolatedClients: [IPAddress]
+  /// The ports of all databases. The node passes them on from its gateway to its servers.
+  public var databasePorts: [Int]
+  /// `State.confinesTraffic`.
+  public var confinesTraffic: Bool
 
   public var isEncrypted: Bool { topology.encryption == .on }
 }

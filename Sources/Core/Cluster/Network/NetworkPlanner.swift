@@ -9,6 +9,8 @@ package struct NetworkPlanner: Equatable, Sendable {
     let oneOffs: SortedMap<TaskID, Task>
     let providedNames: [ServiceName]
     let providedServices: [ProvidedService]
+    let databasePorts: [Int]
+    let confinesTraffic: Bool
   }
 
   package enum Health: Sendable {
@@ -33,7 +35,8 @@ package struct NetworkPlanner: Equatable, Sendable {
     self.state = Parts(
       nodes: state.nodes, services: state.services, tasks: state.tasks, oneOffs: state.oneOffs,
       providedNames: provided.map { $0.name },
-      providedServices: provided.map { $0.service })
+      providedServices: provided.map { $0.service },
+ databasePorts: Set(state.databases.values.map(\.specification.port)).sorted(), confinesTraffic: state.confinesTraffic)
     self.network = network
     self.node = node
     topology = state.topology(of: network, for: node)
@@ -83,7 +86,8 @@ package struct NetworkPlanner: Equatable, Sendable {
         fromTemplate(of: id, { $0.nameServers.isEmpty }) == false
       }
       .map(\.1.address),
-      isolatedClients: local.filter { isIsolated($0, $1) }.map(\.1.address))
+      isolatedClients: local.filter { isIsolated($0, $1) }.map(\.1.address),
+ databasePorts: state.databasePorts, confinesTraffic: state.confinesTraffic)
   }
 
   /// As in Swarm, where a published port puts the task on `ingress`, which is not internal.

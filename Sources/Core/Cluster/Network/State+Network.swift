@@ -50,8 +50,9 @@ extension State {
     if let reason = networkUse ?? conflict(with: new) { return .refused(reason: reason) }
     // New settings must not turn encryption off.
     let old = network
+    let encryption = old?.encryption ?? (featureLevel >= .encryptsNewNetworks ? .on : .off)
     network = new
-    network?.encryption = old?.encryption ?? .off
+    network?.encryption = encryption
     network?.publicKeys = old?.publicKeys ?? SortedMap()
     allocateAddresses()
     return .accepted
@@ -185,9 +186,21 @@ extension DatabaseSpecification {
   var providedServices: [ProvidedService] { service.map { [$0, $0.replica] } ?? [] }
 }
 
-// MARK: Database connections
+// MARK: Traffic between nodes
 
 extension State {
+  /// Whether database connections and forwarded requests take the tunnel, and fail without it.
+  public var confinesTraffic: Bool { featureLevel >= .tunnelsDatabases && network?.encryption ?? .off != .off }
+
+  /// The address at which a node's load balancer reaches the database servers of `host`. A host without Docker and
+  /// HAProxy has no tunnel.
+  public func databaseAddress(of host: Node, from node: String) -> String {
+    guard confinesTraffic, host.name != node, let pool = network?.nodes[host.name] else {
+      return host.description.address
+    }
+    return pool.subnet.gateway.description
+  }
+
   /// The addresses from which the cluster's containers reach a database server: their own, and their nodes'.
   public var ownNetworks: [IPPrefix] {
     (network.map { [$0.range] } ?? [])

@@ -35,7 +35,8 @@ struct BalancingPlanner: Equatable, Sendable {
   }
 
   private func balancersElsewhere(port: Int) -> [Balancing.Server] {
-    state.nodes.values.compactMap { other in
+    guard !state.confinesTraffic else { return [] }
+    return state.nodes.values.compactMap { other in
       guard other.description.runsBalancer, other.name != node else { return nil }
       return Balancing.Server(name: other.name, address: other.description.address, port: port)
     }

@@ -11,10 +11,12 @@ struct HostForwarding {
   private var subnet: IPPrefix { plan.topology.local.subnet }
   private var address: IPPrefix { IPPrefix(subnet.gateway, prefixLength: subnet.prefixLength) }
 
-  /// A node that forwards nothing does not become a router.
   private var sysctls: [String] {
-    guard !plan.tasks.isEmpty || !plan.datagramPorts.isEmpty else { return [] }
-    return ["net/ipv4/ip_forward"]
+    // See `PacketFilter.databaseTranslation`.
+    let toLoopback = plan.topology.isOverIPv6 ? ["net/ipv4/conf/\(ClusterNetwork.tunnelDevice)/route_localnet"] : []
+    // A node that forwards nothing does not become a router.
+    guard !plan.tasks.isEmpty || !plan.datagramPorts.isEmpty else { return toLoopback }
+    return toLoopback + ["net/ipv4/ip_forward"]
       + [ClusterNetwork.tunnelDevice, Self.bridge].map { "net/ipv4/conf/\($0)/forwarding" }
   }
 
@@ -40,7 +42,7 @@ struct HostForwarding {
   }
 
   /// Docker has to turn forwarding on first: only then does it set the policy that drops other forwarded packets.
-  static func isOff(_ name: String) -> Bool { sysctl(name) == 0 && DockerRules.hasBridge }
+  static func isOff(_ name: String) -> Bool { sysctl(name) == 0 && (DockerRules.hasBridge || !name.contains("forward")) }
 
   /// A bridge without a container is left to Docker, which may be making or replacing it.
   static func fault(ofBridge address: IPPrefix, on host: HostSnapshot) async throws(NetworkError) -> String? {

@@ -6,17 +6,17 @@ import Support
 extension NetworkCommand {
   struct Encrypt: ClusterCommand {
     static let configuration = CommandConfiguration(
-      abstract: "Carries the traffic between nodes' containers over WireGuard instead of VXLAN.",
+      abstract: "Carries the traffic between nodes over WireGuard, as a new cluster does.",
       discussion: """
         Each node needs wireguard-tools, and wireguard-go if its kernel lacks WireGuard. The nodes switch together once \
-        all have made a key; packets are lost for about a second.
+        all have made a key; packets are lost for about a second, and database sessions between nodes are closed once.
 
         Examples:
           tercet network encrypt
           tercet network encrypt --off
         """)
 
-    @Flag(help: "Go back to VXLAN.")
+    @Flag(help: "Use VXLAN, which is not encrypted.")
     var off = false
 
     @Option(help: ArgumentHelp("How long to wait for the nodes.", valueName: "time"))

@@ -36,6 +36,8 @@ struct NetworkCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
       abstract: "Sets the network up on all nodes and checks the tunnels between them.",
       discussion: """
+        A new network uses WireGuard; see `tercet network encrypt`.
+
         Running tasks are not touched: `tercet network join` moves them. Settings that are not given keep their \
         value. The range and the port can be changed until the first task has an address, and the MTU at any time.
 
@@ -46,7 +48,7 @@ struct NetworkCommand: AsyncParsableCommand {
     @Option(
       help: "A private IPv4 range from /12 to /18 that no node uses. (default: \(NetworkSettings().range))")
     var range: String?
-    @Option(help: "The UDP port of VXLAN between the nodes. (default: \(NetworkSettings().port))")
+    @Option(help: "The UDP port of the tunnel between the nodes. (default: \(NetworkSettings().port))")
     var port: Int?
     @Option(
       help: "The MTU of the tunnel: 50 less than that between the nodes. (default: \(NetworkSettings().mtu))")

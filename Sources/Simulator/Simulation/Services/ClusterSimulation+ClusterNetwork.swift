@@ -67,7 +67,7 @@ extension ClusterSimulation {
       return "\(attachment.address) of the ended task \(task) is not released"
     }
     return taken.lazy.map { machines[$0] }.filter(\.node.runsContainers).compactMap { machine in
-      (machine.planShortfall(state) ?? machine.routeShortfall(state)).map { "\(machine.name): \($0)" }
+      (machine.planShortfall(state) ?? machine.routeShortfall(state) ?? machine.clearTextRoute(state)).map { "\(machine.name): \($0)" }
     }.first
   }
 }
@@ -77,6 +77,14 @@ extension Machine {
     let desired = state.networkPlan(for: name) { task, _ in state.tasks[task]?.isDone == false }
     return desired != nil && network.plan == desired && !network.hasDrifted
       ? nil : "its network is out of date"
+  }
+
+  fileprivate func clearTextRoute(_ state: State) -> String? {
+    guard let network = state.network, network.encryption == .on, state.featureLevel >= .tunnelsDatabases else { return nil }
+    let databases = balancer.balancing.routing?.databases ?? []
+    let servers = balancer.balancing.frontends.flatMap(\.elsewhere) + databases.flatMap(\.servers)
+    let outside = servers.first { $0.name != name && IPAddress(ipv4: $0.address).map(network.range.contains) != true }
+    return outside.map { "its load balancer reaches \($0.name) outside the tunnel" }
   }
 
   fileprivate func routeShortfall(_ state: State) -> String? {

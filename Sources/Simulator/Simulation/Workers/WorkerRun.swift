@@ -81,6 +81,8 @@ public struct WorkerRun: Sendable {
   /// unreliable network; then checks convergence.
   public mutating func runFaults(steps: Int = 30) {
     var purges: [(token: UInt64, path: String)] = []
+    // As a cluster from before encryption was the default.
+    if cluster.random.int(0...1) == 0 { cluster.submit(.network(.encrypt(false))) }
     cluster.isUnreliable = true
     cluster.submit(.network(.encrypt(true)))
     for step in 0..<steps {

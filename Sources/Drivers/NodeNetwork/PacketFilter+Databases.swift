@@ -1,0 +1,18 @@
+import Cluster
+
+// Database connections through the tunnel. Postgres cannot listen on the gateway: that address may be missing at its
+// start, and a new one would take a restart.
+
+extension PacketFilter {
+  var databaseTranslation: [String] {
+    guard !plan.databasePorts.isEmpty else { return [] }
+    let ports = "tcp dport \(list(plan.databasePorts))"
+    // Between IPv6 nodes, this is the only IPv4 address of Postgres.
+    let server = topology.isOverIPv6 ? "127.0.0.1" : topology.local.address
+    let arriving = "iifname \(tunnel) ip daddr \(gateway) \(ports) dnat ip to \(server)"
+    guard plan.confinesTraffic, !topology.isOverIPv6 else { return [arriving] }
+    // For containers that name the nodes, and not the database's service.
+    return [arriving]
+      + topology.peers.map { "iifname \(bridge) ip daddr \($0.address) \(ports) dnat ip to \($0.subnet.gateway)" }
+  }
+}
