@@ -20,16 +20,22 @@ public actor NodeNetwork {
   /// Those of `applied`; nil until they are asked for.
   private var requirements: [HostRequirement]?
   private let wireGuard: WireGuard
+  private let bindAddress: String?
   private var publicKey: WireGuardKey?
 
-  /// - Parameter keyFile: where the node's private WireGuard key is kept.
-  public init(group: any EventLoopGroup, keyFile: String) {
+  /// - Parameters:
+  ///   - keyFile: where the node's private WireGuard key is kept.
+  ///   - bindAddress: behind NAT, the address that the kernel has in place of the plan's.
+  public init(group: any EventLoopGroup, keyFile: String, bindAddress: String? = nil) {
+    self.bindAddress = bindAddress
     self.group = group
     wireGuard = WireGuard(keyFile: keyFile)
   }
 
   /// Applies a plan; nil removes the network from the node. The plan in force is applied in full, which repairs the host.
   public func perform(_ plan: NetworkPlan?) async -> ActionResult {
+    var plan = plan
+    if let bindAddress { plan?.topology.local.address = bindAddress }
     isChanging = true
     defer {
       (isChanging, revision, requirements) = (false, revision + 1, nil)

@@ -83,8 +83,9 @@ struct PacketFilter {
 
   private var input: [String] {
     let (port, peerPorts) = (topology.settings.port, ClusterNetwork.peerPorts)
-    // Only the resolver and the service addresses are translated to the node.
-    return isolation(of: "ct status & dnat == 0") + [
+    // Within the range, only the resolver and the service addresses are translated to the node.
+    let isolated = ["ct status & dnat == 0", "ct original ip daddr != \(topology.range)"].flatMap(isolation)
+    return isolated + [
       "udp dport \(port) iifname != \(bridge) \(underlay) saddr \(nodes) \(underlay) daddr \(topology.local.address) accept",
       "udp dport \(port) drop",
       "iifname { \(bridge), \(tunnel), \"docker0\" } udp dport \(IngressPlan.guardPort) drop",

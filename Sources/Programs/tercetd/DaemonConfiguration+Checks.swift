@@ -74,9 +74,9 @@ extension DaemonConfiguration {
     report(section, of: expiry.part, "\(expiry.reason); \(remedy)")
   }
 
-  /// The addresses that the node's servers listen on. Without Postgres, `address` itself may be a forwarded one.
+  /// The addresses that the node's servers listen on.
   var localAddresses: [String] {
-    let all = [operators.host, peers.host, zoneEndpoint.host] + (postgres == nil ? [] : [address])
+    let all = [operators.host, peers.host, zoneEndpoint.host] + (postgres == nil ? [] : [bindAddress])
     return Set(all).subtracting(["0.0.0.0", "::", ""]).sorted()
   }
 
@@ -90,7 +90,7 @@ extension DaemonConfiguration {
     guard hasRunHere else { return }
     for missing in localAddresses where !isLocalAddress(missing) {
       root.report(
-        missing == address ? "address" : "listen",
+        missing == address ? "address" : missing == bindAddress ? "bindAddress" : "listen",
         "no interface of this machine has the address \(missing); restore it, or run `tercet node move NEW_ADDRESS`"
       )
     }

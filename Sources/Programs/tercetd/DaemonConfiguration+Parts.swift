@@ -119,7 +119,7 @@ extension DaemonConfiguration {
         LoadBalancer(configuration: $0.driverConfiguration, group: group, logger: logger)
       },
       network: docker != nil || haproxy != nil
-        ? NodeNetwork(group: group, keyFile: "\(dataDirectory)/wireguard.key") : nil)
+        ? NodeNetwork(group: group, keyFile: "\(dataDirectory)/wireguard.key", bindAddress: bindAddress == address ? nil : bindAddress) : nil)
     drivers.volumes = drivers.containers.map {
       VolumeDriver(directory: "\(dataDirectory)/volumes", host: EngineVolumes($0), logger: logger)
     }
@@ -129,7 +129,7 @@ extension DaemonConfiguration {
       secret: (try? credentials.keyMaterial) ?? Array(credentials.keyPEM.utf8),
       logger: logger)
     drivers.host = HostWatch(
-      addresses: localAddresses, runsDocker: docker != nil, network: drivers.network, ingress: drivers.ingress
+      addresses: localAddresses, hairpin: Hairpin(advertised: address, bound: bindAddress), runsDocker: docker != nil, network: drivers.network, ingress: drivers.ingress
     )
     return drivers
   }
@@ -142,7 +142,7 @@ extension DaemonConfiguration {
     tls.isShared = postgres.certificate == nil
     var configuration = PostgresServer.Configuration(
       binaries: postgres.binaries, dataDirectory: postgres.dataDirectory, user: postgres.user,
-      address: address,
+      address: bindAddress,
       node: name, tls: tls)
     configuration.otherBinaries = postgres.otherBinaries
     configuration.upstreamPatience = .milliseconds(control.databaseFailoverAfter.milliseconds / 2)

@@ -18,7 +18,10 @@ struct DaemonConfiguration: Sendable {
   var isJoining: Bool
   var isWorker: Bool
   var zone: String
+  /// Where others reach the node.
   var address: String
+  /// That of its interface. It differs from `address` behind NAT.
+  var bindAddress: String
   var dataDirectory: String
   var labels: [Setting]
   var operators: Listener
@@ -129,13 +132,17 @@ extension DaemonConfiguration {
       "managers",
       "zoneEndpoint", "purge", "docker", "postgres", "varnish", "caches", "haproxy", "outside", "timings",
       "log",
-      "monitoring", "role", "initialNetwork",
+      "monitoring", "role", "initialNetwork", "bindAddress",
     ])
     let listen = root.section("listen")
     listen?.expect(["operators", "peers", "zoneEndpoint"])
     let address = root.address("address")
+    let bindAddress = root.has("bindAddress") ? root.address("bindAddress") : address
+    if bindAddress.contains(":") != address.contains(":") {
+      root.report("bindAddress", "bindAddress must have the IP version of address, \(address)")
+    }
     func listener(_ key: String, _ port: Int) -> Listener {
-      guard let listen, listen.has(key) else { return Listener(host: address, port: port) }
+      guard let listen, listen.has(key) else { return Listener(host: bindAddress, port: port) }
       let (host, port) = listen.endpoint(key)
       return Listener(host: host, port: port)
     }
@@ -149,7 +156,7 @@ extension DaemonConfiguration {
       id: NodeID(UInt64(root.integer("id", in: ids))),
       isJoining: root.choice("joining", [("yes", true), ("no", false)], default: false), isWorker: isWorker,
       zone: readName(root, "zone"),
-      address: address,
+      address: address, bindAddress: bindAddress,
       dataDirectory: root.text("dataDirectory"), labels: labels(root), operators: listener("operators", 7443),
       peers: listener("peers", 7444), zoneEndpoint: listener("zoneEndpoint", 7480), allowed: networks.allowed,
       purgers: networks.purgers,

@@ -24,17 +24,21 @@ public struct HostWatch: Sendable {
   private static let shortSweep = Swift.Duration.seconds(10)
 
   private let needs: [HostRequirement]
+  private let hairpin: Hairpin?
   private let network: NodeNetwork?
   private let ingress: IngressDriver?
 
   /// - Parameter addresses: those that the node's servers listen on.
-  public init(addresses: [String], runsDocker: Bool, network: NodeNetwork?, ingress: IngressDriver?) {
-    needs = addresses.map { .localAddress($0) } + (runsDocker ? [.dockerRules] : [])
+  public init(addresses: [String], hairpin: Hairpin? = nil, runsDocker: Bool, network: NodeNetwork?, ingress: IngressDriver?) {
+    let optional: [HostRequirement?] = [hairpin?.requirement, runsDocker ? .dockerRules : nil]
+    needs = addresses.map { .localAddress($0) } + optional.compactMap(\.self)
+    self.hairpin = hairpin
     (self.network, self.ingress) = (network, ingress)
   }
 
   /// Runs until cancelled.
   public func run(_ report: @Sendable (Observation) -> Void) async {
+    await Hairpin.load(hairpin)
     let changes = KernelChanges()
     var (earliest, latest) = (ContinuousClock.now, ContinuousClock.now)
     var (revisions, polled, listings) = ([Int](), [HostFault](), [String: [String]]())
@@ -44,6 +48,7 @@ public struct HostWatch: Sendable {
       let isNew = demands.map(\.revision) != revisions
       let seen = await Self.faults(of: demands, on: HostSnapshot(), where: \.isPolled)
       guard changes.take() || isNew || seen != polled || ContinuousClock.now >= latest else { continue }
+      await hairpin?.restore()
       let host = HostSnapshot(listings: isNew ? [:] : listings)
       let faults = await Self.faults(of: demands, on: host) { _ in true }
       earliest = .now + Self.rest

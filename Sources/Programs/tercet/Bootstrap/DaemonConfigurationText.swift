@@ -26,6 +26,8 @@ struct DaemonConfigurationText {
   var sections: [String] = []
   /// Who may use the zone endpoint besides loopback; the managers when nil.
   var networks: [String]?
+  /// The address of the machine's interface; the manager's when nil.
+  var bindAddress: String?
 
   static let operatorsPort = 7443
   static let peersPort = 7444
@@ -41,7 +43,7 @@ struct DaemonConfigurationText {
     id: \(id)\(isJoining ? "\n# This node joins an existing cluster, and waits to be admitted.\njoining: yes" : "")\(workerID == nil ? "" : "\nrole: worker")
     zone: \(manager.zone)
     # Where other nodes, and this node's containers, reach it.
-    address: "\(manager.address)"
+    address: "\(manager.address)"\(translation)
     # The Raft log and its snapshots. They belong to this manager: never copy them to another machine.
     dataFolder: \(JSON.text(dataDirectory))
 
@@ -95,6 +97,15 @@ struct DaemonConfigurationText {
     """
   }
 
+  /// The manager as its own machine knows it.
+  var bound: ManagerArgument {
+    ManagerArgument(name: manager.name, zone: manager.zone, address: bindAddress ?? manager.address)
+  }
+
+  private var translation: String {
+    bound == manager ? "" : "\n# NAT leads that address to this one.\nbindAddress: \"\(bound.address)\""
+  }
+
   private var network: String {
     guard let initialNetwork else { return "" }
     return "# Read at the cluster's first start only; `tercet network enable` changes it.\n"
@@ -107,7 +118,7 @@ struct DaemonConfigurationText {
 
   private func identity(_ ordinal: Int) -> UInt64 { ids?[ordinal] ?? UInt64(ordinal + 1) }
 
-  private func endpoint(_ port: Int) -> String { "\(manager.host):\(port)" }
+  private func endpoint(_ port: Int) -> String { "\(bound.host):\(port)" }
 
   private var members: String {
     managers.enumerated().map { ordinal, member in

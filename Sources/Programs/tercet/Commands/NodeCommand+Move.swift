@@ -71,6 +71,10 @@ extension NodeCommand {
       guard new.contains(":") == node.address.contains(":") else {
         throw refusal("all nodes use one IP version, and this one has \(node.address)")
       }
+      if let bound = node.bindAddress {
+        guard !LocalAddress.isOwn(bound) else { return }
+        throw refusal("this machine no longer has \(bound); correct bindAddress and listen in \(node.path)")
+      }
       guard LocalAddress.isOwn(new), !LocalAddress.isTercets(new) else {
         let list = LocalAddress.candidates(ofVersion: new).joined(separator: ", ")
         throw refusal(

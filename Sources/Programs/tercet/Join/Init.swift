@@ -85,7 +85,7 @@ struct Init: AsyncParsableCommand {
     // The network takes HAProxy over, and one that serves a site must wait for its migration.
     let managed = programs.filter { $0.section != nil }.map(\.program)
     if managed.contains("Docker"), managed.contains("HAProxy"), !LocalPrograms.onThisMachine.hasBusyHAProxy {
-      configuration.initialNetwork = .forThisMachine(at: own.address)
+      configuration.initialNetwork = .forThisMachine(at: node.bound(own.address))
     } else {
       StandardError.line(
         "tercet: the cluster network needs Docker and an unused HAProxy, so it waits for `tercet network enable`"

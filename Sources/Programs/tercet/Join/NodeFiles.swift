@@ -25,6 +25,7 @@ struct NodeFiles {
     let node: String
     let role: String?
     let address: String
+    let bindAddress: String?
     let dataDirectory: String?
     let dataFolder: String?
     let listen: [String: String]?
@@ -39,6 +40,8 @@ struct NodeFiles {
   var name: String { file.node }
   var cluster: String { file.cluster }
   var address: String { file.address }
+  /// Nil unless the node is behind NAT.
+  var bindAddress: String? { file.bindAddress == file.address ? nil : file.bindAddress }
   var isWorker: Bool { file.role == "worker" }
 
   /// - Throws: `CommandFailure`.

@@ -21,6 +21,9 @@ struct NodeOptions: ParsableArguments {
     help: ArgumentHelp("The address at which other nodes reach it, if it has several.", valueName: "ip"))
   var address: String?
 
+  @Option(help: ArgumentHelp("Behind 1:1 NAT, the machine's own address to which --address leads.", valueName: "ip"))
+  var bindAddress: String?
+
   @Flag(help: "Run as a witness: the node only votes, and manages no programs.")
   var witness = false
 
@@ -46,6 +49,9 @@ struct NodeOptions: ParsableArguments {
 
   func validate() throws {
     try Self.check(zone: zone, address: address, allow: allow, witness: witness, varnish: varnish)
+    if let bindAddress, Self.canonical(bindAddress) == nil || bindAddress.contains(":") != address?.contains(":") {
+      throw ValidationError("--bind-address must be an IP address, and needs an --address of the same version")
+    }
     guard dataDirectory.hasPrefix("/"), !dataDirectory.hasSuffix("/"),
       !dataDirectory.contains(where: \.isWhitespace)
     else {
@@ -74,6 +80,9 @@ struct NodeOptions: ParsableArguments {
     (try? SocketAddress(ipAddress: address, port: 0))?.ipAddress
   }
 
+  /// The address that the machine's interface has.
+  func bound(_ advertised: String) -> String { bindAddress.flatMap(Self.canonical) ?? advertised }
+
   /// Checks everything that can be checked before a change.
   ///
   /// - Parameter peer: a manager's address, if there is a cluster already.
@@ -95,8 +104,15 @@ struct NodeOptions: ParsableArguments {
       throw CommandFailure(
         .error, "name the address at which other nodes reach this machine with --address; \(list)")
     }
-    guard LocalAddress.isOwn(own) else {
-      throw CommandFailure(.error, "no interface of this machine has the address \(own); correct --address")
+    if let peer, peer.contains(":") != own.contains(":") {
+      throw CommandFailure(
+        .error,
+        "the cluster's nodes use \(peer.contains(":") ? "IPv6" : "IPv4"), and \(own) is of the other version; give this "
+          + "machine such an address, and name it with --address")
+    }
+    guard LocalAddress.isOwn(bound(own)) else {
+      let remedy = bindAddress == nil ? "correct --address, or behind NAT add --bind-address" : "correct --bind-address"
+      throw CommandFailure(.error, "no interface of this machine has the address \(bound(own)); \(remedy)")
     }
     guard !FileManager.default.fileExists(atPath: dataDirectory + "/raft.sqlite") else {
       throw CommandFailure(
@@ -123,11 +139,12 @@ struct NodeOptions: ParsableArguments {
   /// With the sections of the programs that were found.
   func completed(_ text: DaemonConfigurationText, with programs: [LocalPrograms.Found]) -> String {
     var text = text
+    text.bindAddress = bound(text.manager.address)
     text.sections = programs.compactMap(\.section)
     // Tasks purge from their addresses on the cluster network.
     let hasDocker = programs.contains { $0.program == "Docker" && $0.section != nil }
     text.networks =
-      [text.manager.network] + (hasDocker ? [(text.initialNetwork ?? NetworkSettings()).range] : []) + allow
+      [text.bound.network] + (hasDocker ? [(text.initialNetwork ?? NetworkSettings()).range] : []) + allow
     return text.text
   }
 
