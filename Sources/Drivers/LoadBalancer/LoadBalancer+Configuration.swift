@@ -8,8 +8,8 @@ extension LoadBalancer {
     public var masterSocket: String
     /// The workers' socket, which the file tells HAProxy to open.
     public var adminSocket: String
-    /// The address on which published ports are opened.
-    public var bind: String
+    /// The address on which published ports are opened; nil for all of both IP versions.
+    public var bind: String?
     /// The address of the listener for service addresses. It must exist when HAProxy starts at boot, which the gateway's
     /// does not, and the listener cannot be `transparent`: from 3.2.11 on HAProxy then ignores a connection's
     /// destination before NAT. Connections that were not redirected have no service address, and are refused.
@@ -31,7 +31,7 @@ extension LoadBalancer {
     public var timeoutMilliseconds = 5_000
 
     public init(
-      file: String, masterSocket: String, adminSocket: String, bind: String = "0.0.0.0",
+      file: String, masterSocket: String, adminSocket: String, bind: String? = nil,
       user: String? = "haproxy"
     ) {
       self.file = file

@@ -87,7 +87,7 @@ public actor LoadBalancer {
   private func takenPorts(_ balancing: Balancing) async -> (published: [Int], gateway: [Int]) {
     let open = (try? await worker.frontendNames()) ?? []
     let published = balancing.frontends.filter { !open.contains($0.name) }.map(\.port)
-      .filter { isTaken($0, at: configuration.bind) }
+      .filter { isTaken($0, at: configuration.bind ?? (kernelHasIPv6 ? "::" : "0.0.0.0")) }
     guard let gateway = balancing.routing?.gateway, !open.contains(Rendering.serviceFrontendName) else {
       return (published, [])
     }

@@ -1,6 +1,9 @@
 import Foundation
 import NIOCore
 
+/// One address that cannot be bound would keep HAProxy from loading its configuration.
+let kernelHasIPv6 = access("/proc/net/if_inet6", F_OK) == 0
+
 /// Whether another program has the port, so that HAProxy could not bind it.
 ///
 /// Binds with the options that let HAProxy share ports with its old workers. It does not listen, so it takes

@@ -193,8 +193,8 @@ struct Section {
   }
 
   /// Reads an IP address to listen on, which may be the wildcard address.
-  func bindAddress(_ key: String, default fallback: String) -> String {
-    let text = text(key, default: fallback)
+  func bindAddress(_ key: String) -> String {
+    let text = text(key)
     if !text.isAddress {
       report(key, "\(name(key)) must be an IP address of this machine, or 0.0.0.0 for all, not \(text)")
     }

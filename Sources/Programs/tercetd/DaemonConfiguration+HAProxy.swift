@@ -7,7 +7,7 @@ extension DaemonConfiguration {
     var configuration: String
     var masterSocket: String
     var adminSocket: String
-    var bind: String
+    var bind: String?
     var trustedProxies: [String]
     var accessLog: String?
     var timeouts: LoadBalancer.Timeouts
@@ -24,7 +24,7 @@ extension DaemonConfiguration.HAProxy {
     configuration = section.text("configuration")
     masterSocket = section.text("masterSocket")
     adminSocket = section.text("adminSocket")
-    bind = section.bindAddress("bind", default: "0.0.0.0")
+    bind = section.has("bind") ? section.bindAddress("bind") : nil
     trustedProxies = Self.trustedProxies(section)
     accessLog = Self.accessLog(section)
     timeouts = section.section("timeouts").map(Self.timeouts) ?? LoadBalancer.Timeouts()

@@ -1,15 +1,12 @@
 import Cluster
-import Glibc
-
-/// One address that cannot be bound would keep HAProxy from loading its configuration.
-private let kernelHasIPv6 = access("/proc/net/if_inet6", F_OK) == 0
 
 extension Rendering {
   /// The ingress addresses that `configuration.bind` does not cover. `transparent` binds an address that the
   /// node lacks.
   func ingressBinds(_ frontend: Balancing.Frontend) -> [String] {
-    frontend.ingressAddresses.filter { address in
-      configuration.bind != "::" && (address.contains(":") ? kernelHasIPv6 : configuration.bind != "0.0.0.0")
+    guard let bind = configuration.bind else { return [] }
+    return frontend.ingressAddresses.filter { address in
+      bind != "::" && (address.contains(":") ? kernelHasIPv6 : bind != "0.0.0.0")
     }.map { "bind \(endpoint($0, frontend.port)) transparent" }
   }
 

@@ -22,7 +22,9 @@ extension Rendering {
 
   func frontend(_ frontend: Balancing.Frontend) -> String {
     section("frontend \(frontend.name)") {
-      "bind \(endpoint(configuration.bind, frontend.port))"
+      "bind \(endpoint(configuration.bind ?? "0.0.0.0", frontend.port))"
+      // A socket for both versions would show IPv4 clients as ::ffff:a.b.c.d.
+      if configuration.bind == nil, kernelHasIPv6 { "bind \(endpoint("::", frontend.port)) v6only" }
       ingressBinds(frontend)
       sourceACL("from_node", frontend.elsewhere.map(\.address))
       "tcp-request session set-var(sess.route) str(\(Route(frontend).id))"
