@@ -18,6 +18,7 @@ public struct Controllers: Hashable, Sendable {
   /// Each cache's position when the wait for its second pass began.
   var cacheMarks = SortedMap<String, CacheMark>()
   var setbacks = Setbacks()
+  var failingPlacements = FailingPlacements()
   /// The `ControllerInput.leaderlessUntil` for which the log has an outage of every service that a job observes.
   var recordedLeaderless: Instant?
   /// By database.

@@ -11,6 +11,7 @@ extension Controllers {
       guard !input.state.isStoppedForRestore(stack: name.stack), input.state.volumeHold(on: name) == nil,
         let survey = taskCache.survey(at: position, pinnedTo: input.pinnedNode(of: name))
       else { continue }
+      failingPlacements.observe(survey, at: input.now)
       // A second reference would make the plan's first change copy the scheduler's tables.
       var plan = ServicePlan(survey, input: input, settings: settings, scheduler: consume scheduler)
       plan.assess(&timers, &pass)
@@ -22,6 +23,7 @@ extension Controllers {
       plan.checkAssignments(&pass)
       scheduler = plan.finish(&pass)
     }
+    failingPlacements.report(input, settings, &pass)
     decideJobs(input, &scheduler, &pass)
     scheduler.checkCounts(&pass)
     decideOneOffs(input, &pass)

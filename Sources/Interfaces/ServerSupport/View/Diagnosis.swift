@@ -152,7 +152,9 @@ struct Diagnosis {
       .filter { !$0.isAboutRejection || reader.freshReport(of: node) != nil }
     return problems.filter { problem in !known.contains { $0.covers(problem) } }.map {
       var problem = $0
-      problem.message = "node \(node): \(problem.message)"
+      // The leader reports that of other nodes too.
+      let subject = problem.code == .nodeFailing ? problem.node ?? node : node
+      problem.message = "node \(subject): \(problem.message)"
       // A silent node's report is outdated, so all of it belongs under that node's own loss.
       if reader.freshReport(of: node) == nil || problem.node == nil && !problem.code.isClusterWide {
         problem.node = node

@@ -1,5 +1,6 @@
 import APIClient
 import APIDocuments
+import Cluster
 import Foundation
 
 /// Evaluates the nodes' measurements. It does no IO.
@@ -90,6 +91,9 @@ struct Checkup {
     for node in status.nodes where node.health == .lost && failures[node.name] == nil {
       problems.append(
         (.error, "\(node.name) is lost", "start tercetd there, and allow TCP port 7444 in both directions"))
+    }
+    for problem in status.problemDetails ?? [] where problem.code == .nodeFailing {
+      problems.append((.error, problem.message, problem.nextStep))
     }
     let zones = status.managers.filter { $0.part != .learner }.map(\.zone)
     if let zone = zones.first(where: { zone in zones.count { $0 == zone } * 2 >= zones.count }) {
