@@ -304,7 +304,7 @@ let package = Package(
       [
         "APIDocuments", "APIClient", "StackFile", "ClusterAuthority", "Cluster", "Raft", "StandardStreams",
         "Support", "Dashboard", "ImageFingerprint",
-        "YAMLReader", arguments, logging, nio, nioSSL, subprocess, system,
+        "YAMLReader", arguments, logging, nio, nioPosix, nioSSL, subprocess, system,
       ], linking: selfContained),
     module("Simulation", ["Spelling", "WireFormat", "Manager", "Control", "Cluster", "Raft", collections]),
     // libcurl and libpq instead of NIO: the simulator with planted bugs is a second build.

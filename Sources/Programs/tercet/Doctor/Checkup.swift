@@ -13,7 +13,7 @@ struct Checkup {
   }
 
   enum Check: String, Encodable, CaseIterable {
-    case nodes, ports, mtu, path, clocks, disks, fsync, versions, programs, certificates, volumes
+    case nodes, ports, published, encryption, mtu, path, clocks, disks, fsync, versions, programs, certificates, volumes
   }
 
   /// Property names are the JSON keys.
@@ -34,6 +34,7 @@ struct Checkup {
   /// Milliseconds since 1970.
   let now: Int64
   var samples: [Sample] = []
+  var publishedPorts: [PublishedPortProbe.Attempt] = []
   var failures: [String: NodeFailure] = [:]
 
   var nodes: [NodeInspection] { samples.map(\.inspection).sorted { $0.node < $1.node } }
@@ -56,6 +57,9 @@ struct Checkup {
     return switch check {
     case .nodes: either(membership, "\(samples.count) answer")
     case .ports: either(ports, "all \(links.flatMap(\.openPorts).count) connections between nodes open")
+    case .published where status == nil, .encryption where status == nil: ([], [])
+    case .published: either(closedPublishedPorts, publishedSummary)
+    case .encryption: either(clearText, encryptionSummary)
     case .mtu:
       either(
         packetSizes, "\(links.compactMap(\.mtu).min().map { "\($0) bytes pass" } ?? "no links") between nodes"
