@@ -2,7 +2,7 @@
 #
 # Part of deploy/lab: a visitor on the bridge, who reaches a stack through its ingress address.
 #
-# The addresses $net.0.80 to $net.0.95 and fd00:7e::80 to fd00:7e::8f are free for `x-ingress`. Cuts between zones do
+# The addresses $subnet.80 to $subnet.95 and fd00:7e::80 to fd00:7e::8f are free for `x-ingress`. Cuts between zones do
 # not touch the visitor. A zone that is cut from the outside exchanges nothing with it through these addresses.
 
 start_visitor() {
@@ -13,13 +13,13 @@ table bridge visitor {
   set cut { type ifname; }
   chain input {
     type filter hook input priority 0
-    iifname @cut ip saddr $net.0.80/28 drop
-    iifname @cut arp saddr ip $net.0.80/28 drop
+    iifname @cut ip saddr $subnet.80/28 drop
+    iifname @cut arp saddr ip $subnet.80/28 drop
     iifname @cut ether type ip6 drop
   }
   chain output {
     type filter hook output priority 0
-    oifname @cut ip daddr $net.0.80/28 drop
+    oifname @cut ip daddr $subnet.80/28 drop
     oifname @cut ether type ip6 drop
   }
 }
@@ -35,7 +35,7 @@ heal_visitor() {
 }
 
 lab_visitor() {
-  [[ $# -gt 0 ]] || fail "visitor needs a command; try: $0 visitor curl http://$net.0.80:8080/"
+  [[ $# -gt 0 ]] || fail "visitor needs a command; try: $0 visitor curl http://$subnet.80:8080/"
   check_up
   exec nsenter --target "$(init_of net)" --net -- "$@"
 }

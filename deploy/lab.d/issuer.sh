@@ -66,7 +66,7 @@ END
 issuer_point() {
   local folder=$root/issuer target=${1:-}
   [[ ! $target =~ ^[a-f]$ ]] || target=$(address "$target")
-  [[ $target =~ ^${net//./\\.}\.0\.[0-9]{1,3}$ ]] || fail "'${1:-}' is neither a zone nor an address in $net.0.0/24"
+  [[ $target =~ ^${subnet//./\\.}\.[0-9]{1,3}$ ]] || fail "'${1:-}' is neither a zone nor an address in $subnet.0/24"
   [[ -e $folder/tsig ]] || (umask 077 && openssl rand -base64 32 >"$folder/tsig")
   cat >"$folder/dns/test.zone" <<END
 test. 1 SOA ns.test. admin.test. 1 60 60 60 1

@@ -24,7 +24,7 @@ lab_worker() {
     (lab_exec "$1" tercet authority import "$root/cluster/authority") >/dev/null
     (lab_exec "$1" tercet token create worker --json) | jq -r .token \
       | (lab_exec "$1" tercet join - --name "$1" --zone "$2" --directory "$root/cluster/$1" --no-start \
-        --data-folder "$root/$1/tercet" --allow "$net.0.0/16" --allow 172.16.0.0/12) >/dev/null
+        --data-folder "$root/$1/tercet" --allow "$subnet.0/24" --allow 172.16.0.0/12) >/dev/null
     echo "caches: {secret: $root/cache-secret}" >>"$root/cluster/$1/tercetd.yaml"
   fi
   start_manager "$1"

@@ -23,7 +23,8 @@ CLONE_NEWNET = 0x40000000
 
 
 def host(number: int) -> str:
-    return f"{os.environ.get('TERCET_LAB_NET', '10.201')}.0.{number}"
+    parts = os.environ.get("TERCET_LAB_NET", "10.201").split(".")
+    return ".".join([*parts, "0"][:3] + [str(number)])
 
 
 def address(zone: str) -> str:

@@ -18,8 +18,10 @@ struct LabLayout: Sendable {
   /// Whether the lab has a host that stands for the internet. The managers probe it, and visitors come from it.
   let hasOutside: Bool
 
-  func address(_ zone: Zone) -> String { "\(network).0.\(11 + zone.index)" }
-  var outsideAddress: String { "\(network).0.100" }
+  /// The first three parts of all addresses.
+  var subnet: String { network.split(separator: ".").count == 3 ? network : network + ".0" }
+  func address(_ zone: Zone) -> String { "\(subnet).\(11 + zone.index)" }
+  var outsideAddress: String { "\(subnet).100" }
   func path(_ zone: Zone, _ rest: String) -> String { "\(directory)/\(zone)/\(rest)" }
   /// Mounted into the example's containers.
   var shared: String { directory + "/shared" }

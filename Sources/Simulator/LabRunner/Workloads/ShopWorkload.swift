@@ -40,7 +40,7 @@ struct ShopWorkload: Workload {
     adapt(&stack)
     stack.databases[0].port = login.port
     stack.databases[0].password = login.password
-    stack.databases[0].clientNetworks = ["\(layout.network).0.0/24"]
+    stack.databases[0].clientNetworks = ["\(layout.subnet).0/24"]
     if release.isMisconfigured { stack.databases[0].parameters.append(Release.invalidParameter) }
     return stack
   }
