@@ -24,6 +24,26 @@ final class StateNetworkTests {
     return Stack(name: stack.name, services: stack.services, databases: [database])
   }
 
+  @Test("a new network is encrypted from level 10 on, and an existing one keeps its setting")
+  func defaultEncryption() {
+    activate()
+    replica.accept(.raise(.encryptsNewNetworks), .network(.enable(NetworkSettings())))
+    #expect(network.encryption == .off && !replica.state.confinesTraffic)
+    replica.accept(.network(.disable), .network(.enable(NetworkSettings())))
+    #expect(network.encryption == .on && replica.state.confinesTraffic)
+  }
+
+  @Test("database connections take the tunnel only once every manager expects them there")
+  func tunnelledDatabases() throws {
+    activate()
+    replica.accept(.network(.encrypt(true)), .network(.startEncryption))
+    let b = try #require(replica.state.nodes["b"])
+    #expect(replica.state.databaseAddress(of: b, from: "a") == b.description.address)
+    replica.accept(.raise(.tunnelsDatabases))
+    #expect(replica.state.databaseAddress(of: b, from: "a") == "172.16.2.1")
+    #expect(replica.state.databaseAddress(of: b, from: "b") == b.description.address)
+  }
+
   @Test("from level 9 the MTU alone can change under running tasks, which keep their addresses")
   func otherMTU() {
     activate()

@@ -306,6 +306,28 @@ struct PlacementTests {
     #expect(scene.places.count { $0 == "b1" } == 2)
   }
 
+  @Test("a node on which a service keeps failing is a problem until a task has served there")
+  func failingNode() throws {
+    var scene = Scene(nodes: ["a1", "b1"])
+    scene.accept(.deploy(.replicated(2)))
+    scene.settle()
+    var failing: [String?] { scene.controllers.problems.filter { $0.code == .nodeFailing }.map(\.node) }
+    for failures in 1...3 {
+      let task = try #require(scene.tasks.first { $0.node == "b1" })
+      scene.phases[task.id] = .ended(succeeded: false, message: "exit 1")
+      scene.act()
+      scene.act(after: .seconds(6))
+      #expect(failing == (failures == 1 ? [] : ["b1"]))
+    }
+    scene.settle()
+    #expect(scene.places == ["a1", "a1"] && failing == ["b1"])
+    for _ in 1...3 {
+      scene.act(after: .seconds(31))
+      scene.settle()
+    }
+    #expect(scene.places.contains("b1") && failing == [])
+  }
+
   @Test("what ends by itself is not moved to a zone that is back: it would begin anew")
   func jobsStay() {
     var scene = Scene(nodes: ["a1", "b1"])

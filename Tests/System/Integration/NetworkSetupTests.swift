@@ -43,6 +43,8 @@ extension ThreeZones {
           "node a: cluster network: the range 172.20.0.0/16 contains 172.20.0.53", "--range")
         try await Lab.bash(in: .a, "echo 'nameserver 127.0.0.1' >/etc/resolv.conf")
 
+        try await Lab.exec(in: .c, "tercet", "network", "enable", "--range", "172.21.0.0/16")
+        try await Lab.exec(in: .c, "tercet", "network", "encrypt", "--off")
         try await Lab.exec(in: .b, "touch", "/run/no-vxlan")
         try await Lab.exec(
           in: .b, "nft",

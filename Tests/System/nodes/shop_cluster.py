@@ -143,3 +143,29 @@ def repeating(action, pause):
         thread.join()
     errors = [each for each in results if isinstance(each, Failure)]
     check(results and not errors, f"none of {len(results)} requests failed {errors[:3] or ''}")
+
+
+@contextmanager
+def firewall(zone, hook, *rules):
+    """A host firewall's table, which tercetd does not manage."""
+    chain = f"type filter hook {hook}; " + "".join(f"{rule}; " for rule in rules)
+    lab.run("exec", zone, "nft", f"table inet site {{ chain rules {{ {chain}}}; }}")
+    try:
+        yield
+    finally:
+        lab.run("exec", zone, "nft", "delete table inet site")
+
+
+@contextmanager
+def unencrypted():
+    lab.tercet("network", "encrypt", "--off")
+    wait_until_healthy()
+    yield
+    lab.tercet("network", "encrypt")
+    wait_until_healthy()
+
+
+def findings(name):
+    """Those of one of the doctor's checks."""
+    found = json.loads(lab.tercet("doctor", "--json", exit_codes=(0, 1)))["findings"]
+    return [each for each in found if each["check"] == name]

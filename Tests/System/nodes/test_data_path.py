@@ -10,7 +10,18 @@ from contextlib import ExitStack, contextmanager
 import lab
 import pytest
 from checks import check, wait_until
-from shop_cluster import Shop, containers, fetch, join_worker, wait_until_healthy
+from shop_cluster import (
+    Shop,
+    containers,
+    fetch,
+    findings,
+    firewall,
+    join_worker,
+    remove,
+    stack_file,
+    unencrypted,
+    wait_until_healthy,
+)
 from timing import throughout, within
 
 pytestmark = pytest.mark.lab(Shop())
@@ -45,17 +56,6 @@ def proven(running_lab):
 
 
 @contextmanager
-def firewall(zone, hook, *rules):
-    """A host firewall's table, which tercetd does not manage."""
-    chain = f"type filter hook {hook}; " + "".join(f"{rule}; " for rule in rules)
-    lab.run("exec", zone, "nft", f"table inet site {{ chain rules {{ {chain}}}; }}")
-    try:
-        yield
-    finally:
-        lab.run("exec", zone, "nft", "delete table inet site")
-
-
-@contextmanager
 def misrouting(zone):
     """HAProxy accepts connections and recognises no destination, as one does that sees the address after NAT."""
     file = lab.DIRECTORY / zone / "haproxy/haproxy.cfg"
@@ -87,8 +87,8 @@ def noticed(fault, *texts, seconds=LIMIT_SECONDS):
 
 
 def remedies():
-    findings = json.loads(lab.tercet("doctor", "--json", exit_codes=(1,)))["findings"]
-    return [each["remedy"] for each in findings if each["check"] == "path" and each["level"] == "error"]
+    found = json.loads(lab.tercet("doctor", "--json", exit_codes=(1,)))["findings"]
+    return [each["remedy"] for each in found if each["check"] == "path" and each["level"] == "error"]
 
 
 def dropped_queries(zone):
@@ -116,10 +116,48 @@ def test_dropped_queries():
 @pytest.mark.full
 def test_dropped_tunnel():
     """Neither of two nodes is to blame, so both keep their visitors."""
-    with noticed(firewall("b", "input priority 0", "udp dport 7445 drop"), "node a", "UDP port 7445"):
+    with unencrypted(), noticed(firewall("b", "input priority 0", "udp dport 7445 drop"), "node a", "UDP port 7445"):
         wait_until("both probes fail", lambda: faults() == {("a", "peer"), ("b", "peer")}, seconds=LIMIT_SECONDS)
         check(serving() == "ab", "both nodes take visitors")
         check(len(lab.status()["problems"]) == 2, "each node has one problem")
+
+
+@pytest.mark.full
+def test_dropped_encrypted_tunnel():
+    """The database's connections take the tunnel, so visitors go to the primary's node."""
+    with noticed(firewall("b", "input priority 0", "udp dport 7445 drop"), "node a", "UDP port 7445"):
+        primary = lab.status()["databases"][0]["primary"]
+        wait_until("only the primary's node takes visitors", lambda: serving() == primary)
+
+
+@pytest.mark.full
+def test_closed_published_port():
+    """A firewall lets only the other data node through."""
+    with firewall("b", "input priority 0", f"tcp dport 8080 ip saddr != {lab.address('a')} drop"):
+        found = [(each["level"], "port 8080 of b" in each["message"]) for each in findings("published")]
+        check(found == [("error", True)], f"the doctor names the port: {found}")
+    check([each["message"] for each in findings("published")] == ["8080 open on a, b"], "then it is open")
+
+
+@pytest.mark.full
+def test_zone_that_cannot_carry_the_site():
+    """All of a service's tasks run in a, because they fail in b."""
+    stack = """
+        services:
+          web:
+            image: example/shop:1
+            environment: {ZONE: "{{.Node.Zone}}"}
+            entrypoint: [sh, -c, "[ $$ZONE = a ] && exec sleep 3600"]
+            healthcheck: {test: [CMD, sh, -c, ":"], interval: 1s}
+            stop_grace_period: 1s
+            deploy: {replicas: 2, restart_policy: {delay: 1s}}
+    """
+    lab.tercet("deploy", "--stack", "picky", "--detach", stack_file(stack))
+    wait_until("both tasks run in a", lambda: len(containers("a", "picky_web")) == 2)
+    text = "node b: it could not take over picky/web"
+    wait_until("the status says so", lambda: text in str(lab.status()["problems"]), 90)
+    check(any(each["level"] == "error" and text in each["message"] for each in findings("nodes")), "so does the doctor")
+    remove("picky")
 
 
 @pytest.mark.full
@@ -213,7 +251,6 @@ def test_worker_with_wireguard():
     join_worker("e", "a")
     # Enough for a new task in zone a, wherever earlier cases have left the first two.
     lab.tercet("scale", "shop/web=6")
-    lab.tercet("network", "encrypt")
     steps = {"name", "service", "database:shop", "peer:a", "peer:b"}
     wait_until("e has proven every step", lambda: set(paths()["e"].get("passed", [])) == steps)
     wait_until_healthy()
@@ -233,7 +270,9 @@ def test_checks_do_not_fill_conntrack():
         listing = f"conntrack -L -p tcp --dport {port} --state {state} {source} 2>/dev/null"
         return len(lab.run("exec", "a", "sh", "-c", listing).splitlines())
 
-    lab.run("exec", "a", "sh", "-c", "conntrack -F 2>/dev/null")
-    for port in 7452, 8080:
-        within(10, f"checks of port {port} end with a reset", lambda port=port: entries(port, "CLOSE") >= 12)
-        check(entries(port, "TIME_WAIT") == 0, "none with an orderly close")
+    # Only then do nodes check each other's published ports.
+    with unencrypted():
+        lab.run("exec", "a", "sh", "-c", "conntrack -F 2>/dev/null")
+        for port in 7452, 8080:
+            within(10, f"checks of port {port} end with a reset", lambda port=port: entries(port, "CLOSE") >= 12)
+            check(entries(port, "TIME_WAIT") == 0, "none with an orderly close")

@@ -1,12 +1,9 @@
-"""Renewal, WireGuard, the doctor and planned downtime."""
+"""Renewal, the doctor and planned downtime."""
 
 import json
 import socket
 import ssl
-import subprocess
-import threading
 import time
-from contextlib import suppress
 
 import lab
 import pytest
@@ -70,74 +67,6 @@ def test_renewal():
     check(lab.status()["term"] == term, "new links open with the renewed certificates")
     lab.tercet("authority", "lifetime", "365d")
     wait_until("all have long ones again", lambda: min(map(served_certificate, "abce")) > time.time() + 86400, 90)
-
-
-def is_readable_between_zones():
-    """Sends 1 MB from zone a to a task in b, and looks for it in the lab's own bridge port."""
-    word = new_path("word").name.encode()
-    frames = []
-    with socket.socket(socket.AF_PACKET, socket.SOCK_RAW, socket.htons(3)) as tap:
-        tap.bind(("zone-b", 0))
-        tap.settimeout(0.5)
-
-        def record():
-            with suppress(TimeoutError):
-                while len(frames) < 5000 and sending:
-                    frames.append(tap.recv(1 << 16))
-
-        sending = True
-        thread = threading.Thread(target=record)
-        thread.start()
-        source, target = (containers(zone, "shop_web")[0] for zone in "ab")
-        address = lab.docker("b", "inspect", "-f", "{{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}", target)
-        listen = [lab.SCRIPT, "exec", "b", "docker", "exec", target, "sh", "-c", "nc -l -p 9000 -w 30 -e wc -c"]
-        send = f"busybox yes {word.decode()} | head -c 1000000 | nc -w 20 {address.strip()} 9000"
-        with subprocess.Popen(listen):
-            wait_until("1 MB arrives", lambda: "1000000" in lab.docker("a", "exec", source, "sh", "-c", send), 25)
-        sending = False
-        thread.join()
-    return any(word in frame for frame in frames)
-
-
-@pytest.mark.lab(Shop())
-def test_encryption():
-    """Traffic between containers is unreadable with WireGuard, and readable again without it."""
-    lab.tercet("network", "encrypt")
-    check(not is_readable_between_zones(), "with WireGuard the text is not readable between the zones")
-    lab.tercet("network", "encrypt", "--off")
-    check(is_readable_between_zones(), "with VXLAN it is")
-    wait_until_healthy()
-
-
-@pytest.mark.full
-@pytest.mark.lab(Shop(), reusable=False)
-def test_wireguard():
-    """Traffic between containers is encrypted on a running cluster, for a new worker too, and after a reboot."""
-    check(is_readable_between_zones(), "with VXLAN the text is readable between the zones")
-    print(lab.tercet("network", "encrypt"))
-    check(not is_readable_between_zones(), "with WireGuard it is not")
-    join_worker("e", "b")
-    lab.run("crash", "e")
-    lab.run("start", "e")
-    lab.run("kill", "a")
-    lab.run("start", "a")
-
-    def all_reach_each_other():
-        nodes = lab.status()["network"]["nodes"]
-        return all(each.get("encrypted") and len(each["reaches"]) == len(nodes) - 1 for each in nodes)
-
-    wait_until("all nodes reach each other through WireGuard", all_reach_each_other)
-    wait_until_healthy()
-    key = (lab.DIRECTORY / "a/tercet/wireguard.key").read_text().strip()
-    check(key not in logs("a", "b", "c", "e"), "no log holds a private key")
-    export = str(new_path("export"))
-    lab.tercet("cluster", "export", export)
-    lab.tercet("network", "encrypt", "--off")
-    lab.tercet("cluster", "import", export, "--authority", str(lab.DIRECTORY / "cluster/authority"))
-    check(all(each.get("encrypted") for each in lab.status()["network"]["nodes"]), "an import brings encryption back")
-    lab.tercet("network", "encrypt", "--off")
-    wait_until_healthy()
-    check(not lab.run("exec", "a", "pgrep", "-x", "wireguard-go", exit_codes=(0, 1)), "wireguard-go has ended")
 
 
 @pytest.mark.lab(Shop())

@@ -119,10 +119,12 @@ class Machines:
     def step(self, name, **variables):
         run_case(self.work, name, ["nsenter", "--target", self.holder(), "--mount", "--pid"], **variables)
 
+    def into_switch(self):
+        return ["nsenter", "--target", self.holder(), "--mount", "nsenter", f"--net={self.work}/bridge.net"]
+
     def on_switch(self, *words, **options):
         """Runs a program of the host in the network of the bridge between the machines."""
-        command = ["nsenter", "--target", self.holder(), "--mount", "nsenter", f"--net={self.work}/bridge.net", *words]
-        return run(command, " ".join(words), **options)
+        return run([*self.into_switch(), *words], " ".join(words), **options)
 
     def tercet(self, *words, **options):
         return self.a.run("tercet", *words, **options)

@@ -2,11 +2,13 @@
 
 import json
 import re
+import secrets
 import time
 from contextlib import contextmanager
 
 import lab
 import pytest
+from capture import captured
 from checks import check, say, wait_until
 
 pytestmark = pytest.mark.full
@@ -20,6 +22,20 @@ while :; do
     https://www.example.org/healthcheck
   sleep 0.1
 done >/root/answers
+"""
+# Without a shell in the image, Miniflux is also the program that holds a volume.
+UPLOADS = """
+services:
+  app:
+    image: {registry}:5000/miniflux:2
+    environment:
+      DATABASE_URL: host={primary} dbname=site user=site password=change-me-1 sslmode=disable
+      LISTEN_ADDR: 0.0.0.0:8080
+    ports: ["8080:8080"]
+    volumes: [uploads:/uploads]
+volumes:
+  uploads:
+    x-backup: {{repository: /var/backups/tercet, passphrase: change-me-3}}
 """
 
 
@@ -73,10 +89,58 @@ def zones_of_tasks(machines):
     return sorted(task["zone"] for task in tasks if task["phase"] == "serving")
 
 
+def check_workstation(machines):
+    """The database's port is closed to it."""
+    check("4242" in machines.command("tercet db psql site -- -Atc 'select 4242'"), "psql works")
+    machines.command("tercet db dump site site.dump && pg_restore --list site.dump | grep feeds")
+    findings = json.loads(machines.tercet("doctor", "--json", exit_codes=(0, 1)))["findings"]
+    found = {each["check"]: each["message"] for each in findings}
+    check(found["published"] == "80, 443 open on a, b", f"the doctor has tried the ports: {found['published']}")
+    faults = [each for each in findings if each["level"] != "ok" and each["check"] not in ("fsync", "disks")]
+    check(not faults, f"it finds no fault of the cluster {faults or ''}")
+
+
+def check_nothing_readable(machines):
+    """A query, a request, a purge and a volume cross between a and b."""
+    a, b = machines.data_nodes
+    markers = {kind: secrets.token_hex(8) for kind in ("query", "request", "purge", "volume", "control")}
+    stack = UPLOADS.format(registry=machines.workstation.address, primary=a.address)
+    machines.workstation.write("/root/files.yml", stack)
+    machines.command("tercet deploy --stack files files.yml")
+    source, target = (a, b) if a.run("docker", "ps", "--quiet", "--filter", "name=files_app") else (b, a)
+    file = "/var/lib/docker/volumes/files_uploads/_data/file"
+    source.write(file, markers["volume"])
+    machines.command("tercet backup create files/uploads")
+
+    def visit(machine, url, token):
+        """Miniflux looks the token up in its database."""
+        options = ["--silent", "--insecure", "--output", "/dev/null", "--write-out", "%{http_code}"]
+        check(machine.run("curl", *options, "--header", f"X-Auth-Token: {token}", url) == "401", f"{url} answers")
+
+    # The witness leads, so a purge comes from there.
+    others = f"({b.address} or {machines.c.address})"
+    with captured("port-a", a.address, others, machines.into_switch()) as packets:
+        visit(machines.workstation, f"https://{b.address}/v1/me", markers["query"])
+        machines.command(f"tercet db psql site -- -c \"create table marks as select '{markers['query']}' as mark\"")
+        machines.command(f"tercet purge https://www.example.org/{markers['purge']}")
+        # Only b's firewall lets this port through, so one of the two requests is passed on to a.
+        visit(machines.workstation, f"http://{b.address}:8080/v1/me", markers["request"])
+        machines.command(f"tercet move files/app {target.name}")
+        visit(machines.workstation, f"http://{b.address}:8080/v1/me", markers["request"])
+        a.shell(f"echo {markers['control']} >/dev/udp/{b.address}/9")
+    check(target.run("cat", file) == markers["volume"], "the volume has moved")
+    found = [kind for kind, marker in markers.items() if marker.encode() in packets]
+    check(found == ["control"], f"only the test's own datagram is readable: {found}")
+    machines.command("tercet remove --yes files")
+    machines.wait_until_healthy()
+
+
 def test_tutorial(empty):
     """Four commands lead to a site in three zones, no request fails while it grows, and it outlasts a power cut."""
     empty.step("internet")
     write_files(empty.workstation)
+    empty.add_ipv6(empty.workstation)
+    ipv6 = empty.add_ipv6(empty.a)
     first, growth = commands("One machine") + commands("A site"), commands("Two more machines")
     check(len(first) + len(growth[:-1]) <= 4 and "status" in growth[-1], "four commands, and one that only waits")
     seconds = 0
@@ -96,10 +160,15 @@ def test_tutorial(empty):
         wait_until("the tasks are spread", lambda: zones_of_tasks(empty) == ["a", "b"], 120)
         empty.wait_until_healthy()
     check(empty.status()["redundancy"] == {"voters": 3}, "the line about a loss is gone")
+    empty.command(f"curl --fail --resolve 'www.example.org:443:[{ipv6}]' https://www.example.org/healthcheck")
+    check_workstation(empty)
+    check_nothing_readable(empty)
 
-    empty.command(f"echo '{empty.b.address} www.example.org' >>/etc/hosts; echo 'multi on' >/etc/host.conf")
+    empty.command(f"echo '{empty.b.address} www.example.org' >>/etc/hosts")
     empty.a.cut_power()
     follow(commands("Pull a plug"))
     wait_until("the primary has moved", lambda: empty.status()["databases"][0]["primary"] == "b", 30)
+    empty.b.run("nft", "delete table inet tercet_hairpin")
+    wait_until("b restores its way to itself", lambda: "tercet_hairpin" in empty.b.run("nft", "list", "tables"), 15)
     empty.a.boot()
     empty.wait_until_healthy()

@@ -119,9 +119,10 @@ package struct DataPathDiagnosis {
       step: .database, targets: names,
       message:
         "containers do not reach database \(names.joined(separator: ", ")) although the primary is up: "
-        + "a firewall probably blocks its port",
+        + "a firewall probably blocks its port or the tunnel",
       remedy:
-        "allow the database's TCP port from this node to the primary's, and port 5432 from \(Self.bridge)")
+        "allow the database's TCP port and UDP port \(port) from this node to the primary's, input from "
+ + "\(Self.tunnel) there, and port 5432 from \(Self.bridge)")
   }
 
   private var peers: [Fault] {
