@@ -40,7 +40,11 @@ enum Tool: String, CaseIterable {
     do {
       let result = try await Subprocess.run(
         .path(FilePath(path)), arguments: Arguments(arguments), environment: .custom(["LC_ALL": "C"]),
-        input: .string(input), output: .string(limit: 64 << 20), error: .string(limit: 4 << 20))
+        input: .inputWriter, output: .string(limit: 64 << 20), error: .string(limit: 4 << 20)
+      ) {
+        // A program may fail before it has read everything, at which Subprocess' own inputs trap. Its status tells why.
+        if !input.isEmpty { _ = try? await $0.standardInputWriter.write(Array(input.utf8)) }
+      }
       if result.terminationStatus.isSuccess { return result.standardOutput }
       failure =
         result.standardError.split(separator: "\n").first.map(String.init) ?? "\(result.terminationStatus)"
