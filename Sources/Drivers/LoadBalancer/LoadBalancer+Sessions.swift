@@ -93,7 +93,9 @@ extension LoadBalancer {
     reroutedSince = old.contains { $0.busy.contains(where: isRerouted) } ? reroutedSince ?? .now() : nil
     let isGraceOver = reroutedSince.map { .now() >= $0 + Self.reroutingGrace } == true
     for (worker, busy) in old {
-      let stale = busy.filter { $0.isStale(currentStatus: current[$0.place]?.status) || isGraceOver && isRerouted($0) }
+      let stale = busy.filter {
+        $0.isStale(currentStatus: current[$0.place]?.status) || isGraceOver && isRerouted($0)
+      }
       guard !stale.isEmpty else { continue }
       do throws(LoadBalancerError) {
         try await worker.closeSessions(to: Set(stale.map(\.place)))

@@ -13,6 +13,8 @@ extension PacketFilter {
     guard plan.confinesTraffic, !topology.isOverIPv6 else { return [arriving] }
     // For containers that name the nodes, and not the database's service.
     return [arriving]
-      + topology.peers.map { "iifname \(bridge) ip daddr \($0.address) \(ports) dnat ip to \($0.subnet.gateway)" }
+      + topology.peers.map {
+        "iifname \(bridge) ip daddr \($0.address) \(ports) dnat ip to \($0.subnet.gateway)"
+      }
   }
 }

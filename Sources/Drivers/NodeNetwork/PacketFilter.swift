@@ -37,7 +37,8 @@ struct PacketFilter {
           chain("forward", "filter hook forward priority filter - 1", forward),
           chain("services", nil, portCheckTranslation + services),
           chain("published", nil, published),
-          chain("prerouting", "nat hook prerouting priority -101", toPublished + databaseTranslation + prerouting),
+          chain(
+            "prerouting", "nat hook prerouting priority -101", toPublished + databaseTranslation + prerouting),
           chain(
             "output", "nat hook output priority -101",
             toPublished + ["ip daddr \(topology.serviceRange) goto services"]),

@@ -54,7 +54,8 @@ extension Steps {
   func accessRules(_ action: DatabaseAction) throws -> AccessRules {
     AccessRules(
       database: database, usesTLS: configuration.tls != nil, localUsers: try localUsers(),
-      members: action.members.map(\.node), clientNetworks: action.ownNetworks.map(\.description) + action.specification.clientNetworks)
+      members: action.members.map(\.node),
+      clientNetworks: action.ownNetworks.map(\.description) + action.specification.clientNetworks)
   }
 
   /// Makes the server reload its configuration. The postmaster signals its children before it accepts the

@@ -119,7 +119,9 @@ extension DaemonConfiguration {
         LoadBalancer(configuration: $0.driverConfiguration, group: group, logger: logger)
       },
       network: docker != nil || haproxy != nil
-        ? NodeNetwork(group: group, keyFile: "\(dataDirectory)/wireguard.key", bindAddress: bindAddress == address ? nil : bindAddress) : nil)
+        ? NodeNetwork(
+          group: group, keyFile: "\(dataDirectory)/wireguard.key",
+          bindAddress: bindAddress == address ? nil : bindAddress) : nil)
     drivers.volumes = drivers.containers.map {
       VolumeDriver(directory: "\(dataDirectory)/volumes", host: EngineVolumes($0), logger: logger)
     }
@@ -129,7 +131,8 @@ extension DaemonConfiguration {
       secret: (try? credentials.keyMaterial) ?? Array(credentials.keyPEM.utf8),
       logger: logger)
     drivers.host = HostWatch(
-      addresses: localAddresses, hairpin: Hairpin(advertised: address, bound: bindAddress), runsDocker: docker != nil, network: drivers.network, ingress: drivers.ingress
+      addresses: localAddresses, hairpin: Hairpin(advertised: address, bound: bindAddress),
+      runsDocker: docker != nil, network: drivers.network, ingress: drivers.ingress
     )
     return drivers
   }

@@ -115,7 +115,7 @@ import Testing
         "hostssl replication,postgres,\"all\" tercet_replication all cert map=tercet_members",
         "host all postgres,tercet_replication all reject", "host all @tercet.fence all reject",
         "host all all 10.0.0.0/8 scram-sha-256", "host all all fd00::/8 scram-sha-256",
- "host all all samehost scram-sha-256",
+        "host all all samehost scram-sha-256",
       ])
     #expect(try rules.identities().contains("tercet_members \"tercet-manager-b-2\" tercet_replication"))
     var hostile = rules

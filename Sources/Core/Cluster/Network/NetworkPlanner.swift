@@ -36,7 +36,8 @@ package struct NetworkPlanner: Equatable, Sendable {
       nodes: state.nodes, services: state.services, tasks: state.tasks, oneOffs: state.oneOffs,
       providedNames: provided.map { $0.name },
       providedServices: provided.map { $0.service },
- databasePorts: Set(state.databases.values.map(\.specification.port)).sorted(), confinesTraffic: state.confinesTraffic)
+      databasePorts: Set(state.databases.values.map(\.specification.port)).sorted(),
+      confinesTraffic: state.confinesTraffic)
     self.network = network
     self.node = node
     topology = state.topology(of: network, for: node)
@@ -87,7 +88,7 @@ package struct NetworkPlanner: Equatable, Sendable {
       }
       .map(\.1.address),
       isolatedClients: local.filter { isIsolated($0, $1) }.map(\.1.address),
- databasePorts: state.databasePorts, confinesTraffic: state.confinesTraffic)
+      databasePorts: state.databasePorts, confinesTraffic: state.confinesTraffic)
   }
 
   /// As in Swarm, where a published port puts the task on `ingress`, which is not internal.

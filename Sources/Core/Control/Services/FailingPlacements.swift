@@ -22,7 +22,9 @@ struct FailingPlacements: Hashable, Sendable {
 
   mutating func observe(_ survey: ServiceSurvey, at now: Instant) {
     func serves(on isNode: (String) -> Bool) -> Bool {
-      survey.places.contains { $0.tasks.contains { $0.standing == .good(serving: true) && isNode($0.task.node) } }
+      survey.places.contains {
+        $0.tasks.contains { $0.standing == .good(serving: true) && isNode($0.task.node) }
+      }
     }
     for place in survey.places {
       for entry in place.tasks {
@@ -41,9 +43,12 @@ struct FailingPlacements: Hashable, Sendable {
   }
 
   private mutating func record(_ task: Task, _ message: String, at now: Instant) {
-    let known = streaks.firstIndex { ($0.service, $0.revision, $0.node) == (task.service, task.revision, task.node) }
+    let known = streaks.firstIndex {
+      ($0.service, $0.revision, $0.node) == (task.service, task.revision, task.node)
+    }
     var streak =
-      known.map { streaks.remove(at: $0) } ?? Streak(service: task.service, revision: task.revision, node: task.node)
+      known.map { streaks.remove(at: $0) }
+      ?? Streak(service: task.service, revision: task.revision, node: task.node)
     if streak.tasks.count < 2, !streak.tasks.contains(task.id) { streak.tasks.append(task.id) }
     (streak.message, streak.lastFailure) = (message, now)
     streaks.append(streak)

@@ -73,8 +73,8 @@ struct DatabaseMemory: Hashable, Sendable {
     var at: Instant
 
     func fulfills(_ assignment: DatabaseAssignment) -> Bool {
- _specification == assignment.specification && ownNetworks == assignment.ownNetworks
-}
+      _specification == assignment.specification && ownNetworks == assignment.ownNetworks
+    }
 
     /// Takes the assignment's copy of an equal specification, so that further comparisons take constant time.
     mutating func share(with assignment: DatabaseAssignment) {
@@ -84,7 +84,9 @@ struct DatabaseMemory: Hashable, Sendable {
 
   /// Every step writes the server's files from its specification, and a failed step may have done so too.
   mutating func forgetConfiguration(unlessOf action: DatabaseAction) {
-    if configured?.specification != action.specification || configured?.ownNetworks != action.ownNetworks { configured = nil }
+    if configured?.specification != action.specification || configured?.ownNetworks != action.ownNetworks {
+      configured = nil
+    }
   }
 }
 

@@ -219,7 +219,9 @@ struct DatabaseReconciler: Sendable {
     case .follow: memory.joining.progress.didExamine()
     case .retire: memory = DatabaseMemory()
     case .configure(let upstream):
-      memory.configured = .init(specification: action.specification, ownNetworks: action.ownNetworks, isPrimary: upstream == nil, at: now)
+      memory.configured = .init(
+        specification: action.specification, ownNetworks: action.ownNetworks, isPrimary: upstream == nil,
+        at: now)
     case .initialize, .stop, .promote, .maintain: break
     }
   }

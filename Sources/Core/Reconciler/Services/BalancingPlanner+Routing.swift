@@ -54,7 +54,8 @@ extension BalancingPlanner {
       $0.description.runsDatabases || database.members.contains($0.name)
     }
     .map {
-      Balancing.Server(name: $0.name, address: state.databaseAddress(of: $0, from: node), port: database.specification.port)
+      Balancing.Server(
+        name: $0.name, address: state.databaseAddress(of: $0, from: node), port: database.specification.port)
     }
     let (primary, secondary): (String?, String?) =
       switch database.mode {

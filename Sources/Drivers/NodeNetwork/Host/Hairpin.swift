@@ -5,7 +5,8 @@ public struct Hairpin: Sendable {
 
   /// Nil without NAT. Both are IP addresses of one version.
   public init?(advertised: String, bound: String) {
-    guard let advertised = canonicalAddress(advertised), let bound = canonicalAddress(bound), advertised != bound
+    guard let advertised = canonicalAddress(advertised), let bound = canonicalAddress(bound),
+      advertised != bound
     else { return nil }
     let family = bound.contains(":") ? "ip6" : "ip"
     let chains = ["prerouting", "output"].map { hook in

@@ -13,7 +13,8 @@ struct HostForwarding {
 
   private var sysctls: [String] {
     // See `PacketFilter.databaseTranslation`.
-    let toLoopback = plan.topology.isOverIPv6 ? ["net/ipv4/conf/\(ClusterNetwork.tunnelDevice)/route_localnet"] : []
+    let toLoopback =
+      plan.topology.isOverIPv6 ? ["net/ipv4/conf/\(ClusterNetwork.tunnelDevice)/route_localnet"] : []
     // A node that forwards nothing does not become a router.
     guard !plan.tasks.isEmpty || !plan.datagramPorts.isEmpty else { return toLoopback }
     return toLoopback + ["net/ipv4/ip_forward"]
@@ -42,7 +43,9 @@ struct HostForwarding {
   }
 
   /// Docker has to turn forwarding on first: only then does it set the policy that drops other forwarded packets.
-  static func isOff(_ name: String) -> Bool { sysctl(name) == 0 && (DockerRules.hasBridge || !name.contains("forward")) }
+  static func isOff(_ name: String) -> Bool {
+    sysctl(name) == 0 && (DockerRules.hasBridge || !name.contains("forward"))
+  }
 
   /// A bridge without a container is left to Docker, which may be making or replacing it.
   static func fault(ofBridge address: IPPrefix, on host: HostSnapshot) async throws(NetworkError) -> String? {

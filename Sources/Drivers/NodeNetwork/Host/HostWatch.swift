@@ -29,7 +29,10 @@ public struct HostWatch: Sendable {
   private let ingress: IngressDriver?
 
   /// - Parameter addresses: those that the node's servers listen on.
-  public init(addresses: [String], hairpin: Hairpin? = nil, runsDocker: Bool, network: NodeNetwork?, ingress: IngressDriver?) {
+  public init(
+    addresses: [String], hairpin: Hairpin? = nil, runsDocker: Bool, network: NodeNetwork?,
+    ingress: IngressDriver?
+  ) {
     let optional: [HostRequirement?] = [hairpin?.requirement, runsDocker ? .dockerRules : nil]
     needs = addresses.map { .localAddress($0) } + optional.compactMap(\.self)
     self.hairpin = hairpin

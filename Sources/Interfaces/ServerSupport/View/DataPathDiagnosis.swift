@@ -122,7 +122,7 @@ package struct DataPathDiagnosis {
         + "a firewall probably blocks its port or the tunnel",
       remedy:
         "allow the database's TCP port and UDP port \(port) from this node to the primary's, input from "
- + "\(Self.tunnel) there, and port 5432 from \(Self.bridge)")
+        + "\(Self.tunnel) there, and port 5432 from \(Self.bridge)")
   }
 
   private var peers: [Fault] {

@@ -17,7 +17,9 @@ extension Checkup {
   }
 
   var publishedSummary: String {
-    guard !publishedPorts.isEmpty else { return "not tried: it takes a port, and another machine that reaches a node" }
+    guard !publishedPorts.isEmpty else {
+      return "not tried: it takes a port, and another machine that reaches a node"
+    }
     let ports = Set(publishedPorts.map(\.port)).sorted().map { "\($0)" }.joined(separator: ", ")
     return "\(ports) open on " + Set(publishedPorts.map(\.node)).sorted().joined(separator: ", ")
   }
@@ -29,7 +31,8 @@ extension Checkup {
     guard status.network?.encryption != .on else {
       return Set(servers).subtracting(tunnelled).sorted().map { node -> Problem in
         (
-          .warning, "\(node) is not on the cluster network, so connections to its databases are outside the tunnel",
+          .warning,
+          "\(node) is not on the cluster network, so connections to its databases are outside the tunnel",
           "add `haproxy` to its tercetd.yaml, or let the clients require TLS"
         )
       }
@@ -39,13 +42,15 @@ extension Checkup {
     guard involved.count > 1, !exposed.isEmpty else { return [] }
     return [
       (
-        .warning, "requests and queries reach the public addresses of \(exposed.joined(separator: ", ")) in clear text",
+        .warning,
+        "requests and queries reach the public addresses of \(exposed.joined(separator: ", ")) in clear text",
         "run `tercet network \(status.network == nil ? "enable" : "encrypt")`"
       )
     ]
   }
 
   var encryptionSummary: String {
-    status?.network?.encryption == .on ? "WireGuard between the nodes" : "off; no traffic between public addresses"
+    status?.network?.encryption == .on
+      ? "WireGuard between the nodes" : "off; no traffic between public addresses"
   }
 }

@@ -13,7 +13,8 @@ struct Checkup {
   }
 
   enum Check: String, Encodable, CaseIterable {
-    case nodes, ports, published, encryption, mtu, path, clocks, disks, fsync, versions, programs, certificates, volumes
+    case nodes, ports, published, encryption, mtu, path, clocks, disks, fsync, versions, programs,
+      certificates, volumes
   }
 
   /// Property names are the JSON keys.

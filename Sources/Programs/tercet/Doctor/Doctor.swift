@@ -6,7 +6,8 @@ import Foundation
 
 struct Doctor: ClusterCommand {
   static let configuration = CommandConfiguration(
-    abstract: "Checks the machines: ports, encryption, MTU, clocks, disks, versions, programs and certificates.",
+    abstract:
+      "Checks the machines: ports, encryption, MTU, clocks, disks, versions, programs and certificates.",
     discussion: """
       Each node measures itself and its paths to the others, and this machine tries the published ports. Every \
       finding comes with a remedy. Exit code 1 if there is an error; warnings leave it 0.
@@ -27,7 +28,8 @@ struct Doctor: ClusterCommand {
         }
       }
     }
-    checkup.publishedPorts = await PublishedPortProbe.run(client, stacks: status?.stacks ?? [], answering: checkup.nodes.map(\.node))
+    checkup.publishedPorts = await PublishedPortProbe.run(
+      client, stacks: status?.stacks ?? [], answering: checkup.nodes.map(\.node))
     let findings = checkup.findings
     Terminal.standardOutput.line(cluster.json ? JSON.text(["findings": findings]) : Self.text(findings))
     if findings.contains(where: { $0.level == .error }) { throw CommandFailure(.error, nil) }

@@ -37,7 +37,9 @@ enum PublishedPortProbe {
     return await withTaskGroup(of: Attempt.self) { group in
       for port in ports {
         group.addTask {
-          Attempt(node: node.name, address: node.address, port: port, isOpen: await connects(to: node.address, port: port))
+          Attempt(
+            node: node.name, address: node.address, port: port,
+            isOpen: await connects(to: node.address, port: port))
         }
       }
       return await group.reduce(into: []) { $0.append($1) }
@@ -53,7 +55,9 @@ enum PublishedPortProbe {
 
   /// Whether the internet may carry traffic to the address.
   static func isPublic(_ text: String) -> Bool {
-    let local = ["10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "100.64.0.0/10", "127.0.0.0/8", "fc00::/7", "::1/128"]
+    let local = [
+      "10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "100.64.0.0/10", "127.0.0.0/8", "fc00::/7", "::1/128",
+    ]
     guard let address = IPAddress(text) else { return false }
     return !address.isLinkLocal && !local.contains { IPPrefix($0)?.contains(address) == true }
   }

@@ -21,7 +21,9 @@ struct NodeOptions: ParsableArguments {
     help: ArgumentHelp("The address at which other nodes reach it, if it has several.", valueName: "ip"))
   var address: String?
 
-  @Option(help: ArgumentHelp("Behind 1:1 NAT, the machine's own address to which --address leads.", valueName: "ip"))
+  @Option(
+    help: ArgumentHelp("Behind 1:1 NAT, the machine's own address to which --address leads.", valueName: "ip")
+  )
   var bindAddress: String?
 
   @Flag(help: "Run as a witness: the node only votes, and manages no programs.")
@@ -49,8 +51,11 @@ struct NodeOptions: ParsableArguments {
 
   func validate() throws {
     try Self.check(zone: zone, address: address, allow: allow, witness: witness, varnish: varnish)
-    if let bindAddress, Self.canonical(bindAddress) == nil || bindAddress.contains(":") != address?.contains(":") {
-      throw ValidationError("--bind-address must be an IP address, and needs an --address of the same version")
+    if let bindAddress,
+      Self.canonical(bindAddress) == nil || bindAddress.contains(":") != address?.contains(":")
+    {
+      throw ValidationError(
+        "--bind-address must be an IP address, and needs an --address of the same version")
     }
     guard dataDirectory.hasPrefix("/"), !dataDirectory.hasSuffix("/"),
       !dataDirectory.contains(where: \.isWhitespace)
@@ -111,7 +116,8 @@ struct NodeOptions: ParsableArguments {
           + "machine such an address, and name it with --address")
     }
     guard LocalAddress.isOwn(bound(own)) else {
-      let remedy = bindAddress == nil ? "correct --address, or behind NAT add --bind-address" : "correct --bind-address"
+      let remedy =
+        bindAddress == nil ? "correct --address, or behind NAT add --bind-address" : "correct --bind-address"
       throw CommandFailure(.error, "no interface of this machine has the address \(bound(own)); \(remedy)")
     }
     guard !FileManager.default.fileExists(atPath: dataDirectory + "/raft.sqlite") else {
@@ -143,8 +149,10 @@ struct NodeOptions: ParsableArguments {
     text.sections = programs.compactMap(\.section)
     // Tasks purge from their addresses on the cluster network.
     let hasDocker = programs.contains { $0.program == "Docker" && $0.section != nil }
-    text.networks =
-      [text.bound.network] + (hasDocker ? [(text.initialNetwork ?? NetworkSettings()).range] : []) + allow
+    let range = (text.initialNetwork ?? NetworkSettings()).range
+    // If the machine's own network is in the default range, that is not the cluster's.
+    let isClusters = range == NetworkSettings.forThisMachine(at: text.bound.address).range
+    text.networks = [text.bound.network] + (hasDocker && isClusters ? [range] : []) + allow
     return text.text
   }
 

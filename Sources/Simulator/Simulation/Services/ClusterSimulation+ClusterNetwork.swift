@@ -67,7 +67,9 @@ extension ClusterSimulation {
       return "\(attachment.address) of the ended task \(task) is not released"
     }
     return taken.lazy.map { machines[$0] }.filter(\.node.runsContainers).compactMap { machine in
-      (machine.planShortfall(state) ?? machine.routeShortfall(state) ?? machine.clearTextRoute(state)).map { "\(machine.name): \($0)" }
+      (machine.planShortfall(state) ?? machine.routeShortfall(state) ?? machine.clearTextRoute(state)).map {
+        "\(machine.name): \($0)"
+      }
     }.first
   }
 }
@@ -80,10 +82,13 @@ extension Machine {
   }
 
   fileprivate func clearTextRoute(_ state: State) -> String? {
-    guard let network = state.network, network.encryption == .on, state.featureLevel >= .tunnelsDatabases else { return nil }
+    guard let network = state.network, network.encryption == .on, state.featureLevel >= .tunnelsDatabases
+    else { return nil }
     let databases = balancer.balancing.routing?.databases ?? []
     let servers = balancer.balancing.frontends.flatMap(\.elsewhere) + databases.flatMap(\.servers)
-    let outside = servers.first { $0.name != name && IPAddress(ipv4: $0.address).map(network.range.contains) != true }
+    let outside = servers.first {
+      $0.name != name && IPAddress(ipv4: $0.address).map(network.range.contains) != true
+    }
     return outside.map { "its load balancer reaches \($0.name) outside the tunnel" }
   }
 
