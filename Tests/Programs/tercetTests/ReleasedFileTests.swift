@@ -19,11 +19,23 @@ struct ReleasedFileTests {
     let changed = try release.differences(of: export, from: "export")
     #expect(changed == [])
     #expect(file.tercetExport == (release == .level7 ? 1 : 2))
-    let stacks = release == .level7 ? [] : ["docker-services", "edge"]
-    #expect(export.stacks.map(\.name) == stacks + ["example", "jobs", "office", "private", "tools"])
+    var stacks = ["example", "jobs", "office", "private", "tools"]
+    if release.featureLevel >= 8 { stacks += ["docker-services", "edge"] }
+    if release.featureLevel >= 9 { stacks += ["staging", "store"] }
+    #expect(export.stacks.map(\.name) == stacks.sorted())
     #expect(export.secrets.count == (release == .level7 ? 1 : 3))
     #expect(export.secrets.last?.content?.text == "replaced after the snapshot")
     #expect(export.earlierSecrets.map { $0.content?.text } == ["made by the release"])
+  }
+
+  @Test("its machines keep their logins")
+  func machines() throws {
+    let release = ReleaseFixture.level9
+    let known = try KnownMachines.read(in: OperatorHome.find(release.url("").path, environment: [:]))
+    #expect(known.nodes["a"]?.destination == "root@a.example.org")
+    #expect(known.nodes["b"]?.options == ["Port=2222", "ProxyJump=jump.example.org"])
+    let changed = try release.differences(of: known, from: "machines")
+    #expect(changed == [])
   }
 
   @Test(

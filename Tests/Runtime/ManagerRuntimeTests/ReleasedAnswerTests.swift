@@ -24,7 +24,7 @@ private struct NewAnswers {
     "databases.servers", "databases.summary", "databases.backup.running.progress", "transitions.summary",
     "caches.reachable", "caches.position", "caches.lag", "caches.bans", "caches.counts",
     "caches.staleMilliseconds", "tokens.purpose", "databases.backup.confirmedSegment", "ingresses.held",
-    "network.nodes.dataPath", "visitors", "problemDetails",
+    "network.nodes.dataPath", "visitors", "problemDetails", "network.nodes.mtu", "network.nodes.encrypted",
   ]
 
   init(_ release: ReleaseFixture) async throws {
@@ -67,9 +67,11 @@ struct ReleasedAnswerTests {
     #expect(backups.lastGoodBackup != state.databases["shop"]?.backups.lastGoodBackup)
   }
 
-  @Test("so it is with the resources of feature level 8, and the database has a history")
-  func coverageOfLevel8() async throws {
-    let answers = try await NewAnswers(.level8)
+  @Test(
+    "so it is with the resources of feature level 8, and the database has a history",
+    arguments: [ReleaseFixture.level8, .level9])
+  func coverageOfLevel8(release: ReleaseFixture) async throws {
+    let answers = try await NewAnswers(release)
     let (snapshot, state) = (try answers.snapshot, answers.state)
     #expect(snapshot.ingresses["edge"]?.holder != nil)
     #expect(snapshot.ingresses["edge"]?.holder != state.ingresses["edge"]?.holder)
@@ -80,6 +82,28 @@ struct ReleasedAnswerTests {
     let (before, after) = (try #require(snapshot.databases["shop"]), try #require(state.databases["shop"]))
     #expect(before.transitions.contains { $0.reason == .primaryHung })
     #expect(after.transitions.count > before.transitions.count)
+  }
+
+  @Test("so it is with those of feature level 9")
+  func coverageOfLevel9() async throws {
+    let answers = try await NewAnswers(.level9)
+    let (snapshot, state) = (try answers.snapshot, answers.state)
+    let (before, after) = (
+      try #require(snapshot.volumes["store/data"]), try #require(state.volumes["store/data"])
+    )
+    #expect(before.backups.lastGoodBackup != nil && before.backups.lastGoodDrill != nil)
+    #expect(before.backups.lastGoodBackup != after.backups.lastGoodBackup)
+    #expect(snapshot.holder(of: before) != state.holder(of: after))
+    let web = ServiceName(stack: "store", service: "web")
+    #expect(snapshot.services[web]?.specification.updateCommands != nil)
+    #expect(snapshot.services[web]?.revision != state.services[web]?.revision)
+    #expect(snapshot.network?.internalNetworks.count == 1)
+    let solo = ObjectName.service(ServiceName(stack: "docker-services", service: "solo"))
+    let document = try #require(snapshot.record(of: solo)?.document)
+    #expect(!document.text.contains("edited"))
+    #expect(state.record(of: solo)?.document?.text.contains("edited") == true)
+    for node in ["a", "b", "c"] { #expect(snapshot.nodes[node]?.description.guardKey.isEmpty == false) }
+    #expect(snapshot.databases["shop"]?.lineage.acknowledged != nil)
   }
 
   @Test(

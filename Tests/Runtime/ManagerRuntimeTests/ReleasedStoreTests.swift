@@ -19,7 +19,8 @@ struct ReleasedStoreTests {
     #expect(state.encoded() == bytes)
     #expect(state.appliedIndex == store.restored.snapshot.position.index)
     #expect(state.featureLevel.rawValue == release.featureLevel)
-    #expect(state.stacks.count >= 2 && state.databases.count == 1 && state.purges.count > 0)
+    #expect(state.stacks.count >= 2 && state.purges.count > 0)
+    #expect(state.databases.count == (release.featureLevel >= 9 ? 2 : 1))
     #expect(state.appliedIndex < store.answeredIndex, "entries follow the snapshot")
   }
 
@@ -63,6 +64,7 @@ struct ReleasedStoreTests {
     // `ReleasedAnswerTests` compares these.
     for index in shown.indices {
       (shown[index].secrets, shown[index].certificates, shown[index].ingress) = (nil, nil, nil)
+      shown[index].volumes = nil
     }
     let found = state.stacks.map { name in
       Stack(
@@ -83,7 +85,8 @@ struct ReleasedStoreTests {
     #expect(database.stack == shown.stack)
     #expect(database.epoch == shown.epoch)
     #expect(shown.mode == "sync")
-    #expect(database.mode == .sync(primary: shown.primary, secondary: shown.secondary))
+    let secondary = try #require(shown.secondary)
+    #expect(database.mode == .sync(primary: shown.primary, secondary: secondary))
   }
 
   @Test("its tasks and rollouts are those that the release showed", arguments: ReleaseFixture.allCases)
@@ -140,7 +143,7 @@ private enum Shown {
     let stack: String
     let mode: String
     let primary: String
-    let secondary: String
+    let secondary: String?
     let epoch: UInt64
   }
 

@@ -6,9 +6,10 @@ package enum ReleaseFixture: String, CaseIterable, Sendable, CustomStringConvert
   case level6 = "4c5eb1a"
   case level7 = "fad56e5"
   case level8 = "b186140c"
+  case level9 = "dd7e7e40"
 
   /// Those with an encrypted log, an export and the further answers.
-  package static let sinceLevel7: [ReleaseFixture] = [.level7, .level8]
+  package static let sinceLevel7: [ReleaseFixture] = [.level7, .level8, .level9]
 
   package var description: String { rawValue }
 
@@ -17,6 +18,7 @@ package enum ReleaseFixture: String, CaseIterable, Sendable, CustomStringConvert
     case .level6: 6
     case .level7: 7
     case .level8: 8
+    case .level9: 9
     }
   }
 

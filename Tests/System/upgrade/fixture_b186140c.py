@@ -20,9 +20,9 @@ def start():
     level_7.start(RELEASE)
 
 
-def level_8_before_snapshot():
+def level_8_before_snapshot(release=RELEASE):
     """An ingress, a certificate, jobs on events, Docker's objects, and a failover."""
-    edge.deploy()
+    edge.deploy(release)
     edge.create_with_docker()
     cluster.tercet("run", "--entrypoint", "busybox", f"{office.STACK}/reader", "--", "true")
     fail_over()
@@ -51,10 +51,10 @@ def level_8_after_snapshot():
     cluster.wait_until_replicated(120)
 
 
-def save():
+def save(release=RELEASE):
     """The fixture is saved."""
     check(api("export?sealed=1").get("sealed"), "a manager seals the export")
-    level_7.save(RELEASE)
+    level_7.save(release)
 
 
 STEPS = [

@@ -33,6 +33,11 @@ class Release:
         return self.feature_level >= 8
 
     @property
+    def has_level_9(self):
+        """Backups and moves of volumes, update commands, templates and internal networks. Its lab is encrypted."""
+        return self.feature_level >= 9
+
+    @property
     def programs(self):
         return Path(os.environ.get("TERCET_RELEASED_BIN") or ROOT / ".build-released" / self.commit / "bin").resolve()
 
@@ -71,8 +76,11 @@ class Release:
         shutil.rmtree(source)
 
 
-RELEASES = {each.commit: each for each in (Release("4c5eb1a", 6), Release("fad56e5", 7), Release("b186140c", 8))}
-LATEST = "b186140c"
+RELEASES = {
+    each.commit: each
+    for each in (Release("4c5eb1a", 6), Release("fad56e5", 7), Release("b186140c", 8), Release("dd7e7e40", 9))
+}
+LATEST = "dd7e7e40"
 
 
 def has_programs(directory):

@@ -34,7 +34,7 @@ SERVICES = {
 }
 
 
-def deploy():
+def deploy(release):
     """An ingress with a job that follows its moves, a UDP port, and a certificate from the lab's issuer."""
     lab.run("issuer", "up")
     issuer = dict(line.split("=", 1) for line in lab.run("issuer", "env").split())
@@ -45,6 +45,9 @@ def deploy():
         "x-certificates": {"site": site | {"directory": issuer["ACME_DIRECTORY"]}},
         "x-ingress": {"address": [f"{lab.host(80)}/24"]},
     }
+    if release.has_level_9:
+        placement = {"constraints": ["node.role == manager"]}
+        sections["x-ingress"] |= {"propagation_delay": "1s", "rate_limit": "50/1h", "placement": placement}
     cluster.tercet("deploy", "--stack", STACK, shop.write_stack(STACK, SERVICES, **sections))
     within(120, "the certificate is issued", lambda: certificate()["state"] == "issued", interval=1)
     wait_for_announcements(1)

@@ -3,6 +3,7 @@
 import http.client
 import json
 import os
+from unittest.mock import patch
 
 import cluster
 import lab
@@ -26,7 +27,8 @@ def start(release):
     os.environ.pop("SHOP_VERSION", None)
     os.environ.setdefault("TERCET_LAB_TIMINGS", TIMINGS)
     lab.run("down")
-    lab.run("up", *([] if release.has_level_7 else ["--without-network"]))
+    with patch.dict(os.environ, TERCET_LAB_ENCRYPTION="yes" if release.has_level_9 else "no"):
+        lab.run("up", *([] if release.has_level_7 else ["--without-network"]))
     if release.has_level_7:
         lab.run("worker", WORKER, "a")
     lab.join_network("c")
@@ -107,7 +109,12 @@ def wait_until_healthy():
 
 def cache_result(zone):
     """Reads the page through the zone's Varnish and HAProxy. Returns HIT or MISS."""
-    connection = http.client.HTTPConnection(lab.address(zone), 6081, timeout=10)
+    return read_page(zone, 6081)["X-Cache"]
+
+
+def read_page(zone, port):
+    """Returns the response's headers."""
+    connection = http.client.HTTPConnection(lab.address(zone), port, timeout=10)
     try:
         connection.request("GET", "/", headers={"Host": HOST})
         response = connection.getresponse()
@@ -118,7 +125,7 @@ def cache_result(zone):
         connection.close()
     if response.status != 200:
         raise Failure(f"the page in zone {zone} has status {response.status}")
-    return response.headers["X-Cache"]
+    return response.headers
 
 
 def containers(stack=""):

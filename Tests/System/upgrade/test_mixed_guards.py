@@ -1,6 +1,7 @@
 """The guards of an ingress while the managers are upgraded one at a time."""
 
 import os
+from unittest.mock import patch
 
 import lab
 import pytest
@@ -23,7 +24,7 @@ x-ingress: {{address: {ADDRESS}/24}}
 class ReleasedIngress(Flavour):
     def create(self, resources):
         RELEASE.provide()
-        with using(RELEASE.programs):
+        with using(RELEASE.programs), patch.dict(os.environ, TERCET_LAB_ENCRYPTION="no"):
             lab.run("up")
             for zone in lab.DATA_ZONES:
                 lab.run("exec", zone, str(lab.EXAMPLES / "shop/build-image"))

@@ -4,7 +4,7 @@ import os
 import signal
 import ssl
 import time
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
 import cluster
@@ -16,7 +16,9 @@ from certificates import check_own_certificate
 from checks import check, step
 from release import CURRENT, current_feature_level, using
 from released_resources import Resources
+from released_store import Store, query
 from sessions import NAME, PASSWORD, PORT
+from shop_visitors import lasting_session, no_failed_request
 from timing import within
 
 # A manager that has just started needs some reconcile passes before it would restart anything.
@@ -68,6 +70,7 @@ class Upgrade:
         self.level = release.feature_level
         self.inserts = inserts
         self.resources = Resources()
+        self.store = Store()
         self.rounds = 0
         self.shop_containers = set()
         self.remaining = self.steps(release)
@@ -79,6 +82,7 @@ class Upgrade:
             "start": True,
             "create_resources": release.has_level_7,
             "create_edge": release.has_level_8,
+            "create_store": release.has_level_9,
             "new_client_with_old_managers": True,
             "upgrade_worker": release.has_level_7,
             "upgrade_witness": True,
@@ -89,6 +93,7 @@ class Upgrade:
             "logs_are_encrypted": True,
             "new_client_with_new_managers": True,
             "issue_certificates": not release.has_level_7,
+            "store_still_works": release.has_level_9,
             "resources_still_work": release.has_level_7,
             "edge_still_works": release.has_level_8,
             "old_client_with_new_managers": True,
@@ -114,6 +119,7 @@ class Upgrade:
         check(len(self.shop_containers) == 2, "the shop has two containers")
         plain = [] if self.release.has_level_7 else list("abc")
         check_same(plain, zones_with_plain_password(), f"the password is unencrypted in {len(plain)} logs")
+        self.check_encryption()
         self.inserts.start("a")
 
     def create_resources(self):
@@ -122,13 +128,18 @@ class Upgrade:
 
     def create_edge(self):
         """The release gets an ingress, a certificate, a job on events, and objects that Docker's client makes."""
-        edge.deploy()
+        edge.deploy(self.release)
         edge.create_with_docker()
 
+    def create_store(self):
+        """The release gets a volume with a backup and a move, update commands, a template and an internal network."""
+        self.store.create()
+
     def new_client_with_old_managers(self):
-        """The current `tercet status` reads the released managers."""
+        """The current `tercet` reads the released managers, and reaches their database."""
         with using(CURRENT):
             self.check_status()
+        self.check_sessions(relayed="")
 
     def upgrade_worker(self):
         """The worker is upgraded before the managers."""
@@ -147,6 +158,7 @@ class Upgrade:
         with self.undisturbed():
             restart("b", CURRENT)
         self.check_level_waits_for("a")
+        self.check_sessions(relayed="b")
 
     def downgrade_secondary(self):
         """Until the feature level is raised, a manager can be downgraded."""
@@ -168,6 +180,7 @@ class Upgrade:
             within(30, "the feature level is raised", lambda: feature_level() > self.level, interval=0.5)
         check_same(current_feature_level(), feature_level(), "it is the level of the current programs")
         check(not problems(WAITING), "the status no longer waits for a manager")
+        self.check_sessions(relayed="ab")
 
     def logs_are_encrypted(self):
         """No data directory holds the database password, and the encrypted log opens again."""
@@ -194,6 +207,11 @@ class Upgrade:
             check_own_certificate()
             remaining = shop.answer("status")["problems"]
             check(not remaining, f"the status lists no problem (found: {remaining or 'none'})")
+
+    def store_still_works(self):
+        """The release's volume repository and annotated backups restore, and its other resources of level 9 work."""
+        with using(CURRENT):
+            self.store.check()
 
     def resources_still_work(self):
         """The release's secrets, job, operators, token, backup and export work with the current programs."""
@@ -224,15 +242,36 @@ class Upgrade:
     @contextmanager
     def undisturbed(self):
         containers, postmasters, began = shop.containers(), servers.postmasters(), time.monotonic()
-        yield
-        shop.wait_until_healthy()
-        time.sleep(SETTLE_SECONDS)
+        with ExitStack() as clients:
+            if self.release.has_level_9:
+                clients.enter_context(no_failed_request())
+                clients.enter_context(lasting_session("b"))
+            yield
+            shop.wait_until_healthy()
+            time.sleep(SETTLE_SECONDS)
+        self.check_encryption()
         check_same(containers, shop.containers(), "no container was restarted")
         check_same(postmasters, servers.postmasters(), "no Postgres was restarted")
         check(cluster.database()["primary"] == "a", "a is still the primary")
         errors = self.inserts.errors("a", began)
         check(not errors, f"no session with a has ended (errors: {errors[:1] or 'none'})")
         self.inserts.wait_for_writes("a")
+
+    def check_encryption(self):
+        """A cluster keeps its setting."""
+        if self.release.has_level_7:
+            is_on, network = self.release.has_level_9, shop.answer("network", "ls")
+            found = {network.get("encryption") == "on", *(bool(each.get("encrypted")) for each in network["nodes"])}
+            check(found == {is_on}, f"the network is {'' if is_on else 'not '}encrypted")
+
+    def check_sessions(self, relayed):
+        """The current client connects through the upgraded nodes' API, and to the others' database port."""
+        with using(CURRENT):
+            for zone, *options in ("a",), ("b", "--replica"):
+                source = query(NAME, "SELECT inet_client_addr()", *options)
+                check((source == "127.0.0.1") == (zone in relayed), f"db psql reaches {zone} from {source}")
+            dump = cluster.tercet("db", "dump", NAME, "-", "--format", "plain").stdout
+            check("database dump complete" in dump, "db dump works")
 
     def issue_certificate(self, zone):
         directory = lab.DIRECTORY / "cluster"

@@ -1,0 +1,51 @@
+"""Clients of the released shop that notice any break in its data path."""
+
+import subprocess
+import threading
+from contextlib import contextmanager
+
+import lab
+import released_shop as shop
+from checks import Failure, check
+
+
+@contextmanager
+def no_failed_request():
+    """Reads the page at every node's published port. Each request connects to the database anew."""
+    stopping, answers, errors = threading.Event(), [], []
+
+    def visit(zone):
+        while not stopping.wait(0.2):
+            try:
+                answers.append(shop.read_page(zone, 8080))
+            except Failure as failure:
+                errors.append(str(failure))
+
+    threads = [threading.Thread(target=visit, args=(zone,)) for zone in shop.docker_nodes()]
+    for thread in threads:
+        thread.start()
+    try:
+        yield
+    finally:
+        stopping.set()
+        for thread in threads:
+            thread.join()
+    check(answers and not errors, f"{len(answers)} requests succeeded, and {len(errors)} failed {errors[:3] or ''}")
+
+
+@contextmanager
+def lasting_session(zone):
+    """A connection from the zone's task to the database, as a pool would keep it."""
+    container = lab.docker(zone, "ps", "--quiet", "--filter", f"name=^{shop.STACK}_").split()[0]
+    psql = ["docker", "exec", "-i", container, "sh", "-c", 'psql -XAt "$DATABASE_URL tcp_user_timeout=10000" 2>&1']
+    pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "text": True}
+    with subprocess.Popen([lab.SCRIPT, "exec", zone, "timeout", "600", *psql], **pipes) as process:
+
+        def backend():
+            print("SELECT pg_backend_pid();", file=process.stdin, flush=True)
+            return process.stdout.readline().strip()
+
+        before = backend()
+        yield
+        after = backend()
+    check(before.isdigit() and after == before, f"a task in {zone} has kept its session ({before}, {after})")
