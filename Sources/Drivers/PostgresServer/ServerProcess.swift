@@ -8,6 +8,8 @@ package struct ServerProcess: Hashable, Sendable {
   var started: String
   var port: String
   var socketDirectory: String
+  /// The first of `listen_addresses` that it could bind; empty without one.
+  var address: String
   /// `starting`, `stopping`, `ready`, `standby` (recovering, no connections yet); empty while it comes up.
   /// This driver adds `converting` for a server that is ready, but only for `pg_upgrade`.
   package var status: String
@@ -27,7 +29,7 @@ package struct ServerProcess: Hashable, Sendable {
     }
     let isConverting = line(7) == "ready" && line(4).hasSuffix("/" + DatabaseDirectory.conversionName)
     return ServerProcess(
-      pid: pid, started: line(2), port: line(3), socketDirectory: line(4),
+      pid: pid, started: line(2), port: line(3), socketDirectory: line(4), address: line(5),
       status: isConverting ? "converting" : line(7))
   }
 

@@ -169,7 +169,7 @@ extension OperatorClient {
   }
 
   /// Sends a request at most once: only a connection that never opened is tried again.
-  private func send(
+  func send(
     _ path: String, _ body: HTTPClientRequest.Body?, at manager: Manager, within limit: TimeAmount
   ) async throws -> HTTPClientResponse.Body {
     var request = request(Question(path), to: manager)

@@ -144,6 +144,7 @@ public final class OperatorClient: Sendable {
       tlsConfiguration: tls, redirectConfiguration: .disallow, timeout: timeout)
     http.httpVersion = .http1Only
     http.connectionPool.retryConnectionEstablishment = false
+    http.connectionPool.concurrentHTTP1ConnectionsPerHostSoftLimit = 64
     // Each manager is verified by the name or address in its certificate, so none can impersonate another.
     for manager in configuration.managers {
       http.dnsOverride[name(of: manager, in: configuration.cluster)] = manager.address

@@ -38,6 +38,9 @@ public protocol ManagerGateway: Sendable {
   /// Likewise for a volume, whose secrets' values are filled in.
   func backups(of volume: VolumeSpecification, inStack stack: String) async throws(GatewayError) -> BackupList
 
+  /// A TCP socket of this node's running server of a database.
+  func listener(ofDatabase name: String) async -> (address: String, port: Int)?
+
   /// Takes one session of a move from another node. `read` returns nil at the end of the request.
   func receiveVolume(
     _ query: TransferQuery, from node: String, read: @escaping @Sendable () async -> [UInt8]?,
@@ -56,6 +59,8 @@ extension ManagerGateway {
   {
     throw .unavailable(reason: "this node has no volumes")
   }
+
+  public func listener(ofDatabase name: String) async -> (address: String, port: Int)? { nil }
 
   public func receiveVolume(
     _ query: TransferQuery, from node: String, read: @escaping @Sendable () async -> [UInt8]?,

@@ -93,6 +93,7 @@ struct DatabaseCommandTests {
       let script = """
         #!/bin/bash
         echo "$*|$PGDATABASE|$PGPASSWORD|$PGHOSTADDR"
+        /usr/bin/stat -c %a "$2"
         /bin/grep SigBlk /proc/self/status
         exit 7
         """
@@ -101,12 +102,14 @@ struct DatabaseCommandTests {
       let primary = try await CommandLineTool.run(
         ["db", "psql", "plone", "--", "-c", "select 1"], environment: environment)
       #expect(primary.code == 7, "\(primary)")
+      let directory = try #require(primary.output.split(separator: " ").dropFirst().first)
       #expect(
         primary.output
-          == "-h 10.0.0.a -p 5432 -U plone -c select 1|plone|secret|\nSigBlk:\t0000000000000000\n")
+          == "-h \(directory) -p 5432 -U plone -c select 1|plone|secret|\n700\nSigBlk:\t0000000000000000\n")
+      #expect(!FileManager.default.fileExists(atPath: String(directory)))
       let replica = try await CommandLineTool.run(
         ["db", "psql", "plone", "--replica"], environment: environment)
-      #expect(replica.output.hasPrefix("-h 10.0.0.b "))
+      #expect(replica.output.hasPrefix("-h 10.0.0.b ") && replica.errors.contains("node b cannot relay"))
     }
   }
 

@@ -21,6 +21,7 @@ public final class FakeManager: ManagerGateway {
     var isHolding = false
     var stallsBarriers = false
     var held: [CheckedContinuation<Void, Never>] = []
+    var databasePort: Int?
     var logs: [LogLine] = []
     var wallClockMilliseconds: Int64 = 1_700_000_000_000
     var atBarrier: (@Sendable () -> Void)?
@@ -180,6 +181,13 @@ public final class FakeManager: ManagerGateway {
       self?.storage.withLock { _ = $0.watchers.removeValue(forKey: number) }
     }
     return stream
+  }
+
+  /// From now on every database has its server on this port of the loopback.
+  public func setDatabasePort(_ port: Int?) { storage.withLock { $0.databasePort = port } }
+
+  public func listener(ofDatabase name: String) async -> (address: String, port: Int)? {
+    storage.withLock { $0.databasePort }.map { (address: "127.0.0.1", port: $0) }
   }
 
   /// Greets the sender and returns what it sends. For the token `refused` it fails after the greeting.

@@ -20,6 +20,8 @@ ROUTES = {
     "GET /v1/images": READERS,
     "GET /v1/inspection": READERS,
     "GET /v1/secrets": "deployer admin",
+    "GET /v1/databases/shop/connection": "admin",
+    "POST /v1/databases/none/connection": "deployer admin",
     "GET /v1/stacks/blog": "deployer admin",
     "GET /v1/logs/blog/web": "deployer admin manager",
     "POST /v1/intents": "deployer admin",

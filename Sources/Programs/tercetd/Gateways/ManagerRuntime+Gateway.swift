@@ -2,6 +2,7 @@ public import APIDocuments
 public import Cluster
 public import Manager
 public import ManagerRuntime
+import PostgresServer
 public import ServerSupport
 import VolumeStore
 
@@ -24,6 +25,10 @@ extension ManagerRuntime: ManagerGateway {
     -> BackupList
   {
     try await drivers.backups(of: volume, inStack: stack)
+  }
+
+  public func listener(ofDatabase name: String) async -> (address: String, port: Int)? {
+    await drivers.databases?.listener(of: name)
   }
 
   public func receiveVolume(

@@ -9,7 +9,7 @@ extension DatabaseCommand {
     static let configuration = CommandConfiguration(
       abstract: "Runs psql on a database's primary, as its owner.",
       discussion: """
-        psql must be installed, and this machine must be in one of the database's `clients` networks. The password is \
+        psql must be installed. It connects through the operator API, so it needs no other port. The password is \
         passed in the environment. Once psql runs, the exit code is its own.
 
         Examples:
@@ -31,39 +31,34 @@ extension DatabaseCommand {
     func run(with client: OperatorClient) async throws {
       let status = try await client.status(isCurrent: true)
       let found = try status.database(named: database)
-      let node = replica ? found.secondary : found.primary
-      guard let address = status.nodes.first(where: { $0.name == node })?.address else {
+      let name = replica ? found.secondary : found.primary
+      guard let node = status.nodes.first(where: { $0.name == name }) else {
         throw CommandFailure(
           .error, "database \(database) has no \(replica ? "secondary" : "primary"): it is \(found.summary)")
       }
-      let stack = try await client.stack(named: found.stack)
-      guard let specification = stack?.databases.first(where: { $0.name == database }) else {
-        throw CommandFailure(.error, "\(database) was removed meanwhile")
-      }
-      Self.setEnvironment(for: specification)
-      try Self.replaceProcess(
-        with: ["psql", "-h", address, "-p", String(specification.port), "-U", specification.owner]
-          + psqlArguments)
+      let code = try await DatabaseRoute.open(to: found, on: node, client: client) { try await runPsql($0) }
+      Foundation.exit(code)
     }
 
-    private static func setEnvironment(for specification: DatabaseSpecification) {
+    private func runPsql(_ route: DatabaseRoute) async throws -> Int32 {
+      let specification = route.specification
+      var variables = ProcessInfo.processInfo.environment
       // These would send the connection, and so the password, to another server.
-      for name in ["PGHOSTADDR", "PGSERVICE"] { unsetenv(name) }
-      setenv("PGDATABASE", specification.name, 1)
-      if !specification.password.isEmpty { setenv("PGPASSWORD", specification.password, 1) }
-    }
-
-    private static func replaceProcess(with arguments: [String]) throws -> Never {
-      // exec keeps ignored signals and this thread's mask, and worker threads block SIGINT, which cancels a query.
-      signal(SIGPIPE, SIG_DFL)
-      var none = sigset_t()
-      sigemptyset(&none)
-      pthread_sigmask(SIG_SETMASK, &none, nil)
-      execvp(arguments[0], arguments.map { strdup($0) } + [nil])
-      let reason =
-        errno == ENOENT
-        ? "it is not in PATH; install the PostgreSQL client" : String(cString: strerror(errno))
-      throw CommandFailure(.error, "cannot run psql: \(reason)")
+      for name in ["PGHOSTADDR", "PGSERVICE"] { variables[name] = nil }
+      // It needs Postgres' own TLS, for which the API's stands in.
+      if route.isRelayed { variables["PGCHANNELBINDING"] = nil }
+      variables["PGDATABASE"] = specification.name
+      variables["PGCONNECT_TIMEOUT"] = variables["PGCONNECT_TIMEOUT"] ?? "20"
+      if !specification.password.isEmpty { variables["PGPASSWORD"] = specification.password }
+      let command = ["psql", "-h", route.host, "-p", String(specification.port), "-U", specification.owner]
+      do {
+        return try await ForegroundProgram.run(command + psqlArguments, environment: variables)
+      } catch let failure as ForegroundProgram.StartFailure {
+        let reason =
+          failure.number == ENOENT
+          ? "it is not in PATH; install the PostgreSQL client" : String(cString: strerror(failure.number))
+        throw CommandFailure(.error, "cannot run psql: \(reason)")
+      }
     }
   }
 }

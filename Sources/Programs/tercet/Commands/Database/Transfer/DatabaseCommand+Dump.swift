@@ -11,7 +11,7 @@ extension DatabaseCommand {
       abstract: "Writes a consistent dump of a database, with its large objects.",
       discussion: """
         Runs pg_dump on the primary as the owner, while the database serves. This machine needs Postgres' client \
-        programs and must be in the database's `clients`. The file is written as FILE.partial, and renamed when it \
+        programs, which connect through the operator API. The file is written as FILE.partial, and renamed when it \
         is complete.
 
         Examples:
@@ -56,7 +56,12 @@ extension DatabaseCommand {
     }
 
     func run(with client: OperatorClient) async throws {
-      let postgres = try await PostgresClient(database: database, binaries: programs.binaries, client: client)
+      try await PostgresClient.connect(to: database, binaries: programs.binaries, client: client) {
+        try await write(from: $0)
+      }
+    }
+
+    private func write(from postgres: PostgresClient) async throws {
       guard file != "-" else { return try await dump(postgres, [], to: .standardOutput) }
       if let type = try? FileManager.default.attributesOfItem(atPath: file)[.type] as? FileAttributeType {
         guard type == .typeRegular else { throw CommandFailure(.error, "\(file) is not a regular file") }

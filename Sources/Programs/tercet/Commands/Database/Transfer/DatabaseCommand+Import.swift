@@ -10,7 +10,7 @@ extension DatabaseCommand {
       abstract: "Loads a dump, or the content of another Postgres server, into an empty database.",
       discussion: """
         Large objects are included, and everything belongs to the database's owner afterwards. The import is one \
-        transaction. This machine needs Postgres' client programs and must be in the database's `clients`. A source \
+        transaction. This machine needs Postgres' client programs, which connect through the operator API. A source \
         server is first dumped into TMPDIR (/var/tmp); give its password in PGPASSWORD or ~/.pgpass, and stop its \
         writers first.
 
@@ -66,7 +66,12 @@ extension DatabaseCommand {
     }
 
     func run(with client: OperatorClient) async throws {
-      let postgres = try await PostgresClient(database: database, binaries: programs.binaries, client: client)
+      try await PostgresClient.connect(to: database, binaries: programs.binaries, client: client) {
+        try await load(into: $0)
+      }
+    }
+
+    private func load(into postgres: PostgresClient) async throws {
       let progress = TransferProgress(isSilent: cluster.json)
       var isPlain = false
       do {

@@ -14,27 +14,44 @@ struct PostgresClient: Sendable {
   /// The server's major version, if its manager tells it.
   private let version: Int?
 
+  /// The login lasts while `body` runs.
+  ///
   /// - Parameter binaries: the programs' directory; otherwise Debian's for the server's version, otherwise PATH.
-  init(database name: String, binaries: String?, client: OperatorClient) async throws {
+  static func connect(
+    to name: String, binaries: String?, client: OperatorClient, _ body: (PostgresClient) async throws -> Void
+  ) async throws {
     let status = try await client.status(isCurrent: true)
     let found = try status.database(named: name)
-    guard found.writable, let address = status.nodes.first(where: { $0.name == found.primary })?.address
+    guard found.writable, let node = status.nodes.first(where: { $0.name == found.primary })
     else {
       throw CommandFailure(.error, "the primary of \(name) does not serve: it is \(found.condition)")
     }
-    guard
-      let specification = try await client.stack(named: found.stack)?.databases.first(where: {
-        $0.name == name
-      })
-    else { throw CommandFailure(.error, "\(name) was removed meanwhile") }
+    let version = found.servers.first { $0.node == found.primary }?.version
+    try await DatabaseRoute.open(to: found, on: node, client: client) { route in
+      let signals = EndingSignals.watch()
+      let ending = _Concurrency.Task { for await number in signals { await route.end(after: number) } }
+      do {
+        try await body(PostgresClient(route, version: version, binaries: binaries))
+      } catch {
+        // If a signal made the program fail, it also decides the exit code.
+        ending.cancel()
+        await ending.value
+        throw error
+      }
+    }
+  }
+
+  private init(_ route: DatabaseRoute, version: Int?, binaries: String?) {
+    let (specification, name) = (route.specification, route.specification.name)
     database = name
-    version = found.servers.first { $0.node == found.primary }?.version
+    self.version = version
     let debian = version.map { "/usr/lib/postgresql/\($0)/bin" }
     directory =
       binaries ?? debian.flatMap { FileManager.default.isExecutableFile(atPath: $0 + "/psql") ? $0 : nil }
     login = [
-      "PGHOST": address, "PGPORT": "\(specification.port)", "PGUSER": specification.owner, "PGDATABASE": name,
-      "PGPASSWORD": specification.password, "PGAPPNAME": "tercet", "PGCONNECT_TIMEOUT": "10",
+      "PGHOST": route.host, "PGPORT": "\(specification.port)", "PGUSER": specification.owner,
+      "PGDATABASE": name,
+      "PGPASSWORD": specification.password, "PGAPPNAME": "tercet", "PGCONNECT_TIMEOUT": "20",
       // The server would end a session whose reader or writer pauses.
       "PGOPTIONS": "-c tcp_user_timeout=0 -c statement_timeout=0 -c idle_in_transaction_session_timeout=0"
         + " -c idle_session_timeout=0 -c lock_timeout=0",
