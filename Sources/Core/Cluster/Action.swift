@@ -67,7 +67,7 @@ extension DatabaseAction.Step {
     case .startPrimary(nil): "start as the primary"
     case .clone(let upstream): "copy from \(upstream.address)"
     case .follow(let upstream): "follow \(upstream.address) with"
-    case .admit(let standby): "admit \(standby) to"
+    case .admit(let standby): "admit \(standby ?? "no standby") to"
     case .configure: "configure"
     case .synchronize(let standby?): "let commits wait for \(standby) in"
     case .synchronize(nil): "stop waiting for a secondary in"

@@ -179,6 +179,12 @@ extension FeatureLevel {
 
   // MARK: Level 10
 
+  /// Of two managers only one votes. An older leader would never give the other its vote back.
+  public static let avoidsTwoVoters = FeatureLevel(rawValue: 10)
+  /// The state marks a removed manager's node: `ManagerStep.release`, `Node.isRemovedManager`.
+  public static let releasesManagers = FeatureLevel(rawValue: 10)
+  /// A database leaves a removed node, and a zone that its stack file no longer names: `State.relocation(of:)`.
+  public static let relocatesDatabases = FeatureLevel(rawValue: 10)
   /// On an encrypted network, database connections take the tunnel, at whose end an older program has no rule for them.
   public static let tunnelsDatabases = FeatureLevel(rawValue: 10)
   /// A cluster network begins with WireGuard.

@@ -91,6 +91,7 @@ extension ManagerStep {
     switch self {
     case .disk, .completed: .first
     case .abandoned: .abandonsManagerChanges
+    case .release: .releasesManagers
     }
   }
 }

@@ -2,12 +2,21 @@ public import Cluster
 package import Raft
 
 extension ClusterView {
+  /// The voters, and a spare that would take the vote from a drained one. A witness takes it only from a witness.
+  public var possibleLeaders: [String] {
+    func isWitness(_ manager: ManagerStatus) -> Bool {
+      state.nodes[manager.name, \.description.isWitness] == true
+    }
+    let hasData = managers.contains { $0.isVoter && !isWitness($0) }
+    return managers.filter { $0.isVoter || $0.isSpare && !(hasData && isWitness($0)) }.map(\.name)
+  }
+
   /// The input of a node's `DrainStatus`. `Manager.DrainSource` must hold everything that it reads.
   public func drainInput(of node: String) -> DrainInput {
     var input = DrainInput(
       node: node, isDrained: state.nodes[node, \.availability] == .drained,
       leader: managers.first { $0.id == leadership.leader }?.name,
-      managers: managers.filter(\.isVoter).map(\.name))
+      managers: possibleLeaders)
     input.unavailableNodes = Set(
       state.nodes.values.filter { $0.availability == .drained || $0.health == .lost }.map(\.name))
     let fresh = reports.filter { $0.age <= maximumReportAge }.flatMap(\.report.tasks)
@@ -60,6 +69,7 @@ extension Manager {
     fileprivate let leader: NodeID?
     fileprivate let roster: [Peer]
     fileprivate let membership: Membership
+    fileprivate let spares: [NodeID]
     fileprivate let reports: [Reported]
   }
 
@@ -73,7 +83,8 @@ extension Manager {
     return DrainSource(
       nodes: state.nodes, services: state.services, tasks: state.tasks, databases: state.databases,
       pinnedNodes: state.services.keys.map { state.pinnedNode(of: $0) }, leader: raft.leader,
-      roster: managers.roster, membership: raft.membership, reports: reports)
+      roster: managers.roster, membership: raft.membership, spares: raft.membership.learners.filter(isSpare),
+      reports: reports)
   }
 }
 

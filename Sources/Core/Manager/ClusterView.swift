@@ -42,13 +42,15 @@ public struct ClusterView: Sendable {
     public var isReverted: Bool
     /// False for a learner.
     public var isVoter: Bool
+    /// A learner that has finished joining, and votes once there are three managers.
+    public var isSpare: Bool
     /// Its address, if it joined an existing cluster.
     public var address: String?
 
     public init(
       id: NodeID, name: String, zone: String, isReachable: Bool, appliedIndex: Index?,
       diagnostic: String? = nil, isReverted: Bool = false,
-      isVoter: Bool = true, address: String? = nil
+      isVoter: Bool = true, isSpare: Bool = false, address: String? = nil
     ) {
       self.id = id
       self.name = name
@@ -58,6 +60,7 @@ public struct ClusterView: Sendable {
       self.diagnostic = diagnostic
       self.isReverted = isReverted
       self.isVoter = isVoter
+      self.isSpare = isSpare
       self.address = address
     }
   }

@@ -105,9 +105,14 @@ extension Manager {
   /// to a snapshot from before, so that it would run a second cluster. Otherwise no peer could be ahead of a sole
   /// voter, or be unknown to one that has applied its log.
   private func isForgottenBy(_ peer: NodeID, whoHasApplied theirs: Position) -> Bool {
-    raft.membership.voters == [configuration.id] && raft.admission?.excluded.isEmpty ?? true
+    decidesAlone(without: peer) && raft.admission?.excluded.isEmpty ?? true
       && state.managers.excluded.isEmpty && !state.managers.removed.contains(peer)
       && (raft.isCurrent || (theirs.term, theirs.index) > (appliedPosition.term, appliedPosition.index))
+  }
+
+  /// After a restart, a learner's join may be in the log and not applied yet.
+  private func decidesAlone(without peer: NodeID) -> Bool {
+    raft.membership.voters == [configuration.id] && !raft.membership.isMember(peer)
   }
 
   /// Why the introduction is rejected; nil if it is plausible.
@@ -119,7 +124,7 @@ extension Manager {
     if !raft.isAdmitted, !configuration.isJoining { return "this manager takes no part yet" }
     // A sole voter knows of every join. After a lost majority it continues alone, and the excluded managers
     // may contact it before it has applied its own first entries (`LostMajority`).
-    if raft.membership.voters == [configuration.id] {
+    if decidesAlone(without: peer) {
       return "this manager decides alone and knows whom it took in"
     }
     // A manager that has applied no more than this one belongs to a history that such a recovery ended.

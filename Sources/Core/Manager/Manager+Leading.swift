@@ -110,7 +110,7 @@ extension Manager {
           || (contact.heard[peer.name] != nil && silence < configuration.control.nodeLostAfter),
         appliedIndex: isSelf ? state.appliedIndex : reporting.reports[peer.name]?.appliedIndex,
         diagnostic: quarantine ?? revert, isReverted: revert != nil,
-        isVoter: raft.membership.isVoter(peer.id),
+        isVoter: raft.membership.isVoter(peer.id), isSpare: isSpare(peer.id),
         address: state.managers.joined[peer.id]?.member.address)
     }
     let received = reporting.reports.map { name, report in

@@ -6,10 +6,6 @@ import WireFormat
 // MARK: Membership
 
 extension Manager {
-  /// A joining manager becomes a voter once it lags by at most this many entries, so that commits do not wait
-  /// for it.
-  private static let closeEnough: Index = 200
-
   /// The range that `tercetd.yaml` allows.
   private static let identities: ClosedRange<UInt64> = 1...1_000_000
 
@@ -33,7 +29,10 @@ extension Manager {
       latest != managers.roster || introduced != managers.acquaintances.introduced
         || removed != managers.refused || state.access.workers != managers.workers
     else { return }
-    // A removed worker counts as lost at once.
+    // A removed node counts as lost at once.
+    for peer in others where removed.contains(peer.id) && !latest.contains(where: { $0.name == peer.name }) {
+      (reporting.reports[peer.name], contact.heard[peer.name]) = (nil, nil)
+    }
     for (id, worker) in managers.workers where !state.access.workers.has(id) {
       (reporting.reports[worker.name], contact.heard[worker.name]) = (nil, nil)
     }
@@ -69,21 +68,24 @@ extension Manager {
     guard let old = change.removing else { return nil }
     let isKnown = membership.isMember(old) || manager(old) != nil || isExcluded(old)
     guard isKnown else { return "\(old) is not a manager" }
-    let rest = membership.voters.filter { $0 != old }
-    guard change.adding == nil, membership.voters.contains(old) else { return nil }
+    guard change.adding == nil, membership.isMember(old) else { return nil }
     if state.managers.change?.change.adding?.node == old {
+      guard membership.voters.contains(old) else { return nil }
       return "\(old) votes already and cannot be taken back; it can be removed once its change is complete"
     }
+    var rest = membership.voters.filter { $0 != old }
+    if rest.isEmpty { rest = membership.learners.filter(isSpare) }
     guard !rest.isEmpty else { return "the last manager cannot be removed" }
     let silent = rest.filter { !isHeard($0, at: now) }
     guard (rest.count - silent.count) * 2 > rest.count else {
       return "of the \(rest.count) managers left a majority must be reachable, and "
         + silent.map { manager($0)?.name ?? "\($0)" }.joined(separator: " and ") + " is not"
     }
-    return nil
+    guard state.featureLevel >= .releasesManagers, let name = manager(old)?.name else { return nil }
+    return state.databaseConflict(ofRemoving: name)
   }
 
-  private func isHeard(_ id: NodeID, at now: Instant) -> Bool {
+  func isHeard(_ id: NodeID, at now: Instant) -> Bool {
     guard id != configuration.id else { return true }
     guard let name = manager(id)?.name, let last = contact.heard[name] else { return false }
     return managers.acquaintances.unrecognized[id] == nil && raft.revert(of: id) == nil
@@ -97,12 +99,15 @@ extension Manager {
   /// One step at a time, each of them committed: a later leader goes on where this one was.
   mutating func steerMembership(at now: Instant, into effects: inout [Effect]) {
     guard raft.isCurrent, raft.isMembershipSettled, !raft.isTransferring, !isAwaitingDecision else { return }
-    managers.membershipProblem = nil
-    let gone = state.managers.removed
     // This runs after every step of the leader, and rarely has work to do.
     guard
-      state.managers.change?.index != nil || !gone.isEmpty && gone.contains(where: raft.membership.isMember)
+      state.managers.change?.index != nil || changes.needsPass
+        || now >= leading?.nextMembershipCheck ?? .never
     else { return }
+    let nextCheck = now + configuration.raft.heartbeatInterval
+    leading?.nextMembershipCheck = nextCheck
+    managers.membershipProblem = nil
+    let gone = state.managers.removed
     let membership = raft.membership
     let desired = Membership(
       voters: membership.voters.filter { !gone.contains($0) },
@@ -111,7 +116,22 @@ extension Manager {
       change(to: desired, at: now, into: &effects)
     } else if let begun = state.managers.change {
       advance(begun, from: membership, at: now, into: &effects)
+    } else if let node = nodeWithoutManager {
+      decide(.release(node: node), at: now, into: &effects)
+    } else {
+      change(to: assigningVotes(in: membership, at: now), at: now, into: &effects)
     }
+  }
+
+  /// The node of a removed manager that the state has not marked yet.
+  private var nodeWithoutManager: String? {
+    guard state.featureLevel >= .releasesManagers, !state.managers.removed.isEmpty,
+      raft.membership.members.allSatisfy({ manager($0) != nil })
+    else { return nil }
+    let names = managers.roster.map(\.name)
+    return state.nodes.values.first {
+      $0.description.isManager && $0.isRemovedManager == nil && !names.contains($0.name)
+    }?.name
   }
 
   private mutating func advance(
@@ -122,20 +142,21 @@ extension Manager {
       decide(.abandoned(begun.index), at: now, into: &effects)
       return
     }
-    var voters = membership.voters.filter { $0 != begun.change.removing }
-    let learners = membership.learners.filter {
-      $0 != begun.change.removing && $0 != begun.change.adding?.node
-    }
-    if let new = begun.change.adding, !voters.contains(new.node) {
+    if let new = begun.change.adding, !hasTakenItsPlace(new, in: begun.change) {
       guard membership.isMember(new.node) else {
         let learning = Membership(voters: membership.voters, learners: membership.learners + [new.node])
         change(to: learning, at: now, into: &effects)
         return
       }
-      guard isReady(new, at: now, into: &effects) else { return }
-      voters.append(new.node)
+      guard isReady(new, at: now, into: &effects) else {
+        change(to: assigningVotes(in: membership, at: now), at: now, into: &effects)
+        return
+      }
     }
-    let desired = Membership(voters: voters, learners: learners)
+    let rest = Membership(
+      voters: membership.voters.filter { $0 != begun.change.removing },
+      learners: membership.learners.filter { $0 != begun.change.removing })
+    let desired = assigningVotes(in: rest, admitting: begun.change.adding?.node, at: now)
     if desired != membership {
       change(to: desired, at: now, into: &effects)
     } else {
@@ -143,12 +164,20 @@ extension Manager {
     }
   }
 
+  /// Whether a joining manager votes, or the one that it replaces has left Raft's membership.
+  private func hasTakenItsPlace(_ new: ManagerMember, in change: ManagerChange) -> Bool {
+    let membership = raft.membership
+    let hasReplaced = change.removing.map { !membership.isMember($0) && !isExcluded($0) } ?? false
+    return membership.voters.contains(new.node)
+      || hasReplaced && membership.isMember(new.node) && state.managers.joined[new.node]?.disk != nil
+  }
+
   /// Whether a change is abandoned with the voters unchanged: it was cancelled, or it removes a manager and
   /// the remaining ones have lost their majority. Once Raft's voters have changed it can only be completed.
   private func isOver(_ begun: ManagerRoster.Begun, _ membership: Membership, at now: Instant) -> Bool {
     guard state.featureLevel >= .abandonsManagerChanges else { return false }
     if let new = begun.change.adding {
-      return begun.isTakenBack && !membership.voters.contains(new.node)
+      return begun.isTakenBack && !hasTakenItsPlace(new, in: begun.change)
     }
     // A leader that has only just begun to lead or to listen cannot tell yet who is silent.
     guard let old = begun.change.removing, membership.voters.contains(old),
@@ -170,10 +199,7 @@ extension Manager {
       }
       return false
     }
-    let progress = raft.members.first { $0.id == new.node }
-    guard let progress, progress.phase == .replicating,
-      progress.matched + Self.closeEnough >= raft.lastPosition.index
-    else {
+    guard hasCaughtUp(new.node) else {
       managers.membershipProblem = "\(new.name) (\(new.id)) joins, and is catching up"
       return false
     }
@@ -183,6 +209,11 @@ extension Manager {
   /// A joint membership that the new voters cannot commit leaves the cluster without a leader. So only
   /// members that have stored the request count as reachable: to a new leader, `lastHeard` is recent for all.
   private mutating func change(to desired: Membership, at now: Instant, into effects: inout [Effect]) {
+    guard desired != raft.membership else {
+      leading?.membershipWaitsSince = .never
+      leading?.votersChangeFrom = nil
+      return
+    }
     let timeout = configuration.raft.electionTimeout.lowerBound
     let wish = state.managers.change?.index ?? 0
     let present = raft.members.filter {
@@ -191,12 +222,20 @@ extension Manager {
     let reached = present.map(\.id) + [configuration.id]
     let missing = desired.voters.filter { !reached.contains($0) }
     guard (desired.voters.count - missing.count) * 2 > desired.voters.count else {
-      let names = missing.map { manager($0)?.name ?? "\($0)" }.joined(separator: " and ")
+      let absent = desired.voters.isEmpty ? desired.learners : missing
+      let names = absent.map { manager($0)?.name ?? "\($0)" }.joined(separator: " and ")
       if leading?.membershipWaitsSince == .never { leading?.membershipWaitsSince = now }
       managers.membershipProblem =
         "the managers are not changed: without \(names) those that stay have no majority"
       return
     }
+    if let obstacle = prepare(voters: desired.voters, at: now, into: &effects) {
+      let since = min(leading?.membershipWaitsSince ?? now, now)
+      leading?.membershipWaitsSince = since
+      if now - since >= timeout { managers.membershipProblem = "the voters are not changed: \(obstacle)" }
+      return
+    }
+    leading?.votersChangeFrom = nil
     leading?.membershipWaitsSince = .never
     stepRaft(
       .changeMembers(token: 0, voters: desired.voters, learners: desired.learners), at: now, into: &effects)

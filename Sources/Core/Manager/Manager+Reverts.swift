@@ -81,7 +81,7 @@ extension Manager {
         + "forgot: start \(names), or repair the link. If a manager is lost for good, \(remedy)"
     case .entriesLost(let index):
       return
-        "\(prefix), and no manager still has the committed entries up to \(index). Bring back a newer disk, "
+        "\(prefix), and no voter still has the committed entries up to \(index). Bring back a newer disk, "
         + "or continue without them: `tercetd recover` on the manager with the newest log"
     case .catchesUp(let goal):
       return "\(prefix), and is catching up to entry \(goal.index)"

@@ -252,7 +252,7 @@ public struct Manager: Sendable {
     (now - contact.confirmedAt) * 2 >= configuration.control.nodeLostAfter
   }
 
-  private mutating func reconcile(at now: Instant, into effects: inout [Effect]) {
+  mutating func reconcile(at now: Instant, into effects: inout [Effect]) {
     guard contact.hasBeenCurrent else { return }
     let others = freshReports(at: now)
     // Missed entries may arrive in several steps, and other nodes' reports may be as old as the absence. By
@@ -262,7 +262,7 @@ public struct Manager: Sendable {
     let isCatchingUp = wasAway || !raft.isCurrent
     let actions = reconciler.reconcile(
       state, others: others, wasAway: wasAway, isCatchingUp: isCatchingUp,
-      mayBeStale: contact.lapse.isRecent(at: now), at: now)
+      mayBeStale: contact.lapse.isRecent(at: now), votesAlone: votesAlone, at: now)
     for (id, action) in actions { effects.append(.perform(id, action)) }
     for event in reconciler.takeHostEvents() { effects.append(.event(event)) }
     if let events = reconciler.takeHoldNews() {

@@ -82,6 +82,10 @@ public struct Raft: Hashable, Sendable {
       for entry in log.entries(snapshot.index + 1...log.last.index) { memberships.append(entry) }
     }
     resetElectionDeadline()
+    // A sole voter asks nobody, so its learners need time to show that it was reverted.
+    if watch.isOn, membership.voters == [id], !membership.learners.isEmpty {
+      electionDeadline = electionDeadline + settings.electionTimeout.upperBound
+    }
   }
 
   /// Hands out what is known to be committed from before: the snapshot, and the entries after it.

@@ -53,9 +53,10 @@ package struct Reconciler: Sendable {
   ///   node had lost touch with the leader before it learned of this state. - isCatchingUp: whether it is not
   ///   in touch, or again for a moment only, and may not know all that it has missed.
   ///   - mayBeStale: see `LeaseLapse`.
+  ///   - votesAlone: see `IngressPlan.init`.
   package mutating func reconcile(
     _ state: State, others: [Report], wasAway: Bool, isCatchingUp: Bool, mayBeStale: Bool = false,
-    at now: Instant
+    votesAlone: Bool = false, at now: Instant
   ) -> [(ActionID, Action)] {
     var pass = Pass(
       excerpt: excerpt(of: state), others: others, facts: facts, wasAway: wasAway, isCatchingUp: isCatchingUp,
@@ -65,6 +66,7 @@ package struct Reconciler: Sendable {
     let drifted = network.network.host.decide(pass.facts, isRepairing: network.network.needsRepair, at: now)
     if drifted.contains(.ingress) { ingress.didDrift() }
     if drifted.contains(.network) { network.network.didDrift() }
+    ingress.votesAlone = votesAlone
     ingress.run(pass, state, into: &batch)
     batch.nextPass = min(batch.nextPass, ingress.nextPass)
     network.run(pass, state, into: &batch)
@@ -75,6 +77,9 @@ package struct Reconciler: Sendable {
     (nextID, nextPass) = (batch.nextID, batch.nextPass)
     return batch.actions
   }
+
+  /// Whether the ingress guard may keep an address without asking another manager's guard.
+  package func mayHoldIngressAlone(_ state: State) -> Bool { ingress.mayHoldAlone(state) }
 
   private mutating func excerpt(of state: State) -> StateExcerpt {
     if let lastExcerpt, lastExcerpt.matches(state) { return lastExcerpt }

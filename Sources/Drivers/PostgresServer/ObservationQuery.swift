@@ -35,8 +35,8 @@ struct ServerState: Hashable, Sendable {
       current_setting('synchronous_standby_names'),
       current_setting('primary_conninfo'),
       name, streams, is_synchronous, flush_lsn, reply_time, pg_conf_load_time(),
-      EXISTS (SELECT FROM pg_replication_slots WHERE slot_name ~ '\(ownSlotPattern)' AND slot_name <> 'tercet_former'
-        AND wal_status = 'lost'),
+      (SELECT bool_or(slot_name <> 'tercet_former' AND wal_status IS NOT DISTINCT FROM 'lost')
+        FROM pg_replication_slots WHERE slot_type = 'physical' AND NOT temporary AND slot_name ~ '\(ownSlotPattern)'),
       CASE WHEN pg_is_in_recovery() THEN pg_is_wal_replay_paused() END, replay_lsn
     FROM (SELECT) AS one LEFT JOIN (
       SELECT DISTINCT application_name, state = 'streaming' AND flush_lsn <= sent_lsn, sync_state IN ('sync', 'quorum'),
@@ -83,8 +83,9 @@ struct ServerState: Hashable, Sendable {
           flushed: row[11].flatMap { LSN($0) } ?? LSN(0), replayed: row[16].flatMap { LSN($0) })
       }
     }
-    server = .primary(
-      .init(
-        position: position, synchronousStandby: synchronous, standbys: standbys, hasLostSlot: row[14] == "t"))
+    var primary = DatabaseObservation.Primary(
+      position: position, synchronousStandby: synchronous, standbys: standbys, hasLostSlot: row[14] == "t")
+    primary.hasSlot = row[14] != nil
+    server = .primary(primary)
   }
 }

@@ -5,7 +5,7 @@ internal import Support
 extension Steps {
   /// Lets a standby connect. Creates the slot that keeps its WAL, and drops those of earlier standbys, which
   /// would fill the disk.
-  func admit(_ action: DatabaseAction, standby: String, _ tools: Tools) async throws {
+  func admit(_ action: DatabaseAction, standby: String?, _ tools: Tools) async throws {
     try check(standbyName: standby)
     let (server, connection) = try await connectToPrimary()
     // Drop the synchronous standby of an earlier epoch: commits would wait for it in vain.
@@ -13,6 +13,7 @@ extension Steps {
     let role = ServerSettings.Role.primary(synchronousStandby: present == standby ? present : nil)
     try configure(directory.data, for: action, role: role, owner: tools.owner)
     reload(server)
+    guard let standby else { return try await dropSlots(otherThan: "", connection) }
     try entitleReplicationRole(connection)
     let slot = slotName(for: standby)
     // It may be the same server under a new name: it needs the WAL that its old slot has kept.

@@ -127,11 +127,15 @@ public struct ClusterStatus: Hashable, Codable, Sendable {
     public var id: UInt64?
     /// A learner does not vote.
     public var part: Part?
+    /// True for a learner that has finished joining, because of two managers only one votes; otherwise missing.
+    public var awaitsThirdManager: Bool?
     /// Missing for the founding managers: see their nodes' addresses.
     public var address: String?
 
+    package var isJoining: Bool { part == .learner && awaitsThirdManager != true }
+
     private enum CodingKeys: String, CodingKey {
-      case name, zone, reachable, appliedIndex, id, part, address
+      case name, zone, reachable, appliedIndex, id, part, awaitsThirdManager, address
       case diagnostic = "complaint"
     }
 
@@ -183,6 +187,8 @@ public struct ClusterStatus: Hashable, Codable, Sendable {
     public var reachesOutside: Bool?
     /// True for a worker; missing for a manager.
     public var isWorker: Bool?
+    /// True if its manager was removed; otherwise missing.
+    public var removed: Bool?
 
     package init(
       name: String, zone: String, address: String, availability: Availability, health: Health,

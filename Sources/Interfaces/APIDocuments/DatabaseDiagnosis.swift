@@ -15,7 +15,8 @@ package struct DatabaseDiagnosis {
   package var problems: [Problem] {
     let backups = (database.backup?.problems ?? []).map { problem($0.code, "\(subject): \($0.message)") }
     return [
-      availability, database.servers.flatMap(problems(of:)), pause, parameters, pendingRestart, backups,
+      availability, database.servers.flatMap(problems(of:)), pause, relocation, parameters, pendingRestart,
+      backups,
     ]
     .flatMap(\.self)
   }
@@ -82,6 +83,10 @@ package struct DatabaseDiagnosis {
     return [problem(.databasePaused, message)]
   }
 
+  private var relocation: [Problem] {
+    database.relocationObstacle.map { [problem(.databaseUnplaceable, $0)] } ?? []
+  }
+
   private var parameters: [Problem] {
     database.rejection.map { [problem(.databaseParametersRejected, $0)] } ?? []
   }
@@ -99,6 +104,12 @@ package struct DatabaseDiagnosis {
 }
 
 extension DatabaseStatus {
+  /// A sentence with the reason why it stays on a node that it should leave, and the remedy.
+  package var relocationObstacle: String? {
+    guard let relocation, let obstacle = relocation.obstacle else { return nil }
+    return "database \(name) cannot leave \(relocation.nodes.joined(separator: " and ")): \(obstacle)"
+  }
+
   /// A sentence with the reason why the secondary cannot be promoted, if one is known.
   package var promotionObstacle: String? {
     servers.lazy.compactMap { server in

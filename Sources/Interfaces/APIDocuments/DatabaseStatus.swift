@@ -32,6 +32,8 @@ public struct DatabaseStatus: Hashable, Codable, Sendable {
   public var replicated: Bool
   /// True while it names two zones and the cluster has one manager; otherwise missing.
   public var awaitsSecondMachine: Bool?
+  /// Missing unless it has yet to leave a removed node, or a zone that is not in `zones`.
+  public var relocation: Relocation?
   /// The nodes' servers, as the nodes last reported; sorted by node.
   public var servers: [Server]
   /// Whether failover and automatic starts, stops and copies are suspended. Older managers omit it.
@@ -74,6 +76,15 @@ public struct DatabaseStatus: Hashable, Codable, Sendable {
 
   /// Whether it lacks something while it is not replicated.
   package var expectsSecondary: Bool { zones.count > 1 && awaitsSecondMachine != true }
+
+  public struct Relocation: Hashable, Codable, Sendable {
+    /// The nodes that it leaves.
+    public var nodes: [String]
+    /// The reason why it cannot, with the remedy; missing while it proceeds.
+    public var obstacle: String?
+
+    package init(nodes: [String], obstacle: String? = nil) { (self.nodes, self.obstacle) = (nodes, obstacle) }
+  }
 
   public struct ParameterChange: Hashable, Codable, Sendable {
     public enum State: OpenEnum {

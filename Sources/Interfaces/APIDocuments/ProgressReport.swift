@@ -8,6 +8,8 @@ public struct ProgressReport: Hashable, Codable, Sendable {
   public var isCurrent: Bool
   /// The manager that leads; missing while none is known.
   public var leader: String?
+  /// The managers that could lead; missing unless one of them waits for a third.
+  public var possibleLeaders: [String]?
   /// Sorted by name.
   public var services: [ServiceStatus]
   /// Sorted by name.

@@ -209,7 +209,9 @@ private func defaults(in value: Any, at path: String = "") -> [String] {
       }
     }
   // These details of a server and its data are encoded, and checked, as fields of `DatabaseObservation`.
-  let details = ["isFenced", "standbySilence", "awaitsStandby", "hasLostSlot"].map { ".primary." + $0 }
+  let details = ["isFenced", "standbySilence", "awaitsStandby", "hasLostSlot", "hasSlot"].map {
+    ".primary." + $0
+  }
   if (details + [".standby.isReplayPaused", ".present.role.standby.isUnpromoted"]).contains(path) {
     return []
   }

@@ -157,6 +157,7 @@ extension Golden {
       "7a160a140804121000000000000000010000000000000002"),
     Golden(Intent.managerStep(.completed(300)), "7a0310ac02"),
     Golden(Intent.managerStep(.abandoned(300)), "7a0318ac02"),
+    Golden(Intent.managerStep(.release(node: "a")), "7a03220161"),
     Golden(
       Intent.recovery(Recovery(survivor: NodeID(1), excluded: [NodeID(2), NodeID(3)], reason: "r")),
       "8201090801120202031a0172"),

@@ -56,9 +56,10 @@ extension RandomValues {
   }
 
   mutating func managerStep() -> ManagerStep {
-    switch below(3) {
+    switch below(4) {
     case 0: .disk(NodeID(uint()), Incarnation(high: uint(), low: uint()))
     case 1: .completed(uint())
+    case 2: .release(node: name())
     default: .abandoned(uint())
     }
   }

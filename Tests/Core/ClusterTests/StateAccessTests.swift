@@ -124,6 +124,27 @@ struct StateAccessTests {
     #expect(peers() == [])
   }
 
+  @Test("a removed manager is no peer, until another joins under its name and address")
+  func removedManager() {
+    var replica = replica(with: .manager(replacing: nil))
+    var (first, second) = (described("a"), NodeDescription(name: "b", zone: "b", address: "10.0.0.2"))
+    (first.runsContainers, second.runsContainers) = (true, true)
+    replica.accept(.register(second), .network(.enable(NetworkSettings())), .drain(node: "b"))
+    _ = replica.apply(.register(first))
+    func peers() -> [String]? {
+      replica.state.networkPlan(for: "a") { _, _ in true }?.topology.peers.map(\.name)
+    }
+    let again = ManagerMember(id: 4, name: "b", zone: "b", address: "10.0.0.2")
+    #expect(replica.apply(redeem(again)).isRefused)
+    replica.accept(.managerStep(.release(node: "b")))
+    #expect(peers() == [] && replica.state.hasOneManager && replica.state.diagnosticForForgetting("b") == nil)
+    replica.accept(redeem(again))
+    #expect(peers() == [], "the old machine may still run")
+    replica.accept(.managerStep(.disk(again.node, Incarnation(high: 4, low: 1))))
+    #expect(peers() == ["b"] && replica.state.nodes["b"]?.availability == .active)
+    #expect(replica.apply(.managerStep(.release(node: "b"))) == .unchanged)
+  }
+
   @Test("a manager's token starts a change of the managers")
   func manager() {
     var replica = replica(with: .manager(replacing: NodeID(1)))

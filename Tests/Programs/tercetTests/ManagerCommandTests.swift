@@ -77,10 +77,10 @@ struct ManagerCommandTests {
       try await cluster.stop("c")
       try await cluster.untilManagers { $0.contains { $0.name == "c" && !$0.reachable } }
       try await refuse(["remove", "b"], "a majority must be reachable, and c is not")
-      for (name, left) in [("c", [1, 2]), ("b", [1])] as [(String, [UInt64])] {
-        #expect(try await cluster.tercet("manager", "remove", name).code == 0)
-        try await cluster.untilVoters(left)
-      }
+      #expect(try await cluster.tercet("manager", "remove", "c").code == 0)
+      try await cluster.untilManagers { $0.count == 2 && $0.count { $0.awaitsThirdManager == true } == 1 }
+      #expect(try await cluster.tercet("manager", "remove", "b").code == 0)
+      try await cluster.untilVoters([1])
       try await refuse(["remove", "a"], "the last manager cannot be removed")
     }
   }

@@ -42,13 +42,14 @@ struct RecoveryTests {
       for name in ["b", "c"] { try await cluster.stop(name) }
 
       try await cluster.start("a")
-      for (name, voters) in [("b", [1, 4]), ("c", [1, 4, 5])] as [(String, [UInt64])] {
+      for (name, members) in [("b", [1, 4]), ("c", [1, 4, 5])] as [(String, [UInt64])] {
         try await cluster.untilManagers { !$0.isEmpty }
         let replaced = try await cluster.tercet(["manager", "replace", name] + cluster.joining("\(name)-2"))
         #expect(replaced.code == 0, "\(replaced.errors)")
         try await cluster.start(name, from: "\(name)-2")
         try await cluster.untilManagers { managers in
-          managers.filter { $0.part == .voter && $0.isHealthy }.map(\.id) == voters
+          managers.filter { !$0.isJoining && $0.isHealthy }.map(\.id) == members
+            && managers.count { $0.part == .voter } == (members.count == 2 ? 1 : 3)
         }
       }
     }

@@ -41,9 +41,10 @@ extension State {
     return access == before ? .unchanged : .accepted
   }
 
-  /// Such a node stays in `nodes` while it has a pinned volume or a task, but is no peer on the cluster network.
+  /// A removed worker or manager stays in `nodes` until it is forgotten, but is no peer on the cluster network.
   public func isRemovedWorker(_ node: String) -> Bool {
-    !access.removedWorkers.isEmpty && nodes[node, \.description.isManager] == false
+    if nodes[node, { $0.isRemovedManager == true }] == true { return true }
+    return !access.removedWorkers.isEmpty && nodes[node, \.description.isManager] == false
       && access.worker(named: node) == nil
   }
 
@@ -137,15 +138,16 @@ extension State {
 
   /// Certificates name a node by its name and its address, so both have to be its own.
   ///
-  /// - Parameter old: a manager whose name and address may be taken over.
+  /// - Parameter old: a manager whose name and address may be taken over, as may those of a removed one.
   public func refusal(ofJoining node: ManagerMember, asWorker: Bool, replacing old: NodeID?) -> String? {
     if let diagnostic = node.diagnostic { return diagnostic }
     guard node.node.isWorker == asWorker, !access.workers.has(node.node),
       !access.removedWorkers.contains(node.node)
     else { return "the identity \(node.id) cannot be used; run the command again" }
     let members = access.workers.values + managers.joined.values.map(\.member).filter { $0.node != old }
+    let takesName = old != nil || !asWorker && nodes[node.name]?.isRemovedManager == true
     let registered = nodes.values.map(\.description).filter {
-      old == nil || !$0.isManager || $0.name != node.name
+      !takesName || !$0.isManager || $0.name != node.name
     }
     for (name, address) in members.map({ ($0.name, $0.address) }) + registered.map({ ($0.name, $0.address) })
     {

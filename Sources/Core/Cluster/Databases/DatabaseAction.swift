@@ -15,8 +15,8 @@ public struct DatabaseAction: Hashable, Sendable {
     /// Starts the server as a standby of the primary, or points a running standby to it. Refused on evidence that the
     /// data cannot follow.
     case follow(Upstream)
-    /// Lets standbys connect: makes the replication slot for the name, removes slots of others.
-    case admit(standby: String)
+    /// Lets standbys connect: makes the replication slot for the name, removes slots of others. Nil admits none.
+    case admit(standby: String?)
     /// Sets the synchronous standby (nil: none), reloads, verifies the setting on a new connection, and
     /// writes a checkpoint as a barrier.
     case synchronize(standby: String?)

@@ -31,6 +31,7 @@ extension DatabaseObservation: WireRecord {
     coder.field(21, &isUnproven)
     let knownOverrides = coder.value(22, overrides ?? [])
     if coder.value(23, overrides != nil) { overrides = knownOverrides }
+    if coder.value(24, primary?.hasSlot == true) { primary?.hasSlot = true }
     coder.field(58, &maintenance, unless: .blank)
     coder.field(52, &backup)
     coder.field(63, &collationVersions)

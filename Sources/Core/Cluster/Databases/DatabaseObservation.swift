@@ -133,6 +133,8 @@ public struct DatabaseObservation: Hashable, Sendable {
     public var awaitsStandby = false
     /// Postgres has invalidated a standby's replication slot.
     public var hasLostSlot: Bool
+    /// It has a slot for a standby or a former primary.
+    public var hasSlot = false
 
     public init(position: LSN, synchronousStandby: String?, standbys: [Standby], hasLostSlot: Bool = false) {
       self.position = position

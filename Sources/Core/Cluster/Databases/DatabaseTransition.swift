@@ -7,6 +7,7 @@ public struct DatabaseTransition: Hashable, Sendable {
     case primaryLost, primaryManagerLost, primaryDown, primaryHung, primaryDiskFull
     case secondaryLost, drained, slowShutdown, switchoverAbandoned
     case primaryDamaged, secondaryDamaged, promotionAbandoned, primaryBehind
+    case zonesChanged, nodeRemoved
     case outsideUnreachable = 58
     case upgraded, upgradeRolledBack
 
@@ -26,6 +27,8 @@ public struct DatabaseTransition: Hashable, Sendable {
       case .secondaryDamaged: "the secondary's data is damaged"
       case .promotionAbandoned: "the promotion did not finish and was abandoned"
       case .primaryBehind: "the primary's data lacks commits that its secondary has"
+      case .zonesChanged: "the stack file no longer names the zone"
+      case .nodeRemoved: "the node was removed"
       case .outsideUnreachable: "the primary's zone has lost its connection to the outside"
       case .upgraded: "upgraded to a new major version"
       case .upgradeRolledBack: "the upgrade was rolled back"
@@ -35,6 +38,7 @@ public struct DatabaseTransition: Hashable, Sendable {
     /// The level from which a step may carry this reason.
     public var requiredLevel: FeatureLevel {
       switch self {
+      case .zonesChanged, .nodeRemoved: .relocatesDatabases
       case .primaryBehind: .recordsCommitPositions
       case .primaryDamaged, .secondaryDamaged: .reportsDamagedCopies
       case .promotionAbandoned: .abandonsPromotions

@@ -49,7 +49,13 @@ public struct IngressPlan: Hashable, Sendable {
   /// The kernel removes the addresses after `IngressFence.addressLifetime`, unless that is extended.
   public var addressesExpire: Bool
 
-  public init(for node: String, in state: State, mayTake: Bool) {
+  /// Whether the node's guard keeps an address without asking another.
+  public var holdsAlone: Bool {
+    entries.contains { $0.role == .holder } && !peers.contains { $0.isManager && $0.name != node }
+  }
+
+  /// - Parameter votesAlone: no other manager can move an ingress, so the guard needs no answer from them.
+  public init(for node: String, in state: State, mayTake: Bool, votesAlone: Bool = false) {
     (cluster, self.node) = (state.cluster, node)
     addressesExpire = state.featureLevel >= .expiresAddresses
     entries = state.ingresses.map { stack, ingress in
@@ -67,7 +73,8 @@ public struct IngressPlan: Hashable, Sendable {
     let nodes = state.ingresses.isEmpty ? [] : state.nodes.values
     peers = nodes.filter { !state.isRemovedWorker($0.name) }.map {
       Peer(
-        name: $0.name, address: $0.description.address, isManager: $0.description.isManager,
+        name: $0.name, address: $0.description.address,
+        isManager: $0.description.isManager && (!votesAlone || $0.name == node),
         guardKey: $0.description.guardKey)
     }
   }

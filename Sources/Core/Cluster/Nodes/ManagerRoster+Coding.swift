@@ -31,6 +31,7 @@ extension ManagerStep: WireRecord {
       $0.add(1, at: 1, 2, Self.disk) { if case .disk(let id, let disk) = $0 { (id, disk) } else { nil } }
       $0.add(2, Self.completed) { if case .completed(let index) = $0 { index } else { nil } }
       $0.add(3, Self.abandoned) { if case .abandoned(let index) = $0 { index } else { nil } }
+      $0.add(4, Self.release) { if case .release(let node) = $0 { node } else { nil } }
     }
   }
 }

@@ -50,6 +50,8 @@ public enum ManagerStep: Hashable, Sendable {
   case completed(Index)
   /// The change at this index is abandoned: Raft's voters are as they were before it.
   case abandoned(Index)
+  /// The node has no manager any more. Only the leader can tell, because the state lacks the founders' names.
+  case release(node: String)
 }
 
 /// The managers that joined or left since the cluster was created. The initial managers are in every
@@ -131,6 +133,17 @@ extension State {
         return joined.disk == disk ? .unchanged : .refused(reason: "\(id) is known by another disk")
       }
       managers.joined.update(id) { $0.disk = disk }
+      if nodes[joined.member.name]?.isRemovedManager == true {
+        // The drain was for the removal.
+        nodes.update(joined.member.name) {
+          ($0.isRemovedManager, $0.availability, $0.isDrainedForShutdown) = (nil, .active, nil)
+        }
+      }
+    case .release(let name):
+      guard let node = nodes[name], node.description.isManager, node.isRemovedManager == nil,
+        !managers.joined.values.contains(where: { $0.member.name == name })
+      else { return .unchanged }
+      nodes.update(name) { ($0.isRemovedManager, $0.health) = (true, .lost) }
     case .completed(let index), .abandoned(let index):
       guard let begun = managers.change, begun.index == index else {
         return .refused(reason: "no change of managers is under way since entry \(index)")
@@ -183,6 +196,7 @@ extension ManagerStep {
     case .disk(let id, let disk): "manager \(id.rawValue) has disk \(disk)"
     case .completed(let index): "the managers are as entry \(index) wants them"
     case .abandoned(let index): "the managers stay as they were before entry \(index)"
+    case .release(let node): "node \(node) has no manager any more"
     }
   }
 }

@@ -31,6 +31,7 @@ extension Node: WireRecord {
     coder.field(3, &health)
     coder.field(40, nonEmpty: &assignedLabels)
     coder.field(64, &isDrainedForShutdown)
+    coder.field(65, &isRemovedManager)
     if coder.isReading { assignedLabels = assignedLabels?.sortedByName() }
   }
 }

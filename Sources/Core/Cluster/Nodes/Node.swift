@@ -8,7 +8,7 @@ public struct NodeDescription: Hashable, Sendable {
   public var labels: [Setting]
   public var operatingSystem: String
   public var architecture: String
-  /// Whether it votes and holds the log (`manager`), in the words of Docker's `node.role`.
+  /// Whether it holds the log (`manager`), in the words of Docker's `node.role`.
   public var isManager: Bool
   /// Total CPU, in billionths of a processor.
   public var nanoCPUs: Int64
@@ -68,6 +68,8 @@ public struct Node: Hashable, Sendable {
   public var assignedLabels: [Setting]?
   /// True while it is drained only because its machine shut down; otherwise nil.
   public var isDrainedForShutdown: Bool?
+  /// True from the removal of its manager until another joins under its name; otherwise nil.
+  public var isRemovedManager: Bool?
 
   public init(
     description: NodeDescription, availability: Availability = .active, health: Health = .ready

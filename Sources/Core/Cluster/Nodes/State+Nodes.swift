@@ -107,9 +107,11 @@ extension State {
 }
 
 extension State {
-  /// Whether the cluster has not grown beyond its first machine, workers aside. A database then has no secondary,
+  /// Whether the cluster has only one machine, workers aside. A database then has no secondary,
   /// whatever zones it names, and that is no problem.
-  public var hasOneManager: Bool { nodes.values.count { $0.description.isManager } == 1 }
+  public var hasOneManager: Bool {
+    nodes.values.count { $0.description.isManager && $0.isRemovedManager == nil } == 1
+  }
 
   /// Whether the database lacks something while it has one copy.
   public func expectsSecondary(_ database: Database) -> Bool {

@@ -12,7 +12,7 @@ extension Controllers {
     guard database.parameterChange == nil else { return nil }
     // Use the first preferred zone that has a ready node, and wait for that node's driver to report.
     for zone in database.specification.zones {
-      guard let node = host(in: zone, input) else { continue }
+      guard let node = input.state.databaseHost(in: zone) else { continue }
       return isFree(name, on: node, input) ? node : nil
     }
     pass.note(
@@ -25,13 +25,6 @@ extension Controllers {
   private func isFree(_ name: String, on node: String, _ input: ControllerInput) -> Bool {
     guard let seen = input.database(name, on: node) else { return false }
     return input.state.removedDatabases[name]?.isPresent(in: seen) != true
-  }
-
-  private func host(in zone: String, _ input: ControllerInput) -> String? {
-    input.state.nodes.values.first { node in
-      node.zone == zone && node.description.runsDatabases && node.health == .ready
-        && node.availability == .active
-    }?.name
   }
 
   func afterInitializing(
@@ -69,7 +62,8 @@ extension Controllers {
     guard server.synchronousStandby == nil else { return nil }
     let primaryZone = input.state.nodes[primary, \.zone]
     for zone in database.specification.zones where zone != primaryZone {
-      guard let node = host(in: zone, input), isFree(name, on: node, input), copies.mayJoin(node) else {
+      guard let node = input.state.databaseHost(in: zone), isFree(name, on: node, input), copies.mayJoin(node)
+      else {
         continue
       }
       let limit = settings.databaseFlapHoldLimit
@@ -101,6 +95,7 @@ extension Controllers {
     }
     let (copying, server) = (input.state.nodes[secondary], copies[primary, \.primary] ?? nil)
     if copying.map({ $0.availability == .drained }) ?? true { return .solo(primary: primary) }
+    if releasesSecondary(copies, of: primary, input) { return .solo(primary: primary) }
     // A copy may take hours, so it continues as long as the primary's server still lists it.
     let isCopied =
       server?.synchronousStandby == nil && server?.standbys.contains { $0.name == Database.copyName } == true

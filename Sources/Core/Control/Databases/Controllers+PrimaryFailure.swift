@@ -13,6 +13,7 @@ extension Controllers {
     let isSilent = silence >= settings.databaseFailoverAfter
     // Only the manager is away, as in an upgrade.
     if isSilent, follower?.reachesPrimary == true {
+      if input.state.nodes[primary]?.isRemovedManager == true { return .primaryManagerLost }
       guard silence < settings.databaseManagerGrace else { return .primaryManagerLost }
       pass.note(
         .databaseManagerAway,
@@ -59,9 +60,9 @@ extension Controllers {
     case (_, .abandoning): .promotionAbandoned
     case (.abandoning(_, let from), .solo(let primary)) where primary == from: .promotionAbandoned
     case (.sync(_, let secondary), .solo), (.syncing(_, let secondary), .solo):
-      input.state.nodes[secondary, \.availability] == .drained ? .drained : .secondaryLost
+      input.reason(toLeave: secondary, copies.database) ?? .secondaryLost
     case (.sync(let primary, _), .switching):
-      input.state.nodes[primary, \.availability] == .drained ? .drained : .outsideUnreachable
+      input.reason(toLeave: primary, copies.database) ?? .outsideUnreachable
     case (.switching(let from, _), .promoting):
       input.silence(of: from) < settings.nodeLostAfter && !input.awaitsHolds(copies.name, on: from)
         ? .slowShutdown : .primaryLost
@@ -72,6 +73,15 @@ extension Controllers {
 }
 
 extension ControllerInput {
+  /// Nil unless an operator has asked the database to leave the node.
+  fileprivate func reason(toLeave name: String, _ database: Database) -> DatabaseTransition.Reason? {
+    guard let node = state.nodes[name] else { return nil }
+    if state.featureLevel >= .relocatesDatabases, !database.belongs(on: node) {
+      return node.isRemovedManager == true ? .nodeRemoved : .zonesChanged
+    }
+    return node.availability == .drained ? .drained : nil
+  }
+
   /// Whether, by its last report, a node delays the planned stop of its server.
   func awaitsHolds(_ database: String, on node: String) -> Bool {
     reports[node, \.holds.stops]?.contains { $0.id.database == database && $0.phase != .stopping } == true

@@ -87,6 +87,7 @@ extension Controllers {
   ) -> Database.Mode? {
     let (database, name) = (copies.database, copies.name)
     let isFollowed = copies.isFollowed(primary, by: secondary)
+    if releasesSecondary(copies, of: primary, input) { return .solo(primary: primary) }
     guard !database.isPaused else {
       return withoutSecondary(copies, primary, secondary, isFollowed: isFollowed, input, &pass)
     }
@@ -111,8 +112,11 @@ extension Controllers {
     guard input.silenceAsLeader(of: primary) < settings.databaseFailoverAfter else { return nil }
     if database.isInDoubt, copies.areInStep(primary, secondary) { return database.mode }
     if mustReplaceDamaged(secondary, of: copies, primary, &pass) { return .solo(primary: primary) }
-    // A drained primary switches over, provided that the secondary can take over.
-    if input.state.nodes[primary, \.availability] == .drained,
+    // A drained or misplaced primary switches over, provided that the secondary can take over.
+    let isMisplaced =
+      input.state.relocation(of: database) == .switchOver
+      && !input.onlyOutsideReaches(primary, not: secondary)
+    if input.state.nodes[primary, \.availability] == .drained || isMisplaced,
       input.silence(of: secondary) < settings.nodeLostAfter,
       input.state.nodes[secondary, \.availability] == .active, copies[secondary]?.allowsSwitchover != false,
       copies[secondary]?.delaysSwitchover != true,
@@ -128,6 +132,12 @@ extension Controllers {
     case .wait: nil
     case .move(let mode): mode
     }
+  }
+
+  /// A secondary that is to leave stays while a failover may need it.
+  func releasesSecondary(_ copies: DatabaseCopies, of primary: String, _ input: ControllerInput) -> Bool {
+    input.state.relocation(of: copies.database) == .release && copies.serves(on: primary)
+      && copies.lack(of: primary) == nil && input.age(of: primary) < settings.databaseFailoverAfter
   }
 
   /// Whether automatic failover is unsafe after a recovery: the primary may have run alone before it, and its

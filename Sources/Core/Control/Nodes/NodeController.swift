@@ -18,7 +18,7 @@ extension Controllers {
         pass.propose(.register(description))
       }
     }
-    for (name, node) in input.state.nodes {
+    for (name, node) in input.state.nodes where node.isRemovedManager == nil {
       let silence = input.silence(of: name)
       let health: Node.Health = silence < settings.nodeLostAfter ? .ready : .lost
       if health == .ready, !input.reports.has(name) { continue }

@@ -11,6 +11,10 @@ struct Leading: Sendable {
   var preferredSince = Instant.never
   /// Since when a change of the managers waits for a majority of those that would stay.
   var membershipWaitsSince = Instant.never
+  /// When the votes and the removed managers' nodes are checked again, unless the state changes first.
+  var nextMembershipCheck = Instant.origin
+  /// The end of the log when this leader began to prepare a change of the voters; nil while it prepares none.
+  var votersChangeFrom: Index?
   var workers = WorkerFeeds()
 
   init(since: Instant, settings: ControlSettings) {

@@ -60,16 +60,18 @@ struct DatabaseTurn {
   /// The step when there is no reason to stop.
   var step: DatabaseAction.Step? {
     switch duty {
-    // A standby without a part may keep running: its data is useful if it rejoins.
-    case .none, .idle, .withdraw:
+    case .none, .withdraw:
       return nil
+    case .idle:
+      // A standby without a part keeps running if it may rejoin.
+      return seen.server != .stopped && nodes[node, database.belongs(on:)] == false ? .stop : nil
     case .initialize:
       guard seen.server == .stopped else { return nil }
       if seen.data == .absent { return .initialize }
       // The data is from an unconfirmed attempt in this epoch. Any other data must be left alone.
       return seen.epoch == database.epoch ? .startPrimary(synchronousStandby: nil) : nil
     case .lead(synchronousTo: let standby):
-      return asPrimary(synchronousTo: standby) ?? configuring(following: nil)
+      return asPrimary(synchronousTo: standby) ?? releasing ?? configuring(following: nil)
     case .admit(let standby):
       return admitting(standby) ?? configuring(following: nil)
     case .follow(let primary, let mayCopy):
@@ -118,6 +120,10 @@ struct DatabaseTurn {
       return nil
     }
     return .synchronize(standby: standby)
+  }
+
+  private var releasing: DatabaseAction.Step? {
+    database.releasedNode(among: nodes) != nil && seen.primary?.hasSlot == true ? .admit(standby: nil) : nil
   }
 
   private func admitting(_ standby: String) -> DatabaseAction.Step? {

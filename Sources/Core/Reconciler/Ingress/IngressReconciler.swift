@@ -5,6 +5,9 @@ import Raft
 struct IngressReconciler: Sendable {
   let node: String
   var attempts = Attempts()
+  var votesAlone = false
+  /// Whether the guard may have a plan that `holdsAlone`; nil while it has that of an earlier process.
+  private var holdsAlone: Bool?
   /// The last plan that the driver carried out.
   private var applied: IngressPlan?
   private var appliedAt = Instant.origin
@@ -24,8 +27,11 @@ struct IngressReconciler: Sendable {
     let node: String
     let excerpt: StateExcerpt
     let mayTake: Bool
+    let votesAlone: Bool
 
-    var plan: IngressPlan { IngressPlan(for: node, in: excerpt.state, mayTake: mayTake) }
+    var plan: IngressPlan {
+      IngressPlan(for: node, in: excerpt.state, mayTake: mayTake, votesAlone: votesAlone)
+    }
   }
 
   private static let retryAfter = Duration.milliseconds(200)
@@ -34,6 +40,10 @@ struct IngressReconciler: Sendable {
   init(node: String) { self.node = node }
 
   mutating func didDrift() { needsRepair = applied != nil || needsRepair }
+
+  func mayHoldAlone(_ state: State) -> Bool {
+    holdsAlone ?? state.ingresses.values.contains { $0.holder == node }
+  }
 
   private mutating func diagnose(_ pass: Pass) {
     guard !observed.silentManagers.isEmpty || !silentSince.isEmpty else { return }
@@ -65,7 +75,8 @@ extension IngressReconciler: ResourceReconciler {
     // Without ingresses, the driver reports the addresses that an earlier process has left.
     let hasRemains = needsRepair || applied?.entries.isEmpty == false || !observed.reports.isEmpty
     guard !state.ingresses.isEmpty || hasRemains else { return }
-    let plan = plans.stableValue(for: Planner(node: node, excerpt: pass.excerpt, mayTake: isSettled), \.plan)
+    let planner = Planner(node: node, excerpt: pass.excerpt, mayTake: isSettled, votesAlone: votesAlone)
+    let plan = plans.stableValue(for: planner, \.plan)
     let missing = observed.reports.filter { seen in
       !seen.isHeld && plan.entries.contains { $0.stack == seen.stack && $0.role == .holder && $0.mayTake }
     }
@@ -76,13 +87,17 @@ extension IngressReconciler: ResourceReconciler {
     if !isSettled || !missing.isEmpty { nextPass = pass.now + Self.retryAfter }
   }
 
+  mutating func didStart(_ action: Action, at now: Instant) {
+    if case .ingress(let plan) = action, plan.holdsAlone { holdsAlone = true }
+  }
+
   mutating func didEnd(_ action: Action, _ result: ActionResult, at now: Instant) {
     guard case .ingress(let plan) = action else {
       preconditionFailure("the ingress reconciler started another resource's action")
     }
     appliedAt = now
     switch result {
-    case .done, .replaced: (applied, needsRepair) = (plan, false)
+    case .done, .replaced: (applied, needsRepair, holdsAlone) = (plan, false, plan.holdsAlone)
     case .partial, .refused, .failed: needsRepair = true
     }
   }

@@ -35,6 +35,10 @@ extension ViewReader {
     if status.promotionObstacle != nil { status.replicated = false }
     if case .conflict = database.condition { status.replicated = false }
     if database.specification.zones.count > 1, state.hasOneManager { status.awaitsSecondMachine = true }
+    status.relocation = relocation(of: database)
+    if let nodes = status.relocation?.nodes {
+      status.summary += "; leaving " + nodes.joined(separator: " and ")
+    }
     status.upgrade = database.upgrade.map(DatabaseUpgradeStatus.init)
     status.vacuumStartedMilliseconds = database.vacuum.map { $0.startedAt &* 1_000 }
     status.vacuumFinishedMilliseconds = database.vacuum?.finishedAt.map { $0 &* 1_000 }
@@ -42,6 +46,24 @@ extension ViewReader {
     status.runningCopy = database.backups.run?.request.source == nil ? nil : run(of: database)
     status.lastRestore = database.backups.lastRestore?.status
     return status
+  }
+
+  private func relocation(of database: Database) -> DatabaseStatus.Relocation? {
+    let leaving = database.members.filter { state.nodes[$0, database.belongs(on:)] == false }
+    if case .blocked(let reason) = state.relocation(of: database) {
+      return .init(nodes: leaving, obstacle: reason)
+    }
+    guard leaving.isEmpty else { return .init(nodes: leaving) }
+    // The log is ahead of the servers.
+    guard let former = database.releasedNode(among: state.nodes), let primary = database.primary else {
+      return nil
+    }
+    let name = database.specification.name
+    let isHeld = observation(of: name, on: primary)?.primary.map {
+      $0.hasSlot || $0.synchronousStandby != nil
+    }
+    let runs = !database.isPaused && observation(of: name, on: former)?.follower != nil
+    return isHeld == true || runs ? .init(nodes: [former]) : nil
   }
 
   /// The leader has noted a stall, or the path between the copies drops large packets.

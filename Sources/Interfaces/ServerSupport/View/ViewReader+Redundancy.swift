@@ -5,8 +5,10 @@ import Manager
 extension ViewReader {
   var redundancy: ClusterStatus.Redundancy {
     let voters = view.managers.filter(\.isVoter)
+    let spares = view.managers.filter(\.isSpare).map(\.name)
     let warning: String? =
       switch voters.count {
+      case 1 where !spares.isEmpty: soleVoterWarning(voters[0].name, spares: spares)
       case 1:
         "One manager: losing \(voters[0].name) \(costOfLosing(voters[0].name)). `tercet machine add` adds two more."
       case 2:
@@ -16,8 +18,20 @@ extension ViewReader {
     return .init(voters: voters.count, warning: warning)
   }
 
+  private func soleVoterWarning(_ voter: String, spares: [String]) -> String {
+    let hasCopies = state.databases.values.allSatisfy { $0.completeCopies != [voter] }
+    let cost =
+      hasCopies && !state.services.keys.contains { state.pinnedNode(of: $0) == voter }
+      ? "stops the cluster until you run `tercetd recover` on \(spares.joined(separator: " or "))"
+      : costOfLosing(voter)
+    return spares.count == 1
+      ? "Two managers, and only \(voter) votes: losing it \(cost). `tercet machine add` adds the third."
+      : "Only \(voter) votes until three managers are reachable: losing it \(cost)."
+  }
+
   private func costOfLosing(_ node: String) -> String {
-    var losses = state.databases.values.map { database -> String in
+    let unreplicated = state.databases.values.filter { $0.completeCopies.allSatisfy { $0 == node } }
+    var losses = unreplicated.map { database -> String in
       let name = database.specification.name
       guard let settings = database.specification.backup, database.backups.lastGoodBackup != nil else {
         return "all of database \(name), which has no backup"

@@ -62,6 +62,7 @@ extension ViewReader {
     if stack == nil, !orphans.isEmpty { report.orphans = Dictionary(uniqueKeysWithValues: orphans) }
     if !state.ingresses.isEmpty { report.ingresses = ingresses }
     if !state.volumes.isEmpty { report.volumes = volumes(ofStack: stack).filter { $0.backup != nil } }
+    if view.managers.contains(where: \.isSpare) { report.possibleLeaders = view.possibleLeaders }
     if !state.volumeMoves.isEmpty { report.moves = moves }
     return report
   }
@@ -91,10 +92,12 @@ extension ViewReader {
 
   private var managers: [ClusterStatus.Manager] {
     view.managers.map {
-      .init(
+      var manager = ClusterStatus.Manager(
         name: $0.name, zone: $0.zone, reachable: $0.isReachable, appliedIndex: $0.appliedIndex,
         diagnostic: $0.diagnostic, id: $0.id.rawValue, part: $0.isVoter ? .voter : .learner,
         address: $0.address)
+      if $0.isSpare { manager.awaitsThirdManager = true }
+      return manager
     }
   }
 
@@ -108,6 +111,7 @@ extension ViewReader {
       problems: received?.report.problems.map(\.message) ?? [],
       version: node.description.version)
     if !node.description.isManager { status.isWorker = true }
+    status.removed = node.isRemovedManager
     status.reachesOutside = freshReport(of: node.name)?.outside?.isReachable
     return status
   }

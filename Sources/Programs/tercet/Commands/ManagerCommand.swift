@@ -20,10 +20,11 @@ struct ManagerCommand: AsyncParsableCommand {
       guard !cluster.json else { return Terminal.standardOutput.line(JSON.text(status.managers)) }
       var table = TextTable(["id", "manager", "zone", "part", "applied", "remark"])
       for manager in status.managers {
+        let remark = manager.awaitsThirdManager == true ? "votes once there are three managers" : ""
         table.add([
           manager.id.map(String.init) ?? "-", manager.name, manager.zone, manager.part.map { "\($0)" } ?? "-",
           manager.appliedIndex.map(String.init) ?? "-",
-          manager.diagnostic ?? (manager.reachable ? "" : "not reachable from \(status.answeredBy)"),
+          manager.diagnostic ?? (manager.reachable ? remark : "not reachable from \(status.answeredBy)"),
         ])
       }
       Terminal.standardOutput.line(table.text)
@@ -35,7 +36,8 @@ struct ManagerCommand: AsyncParsableCommand {
       abstract: "Adds a manager.",
       discussion: """
         Writes the manager's directory and adds it to the cluster. It replicates the log first, and votes \
-        once it has caught up. Run three or five managers: four tolerate no more failures than three. \
+        once it has caught up. Run three or five managers: of two only one votes, and four tolerate no more \
+        failures than three. \
         `tercet token create manager` does this without the authority's directory.
 
         Example:
@@ -103,8 +105,9 @@ struct ManagerCommand: AsyncParsableCommand {
       commandName: "remove",
       abstract: "Removes a manager, or cancels its addition.",
       discussion: """
-        Refused unless a majority of the remaining managers is reachable. Drain the node first, and stop its \
-        tercetd afterwards.
+        Refused unless a majority of the remaining managers is reachable, and while the node has a database's \
+        primary. Drain it first. It is cut off from the cluster network and from replication, and keeps its \
+        data. `tercet machine remove` also stops its programs and forgets it.
 
         Example:
           tercet drain d && tercet manager remove d
@@ -125,7 +128,8 @@ struct ManagerCommand: AsyncParsableCommand {
       Terminal.standardOutput.line(
         cluster.json
           ? JSON.text(reply)
-          : "\(name) is being removed; when `tercet manager ls` does not show it any more, stop its tercetd")
+          : "\(name) is being removed; when `tercet manager ls` does not show it any more, stop its tercetd "
+            + "and run `tercet forget \(name)`")
     }
   }
 }

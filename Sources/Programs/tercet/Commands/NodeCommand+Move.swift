@@ -113,7 +113,7 @@ extension NodeCommand {
         guard list.featureLevel >= FeatureLevel.movesNodes.rawValue else {
           throw refusal("the cluster cannot follow a move yet; upgrade all managers first")
         }
-        guard status.managers.allSatisfy({ $0.part != .learner }) else {
+        guard status.managers.allSatisfy({ !$0.isJoining }) else {
           throw refusal("a manager is joining; wait for that or cancel it: see `tercet manager ls`")
         }
         return

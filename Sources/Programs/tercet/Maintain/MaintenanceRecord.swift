@@ -66,7 +66,7 @@ extension ClusterStatus {
     return [
       isCurrent ? nil : "there is no quorum", isHeard ? nil : "node \(name) does not report",
       manager?.diagnostic.map { "manager \(name): \($0)" },
-      manager?.part == .learner ? "manager \(name) does not vote yet" : nil,
+      manager?.isJoining == true ? "manager \(name) does not vote yet" : nil,
       network?.nodes.first { $0.name == name }?.error.map { "node \(name): \($0)" },
     ].compactMap(\.self) + stale.map { "cache \($0.name) is not up to date" }
   }

@@ -1,6 +1,6 @@
 import APIDocuments
 
-/// A stack whose services are as its file says, and whose databases take writes and have accepted their parameters.
+/// A stack whose services are as its file says, and whose databases are in their zones, take writes and have accepted their parameters.
 struct DeployGoal: Goal {
   let services: ServicesGoal
   /// The names of the file's databases.
@@ -36,7 +36,9 @@ struct DeployGoal: Goal {
     if let status = ingress.flatMap({ report.ingress(of: $0) }), !status.held {
       return .halted("the ingress is not held: \(status.summary); \(status.obstacles)")
     }
-    return own.allSatisfy { $0.writable && $0.parameterChange == nil } ? .done : .moving
+    if let obstacle = own.compactMap(\.relocationObstacle).first { return .halted(obstacle) }
+    return own.allSatisfy { $0.writable && $0.relocation == nil && $0.parameterChange == nil }
+      ? .done : .moving
   }
 
   func items(in report: ProgressReport) -> [ProgressDisplay.Item] {

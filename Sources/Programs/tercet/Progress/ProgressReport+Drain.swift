@@ -5,7 +5,8 @@ extension ProgressReport {
   /// The input of a node's `DrainStatus`. Older managers do not report orphans.
   func drainInput(of node: String, managers: [String]) -> DrainInput {
     var input = DrainInput(
-      node: node, isDrained: drainedNodes.contains(node), leader: leader, managers: managers)
+      node: node, isDrained: drainedNodes.contains(node), leader: leader,
+      managers: possibleLeaders ?? managers)
     input.unavailableNodes = Set(drainedNodes + lostNodes)
     input.services = services.map { service in
       DrainInput.Service(

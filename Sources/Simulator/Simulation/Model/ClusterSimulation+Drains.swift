@@ -56,7 +56,7 @@ extension ClusterSimulation {
       }
       return
     }
-    let leads = leader == index && view.managers.count(where: \.isVoter) > 1
+    let leads = leader == index && view.possibleLeaders.count > 1
     guard let work = leads ? "it leads" : role ?? (isObserved(index, in: view) ? running : nil) else {
       return
     }
@@ -123,7 +123,7 @@ extension ClusterSimulation {
     else { return false }
     let templates = state.tasks.values.compactMap { state.services[$0.service]?.template(of: $0.revision) }
     return state.nodes.values.allSatisfy { $0.health == .ready }
-      && state.databases.values.allSatisfy { !$0.isPaused }
+      && state.databases.values.allSatisfy { !$0.isPaused && $0.specification.zones.count > 1 }
       && (templates + state.services.values.map(\.specification.template)).allSatisfy {
         [nil, .healthy, .slow].contains(images[$0.image])
       }

@@ -88,7 +88,7 @@ extension DatabaseAction.Step {
     case .startPrimary(let standby): "start as primary, synchronous to \(standby ?? "nobody")"
     case .clone(let upstream): "clone from \(upstream.address)"
     case .follow(let upstream): "follow \(upstream.address) as \(upstream.standbyName)"
-    case .admit(let standby): "admit \(standby)"
+    case .admit(let standby): "admit \(standby ?? "no standby")"
     case .configure: "configure"
     case .synchronize(let standby): "commits wait for \(standby ?? "nobody")"
     case .stop: "stop"

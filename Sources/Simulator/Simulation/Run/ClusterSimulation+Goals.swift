@@ -29,6 +29,19 @@ extension ClusterSimulation {
     guard let leader else { return false }
     let id = machines[leader].id
     return taken.allSatisfy { machines[$0].process?.read { $0.raft.leader == id } == true }
+      && hasRightVoters(leader)
+  }
+
+  /// Three or more managers all vote. Of two only one does, and that has the primary unless a node is drained.
+  private func hasRightVoters(_ leader: Int) -> Bool {
+    guard let state = newestState, state.featureLevel >= .avoidsTwoVoters,
+      let membership = machines[leader].process?.read({ $0.raft.membership })
+    else { return true }
+    let members = taken.filter { membership.isMember(machines[$0].id) }
+    guard members.count == membership.members.count else { return true }
+    guard members.count == 2 else { return membership.learners.isEmpty }
+    let primary = members.first { machines[$0].name == state.databases[ExampleStack.database]?.primary }
+    return membership.voters.count == 1 && (hasDrained || primary ?? leader == leader)
   }
 
   /// All machines but those whose disk was lost, which wait for an operator to set up a new manager, and those whose
@@ -58,12 +71,23 @@ extension ClusterSimulation {
 
   /// Both in the log and in fact: the leader takes a while to drop a secondary that cannot follow.
   private func isReplicated(_ database: Database) -> Bool {
-    guard case .sync(_, let secondary) = database.mode else { return database.specification.zones.count < 2 }
+    guard database.specification.zones.count > 1 else { return isOnlyInItsZone(database) }
+    guard case .sync(_, let secondary) = database.mode else { return false }
     return machines.indices.contains {
       let model = machines[$0].databases[database.specification.name]
       return machines[$0].name == secondary && source(of: database.specification.name, standby: $0) != nil
         && model?.isReplayPaused == false && model?.isDamaged == false
     }
+  }
+
+  /// No other server runs under a manager, and no WAL is kept for one.
+  private func isOnlyInItsZone(_ database: Database) -> Bool {
+    database.members.count == 1
+      && taken.allSatisfy { index in
+        guard let model = machines[index].databases[database.specification.name] else { return true }
+        let isInZone = database.specification.zones.contains(machines[index].zone)
+        return model.server == .primary ? isInZone && !model.hasSlot : isInZone || model.server == .stopped
+      }
   }
 
   private var runsDesiredState: Bool {
@@ -155,6 +179,7 @@ extension ClusterSimulation {
           let leader = machine.process?.manager.raft.leader.map { "\($0)" } ?? "none"
           return "\(machine.name) follows \(leader)"
         }.joined(separator: ", ")
+        + "; voters: \(leader.flatMap { machines[$0].manager?.raft.membership.voters } ?? [])"
     case .onePrimary:
       "database \(newestState?.databases.values.first?.mode.summary ?? "unknown"), servers "
         + machines.map { "\($0.name) \($0.databases[ExampleStack.database]?.server ?? .stopped)" }

@@ -263,6 +263,10 @@ public enum DatabaseOperation: String, Hashable, Sendable, CaseIterable {
   case backupFirst = "backup-first"
   /// Deploys the stack with a parameter that Postgres does not know.
   case misconfigure
+  /// Deploys the stack with only the first data zone in `zones`, only the second, or both.
+  case firstZone = "first-zone"
+  case secondZone = "second-zone"
+  case bothZones = "both-zones"
 }
 
 public enum NetworkRequest: String, Hashable, Sendable, CaseIterable {

@@ -77,9 +77,14 @@ extension ClusterSimulation {
       var stack = ExampleStack.cronStack(skipsRunning: cronSkipsRunning == true)
       stack.services[0].labels = [Setting(Service.backupFirstLabel, name)]
       intent = .deploy(stack)
-    case .misconfigure:
+    case .misconfigure, .firstZone, .secondZone, .bothZones:
       var specification = database.specification
-      specification.parameters.append(Self.invalidParameter)
+      switch operation {
+      case .firstZone: specification.zones = Array(dataZones.prefix(1))
+      case .secondZone: specification.zones = Array(dataZones.suffix(1))
+      case .bothZones: specification.zones = dataZones
+      default: specification.parameters.append(Self.invalidParameter)
+      }
       let services = state.services.filter { $0.0.stack == database.stack }.map(\.1.specification)
       intent = .deploy(
         addingIngress(to: Stack(name: database.stack, services: services, databases: [specification])))

@@ -32,6 +32,7 @@ extension ClusterSimulation {
           upstream: model.upstream)
       }
     var seen = DatabaseObservation(database: database, data: data, server: server, epoch: model.epoch)
+    if model.hasSlot { seen.primary?.hasSlot = true }
     seen.contents?.copiedIn = model.copiedIn
     addProbes(to: &seen, of: model, on: index, source: source)
     addMaintenance(to: &seen, of: model)
@@ -200,6 +201,7 @@ extension ClusterSimulation {
       machines[index].databases[name] = model
       beginReplay(of: name, on: index)
     case .admit(let standby):
+      model.hasSlot = standby != nil
       guard model.synchronousStandby != standby else { break }
       model.synchronousStandby = nil
       machines[index].databases[name] = model

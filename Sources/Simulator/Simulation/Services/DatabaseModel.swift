@@ -78,6 +78,8 @@ public struct DatabaseModel: Sendable {
   var isSynchronousProven = true
   /// Its last step named no other member, so its `pg_hba.conf` lets no standby connect anew.
   var isAlone = false
+  /// It keeps WAL for a standby or a former primary.
+  var hasSlot = false
   var standbyName = ""
   var upstream = ""
   var epoch: UInt64 = 0
@@ -120,6 +122,7 @@ public struct DatabaseModel: Sendable {
     if server == .stopped { limits.running = max(limits.configured, limits.required) }
     flushAll()
     enter(.standby)
+    hasSlot = false
     received = 0
     replayed = max(0, flushed - records)
     waiting = []
@@ -130,6 +133,7 @@ public struct DatabaseModel: Sendable {
   mutating func promote(endOfRecovery record: UInt64) {
     if server == .stopped { limits.running = max(limits.configured, limits.required) }
     (limits.required, wasPromoted) = (limits.running, true)
+    hasSlot = true
     wal.fork(with: record)
     flushAll()
     replayed = wal.count

@@ -178,14 +178,17 @@ struct ScenarioDrawing: Sendable {
     ]
   }
 
-  /// The manager of a machine without data is removed, and later a new one is added there. With two of three left, no
+  /// A manager is removed, and a new one is added there, at times only after most faults. With two of three left, no
   /// disk may be lost meanwhile; and an older program could not come back once all that are left have the newer one.
   private var managerChange: [Scenario.Step] {
     guard !losesDisk, !beginsOlder, dice.isOne(in: 6, "manager change") else { return [] }
-    let machine = Target.named(nodes[nodes.count - 1].name)
+    let node = dice.isOne(in: 2, "any manager") ? dice.pick(nodes, "removed manager") : nodes[nodes.count - 1]
+    let machine = Target.named(node.name)
     let removal = Duration.milliseconds(2_000 + dice.below(40_000, "moment of the removal"))
     let interruption = removal + .milliseconds(dice.below(100, "time until the interruption"))
-    let addition = removal + .milliseconds(100 + dice.below(15_000, "time without a manager"))
+    let addition =
+      dice.isOne(in: 2, "long without a manager")
+      ? Self.faultTime : removal + .milliseconds(100 + dice.below(15_000, "time without a manager"))
     let fault: Incident = dice.isOne(in: 2, "interruption") ? .kill(.leader) : .isolate(.leader)
     return [
       .init(.at(removal), [.operate(.remove(machine), via: nil)]), .init(.at(interruption), [fault]),

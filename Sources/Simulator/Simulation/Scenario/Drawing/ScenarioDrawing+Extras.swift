@@ -30,7 +30,19 @@ extension ScenarioDrawing {
   }
 
   var extraEpisodes: [[Scenario.Step]] {
-    [releases, moves, migration, firewallFault, revert] + ["a", "b"].map(internetLoss)
+    [releases, moves, migration, firewallFault, revert, zoneChange] + ["a", "b"].map(internetLoss)
+  }
+
+  /// The database is confined to one zone for a while.
+  private var zoneChange: [Scenario.Step] {
+    guard hasExtras, dice.isOne(in: 6, "zone change") else { return [] }
+    let zone = dice.pick([DatabaseOperation.firstZone, .secondZone], "remaining zone")
+    let start = Duration.milliseconds(dice.below(40_000, "moment of the zone change"))
+    let end = start + .milliseconds(dice.below(20_000, "time in one zone"))
+    return [
+      .init(.at(start), [.operate(.database(zone), via: nil)]),
+      .init(.at(end), [.operate(.database(.bothZones), via: nil)]),
+    ]
   }
 
   private func internetLoss(in zone: String) -> [Scenario.Step] {
