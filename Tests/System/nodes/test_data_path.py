@@ -249,6 +249,8 @@ def test_overload():
 def test_worker_with_wireguard():
     """A worker proves every step too, and as a third node it shows whose fault a dropped packet is."""
     join_worker("e", "a")
+    wait_until("e is probed before its first task", lambda: "database:shop" in paths()["e"].get("passed", []))
+    check(not containers("e", "shop_web"), "it has none yet")
     # Enough for a new task in zone a, wherever earlier cases have left the first two.
     lab.tercet("scale", "shop/web=6")
     steps = {"name", "service", "database:shop", "peer:a", "peer:b"}
