@@ -1,7 +1,7 @@
 internal import Cluster
 public import DockerEngine
-public import Logging
 internal import Glibc
+public import Logging
 internal import Manager
 public import ServiceLifecycle
 internal import Support
@@ -30,11 +30,13 @@ public struct EngineUpkeep: ServiceLifecycle.Service {
   /// The data path probe needs the bridge, and has to prove a node before a failover brings its first task. The range is
   /// fixed once any task has an address, and the tunnel shows that it fits this host.
   private func prepareBridge(_ view: ClusterView) async {
-    guard let network = view.state.network, !network.attachments.isEmpty, let subnet = network.nodes[view.node]?.subnet,
+    guard let network = view.state.network, !network.attachments.isEmpty,
+      let subnet = network.nodes[view.node]?.subnet,
       if_nametoindex(ClusterNetwork.bridgeDevice) == 0, if_nametoindex(ClusterNetwork.tunnelDevice) != 0
     else { return }
     // The next round repeats it, and `doctor` names a node without a result.
-    try? await engine.prepareBridge(for: TaskInterface(address: subnet.probeAddress, subnet: subnet, mtu: network.settings.mtu))
+    try? await engine.prepareBridge(
+      for: TaskInterface(address: subnet.probeAddress, subnet: subnet, mtu: network.settings.mtu))
   }
 
   private func keepUp() async {

@@ -156,6 +156,32 @@ struct SetupTests {
     }
   }
 
+  @Test("between IPv6 nodes, the gateway's database port leads to Postgres, and no other one to loopback")
+  func databaseOverIPv6() async throws {
+    try await Machine.run {
+      try await shell("ip address add fd00::1/64 dev uplink nodad")
+      var site = try Site(addresses: ["fd00::1", "fd00::2"], settings: NetworkSettings(mtu: 1430))
+      let database = DatabaseSpecification(name: "shop", zones: ["a"], owner: "shop")
+      try site.commit(.deploy(Stack(name: "shop", services: [], databases: [database])))
+      try await Neighbour.start()
+      try await site.apply()
+      try await shell(
+        """
+        \(Neighbour.enter) ip -batch - <<END
+        address add fd00::2/64 dev far nodad
+        link add tunnel address 02:74:ac:10:08:01 up type vxlan id 7445 local fd00::2 remote fd00::1 dstport 7445
+        address add 172.16.8.1/16 dev tunnel
+        END
+        """)
+      for (port, answer) in [(database.port, "open"), (81, "closed")] {
+        try await servePage(at: "127.0.0.1:\(port)")
+        let request =
+          "curl --silent --noproxy '*' --max-time 10 --output /dev/null http://172.16.4.1:\(port)/"
+        #expect(try await shell("\(Neighbour.enter) \(request) && echo open || echo closed").contains(answer))
+      }
+    }
+  }
+
   @Test("nodes with IPv6 addresses get a tunnel over IPv6, which needs 20 bytes more")
   func overIPv6() async throws {
     try await Machine.run {
